@@ -1,12 +1,12 @@
 /** Ten devices that share a file with each other, while one of them ends and another peer sends wrong data. */
 
-import { decodeDeviceRequest, encodeDeviceRequest } from "@hearsay/features/devices/protocol/messages";
-import { allChunks } from "@hearsay/features/files/protocol/chunk-set";
-import { decodeRequest, encodeReplyHead } from "@hearsay/features/files/protocol/messages";
+import { decodeDeviceRequest, encodeDeviceRequest } from "@hearsay/fleet/devices/protocol/messages";
+import { allChunks } from "@hearsay/fleet/files/protocol/chunk-set";
+import { decodeRequest, encodeReplyHead } from "@hearsay/fleet/files/protocol/messages";
 import { expect, test } from "vitest";
-import { Connection } from "../../packages/features/src/devices/node/connection.ts";
-import { deviceSettings } from "../../packages/features/src/devices/node/device-options.ts";
-import { deviceStand } from "../../packages/features/src/rollouts/node/testing/device-stand.ts";
+import { Connection } from "../../packages/fleet/src/devices/node/connection.ts";
+import { deviceSettings } from "../../packages/fleet/src/devices/node/device-options.ts";
+import { deviceStand } from "../../packages/fleet/src/rollouts/node/testing/device-stand.ts";
 import { systemPlatform } from "../../packages/node/src/platform/platform.ts";
 import { codecFor, keyringOf } from "../../packages/node/src/platform/shared-parts.ts";
 

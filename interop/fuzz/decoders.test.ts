@@ -27,8 +27,8 @@ it("no input throws, costs much, or changes a node that refuses it; and every de
 
 /** Names of the functions that read input from members, from RPC clients, and from the local network. */
 function exportedDecoders(): readonly string[] {
-  const protocols = readdirSync(join(root, "packages/features/src"))
-    .map((name) => `features/src/${name}/protocol`)
+  const protocols = ["features/src", "fleet/src"]
+    .flatMap((top) => readdirSync(join(root, "packages", top)).map((name) => `${top}/${name}/protocol`))
     .filter((folder) => existsSync(join(root, "packages", folder)));
   const pure = ["wire/src", "serf/src", "mesh/src", ...protocols];
   const folders = [...pure, "agent/src/rpc", "agent/src/discovery"];

@@ -6,17 +6,17 @@ import { execFileSync } from "node:child_process";
 import { mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { readDevice } from "@hearsay/features/devices/node/device-file";
-import { Attempts } from "@hearsay/features/rollouts/node/attempts";
-import { Guard } from "@hearsay/features/rollouts/node/guard";
-import { stateFiles } from "@hearsay/features/rollouts/node/state-files";
+import { readDevice } from "@hearsay/fleet/devices/node/device-file";
+import { Attempts } from "@hearsay/fleet/rollouts/node/attempts";
+import { Guard } from "@hearsay/fleet/rollouts/node/guard";
+import { stateFiles } from "@hearsay/fleet/rollouts/node/state-files";
 import { realDisk } from "@hearsay/node/disk/disk";
 import { systemPlatform } from "@hearsay/node/platform/platform";
 import { Scheduler, systemTime } from "@hearsay/node/time/scheduler";
 import { createNode, createNodeOn } from "hearsay/node";
 import { beforeEach, describe, expect, test } from "vitest";
 import { readTagsFile } from "../../packages/agent/src/config/tags-file.ts";
-import { FakeRecords } from "../../packages/features/src/rollouts/node/testing/fake-records.ts";
+import { FakeRecords } from "../../packages/fleet/src/rollouts/node/testing/fake-records.ts";
 import { openSnapshot } from "../../packages/node/src/snapshot/snapshot.ts";
 
 const samples = [

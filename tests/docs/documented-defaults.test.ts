@@ -4,9 +4,9 @@ import { phiDefaults } from "@hearsay/features/detectors/protocol/phi/phi-config
 import { stateDefaults } from "@hearsay/features/state/protocol/config/config";
 import { flowDefaults } from "@hearsay/features/state/protocol/config/flow-config";
 import { expect, test } from "vitest";
-import { aggregateDefaults } from "../../packages/features/src/aggregates/protocol/aggregate-config.ts";
 import { channelDefaults } from "../../packages/features/src/channels/protocol/channels.ts";
 import { heartbeatDefaults, phiOf } from "../../packages/features/src/detectors/protocol/phi/heartbeats.ts";
+import { aggregateDefaults } from "../../packages/fleet/src/aggregates/protocol/aggregate-config.ts";
 
 const page = (name: string) => readFileSync(new URL(`../../docs/${name}`, import.meta.url), "utf8");
 const section = (title: string) =>

@@ -5,7 +5,7 @@ import { expect, test } from "vitest";
 
 const root = fileURLToPath(new URL("../..", import.meta.url));
 const page = readFileSync(`${root}docs/agent/troubleshooting.md`, "utf8");
-const source = ["core", "mesh", "node", "agent", "features"]
+const source = ["core", "mesh", "node", "agent", "features", "fleet"]
   .flatMap((name) => sourcesOf(`${root}packages/${name}/src/`))
   .join("\n");
 const [, joinErrors, logLines] = page.split(/^## (?:Join errors|By log line)$/m).map(rowsOf);

@@ -2,14 +2,14 @@
 import type { OperationTable } from "../../packages/agent/src/operations/operation.ts";
 import { partsOf, type Shape } from "../../packages/agent/src/operations/shape.ts";
 import { answerOf, requestOf } from "../../packages/agent/src/rpc/operation-messages.ts";
-import { AGGREGATE_OPERATIONS } from "../../packages/features/src/aggregates/operations.ts";
 import { CHANNEL_OPERATIONS } from "../../packages/features/src/channels/operations.ts";
 import { COUNTER_OPERATIONS } from "../../packages/features/src/counters/operations.ts";
-import { FILE_OPERATIONS } from "../../packages/features/src/files/operations.ts";
 import { IDENTITY_OPERATIONS } from "../../packages/features/src/identity/operations.ts";
-import { LEVELS_OPERATIONS } from "../../packages/features/src/levels/operations.ts";
-import { ROLLOUT_OPERATIONS } from "../../packages/features/src/rollouts/operations.ts";
 import { STATE_OPERATIONS } from "../../packages/features/src/state/operations.ts";
+import { AGGREGATE_OPERATIONS } from "../../packages/fleet/src/aggregates/operations.ts";
+import { FILE_OPERATIONS } from "../../packages/fleet/src/files/operations.ts";
+import { LEVELS_OPERATIONS } from "../../packages/fleet/src/levels/operations.ts";
+import { ROLLOUT_OPERATIONS } from "../../packages/fleet/src/rollouts/operations.ts";
 
 const tables: readonly OperationTable[] = [
   AGGREGATE_OPERATIONS,

@@ -5,7 +5,7 @@ import { RpcConnection } from "@hearsay/agent/rpc/client/connection";
 import { encode } from "@hearsay/agent/rpc/messages";
 import { Fifo, NameMap, NameTable, RateLimiter } from "@hearsay/core";
 import { OwnList } from "@hearsay/features/channels/protocol/peers/own-list";
-import { ZoneReport } from "@hearsay/features/levels/protocol/zone-report";
+import { ZoneReport } from "@hearsay/fleet/levels/protocol/zone-report";
 import type { ExtendedSerf } from "@hearsay/mesh/extended-serf";
 import { AsyncQueue } from "@hearsay/node/async-queue";
 import type { SerfMember } from "@hearsay/serf";

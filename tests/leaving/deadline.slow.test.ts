@@ -2,9 +2,9 @@
 import { expressStore } from "hearsay/rate-limit";
 import { createTestPool, type TestNodeOptions } from "hearsay/testing";
 import { describe, expect, onTestFinished, test, vi } from "vitest";
-import { WideHandoff } from "../../packages/features/src/levels/protocol/wide-handoff.ts";
 import { type Switchboard, switchboardMethod } from "../../packages/features/src/socket-io/node/feature.ts";
 import { range, startCluster } from "../../packages/features/src/socket-io/node/testing/cluster.ts";
+import { WideHandoff } from "../../packages/fleet/src/levels/protocol/wide-handoff.ts";
 import { stopOf } from "../../packages/node/src/stop.ts";
 
 const never = () => new Promise<never>(() => {});

@@ -21,7 +21,7 @@ export const allSources: readonly Source[] = readdirSync(packages).flatMap((name
 );
 
 export function isPure(path: string): boolean {
-  return /^(core|wire|serf|mesh|sim|experiments|features\/[^/]+\/protocol)\//.test(path);
+  return /^(core|wire|serf|mesh|sim|experiments|(features|fleet)\/[^/]+\/protocol)\//.test(path);
 }
 
 function sourceOf(path: string, text: string): Source {

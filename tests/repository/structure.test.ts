@@ -7,7 +7,9 @@ import { allSources } from "./sources.ts";
 
 const serf = ["core", "wire", "serf"];
 const pure = [...serf, "mesh"];
-/** The layers that each layer may import. `protocol` is the folder of that name in each feature. */
+/** The folders `protocol` of each package's features. */
+const protocols = ["features/protocol", "fleet/protocol"];
+/** The layers that each layer may import. */
 const mayImport: Readonly<Record<string, readonly string[]>> = {
   core: [],
   wire: ["core"],
@@ -15,16 +17,20 @@ const mayImport: Readonly<Record<string, readonly string[]>> = {
   mesh: serf,
   node: pure,
   agent: [...pure, "node"],
-  protocol: pure,
-  features: [...pure, "protocol", "node", "agent"],
-  sim: [...pure, "protocol"],
-  experiments: [...pure, "protocol", "sim"],
+  "features/protocol": pure,
+  features: [...pure, "features/protocol", "node", "agent"],
+  "fleet/protocol": [...pure, "features/protocol"],
+  fleet: [...pure, ...protocols, "node", "agent", "features"],
+  sim: [...pure, ...protocols],
+  experiments: [...pure, ...protocols, "sim"],
   dashboard: ["sim", "experiments", "agent"],
-  hearsay: [...pure, "protocol", "node", "agent", "features", "sim", "experiments"],
+  hearsay: [...pure, ...protocols, "node", "agent", "features", "fleet", "sim", "experiments"],
 };
 
-const layerOf = (path: string) => (/^features\/[^/]+\/protocol\//.test(path) ? "protocol" : path.split("/")[0]!);
-const featureOf = (path: string) => /^features\/([^/]+)\//.exec(path)?.[1];
+const packageOf = (path: string) => path.split("/")[0]!;
+const layerOf = (path: string) =>
+  packageOf(path) + (/^(features|fleet)\/[^/]+\/protocol\//.test(path) ? "/protocol" : "");
+const featureOf = (path: string) => /^(?:features|fleet)\/([^/]+)\//.exec(path)?.[1];
 const imports = allSources.flatMap(({ path, imports }) =>
   imports.flatMap(({ file }) => (file ? [{ from: path, to: file }] : [])),
 );
@@ -62,7 +68,8 @@ describe("import cycles", () => {
 });
 
 test.each(features)("the README of %s names the features that it imports", (name) => {
-  const readme = readFileSync(new URL(`../../packages/features/src/${name}/README.md`, import.meta.url), "utf8");
+  const home = packageOf(allSources.find(({ path }) => featureOf(path) === name)!.path);
+  const readme = readFileSync(new URL(`../../packages/${home}/src/${name}/README.md`, import.meta.url), "utf8");
   const named = [.../^Depends on .*/m.exec(readme)![0].matchAll(/\[([\w-]+)\]/g)].map(([, other]) => other);
   expect(named.sort()).toEqual((graphOf(featureOf).get(name) ?? []).sort());
 });
@@ -142,7 +149,7 @@ describe("names of features", () => {
       "texts that use the docs' words for the data of all extensions",
     ],
     [
-      /^features\/(state\/(agent\/part|node\/state-(file|tables))|levels\/node\/handover)\.ts/,
+      /^(features\/state\/(agent\/part|node\/state-(file|tables))|fleet\/levels\/node\/handover)\.ts/,
       /^(and counters|aggregates|channels)/,
       "texts that list what one option, file or handoff covers",
     ],
@@ -153,7 +160,7 @@ describe("names of features", () => {
     ],
     [/^mesh\/(extension|connection-table|connections\/link)\.ts/, /^process id/, "a connection belongs to one process"],
     [/^(core|serf|wire)\//, /^process id/, "claims and leaves name their process"],
-    [/^features\/levels\//, /^aggregate/, "the reports of a zone have a field for summaries of aggregates"],
+    [/^fleet\/levels\//, /^aggregate/, "the reports of a zone have a field for summaries of aggregates"],
     [/^node\/log\/diagnostics\.ts/, /^channel/, "`node:diagnostics_channel`"],
     [/^node\/network\/free-buffer\.ts/, /^channel/, "`MessageChannel`"],
   ];

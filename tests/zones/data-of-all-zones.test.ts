@@ -1,9 +1,9 @@
 /** Data of all zones within one zone: how a leaving member hands them over. Several zones are in `sim/src/wide-state.slow.test.ts`. */
 import { Rng } from "@hearsay/core";
 import type { ChannelEvent } from "@hearsay/features/channels/protocol/channels";
-import { channelsIn, dataIn, type WideData } from "@hearsay/features/levels/protocol/testing/scope-calls";
+import { channelsIn, dataIn, type WideData } from "@hearsay/fleet/levels/protocol/testing/scope-calls";
 import { beforeEach, expect, test } from "vitest";
-import { Levels } from "../../packages/features/src/levels/protocol/levels.ts";
+import { Levels } from "../../packages/fleet/src/levels/protocol/levels.ts";
 import { Network } from "../machine-network.ts";
 
 const value = Uint8Array.of(1, 2);

@@ -1,11 +1,11 @@
 /** The agent's functions with all features of the `hearsay` command. */
 import type { DetectorsConfig } from "../../features/src/detectors/agent/part.ts";
-import type { DevicesConfig } from "../../features/src/devices/agent/part.ts";
-import type { FilesConfig } from "../../features/src/files/agent/part.ts";
 import type { IdentityConfig } from "../../features/src/identity/agent/part.ts";
-import type { LevelsConfig } from "../../features/src/levels/agent/part.ts";
-import type { RolloutsConfig } from "../../features/src/rollouts/agent/part.ts";
 import type { StateConfig } from "../../features/src/state/agent/part.ts";
+import type { DevicesConfig } from "../../fleet/src/devices/agent/part.ts";
+import type { FilesConfig } from "../../fleet/src/files/agent/part.ts";
+import type { LevelsConfig } from "../../fleet/src/levels/agent/part.ts";
+import type { RolloutsConfig } from "../../fleet/src/rollouts/agent/part.ts";
 import { commands, program } from "../../hearsay/src/command-line.ts";
 import { loadOperations, loadParts } from "../src/agent/feature.ts";
 import { validate as validateWith } from "../src/agent/validate.ts";

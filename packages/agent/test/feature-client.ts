@@ -1,16 +1,16 @@
 /** An RPC client with short forms of the features' calls, for tests. */
 
 import type { MsgpackInput } from "@hearsay/wire";
-import { AGGREGATE_OPERATIONS } from "../../features/src/aggregates/operations.ts";
 import type { SavedPosition } from "../../features/src/channels/node/channel-api.ts";
 import { CHANNEL_OPERATIONS } from "../../features/src/channels/operations.ts";
 import { COUNTER_OPERATIONS } from "../../features/src/counters/operations.ts";
-import { readContent, sendFile } from "../../features/src/files/cli/transfer.ts";
-import { FILE_OPERATIONS } from "../../features/src/files/operations.ts";
 import { allEntries } from "../../features/src/state/cli/list.ts";
 import type { StateChoice } from "../../features/src/state/cli/place.ts";
 import type { StateValue } from "../../features/src/state/node/state-api.ts";
 import { STATE_OPERATIONS } from "../../features/src/state/operations.ts";
+import { AGGREGATE_OPERATIONS } from "../../fleet/src/aggregates/operations.ts";
+import { readContent, sendFile } from "../../fleet/src/files/cli/transfer.ts";
+import { FILE_OPERATIONS } from "../../fleet/src/files/operations.ts";
 import type { Operation } from "../src/operations/operation.ts";
 import { RpcClient, type RpcClientOptions } from "../src/rpc/client/client.ts";
 import { encode } from "../src/rpc/messages.ts";

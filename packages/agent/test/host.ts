@@ -9,7 +9,7 @@ import type {
   MetricsOptions,
   UserEvent,
 } from "hearsay";
-import { AgentAggregates } from "../../features/src/aggregates/agent/agent-aggregates.ts";
+import { AgentAggregates } from "../../fleet/src/aggregates/agent/agent-aggregates.ts";
 import { statGroups } from "../src/agent/stats.ts";
 import type { AgentEvent, MemberEventKind } from "../src/agent-event.ts";
 import { HealthWatch } from "../src/health/health-watch.ts";

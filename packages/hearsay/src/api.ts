@@ -1,18 +1,18 @@
 /** The public types of a node, composed of the types of the frame and of each feature. `createNode` returns a `HearsayNode`. */
 
-import type { AggregateApi } from "@hearsay/features/aggregates/node/aggregate-api";
 import type { ChannelApi, ChannelNodeOptions, TypedChannels } from "@hearsay/features/channels/node/channel-api";
 import type { CounterApi } from "@hearsay/features/counters/node/counter-api";
 import type { DetectorOptions, PhiApi } from "@hearsay/features/detectors/node/detector-api";
-import type { GatewayOptions } from "@hearsay/features/devices/node/device-api";
-import type { FileApi, FileEvents, FileNodeOptions } from "@hearsay/features/files/node/file-api";
 import type { IdentityApi, IdentityOptions } from "@hearsay/features/identity/node/identity-api";
-import type { LevelsApi, LevelsEvents, LevelsNodeOptions } from "@hearsay/features/levels/node/levels-api";
 import type { ProcessEvents } from "@hearsay/features/processes/node/feature";
 import type { RequestApi, TypedRequests } from "@hearsay/features/requests/node/request-api";
 import type { RingApi, TypedRing } from "@hearsay/features/ring/node/ring-api";
-import type { RolloutApi, RolloutNodeOptions } from "@hearsay/features/rollouts/node/rollout-api";
 import type { KeysApi, KeysOptions, StateEvents } from "@hearsay/features/state/node/state-api";
+import type { AggregateApi } from "@hearsay/fleet/aggregates/node/aggregate-api";
+import type { GatewayOptions } from "@hearsay/fleet/devices/node/device-api";
+import type { FileApi, FileEvents, FileNodeOptions } from "@hearsay/fleet/files/node/file-api";
+import type { LevelsApi, LevelsEvents, LevelsNodeOptions } from "@hearsay/fleet/levels/node/levels-api";
+import type { RolloutApi, RolloutNodeOptions } from "@hearsay/fleet/rollouts/node/rollout-api";
 import type { BaseEventMap, BaseNode } from "@hearsay/node/api/api";
 import type { BaseOptions } from "@hearsay/node/api/options-api";
 

@@ -1,6 +1,5 @@
 /** The published package: the public API of a node. The parts of which `api.ts` composes it are not exported. */
 
-export type { Aggregate, AggregateOptions, AggregateReading } from "@hearsay/features/aggregates/node/aggregate-api";
 export type {
   Channel,
   ChannelMessage,
@@ -12,22 +11,7 @@ export type {
   TypedChannel,
 } from "@hearsay/features/channels/node/channel-api";
 export type { Counter } from "@hearsay/features/counters/node/counter-api";
-export type {
-  Device,
-  DeviceEventMap,
-  DevicePower,
-  DeviceStats,
-} from "@hearsay/features/devices/node/device-api";
-export type {
-  FetchOptions,
-  FileApi,
-  FileOptions,
-  PoolFile,
-  PublishOptions,
-  RemoveOptions,
-} from "@hearsay/features/files/node/file-api";
 export type { IdentityInfo, KnownMemberKey, NodeIdentity } from "@hearsay/features/identity/node/identity-api";
-export type { LevelsOptions, RemoteMember, ZoneOverview } from "@hearsay/features/levels/node/levels-api";
 export type {
   HandlerRegistration,
   RequestContext,
@@ -36,20 +20,6 @@ export type {
   TypedHandler,
 } from "@hearsay/features/requests/node/request-api";
 export type { Ring, RingChange, RingEventMap, RingRelease, TypedRing } from "@hearsay/features/ring/node/ring-api";
-export { createDevice } from "@hearsay/features/rollouts/node/create-device";
-export type {
-  DeviceOptions,
-  DeviceOverview,
-  RolloutApi,
-  RolloutDevices,
-  RolloutFindings,
-  RolloutOptions,
-  RolloutPart,
-  RolloutPhase,
-  RolloutStartOptions,
-  RolloutStatus,
-  Rollouts,
-} from "@hearsay/features/rollouts/node/rollout-api";
 export type {
   JsonShape,
   JsonValue,
@@ -68,6 +38,36 @@ export type {
   WatchOptions,
   WriteValue,
 } from "@hearsay/features/state/node/state-api";
+export type { Aggregate, AggregateOptions, AggregateReading } from "@hearsay/fleet/aggregates/node/aggregate-api";
+export type {
+  Device,
+  DeviceEventMap,
+  DevicePower,
+  DeviceStats,
+} from "@hearsay/fleet/devices/node/device-api";
+export type {
+  FetchOptions,
+  FileApi,
+  FileOptions,
+  PoolFile,
+  PublishOptions,
+  RemoveOptions,
+} from "@hearsay/fleet/files/node/file-api";
+export type { LevelsOptions, RemoteMember, ZoneOverview } from "@hearsay/fleet/levels/node/levels-api";
+export { createDevice } from "@hearsay/fleet/rollouts/node/create-device";
+export type {
+  DeviceOptions,
+  DeviceOverview,
+  RolloutApi,
+  RolloutDevices,
+  RolloutFindings,
+  RolloutOptions,
+  RolloutPart,
+  RolloutPhase,
+  RolloutStartOptions,
+  RolloutStatus,
+  Rollouts,
+} from "@hearsay/fleet/rollouts/node/rollout-api";
 export type {
   CallOptions,
   Conflict,

@@ -4,9 +4,9 @@ import { idOf, TreeEncoder } from "@hearsay/features/broadcast-tree/protocol/mes
 import { encodeReports } from "@hearsay/features/detectors/protocol/crash/messages";
 import { encodeEcho, encodeRecords } from "@hearsay/features/detectors/protocol/cut/messages";
 import { encodeClaimMessage } from "@hearsay/features/identity/protocol/messages";
-import { encodeNotice, encodeSummary } from "@hearsay/features/levels/protocol/messages";
-import { encodeRemoteQuery, encodeRemoteResponse } from "@hearsay/features/levels/protocol/query-messages";
 import { clockQuestion, encodeClockNotice } from "@hearsay/features/state/protocol/clock-notice";
+import { encodeNotice, encodeSummary } from "@hearsay/fleet/levels/protocol/messages";
+import { encodeRemoteQuery, encodeRemoteResponse } from "@hearsay/fleet/levels/protocol/query-messages";
 import { expect, test } from "vitest";
 import { Sealer } from "./envelope.ts";
 

@@ -10,7 +10,7 @@ import { expect, test } from "vitest";
 const page = (name: string) => readFileSync(new URL(`../../../docs/${name}`, import.meta.url), "utf8");
 const source = (name: string) => readFileSync(new URL(name, import.meta.url), "utf8");
 /** The sources of the public types: those of the frame and of all features. */
-const types = ["./api/", "../../features/src/"]
+const types = ["./api/", "../../features/src/", "../../fleet/src/"]
   .flatMap((folder) =>
     readdirSync(new URL(folder, import.meta.url), { recursive: true }).map((name) => `${folder}${name}`),
   )

@@ -3,18 +3,18 @@
  * it gets no new members, and no other part of the source uses it. `hearsay/testing` runs whole nodes with the public API.
  */
 import type { Endpoint } from "@hearsay/core";
-import type { AggregateSettings } from "@hearsay/features/aggregates/protocol/aggregate-config";
-import { AggregatesExtension } from "@hearsay/features/aggregates/protocol/extension";
 import type { ChannelPosition } from "@hearsay/features/channels/protocol/common/types";
 import { ChannelsExtension } from "@hearsay/features/channels/protocol/extension";
 import { Counters } from "@hearsay/features/counters/protocol/extension";
 import { CrashExtension } from "@hearsay/features/detectors/protocol/crash/extension";
 import { DampingExtension } from "@hearsay/features/detectors/protocol/extension";
 import { PhiExtension } from "@hearsay/features/detectors/protocol/phi/extension";
-import { FileStreams } from "@hearsay/features/files/protocol/extension";
 import { Identity } from "@hearsay/features/identity/protocol/extension";
-import { LevelsPort } from "@hearsay/features/levels/protocol/extension";
 import { StateExtension } from "@hearsay/features/state/protocol/extension";
+import type { AggregateSettings } from "@hearsay/fleet/aggregates/protocol/aggregate-config";
+import { AggregatesExtension } from "@hearsay/fleet/aggregates/protocol/extension";
+import { FileStreams } from "@hearsay/fleet/files/protocol/extension";
+import { LevelsPort } from "@hearsay/fleet/levels/protocol/extension";
 import { Capability } from "@hearsay/mesh/capabilities";
 import type { ExtensionClass } from "@hearsay/mesh/extension";
 import type { SerfMember, SerfOptions, Tags } from "@hearsay/serf";

@@ -1,7 +1,7 @@
 /** Channels of all zones, with simulated zones and bridges. */
 
 import type { ChannelEvent } from "@hearsay/features/channels/protocol/channels";
-import { channelsIn } from "@hearsay/features/levels/protocol/testing/scope-calls";
+import { channelsIn } from "@hearsay/fleet/levels/protocol/testing/scope-calls";
 import { expect, test } from "vitest";
 import { type LevelsMember, LevelsPool, type LevelsPoolOptions } from "./pools/levels-pool.ts";
 

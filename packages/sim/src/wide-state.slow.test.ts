@@ -1,8 +1,8 @@
 /** Shared keys and counters of all zones, with simulated zones and bridges. */
 
 import { Counters } from "@hearsay/features/counters/protocol/extension";
-import { dataIn } from "@hearsay/features/levels/protocol/testing/scope-calls";
 import { StateExtension } from "@hearsay/features/state/protocol/extension";
+import { dataIn } from "@hearsay/fleet/levels/protocol/testing/scope-calls";
 import { expect, test } from "vitest";
 import { type LevelsMember, LevelsPool, type LevelsPoolOptions } from "./pools/levels-pool.ts";
 

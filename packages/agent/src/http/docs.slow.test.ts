@@ -23,7 +23,7 @@ test("the linked reference has each route with its summary, and no others", () =
 });
 
 test("the page has each error code with its status", () => {
-  const sources = ["..", "../../../features/src"].flatMap((top) =>
+  const sources = ["..", "../../../features/src", "../../../fleet/src"].flatMap((top) =>
     readdirSync(join(folder, top), { recursive: true, encoding: "utf8" })
       .filter((name) => /(?<!\.test)\.ts$/.test(name))
       .map((name) => join(folder, top, name)),

@@ -1,7 +1,7 @@
 /** Answers of newer, older and broken agents, as the client reads them. */
 
-import { FILE_OPERATIONS } from "@hearsay/features/files/operations";
 import { IDENTITY_OPERATIONS } from "@hearsay/features/identity/operations";
+import { FILE_OPERATIONS } from "@hearsay/fleet/files/operations";
 import type { MsgpackInput } from "@hearsay/wire";
 import { expect, test } from "vitest";
 import { memberRecord } from "../../test/members.ts";

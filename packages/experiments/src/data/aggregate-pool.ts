@@ -4,8 +4,8 @@
  * after a while.
  */
 import { Rng } from "@hearsay/core";
-import type { AggregateEstimate, AggregateSettings } from "@hearsay/features/aggregates/protocol/aggregate-config";
-import { Aggregates } from "@hearsay/features/aggregates/protocol/aggregates";
+import type { AggregateEstimate, AggregateSettings } from "@hearsay/fleet/aggregates/protocol/aggregate-config";
+import { Aggregates } from "@hearsay/fleet/aggregates/protocol/aggregates";
 import type { SimNode } from "@hearsay/sim/world/sim-node";
 import { World } from "@hearsay/sim/world/world";
 import { nameOf, SharedMemberList, TransportAdapter } from "../tools/transport-adapter.ts";

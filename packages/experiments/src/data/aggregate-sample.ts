@@ -1,5 +1,5 @@
 /** Errors of a pool's estimates at one moment. */
-import type { AggregateEstimate } from "@hearsay/features/aggregates/protocol/aggregate-config";
+import type { AggregateEstimate } from "@hearsay/fleet/aggregates/protocol/aggregate-config";
 import type { AggregatePool, Truth } from "./aggregate-pool.ts";
 
 /** Errors relative to the true value. `worst` is the largest error of any member. */

@@ -1,4 +1,4 @@
-import { Aggregates } from "@hearsay/features/aggregates/protocol/aggregates";
+import { Aggregates } from "@hearsay/fleet/aggregates/protocol/aggregates";
 import { runWhole, type Settings, settingsOf } from "@hearsay/sim/report/experiment";
 import { Report } from "@hearsay/sim/report/report";
 import { cellText } from "@hearsay/sim/report/report-text";

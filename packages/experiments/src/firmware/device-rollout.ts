@@ -1,14 +1,14 @@
 /**
- * A staged roll-out to a fleet of devices, with the decisions of `features/rollouts`. A device learns of its version when it checks in
+ * A staged roll-out to a fleet of devices, with the decisions of `fleet/rollouts`. A device learns of its version when it checks in
  * at the gateway. It then fetches the image, installs it, and reports at once.
  */
 
 import type { Rng } from "@hearsay/core";
-import { GateWatch, type StageCount } from "@hearsay/features/rollouts/protocol/gate";
-import { type Report, wantedVersion } from "@hearsay/features/rollouts/protocol/member";
-import type { Marks, Plan } from "@hearsay/features/rollouts/protocol/plan";
-import { shareOf } from "@hearsay/features/rollouts/protocol/share";
-import { cutoffOf } from "@hearsay/features/rollouts/protocol/stage";
+import { GateWatch, type StageCount } from "@hearsay/fleet/rollouts/protocol/gate";
+import { type Report, wantedVersion } from "@hearsay/fleet/rollouts/protocol/member";
+import type { Marks, Plan } from "@hearsay/fleet/rollouts/protocol/plan";
+import { shareOf } from "@hearsay/fleet/rollouts/protocol/share";
+import { cutoffOf } from "@hearsay/fleet/rollouts/protocol/stage";
 import { Fleet, type FleetOptions } from "./fleet.ts";
 
 export interface DeviceRolloutOptions extends FleetOptions {

@@ -4,7 +4,7 @@
  */
 
 import { Rng } from "@hearsay/core";
-import { isStages } from "@hearsay/features/rollouts/protocol/plan";
+import { isStages } from "@hearsay/fleet/rollouts/protocol/plan";
 import { type Experiment, type Progress, SettingError, type Settings } from "@hearsay/sim/report/experiment";
 import type { Plot, Report, Table } from "@hearsay/sim/report/report";
 import { mean, worst } from "../tools/quantile.ts";

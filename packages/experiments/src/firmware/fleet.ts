@@ -1,5 +1,5 @@
 /**
- * Distribution of a file to many devices that sleep most of the time: a model of `features/devices` with its chunk selection. A sleeping
+ * Distribution of a file to many devices that sleep most of the time: a model of `fleet/devices` with its chunk selection. A sleeping
  * device costs nothing but its memory, and no object is made for a transfer, so that one process holds 100,000 devices.
  * `tests/rollouts/firmware-model.full.test.ts` holds the model against real devices.
  *
@@ -9,9 +9,9 @@
  */
 
 import type { Rng } from "@hearsay/core";
-import { chooseChunk } from "@hearsay/features/files/protocol/choose-chunk";
-import { addChunk, allChunks, chunkSetBytes, deleteChunk } from "@hearsay/features/files/protocol/chunk-set";
-import { chunkBytesFor, chunkCount, chunkLength } from "@hearsay/features/files/protocol/manifest";
+import { chooseChunk } from "@hearsay/fleet/files/protocol/choose-chunk";
+import { addChunk, allChunks, chunkSetBytes, deleteChunk } from "@hearsay/fleet/files/protocol/chunk-set";
+import { chunkBytesFor, chunkCount, chunkLength } from "@hearsay/fleet/files/protocol/manifest";
 import { WakeQueue } from "@hearsay/sim/world/wake-queue";
 import { maxUploads, Publisher } from "./publisher.ts";
 

@@ -1,7 +1,7 @@
 /** The gateway of a fleet as the source of a file, with the rules of `DeviceUploads` and the default of `files.maxUploads`. */
 
 import type { Rng } from "@hearsay/core";
-import { ChunkSource } from "@hearsay/features/devices/protocol/chunk-source";
+import { ChunkSource } from "@hearsay/fleet/devices/protocol/chunk-source";
 
 /** Time until a chunk is offered again to devices that can get it from others: ms. */
 const pauseMs = 60_000;

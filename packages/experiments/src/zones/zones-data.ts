@@ -1,8 +1,9 @@
 /** The traffic between zones of replicated data, and the times until all members have a change. Part of the experiment `zones`. */
-import { AggregatesExtension } from "@hearsay/features/aggregates/protocol/extension";
+
 import { ChannelsExtension } from "@hearsay/features/channels/protocol/extension";
 import { Counters } from "@hearsay/features/counters/protocol/extension";
 import { StateExtension } from "@hearsay/features/state/protocol/extension";
+import { AggregatesExtension } from "@hearsay/fleet/aggregates/protocol/extension";
 import { type ExtendedPool, runIn } from "@hearsay/sim/pools/extended-pool";
 import { advance, advanceUntil, type Progress } from "@hearsay/sim/report/experiment";
 import type { Report } from "@hearsay/sim/report/report";

@@ -1,8 +1,8 @@
 /** `createTestPool`: nodes with the public API, on a simulated network in virtual time. */
 
 import { type Endpoint, Rng } from "@hearsay/core";
-import type { Device } from "@hearsay/features/devices/node/device-api";
-import { createDeviceOn } from "@hearsay/features/rollouts/node/create-device";
+import type { Device } from "@hearsay/fleet/devices/node/device-api";
+import { createDeviceOn } from "@hearsay/fleet/rollouts/node/create-device";
 import { NodeError, optionError } from "@hearsay/node/api/errors";
 import type { Binding } from "@hearsay/node/network/binding";
 import { checkNames, checkSetting } from "@hearsay/node/options/option-checks";

@@ -25,7 +25,7 @@ const state = union("../../../features/src/state/protocol/types.ts", "StateDropR
   (reason) => `state: ${reason}`,
 );
 const aggregates = ["stats", "#closedCounts"].flatMap((field) =>
-  counted("../../../features/src/aggregates/protocol/aggregates.ts", new RegExp(`readonly ${field} = \\{(.*?)\\}`)).map(
+  counted("../../../fleet/src/aggregates/protocol/aggregates.ts", new RegExp(`readonly ${field} = \\{(.*?)\\}`)).map(
     (word) => `aggregates: ${word}`,
   ),
 );
@@ -40,7 +40,7 @@ const normal = new Set(
   extension-stranger`.split(/\s+/),
 );
 
-const levels = union("../../../features/src/levels/protocol/types.ts", "LevelsDropReason").map(
+const levels = union("../../../fleet/src/levels/protocol/types.ts", "LevelsDropReason").map(
   (reason) => `levels: ${reason}`,
 );
 

@@ -1,6 +1,6 @@
 /** Tests the arguments of a node's methods: what is accepted, and the message for what is refused. */
 
-import { checkFetch, checkPublish, checkRemove } from "@hearsay/features/files/node/file-checks";
+import { checkFetch, checkPublish, checkRemove } from "@hearsay/fleet/files/node/file-checks";
 import { expect, test } from "vitest";
 import { plainText, resultText, shorten } from "../testing/plain-text.ts";
 import {

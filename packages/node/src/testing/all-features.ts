@@ -2,12 +2,12 @@
 
 import type { WithChannels } from "@hearsay/features/channels/node/channel-tables";
 import type { WithDetectors } from "@hearsay/features/detectors/node/detector-tables";
-import type { WithDevices } from "@hearsay/features/devices/node/device-tables";
-import type { WithFiles } from "@hearsay/features/files/node/file-tables";
 import type { WithIdentity } from "@hearsay/features/identity/node/identity-options";
-import type { WithLevels } from "@hearsay/features/levels/node/levels-tables";
-import type { WithRollouts } from "@hearsay/features/rollouts/node/rollout-tables";
 import type { WithState } from "@hearsay/features/state/node/state-options";
+import type { WithDevices } from "@hearsay/fleet/devices/node/device-tables";
+import type { WithFiles } from "@hearsay/fleet/files/node/file-tables";
+import type { WithLevels } from "@hearsay/fleet/levels/node/levels-tables";
+import type { WithRollouts } from "@hearsay/fleet/rollouts/node/rollout-tables";
 import type { NodeOptions } from "hearsay/api";
 import { features } from "hearsay/features";
 import type { NodeSettings } from "../api/settings.ts";

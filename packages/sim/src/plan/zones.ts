@@ -105,7 +105,7 @@ export function regionsGroup({ regions }: PlanInputs, plan: RegionsPlan): Figure
     formula,
     source,
   });
-  const levels = "features/src/levels";
+  const levels = "fleet/src/levels";
   const peers = "core/src/peer-choice.ts";
   return {
     key: "regions",
@@ -119,7 +119,7 @@ export function regionsGroup({ regions }: PlanInputs, plan: RegionsPlan): Figure
 
 export function zonesGroup({ zones }: PlanInputs, plan: ZonesPlan): FigureGroup {
   const source = "core/src/peer-choice.ts";
-  const levels = "features/src/levels";
+  const levels = "fleet/src/levels";
   const figure = (key: keyof ZonesPlan, title: string, unit: Figure["unit"], formula: string, from = source) => ({
     key,
     title,

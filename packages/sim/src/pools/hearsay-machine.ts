@@ -1,6 +1,5 @@
 /** The machine of a simulated Hearsay node: Serf with the extensions of all features. */
 
-import { aggregatesExtension } from "@hearsay/features/aggregates/protocol/extension";
 import { treeExtension } from "@hearsay/features/broadcast-tree/protocol/extension";
 import { newsExtension } from "@hearsay/features/broadcast-tree/protocol/member-news";
 import type { ChannelEvent, ChannelSettings } from "@hearsay/features/channels/protocol/channels";
@@ -14,15 +13,16 @@ import {
 } from "@hearsay/features/detectors/protocol/extension";
 import type { DampingSettings } from "@hearsay/features/detectors/protocol/flap-damping";
 import { heartbeatDefaults, usesPhiFromStart } from "@hearsay/features/detectors/protocol/phi/heartbeats";
-import { type DeviceRequestEvent, devicesExtension } from "@hearsay/features/devices/protocol/extension";
 import { DialBack } from "@hearsay/features/dial-back/protocol/extension";
-import { type FileStreamEvent, filesExtension } from "@hearsay/features/files/protocol/extension";
 import { identityExtension } from "@hearsay/features/identity/protocol/extension";
 import type { IdentityEvent, IdentitySettings } from "@hearsay/features/identity/protocol/types";
-import { type LevelsPortEvent, levelsExtension } from "@hearsay/features/levels/protocol/extension";
 import { Processes } from "@hearsay/features/processes/protocol/extension";
 import type { StateConfig } from "@hearsay/features/state/protocol/config/config";
 import { type StateExtensionEvent, stateExtension } from "@hearsay/features/state/protocol/extension";
+import { aggregatesExtension } from "@hearsay/fleet/aggregates/protocol/extension";
+import { type DeviceRequestEvent, devicesExtension } from "@hearsay/fleet/devices/protocol/extension";
+import { type FileStreamEvent, filesExtension } from "@hearsay/fleet/files/protocol/extension";
+import { type LevelsPortEvent, levelsExtension } from "@hearsay/fleet/levels/protocol/extension";
 import { Capability, requiredLetters, signingLetters, withCapabilities } from "@hearsay/mesh/capabilities";
 import { ExtendedSerf } from "@hearsay/mesh/extended-serf";
 import type { ExtensionFactory } from "@hearsay/mesh/extension";

@@ -1,4 +1,4 @@
-import { AggregatesExtension } from "@hearsay/features/aggregates/protocol/extension";
+import { AggregatesExtension } from "@hearsay/fleet/aggregates/protocol/extension";
 import { expect, test } from "vitest";
 import { runIn } from "./extended-pool.ts";
 import { type LevelsMember, LevelsPool, type LevelsPoolOptions } from "./levels-pool.ts";

@@ -3,11 +3,11 @@
  * `Levels` as real nodes. This class is their driver.
  */
 import { addressText, type Endpoint, lanConfig, type Member, Rng, type SwimConfig } from "@hearsay/core";
-import { Levels } from "@hearsay/features/levels/protocol/levels";
-import { rankOf, senderKeyOf } from "@hearsay/features/levels/protocol/ranking";
-import type { LevelsEvent, LevelsOptions, UpperRequest } from "@hearsay/features/levels/protocol/types";
 import { encodeOwners } from "@hearsay/features/state/protocol/codec/encode";
 import { StateExtension } from "@hearsay/features/state/protocol/extension";
+import { Levels } from "@hearsay/fleet/levels/protocol/levels";
+import { rankOf, senderKeyOf } from "@hearsay/fleet/levels/protocol/ranking";
+import type { LevelsEvent, LevelsOptions, UpperRequest } from "@hearsay/fleet/levels/protocol/types";
 import type { SerfOptions, SerfUserEvent, Tags } from "@hearsay/serf";
 import { NodeEndpoint } from "../world/node-endpoint.ts";
 import { World, type WorldOptions } from "../world/world.ts";

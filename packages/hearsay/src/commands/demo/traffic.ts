@@ -1,9 +1,9 @@
 /** The work of the demo's agents, so that the dashboard has data to show: keys, a counter, an aggregate, a channel and user events. */
 import type { RpcClient } from "@hearsay/agent/rpc/client/client";
-import { AGGREGATE_OPERATIONS } from "@hearsay/features/aggregates/operations";
 import { CHANNEL_OPERATIONS } from "@hearsay/features/channels/operations";
 import { COUNTER_OPERATIONS } from "@hearsay/features/counters/operations";
 import { STATE_OPERATIONS } from "@hearsay/features/state/operations";
+import { AGGREGATE_OPERATIONS } from "@hearsay/fleet/aggregates/operations";
 
 /** The work of one agent in one second. @param index of the agent @param second counts from 0 for each of its processes */
 export async function work(rpc: RpcClient, index: number, second: number): Promise<void> {

@@ -1,0 +1,31 @@
+/** Aggregates in a node. */
+
+import { withState } from "@hearsay/features/state/node/state-errors";
+import type { ApiPart, Feature } from "@hearsay/node/feature";
+import { checkScope, requireScope } from "@hearsay/node/options/call-checks";
+import { aggregatesExtension } from "../protocol/extension.ts";
+import type { AggregateApi } from "./aggregate-api.ts";
+import { AggregateCalls, type AggregatePort } from "./aggregate-calls.ts";
+import { aggregateTables } from "./aggregate-tables.ts";
+import { OpenAggregates } from "./open-aggregates.ts";
+
+export const aggregatesFeature: Feature<AggregateCalls | undefined, AggregatePort | undefined> = {
+  ...aggregateTables,
+  name: "aggregates",
+  extensions: ({ isExtended }) => (isExtended ? [aggregatesExtension] : []),
+  open: (host) => (host.settings.isExtended ? new AggregateCalls(host) : undefined),
+  mirror: () => import("./mirror.ts"),
+  api({ settings }, port): ApiPart<AggregateApi> {
+    const aggregates = port && new OpenAggregates(port);
+    return {
+      members: {
+        aggregate(name, source, options) {
+          requireScope(checkScope(options?.scope), settings.place);
+          return withState(aggregates).open(name, source, options);
+        },
+        aggregates: () => withState(aggregates).names(),
+      },
+      end: () => aggregates?.end(),
+    };
+  },
+};

@@ -1,0 +1,20 @@
+/** A node as a gateway for devices. */
+
+import { stateFeature } from "@hearsay/features/state/node/feature";
+import type { NodeSettings } from "@hearsay/node/api/settings";
+import type { Feature, Host } from "@hearsay/node/feature";
+import { filesFeature } from "../../files/node/feature.ts";
+import { devicesExtension } from "../protocol/extension.ts";
+import { DeviceCalls } from "./device-calls.ts";
+import { deviceTables, type WithDevices } from "./device-tables.ts";
+
+export const devicesFeature: Feature<DeviceCalls | undefined> = {
+  ...deviceTables,
+  name: "devices",
+  preload: () => [import("./gateway.ts"), import("./running-device.ts")],
+  extensions: ({ devices }: NodeSettings & WithDevices) => (devices ? [devicesExtension] : []),
+  open: (host: Host<WithDevices>) =>
+    host.settings.devices
+      ? new DeviceCalls({ ...host, files: host.service(filesFeature)!, state: host.service(stateFeature)! })
+      : undefined,
+};

@@ -1,0 +1,169 @@
+/** A member that answers devices: it names gateways and other devices to them, and sends them files. */
+
+import { type Endpoint, emptyBytes, formatEndpoint, Rng } from "@hearsay/core";
+import { filePrefix } from "@hearsay/features/state/node/reserved-keys";
+import type { StatePort } from "@hearsay/features/state/node/state-port";
+import { Capability } from "@hearsay/mesh/capabilities";
+import type { ExtendedSerf } from "@hearsay/mesh/extended-serf";
+import type { Logger } from "@hearsay/node/api/api";
+import { ConditionLog } from "@hearsay/node/log/condition-log";
+import type { Platform } from "@hearsay/node/platform/platform";
+import type { CommandRunner } from "@hearsay/node/serf-calls";
+import { crc32 } from "@hearsay/wire";
+import type { FileCalls } from "../../files/node/file-calls.ts";
+import { DeviceTable } from "../protocol/device-table.ts";
+import type { DeviceRequestEvent } from "../protocol/extension.ts";
+import {
+  type DeviceRequest,
+  type DeviceSender,
+  decodeDeviceRequest,
+  encodeGreetingReply,
+} from "../protocol/messages.ts";
+import { DeviceUploads, filesReply } from "./device-uploads.ts";
+import type { GatewayDuty, MakeGatewayDuty } from "./duties.ts";
+import { homeGateway } from "./home-gateway.ts";
+import { SharedNames } from "./shared-names.ts";
+
+export interface GatewayContext {
+  readonly machine: ExtendedSerf;
+  readonly commands: CommandRunner;
+  readonly platform: Platform;
+  readonly files: FileCalls;
+  readonly state: StatePort;
+  readonly logger: Logger | undefined;
+  /** False while this node has not found its pool. */
+  readonly hasJoined: () => boolean;
+}
+
+/** Other gateways, and devices that are awake, in a reply to a greeting. */
+const gatewaysNamed = 3;
+const devicesNamed = 8;
+/** Time for which the checksum of the published files is kept: ms. */
+const checksumMs = 1000;
+
+export class DeviceGateway {
+  readonly #context: GatewayContext;
+  readonly #rng: Rng;
+  readonly #table: DeviceTable;
+  readonly #duty: GatewayDuty | undefined;
+  readonly #conditions: ConditionLog;
+  readonly #names = new SharedNames();
+  #uploads: DeviceUploads | undefined;
+  #checksum = { value: 0, at: Number.NEGATIVE_INFINITY };
+
+  constructor(context: GatewayContext, makeDuty: MakeGatewayDuty | undefined) {
+    this.#context = context;
+    this.#rng = new Rng(context.platform.newRng().uint32());
+    this.#table = new DeviceTable(this.#rng);
+    this.#conditions = new ConditionLog(context.logger, () => this.#now);
+    this.#duty = makeDuty?.(() => this.#gateways());
+  }
+
+  onRequest({ id, from, body }: DeviceRequestEvent): void {
+    const { commands, machine } = this.#context;
+    if (commands.closed) return;
+    const now = this.#now;
+    const decoded = decodeDeviceRequest(body, now);
+    if (decoded === undefined) {
+      commands.run(() => {
+        machine.scope.answer(id, undefined);
+        machine.scope.drop("extension-malformed", from);
+      });
+      return;
+    }
+    const { sender, request } = decoded;
+    const place = { address: from.address, port: sender.port };
+    if (sender.port > 0) this.#table.set(place, sender.schedule, now);
+    this.#answer(id, sender, place, request).catch((error: unknown) => {
+      if (commands.closed) return;
+      const problem = error instanceof Error ? error.message : String(error);
+      this.#conditions.warn("device-unanswered", problem, { err: error }, `devices get no answer: ${problem}`);
+      void this.#send(id, undefined, emptyBytes);
+    });
+  }
+
+  close(): void {
+    this.#duty?.close();
+  }
+
+  get #now(): number {
+    return this.#context.platform.scheduler.time.now();
+  }
+
+  async #answer(id: number, sender: DeviceSender, place: Endpoint, request: DeviceRequest): Promise<void> {
+    if (request.kind === "greeting") {
+      await this.#send(id, this.#greet(sender, place, request), emptyBytes);
+      return;
+    }
+    // It may not know the published files yet. The device asks another gateway.
+    if (!this.#context.hasJoined()) return this.#send(id, undefined, emptyBytes);
+    const service = await this.#context.files.serve();
+    if (request.kind === "files") {
+      await service.publications.check();
+      await this.#send(id, filesReply(service, this.#filesChecksum(), request.name, request.version), emptyBytes);
+      return;
+    }
+    const peer = place.port > 0 ? formatEndpoint(place) : "";
+    this.#uploads ??= new DeviceUploads(service, (address) => this.#table.isAwake(address, this.#now), this.#rng);
+    this.#uploads.answer(peer, request, (head, data) => this.#send(id, head, data));
+  }
+
+  #greet({ name }: DeviceSender, place: Endpoint, request: Extract<DeviceRequest, { kind: "greeting" }>): Uint8Array {
+    const { machine } = this.#context;
+    const gateways = this.#gateways();
+    const home = homeGateway(name, gateways);
+    const isHome = home === machine.name || request.isHomeSilent;
+    const others = gateways.filter((other) => other !== machine.name && other !== home);
+    const named = home === machine.name ? [] : [home];
+    if (isHome) this.#checkName(name, place.address);
+    else this.#duty?.onGuest(name);
+    while (named.length < gatewaysNamed && others.length > 0) {
+      named.push(others.splice(this.#rng.below(others.length), 1)[0]!);
+    }
+    const peers = named.flatMap((gateway) => {
+      const endpoint = machine.serf.member(gateway)?.endpoint;
+      return endpoint ? [{ endpoint, schedule: undefined }] : [];
+    });
+    return encodeGreetingReply(
+      {
+        isHome,
+        isGateway: true,
+        files: this.#filesChecksum(),
+        orders: (isHome && this.#duty?.onReport(name, request.report)) || emptyBytes,
+        peers: [...peers, ...this.#table.pick(devicesNamed, place, this.#now)],
+      },
+      this.#now,
+    );
+  }
+
+  #checkName(name: string, address: string): void {
+    const addresses = this.#names.note(name, address, this.#now);
+    if (addresses === undefined) return;
+    const text = `several devices have the name ${name}, at ${addresses.join(", ")}, and count as one: delete device.json in the folder of each, or give each its own -name`;
+    this.#conditions.warn("device-name-shared", name, { device: name, addresses }, text);
+  }
+
+  #gateways(): readonly string[] {
+    const { machine } = this.#context;
+    return [machine.name, ...machine.scope.peers.living(Capability.devices)];
+  }
+
+  /** Changes when a file is published or withdrawn, whatever the order of the keys. */
+  #filesChecksum(): number {
+    if (this.#now - this.#checksum.at < checksumMs) return this.#checksum.value;
+    let value = 0;
+    for (const { key, value: manifest } of this.#context.state.sharedEntries()) {
+      if (key.startsWith(filePrefix)) value ^= crc32(manifest);
+    }
+    this.#checksum = { value: value >>> 0, at: this.#now };
+    return this.#checksum.value;
+  }
+
+  #send(id: number, head: Uint8Array | undefined, data: Uint8Array): Promise<void> {
+    const { commands, machine } = this.#context;
+    return new Promise((resolve) => {
+      if (commands.closed) resolve();
+      else commands.run(() => machine.scope.answer(id, head, data, resolve));
+    });
+  }
+}

@@ -1,0 +1,70 @@
+/** The distribution of files in a node. */
+
+import { identityFeature } from "@hearsay/features/identity/node/feature";
+import type { WithIdentity } from "@hearsay/features/identity/node/identity-options";
+import { stateFeature } from "@hearsay/features/state/node/feature";
+import { throwIfAborted, unlessAborted } from "@hearsay/node/api/errors";
+import type { ApiHost, Calls, Feature, Host } from "@hearsay/node/feature";
+import { traced } from "@hearsay/node/log/diagnostics";
+import { requireScope } from "@hearsay/node/options/call-checks";
+import { callOptions } from "@hearsay/node/options/call-options";
+import { levelsFeature } from "../../levels/node/feature.ts";
+import { type FileStreamEvent, filesExtension } from "../protocol/extension.ts";
+import type { FileApi } from "./file-api.ts";
+import { FileCalls } from "./file-calls.ts";
+import { checkFetch, checkPublish, checkRemove } from "./file-checks.ts";
+import { fileTables, type WithFiles } from "./file-tables.ts";
+
+export const filesFeature: Feature<FileCalls, Calls<FileCalls>> = {
+  ...fileTables,
+  name: "files",
+  preload: () => [import("./file-service.ts")],
+  extensions: ({ isExtended }) => (isExtended ? [filesExtension()] : []),
+  open(host: Host<WithFiles & WithIdentity>) {
+    const { machine, commands, platform, logger, settings } = host;
+    const levels = host.service(levelsFeature);
+    const calls = new FileCalls({
+      machine,
+      commands,
+      platform,
+      logger,
+      settings: settings.files,
+      state: host.service(stateFeature),
+      wide: host.service(stateFeature, "all"),
+      signer: host.saved(identityFeature)?.signer,
+      isIdentityKept: settings.signedClaims?.file !== undefined,
+      bridges: () => levels?.bridges,
+      onProgress: (file) => host.emit("file-progress", file),
+    });
+    levels?.bridgeUsers.push({
+      types: ["file-request", "file-reply"],
+      onOpened: () => calls.reviewBridge(),
+      onEvent: (event: FileStreamEvent, pool) => calls.onBridgeEvent(event, pool),
+    });
+    return calls;
+  },
+  api: (host, port) => ({ members: fileApi(host, port) }),
+};
+
+function fileApi({ settings }: ApiHost, port: Calls<FileCalls>): FileApi {
+  return {
+    async publishFile(path, options) {
+      const { path: from, name, version, scope, signal } = checkPublish(path, options);
+      requireScope(scope, settings.place);
+      throwIfAborted(signal, "publishing");
+      return traced(settings.name, "publishFile", () => port.publishFile(from, name, version, scope === "all", signal));
+    },
+    async fetchFile(name, options) {
+      const { version, pin, signal } = checkFetch(name, options);
+      throwIfAborted(signal, "fetching");
+      return traced(settings.name, "fetchFile", () => port.fetchFile(name, version, pin, signal));
+    },
+    async files(options) {
+      return unlessAborted(callOptions("files", options).signal, "listing files", () => port.listFiles());
+    },
+    async removeFile(name, options) {
+      const { version, everywhere, signal } = checkRemove(name, options);
+      await unlessAborted(signal, "removing the file", () => port.removeFile(name, version, everywhere));
+    },
+  };
+}

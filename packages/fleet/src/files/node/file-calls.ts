@@ -1,0 +1,234 @@
+/**
+ * Connects the distribution of files to the protocol machine. The code that publishes and fetches is loaded when the node first uses
+ * files, or at the start if the folder has files of an earlier run.
+ */
+
+import type { Signer } from "@hearsay/features/identity/protocol/signer";
+import { filePrefix } from "@hearsay/features/state/node/reserved-keys";
+import type { StatePort } from "@hearsay/features/state/node/state-port";
+import type { ExtendedSerf } from "@hearsay/mesh/extended-serf";
+import type { Logger } from "@hearsay/node/api/api";
+import { closedError, NodeError, optionError } from "@hearsay/node/api/errors";
+import type { NodeSettings } from "@hearsay/node/api/settings";
+import type { Service } from "@hearsay/node/feature";
+import type { Platform } from "@hearsay/node/platform/platform";
+import type { CommandRunner } from "@hearsay/node/serf-calls";
+import { pause } from "@hearsay/node/time/pause";
+import { type FileStreamEvent, FileStreams } from "../protocol/extension.ts";
+import type { PoolFile } from "./file-api.ts";
+import type { FileNetwork } from "./file-network.ts";
+import type { FileSettings } from "./file-options.ts";
+import type { FileService } from "./file-service.ts";
+import type { WithFiles } from "./file-tables.ts";
+import { isScratch } from "./leftovers.ts";
+import { type FilePool, keyFile, MemberNetwork } from "./member-network.ts";
+
+/** Time from a failed start to the next attempt: ms. It doubles up to the longest. */
+const FIRST_RETRY_MS = 1000;
+const LONGEST_RETRY_MS = 60_000;
+
+/** A signature by the key that signs files. Key and signature are base64url. */
+interface FileSignature {
+  readonly key: string;
+  readonly signature: string;
+  /** The key outlasts this process. */
+  readonly isKept: boolean;
+}
+
+interface FileCallsOptions {
+  readonly machine: ExtendedSerf;
+  readonly commands: CommandRunner;
+  readonly platform: Platform;
+  readonly settings: FileSettings;
+  readonly state: StatePort | undefined;
+  /** The shared keys of all zones. */
+  readonly wide?: StatePort | undefined;
+  /** The key pair of signed claims. Undefined: the folder of files has a key pair of its own. */
+  readonly signer: Signer | undefined;
+  /** That key pair is in a file. */
+  readonly isIdentityKept?: boolean;
+  readonly logger: Logger | undefined;
+  /** The pool of the bridges. Undefined while this node is no bridge. */
+  bridges(): FilePool | undefined;
+  onProgress(file: PoolFile): void;
+}
+
+export class FileCalls implements Service {
+  /** Loads the rule for versions that must not be deleted. Set by a feature that uses files. */
+  loadIsNeeded: (() => Promise<FileNetwork["isNeeded"]>) | undefined;
+  #options: FileCallsOptions;
+  #network: MemberNetwork | undefined;
+  #opening: Promise<FileService> | undefined;
+  #service: FileService | undefined;
+  /** Aborted when the node closes. */
+  readonly #lifetime = new AbortController();
+
+  constructor(options: FileCallsOptions) {
+    this.#options = options;
+    options.state?.listen({ sharedChanged: ({ key, before }) => this.onSharedChange(key, before, false) });
+    options.wide?.listen({
+      sharedChanged: ({ key, before }) => {
+        this.onSharedChange(key, before, true);
+        this.reviewBridge();
+      },
+    });
+  }
+
+  get #closed(): boolean {
+    return this.#lifetime.signal.aborted;
+  }
+
+  /** Serves the files of the last run again, and continues its downloads. */
+  async start(): Promise<void> {
+    const { settings, state, logger, platform } = this.#options;
+    if (state === undefined || settings.folder === undefined) return;
+    const names = await platform.disk.readdir(settings.folder).catch(() => []);
+    if (!names.some((name) => (name.endsWith(".json") && name !== keyFile) || isScratch(name))) return;
+    let waitMs = FIRST_RETRY_MS;
+    while (!this.#closed) {
+      try {
+        await this.serve();
+        if (waitMs > FIRST_RETRY_MS) logger?.info({}, `files in ${settings.folder} are served now`);
+        return;
+      } catch (error) {
+        if (this.#closed) return;
+        if (waitMs === FIRST_RETRY_MS)
+          logger?.error({ err: error }, `files of the last run are not served: ${(error as Error).message}; trying on`);
+      }
+      // The last process may still be ending.
+      await pause(platform.scheduler.time, waitMs, this.#lifetime.signal);
+      waitMs = Math.min(2 * waitMs, LONGEST_RETRY_MS);
+    }
+  }
+
+  async publishFile(
+    path: string,
+    name: string,
+    version: string | undefined,
+    isWide: boolean,
+    signal: AbortSignal | undefined,
+  ): Promise<PoolFile> {
+    if (this.#options.settings.maxUploads === 0)
+      throw optionError("files.maxUploads", 0, "lets this node send nothing, so it cannot publish a file");
+    return (await this.serve()).publish(path, name, version, isWide, signal);
+  }
+
+  async fetchFile(
+    name: string,
+    version: string | undefined,
+    pin: boolean,
+    signal: AbortSignal | undefined,
+  ): Promise<PoolFile> {
+    return (await this.serve()).fetch(name, version, pin, signal);
+  }
+
+  async signAsPublisher(bytes: Uint8Array, isNeeded: boolean): Promise<FileSignature | undefined> {
+    const { signer: identity, settings, isIdentityKept } = this.#options;
+    if (!identity && !isNeeded && settings.folder === undefined && !this.#opening) return undefined;
+    const signer = identity ?? (await this.#open()).publications.signer;
+    const isKept = identity ? isIdentityKept === true : settings.folder !== undefined;
+    return { key: signer.publicKey, signature: Buffer.from(signer.sign(bytes)).toString("base64url"), isKept };
+  }
+
+  async listFiles(): Promise<PoolFile[]> {
+    return (await this.#open()).list();
+  }
+
+  async removeFile(name: string, version: string | undefined, everywhere: boolean): Promise<void> {
+    return (await this.#open()).remove(name, version, everywhere);
+  }
+
+  onEvent(event: FileStreamEvent): void {
+    if (event.type === "file-request") {
+      if (this.#service) this.#service.onRequest(event.id, event.from, event.body);
+      return;
+    }
+    if (event.type === "file-reply") this.#network?.onReply(event);
+  }
+
+  /** An event of the pool of the bridges. */
+  onBridgeEvent(event: FileStreamEvent, pool: FilePool): void {
+    if (event.type === "file-reply") this.#network?.onReply(event, pool);
+    else if (this.#service && this.#network) {
+      const { forZones } = this.#service;
+      this.#service.answer(event.from, event.body, forZones, this.#network.answerIn(pool, event.id));
+    }
+  }
+
+  /** A bridge offers the files of all zones, which it fetches when a member or another bridge asks for them. */
+  reviewBridge(): void {
+    const isOffered = [...(this.#options.wide?.sharedEntries() ?? [])].some(({ key }) => key.startsWith(filePrefix));
+    if (!isOffered || this.#options.bridges() === undefined || this.#closed) return;
+    this.serve().catch((error: unknown) => {
+      if (!this.#closed) this.#options.logger?.warn({ err: error }, `files of all zones are not served: ${error}`);
+    });
+  }
+
+  /** Called for each change of a shared key. With `publishers`, publications stay valid although others delete them. */
+  onSharedChange(key: string, before: Uint8Array | undefined, isWide: boolean): void {
+    if (this.#options.settings.publishers === undefined || !before || !key.startsWith(filePrefix)) return;
+    const value = before.slice();
+    this.#open().then(
+      (service) => {
+        if (!this.#closed) service.publications.onReplaced({ key, value }, isWide);
+      },
+      () => {},
+    );
+  }
+
+  reconfigure({ files: { publishers } }: NodeSettings & WithFiles): void {
+    this.#options = { ...this.#options, settings: { ...this.#options.settings, publishers } };
+    this.#service?.publications.setPublishers(publishers);
+  }
+
+  async stop(): Promise<void> {
+    this.#lifetime.abort();
+    const service = await this.#opening?.catch(() => undefined);
+    const closed = service?.close();
+    this.#network?.close();
+    await closed;
+  }
+
+  /** Opens the folder, and announces that this node sends chunks. */
+  async serve(): Promise<FileService> {
+    const service = await this.#open();
+    const { commands, machine, settings } = this.#options;
+    commands.requireOpen();
+    if (settings.maxUploads > 0) {
+      commands.run((now) => machine.run(now, () => machine.scope.get(FileStreams).serve()));
+      const bridges = this.#options.bridges();
+      bridges?.run((now) => bridges.machine.run(now, () => bridges.machine.scope.get(FileStreams).serve()));
+    }
+    service.resume();
+    return service;
+  }
+
+  #open(): Promise<FileService> {
+    this.#options.commands.requireOpen();
+    if (this.#opening === undefined) {
+      this.#opening = this.#load();
+      // The next call tries again: the disk may have space by then.
+      this.#opening.catch(() => {
+        this.#opening = undefined;
+      });
+    }
+    return this.#opening;
+  }
+
+  async #load(): Promise<FileService> {
+    const { state, settings, onProgress } = this.#options;
+    if (state === undefined)
+      throw new NodeError("UNSUPPORTED", "files need replicated state, which this node does not have");
+    const [{ FileService }, isNeeded] = await Promise.all([import("./file-service.ts"), this.loadIsNeeded?.()]);
+    this.#network ??= new MemberNetwork({ ...this.#options, state, isNeeded: isNeeded ?? (() => false) });
+    const service = await FileService.open(this.#network, settings, onProgress);
+    if (this.#closed) {
+      await service.close();
+      throw closedError();
+    }
+    this.#service = service;
+    // The list may have changed while the folder was opened.
+    service.publications.setPublishers(this.#options.settings.publishers);
+    return service;
+  }
+}

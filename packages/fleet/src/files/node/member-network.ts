@@ -1,0 +1,193 @@
+/**
+ * The distribution of files among members. Publications are shared keys of the zone or of all zones. Parts travel as requests in the pool of
+ * the zone; a bridge also exchanges them with the bridges of other zones.
+ */
+
+import { join } from "node:path";
+import { openIdentity } from "@hearsay/features/identity/node/identity-file";
+import type { Signer } from "@hearsay/features/identity/protocol/signer";
+import { filePrefix } from "@hearsay/features/state/node/reserved-keys";
+import type { StatePort, StoredKey } from "@hearsay/features/state/node/state-port";
+import { Capability } from "@hearsay/mesh/capabilities";
+import { smallFrameBytes } from "@hearsay/mesh/connections/contract";
+import type { ExtendedSerf } from "@hearsay/mesh/extended-serf";
+import { zoneOf } from "@hearsay/mesh/scope-names";
+import type { Logger } from "@hearsay/node/api/api";
+import type { Disk } from "@hearsay/node/disk/disk";
+import { freeBuffer } from "@hearsay/node/network/free-buffer";
+import type { Platform } from "@hearsay/node/platform/platform";
+import type { CommandRunner } from "@hearsay/node/serf-calls";
+import type { TimeSource } from "@hearsay/node/time/scheduler";
+import { type FileStreamEvent, FileStreams } from "../protocol/extension.ts";
+import type { FileNetwork } from "./file-network.ts";
+import type { SendReply } from "./uploads.ts";
+
+/** A pool in which this node requests and sends parts of files. */
+export interface FilePool {
+  readonly machine: ExtendedSerf;
+  run<T>(command: (now: number) => T): T;
+}
+
+interface MemberNetworkOptions {
+  readonly machine: ExtendedSerf;
+  readonly commands: CommandRunner;
+  readonly platform: Platform;
+  readonly state: StatePort;
+  /** The shared keys of all zones. */
+  readonly wide?: StatePort | undefined;
+  readonly signer: Signer | undefined;
+  readonly logger: Logger | undefined;
+  /** The pool of the bridges. Undefined while this node is no bridge. */
+  readonly bridges: () => FilePool | undefined;
+  readonly isNeeded: FileNetwork["isNeeded"];
+}
+
+interface OpenRequest {
+  resolve(body: Uint8Array | undefined): void;
+  /** Timer of its time limit, if it has one. */
+  readonly limit: unknown;
+}
+
+/** Time after which an answer in the pool of the bridges counts as ended, since that pool may have closed: ms. */
+const bridgeAnswerMs = 60_000;
+
+/** The key pair of a node without signed claims, in the folder of files. */
+export const keyFile = "publisher.json";
+
+export class MemberNetwork implements FileNetwork {
+  readonly name: string;
+  readonly time: TimeSource;
+  readonly disk: Disk;
+  readonly logger: Logger | undefined;
+  readonly seed: number;
+  readonly isNeeded: FileNetwork["isNeeded"];
+  readonly #options: MemberNetworkOptions;
+  readonly #zone: FilePool;
+  readonly #requests = new Map<string, OpenRequest>();
+  /** Ends the answers that are on their way. A machine that has stopped reports no end, and each holds an upload and an open file. */
+  readonly #answers = new Set<() => void>();
+  /** Replies that are large frames, and so have a buffer of their own. */
+  readonly #frames = new WeakSet<Uint8Array>();
+  #isClosed = false;
+
+  constructor(options: MemberNetworkOptions) {
+    const { machine, commands, platform, logger, isNeeded } = options;
+    this.#options = options;
+    this.#zone = { machine, run: (command) => commands.run(command) };
+    this.name = machine.name;
+    this.time = platform.scheduler.time;
+    this.disk = platform.disk;
+    this.logger = logger;
+    this.seed = platform.newRng().uint32();
+    this.isNeeded = isNeeded;
+  }
+
+  servers(): readonly string[] {
+    return [...this.#zone.machine.scope.peers.living(Capability.files), ...this.remote()];
+  }
+
+  remote(): readonly string[] {
+    return this.#options.bridges()?.machine.scope.peers.living(Capability.files) ?? [];
+  }
+
+  isNear(member: string): boolean {
+    return this.#zone.machine.scope.zone.has(member) && !this.remote().includes(member);
+  }
+
+  request(member: string, body: Uint8Array, timeoutMs: number): Promise<Uint8Array | undefined> {
+    return new Promise((resolve) => {
+      const isSent = (pool: FilePool | undefined) =>
+        pool?.run((now) => {
+          const id = pool.machine.run(now, () => pool.machine.scope.get(FileStreams).request(member, body, timeoutMs));
+          if (id === undefined) return false;
+          const key = this.#keyOf(pool, id);
+          // A pool of bridges that has closed replies no more.
+          const limitMs = pool === this.#zone ? undefined : 2 * timeoutMs + 1000;
+          const limit = limitMs && this.time.setTimer(() => this.#settle(key, undefined), limitMs);
+          this.#requests.set(key, { resolve, limit });
+          return true;
+        });
+      if (this.#isClosed || this.#options.commands.closed) resolve(undefined);
+      else if (!isSent(this.#zone) && !isSent(this.#options.bridges())) resolve(undefined);
+    });
+  }
+
+  release(reply: Uint8Array): void {
+    if (this.#frames.delete(reply)) freeBuffer(reply);
+  }
+
+  answer(id: number, head: Uint8Array | undefined, data: Uint8Array): ReturnType<SendReply> {
+    return this.answerIn(this.#zone, id)(head, data);
+  }
+
+  /** Replies to a request of a pool. */
+  answerIn(pool: FilePool, id: number): SendReply {
+    return (head, data) =>
+      new Promise((resolve) => {
+        const { machine } = pool;
+        if (this.#isClosed || this.#options.commands.closed) return resolve(false);
+        const end = (isWritten?: boolean) => {
+          this.#answers.delete(end);
+          if (limit !== undefined) this.time.clearTimer(limit);
+          resolve(isWritten);
+        };
+        const limit = pool === this.#zone ? undefined : this.time.setTimer(() => end(), bridgeAnswerMs);
+        this.#answers.add(end);
+        pool.run((now) => machine.run(now, () => machine.scope.get(FileStreams).answer(id, head, data, end)));
+      });
+  }
+
+  onReply({ id, body }: Extract<FileStreamEvent, { readonly type: "file-reply" }>, pool = this.#zone): void {
+    if (id > 0 && body && body.length > smallFrameBytes) this.#frames.add(body);
+    this.#settle(this.#keyOf(pool, id), body);
+  }
+
+  published(): readonly StoredKey[] {
+    const { state, wide } = this.#options;
+    return [...state.sharedEntries(), ...(wide?.sharedEntries() ?? [])].filter(({ key }) => key.startsWith(filePrefix));
+  }
+
+  isWide(key: string): boolean {
+    return this.#options.wide?.getShared(key) !== undefined;
+  }
+
+  isOwnZone(key: string): boolean {
+    const { wide } = this.#options;
+    const writer = wide?.getShared(key)?.writer;
+    return writer !== undefined && zoneOf(writer) === zoneOf(wide!.name);
+  }
+
+  async publish(key: string, value: Uint8Array, ttlMs: number | undefined, isWide: boolean): Promise<void> {
+    const { state, wide } = this.#options;
+    await ((isWide && wide) || state).setShared(key, value, ttlMs, undefined);
+  }
+
+  async unpublish(key: string): Promise<void> {
+    const { state, wide } = this.#options;
+    await state.deleteShared(key, undefined);
+    if (this.isWide(key)) await wide?.deleteShared(key, undefined);
+  }
+
+  async signer(folder: string): Promise<Signer> {
+    const { signer, logger, platform } = this.#options;
+    return signer ?? openIdentity(join(folder, keyFile), this.time.wallNow(), logger, platform);
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    for (const key of [...this.#requests.keys()]) this.#settle(key, undefined);
+    for (const end of this.#answers) end();
+  }
+
+  #keyOf(pool: FilePool, id: number): string {
+    return pool === this.#zone ? `${id}` : `bridges ${id}`;
+  }
+
+  #settle(key: string, body: Uint8Array | undefined): void {
+    const request = this.#requests.get(key);
+    if (request === undefined) return;
+    this.#requests.delete(key);
+    if (request.limit !== undefined) this.time.clearTimer(request.limit);
+    request.resolve(body);
+  }
+}

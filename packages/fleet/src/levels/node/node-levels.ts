@@ -1,0 +1,476 @@
+/**
+ * Connects a node with other zones: runs the protocol machine `Levels`, and starts and stops this node's member in the pool of the
+ * bridges when `Levels` demands it.
+ */
+
+import { formatEndpoint } from "@hearsay/core";
+import { identityFeature } from "@hearsay/features/identity/node/feature";
+import { Identity } from "@hearsay/features/identity/protocol/extension";
+import type { TrustSettings } from "@hearsay/features/identity/protocol/trust";
+import type { ExtendedSerf } from "@hearsay/mesh/extended-serf";
+import type { ExtensionClass, ExtensionEvent } from "@hearsay/mesh/extension";
+import type { WideScope } from "@hearsay/mesh/scope-names";
+import type { Logger } from "@hearsay/node/api/api";
+import { closedError, NodeError } from "@hearsay/node/api/errors";
+import type { KeyResult } from "@hearsay/node/api/serf-api";
+import type { Host, Service, WideScopes } from "@hearsay/node/feature";
+import { ConditionLog } from "@hearsay/node/log/condition-log";
+import { LOSSES } from "@hearsay/node/log/leave-log";
+import { isWildcard } from "@hearsay/node/network/advertise";
+import { resolveTarget } from "@hearsay/node/network/resolve";
+import { isEncrypted } from "@hearsay/node/platform/shared-parts";
+import type { OtherZones } from "@hearsay/node/serf-calls";
+import { STALLED_MS } from "@hearsay/node/stop";
+import type { TimerHandle } from "@hearsay/node/time/scheduler";
+import type { EventToSend } from "@hearsay/node/waiting-events";
+import type { KeyOperation, QueryRequest, QueryTicket, SerfMember } from "@hearsay/serf";
+import { Levels } from "../protocol/levels.ts";
+import type { LevelsEvent, PoolEvent, UpperRequest } from "../protocol/types.ts";
+import { CHECK_MS, handOver, nextCheck } from "./handover.ts";
+import type { ZoneOverview } from "./levels-api.ts";
+import type { LevelsMeasures } from "./levels-tables.ts";
+import { type LevelsNodeSettings, UpperPool } from "./upper-pool.ts";
+import { type KeyPool, WideKeys } from "./wide-keys.ts";
+import { identityAbove, signerAbove } from "./zone-identity.ts";
+import { knownZones, zoneOverview } from "./zone-overview.ts";
+
+/** Time between two attempts to look up the names of seeds: ms. */
+const LOOK_UP_EVERY_MS = 60_000;
+
+/** A feature that has messages of its own in the pool of the bridges. */
+interface BridgeUser {
+  /** Types of its events. */
+  readonly types: readonly string[];
+  /** Called when this node has become a bridge. */
+  onOpened(): void;
+  onEvent(event: ExtensionEvent, pool: UpperPool): void;
+}
+
+export class NodeLevels implements Service, OtherZones, WideScopes {
+  readonly otherZones = this;
+  readonly bridgeUsers: BridgeUser[] = [];
+  readonly machine: Levels;
+  readonly logger: Logger | undefined;
+  readonly #host: Host<LevelsNodeSettings>;
+  readonly #scopes: readonly WideScope[];
+  /** Changes the encryption keys of all zones. */
+  readonly #keys: WideKeys;
+  readonly #lower: KeyPool;
+  readonly #conditions: ConditionLog;
+  readonly #timer: TimerHandle;
+  readonly #lookUpTimer: TimerHandle;
+  /** Aborted when this node leaves its zone or closes. */
+  readonly #lifetime = new AbortController();
+  /** From the opening of its sockets until they are closed. */
+  #pool: UpperPool | undefined;
+  /** The settings of signed claims in the pool of the bridges, if they have changed since the start. */
+  #trustAbove: TrustSettings | undefined;
+  /** Whether `Levels` may use the pool: not while this node leaves it. */
+  #isOpen = false;
+  /** The latest request to open the pool. Undefined while this node is no bridge. */
+  #request: UpperRequest | undefined;
+  /** The openings and closings of the pool, one after another. */
+  #changes: Promise<void> = Promise.resolve();
+  leftBehind: string | undefined;
+  #handedOver: Promise<unknown> | undefined;
+  #keepsProcess = true;
+  #isStarted = false;
+  /** Number of times that this node has opened the pool. */
+  #entries = 0;
+  /** Bytes that earlier pools have sent and received. */
+  #sentBefore = 0;
+  #receivedBefore = 0;
+
+  constructor(node: Host<LevelsNodeSettings>) {
+    const { settings, platform, machine, commands, logger } = node;
+    const { scheduler } = platform;
+    const run = <T>(command: (now: number) => T) => commands.run(command);
+    this.#host = node;
+    this.logger = logger && aboutZones(logger);
+    this.#conditions = new ConditionLog(this.logger, () => scheduler.time.now());
+    const upper = () => (this.#isOpen ? this.#pool : undefined);
+    const host = {
+      lower: machine,
+      get upper() {
+        return upper()?.machine;
+      },
+      run: <T>(of: ExtendedSerf, command: (now: number) => T) =>
+        of === machine ? run(command) : upper()!.run(command),
+      openUpper: (request: UpperRequest) => this.#openPool(request),
+      closeUpper: () => this.#closePool(),
+      onEvent: (event: LevelsEvent) => this.#onEvent(event),
+    };
+    const { zone, region, bridges } = settings.levels!;
+    this.machine = new Levels({ name: settings.name, zone, region, bridges, host }, platform.newRng());
+    this.#scopes = region === undefined ? ["all"] : ["all", "region"];
+    this.#lower = { machine, run };
+    this.#keys = new WideKeys({
+      levels: this.machine,
+      lower: this.#lower,
+      upper,
+      time: scheduler.time,
+      logger: this.logger,
+      isEncrypted: isEncrypted(settings, node.keyring),
+      newRng: () => platform.newRng(),
+      changeKeys: node.changeKeys,
+      requireOpen: () => commands.requireOpen(),
+    });
+    this.#timer = scheduler.add(() => this.#enter((now) => this.machine.handleTimeout(now)));
+    this.#lookUpTimer = scheduler.add(() => void this.#findOwnSeed());
+  }
+
+  begin(): void {
+    this.#isStarted = true;
+    this.#enter((now) => this.machine.start(now));
+    void this.#findOwnSeed();
+  }
+
+  onEvent(event: PoolEvent): void {
+    if (event.type === "member-join" || event.type === "member-update") this.#checkZone(event.member);
+    if (this.#isStarted && !this.#keys.onEvent(event, this.#lower))
+      this.#enter((now) => this.machine.onLowerEvent(event, now));
+  }
+
+  /** Warns of a member that has joined the pool of another zone. */
+  #checkZone({ name, tags }: SerfMember): void {
+    const { zone } = this.machine;
+    if (!Object.hasOwn(tags, "zone") || tags.zone === zone) return;
+    const text = `${name} of the zone ${tags.zone} is in the pool of the zone ${zone}: one of its seeds, or of this node's, belongs to the other zone; each zone needs a pool of its own`;
+    this.#conditions.warn("mixed-zones", name, { member: name }, text);
+  }
+
+  /** Sends a user event to the members of all zones in the scope. Throws the errors of `ExtendedSerf.userEvent`. */
+  userEvent({ name, payload, coalesce }: EventToSend, scope: WideScope): void {
+    this.machine.userEvent(name, payload, coalesce, scope);
+    this.#setTimer();
+  }
+
+  /** Sends a query of this node to the other zones in the scope, too. */
+  query(request: QueryRequest, ticket: QueryTicket, scope: WideScope): void {
+    this.#enter((now) => this.machine.query(request, ticket, now, scope));
+  }
+
+  changeKeys(operation: KeyOperation, key: Uint8Array | undefined, signal?: AbortSignal): Promise<KeyResult> {
+    return this.#keys.change(operation, key, signal);
+  }
+
+  find<M>(scope: WideScope, type: ExtensionClass<M>): M | undefined {
+    return this.machine.scope(scope)?.find(type);
+  }
+
+  run<M, T>(scope: WideScope, type: ExtensionClass<M>, command: (machine: M, now: number) => T): T {
+    const links = this.machine.useScope(scope);
+    const result = links.run(this.#now, (now) => command(links.get(type), now));
+    this.#onCalled();
+    return result;
+  }
+
+  /** The pool of the bridges. Undefined while this node is no bridge. */
+  get bridges(): UpperPool | undefined {
+    return this.#isOpen ? this.#pool : undefined;
+  }
+
+  async overview(): Promise<ZoneOverview> {
+    return zoneOverview(this.machine, this.#host.machine.swim.aliveCount, this.bridges?.bridges() ?? []);
+  }
+
+  measures(): LevelsMeasures {
+    const { zones, members, lost, regions } = knownZones(this.machine, this.#host.machine.swim.aliveCount);
+    const own = regions.find(({ region }) => region === this.machine.region);
+    const { bytesSent = 0, bytesReceived = 0 } = this.#pool?.traffic ?? {};
+    return {
+      zones,
+      lostZones: lost.length,
+      allMembers: members,
+      regions: regions.length,
+      regionMembers: own?.members ?? 0,
+      isBridge: Number(this.machine.isBridge),
+      bridgeBytesSent: this.#sentBefore + bytesSent,
+      bridgeBytesReceived: this.#receivedBefore + bytesReceived,
+    };
+  }
+
+  /** Number of dropped messages by reason, without zeros. */
+  drops(): Record<string, number> {
+    const counts = Object.entries(this.machine.drops).filter(([, count]) => count > 0);
+    const drops = Object.fromEntries(counts.map(([reason, count]) => [`levels: ${reason}`, count]));
+    for (const scope of this.#scopes)
+      for (const [reason, count] of Object.entries(this.machine.scope(scope)?.drops() ?? {}))
+        drops[`levels ${reason}`] = (drops[`levels ${reason}`] ?? 0) + count;
+    return drops;
+  }
+
+  keepProcess(keeps: boolean): void {
+    this.#keepsProcess = keeps;
+    this.#pool?.keepProcess(keeps);
+  }
+
+  handOff(): void {
+    if (this.#host.commands.closed) return;
+    for (const scope of this.#scopes) this.machine.scope(scope)?.handover.begin(this.#now);
+    this.#onCalled();
+  }
+
+  /** Hands over the data of several zones that only this node may have, to members that stay. */
+  async handOver(): Promise<void> {
+    const { platform, commands } = this.#host;
+    const context = {
+      time: platform.scheduler.time,
+      logger: this.logger,
+      commands,
+      onCalled: () => this.#onCalled(),
+      hasDeadline: () => Number.isFinite(this.#host.machine.serf.leaveLimit.announceAt),
+      isLate: () => this.#isLate,
+      onTimeout: () => {
+        this.leftBehind = "replicated data of several zones";
+      },
+    };
+    this.#handedOver ??= Promise.all(this.#scopes.map((scope) => handOver(this.machine, scope, context)));
+    await this.#handedOver;
+  }
+
+  /** Leaves the pool of the bridges. Resolves when that has spread. */
+  async leave(): Promise<void> {
+    await this.handOver();
+    await this.#sendAll();
+    this.#end();
+    await this.#changes;
+  }
+
+  /** Waits until this bridge has relayed the events of its zone, but not for long. */
+  async #sendAll(): Promise<void> {
+    const { machine } = this.#host;
+    const until = this.#now + STALLED_MS;
+    const isWaiting = () => this.machine.hasUnsentEvents || machine.hasUnsentUserEvents;
+    while (this.#isOpen && !this.#lifetime.signal.aborted && isWaiting() && this.#now < until && !this.#isLate)
+      await nextCheck(this.#host.platform.scheduler.time);
+  }
+
+  onLeaveLimit(): void {
+    this.#pool?.limitLeave(this.#host.machine.serf.leaveLimit);
+  }
+
+  get #isLate(): boolean {
+    return this.#now + CHECK_MS > this.#host.machine.serf.leaveLimit.announceAt;
+  }
+
+  /** Stops at once. */
+  async close(): Promise<void> {
+    this.#end();
+    await this.#pool?.close();
+    await this.#changes;
+  }
+
+  #end(): void {
+    if (this.#lifetime.signal.aborted) return;
+    this.#lifetime.abort();
+    this.#timer.close();
+    this.#lookUpTimer.close();
+    this.#keys.close(closedError());
+    this.#closePool();
+  }
+
+  get #now(): number {
+    return this.#host.platform.scheduler.time.now();
+  }
+
+  /** Calls `Levels`, unless this node is leaving or closed. */
+  #enter(act: (now: number) => void): void {
+    if (this.#lifetime.signal.aborted) return;
+    try {
+      act(this.#now);
+    } catch (error) {
+      this.#host.fail(error);
+      return;
+    }
+    this.#onCalled();
+  }
+
+  #onCalled(): void {
+    if (this.#lifetime.signal.aborted) return;
+    for (const scope of this.#scopes) if (this.machine.scope(scope)) this.#host.deliver(scope, []);
+    this.#setTimer();
+  }
+
+  #setTimer(): void {
+    this.#timer.set(this.machine.nextDeadline());
+  }
+
+  #onEvent(event: LevelsEvent): void {
+    const { emit } = this.#host;
+    switch (event.type) {
+      case "bridge":
+        this.logger?.info({}, event.isBridge ? "this node is a bridge now" : "this node is no bridge any more");
+        break;
+      case "remote-failed": {
+        const { zone, name } = event;
+        this.logger?.info({ zone, member: name }, `${name} in the zone ${zone} has failed`);
+        emit("remote-failed", { zone, name });
+        break;
+      }
+      case "remote-returned": {
+        const { zone, name } = event;
+        this.logger?.info({ zone, member: name }, `${name} in the zone ${zone} has returned`);
+        emit("remote-returned", { zone, name });
+        break;
+      }
+      case "zone-lost": {
+        const { zone } = event;
+        this.logger?.warn(
+          { zone },
+          `the zone ${zone} cannot be reached: all its bridges have failed, or the link to them`,
+        );
+        emit("zone-lost", { zone });
+        break;
+      }
+      case "zone-returned": {
+        const { zone } = event;
+        this.logger?.info({ zone }, `the zone ${zone} can be reached again`);
+        emit("zone-returned", { zone });
+        break;
+      }
+      case "other-region": {
+        const { bridge, region = "none" } = event;
+        const own = this.machine.region ?? "none";
+        const text = `the region of this node (${own}) differs from that of the bridge ${bridge} (${region}): all members of a zone need the same region`;
+        this.#conditions.warn("mixed-regions", bridge, { member: bridge }, text);
+        break;
+      }
+      case "remote-response":
+        this.#host.deliver("all", [{ ...event, type: "query-response" }]);
+        break;
+      case "scope-events":
+        this.#host.deliver(event.scope, event.events);
+        break;
+      case "zones":
+    }
+  }
+
+  // The pool of the bridges
+
+  #openPool(request: UpperRequest): void {
+    this.#request = request;
+    this.#change(async () => {
+      if (this.#request !== request) return;
+      try {
+        await this.#startPool(request);
+      } catch (error) {
+        this.#onFailure(request, error);
+      }
+    });
+  }
+
+  async #startPool(request: UpperRequest): Promise<void> {
+    const host = this.#host;
+    const signer = host.saved(identityFeature)?.signer;
+    const revocations = host.scope.find(Identity)?.claims.revocations() ?? [];
+    const pool = await UpperPool.open({
+      host,
+      request,
+      identity: signer && { signer: signerAbove(signer, this.#entries++), revocations },
+      logger: this.logger,
+      signal: this.#lifetime.signal,
+      onEvent: (event) => {
+        if (this.#pool && this.#keys.onEvent(event, this.#pool)) return;
+        const user = this.bridgeUsers.find(({ types }) => types.includes(event.type));
+        if (!user) this.#enter((now) => this.machine.onUpperEvent(event, now));
+        else if (this.#pool) user.onEvent(event, this.#pool);
+      },
+      onFailure: (error) => this.#onFailure(request, error),
+    });
+    if (this.#request !== request) return pool.close();
+    this.#pool = pool;
+    pool.keepProcess(this.#keepsProcess);
+    pool.start();
+    this.#isOpen = true;
+    this.#applyTrust();
+    this.#enter((now) => this.machine.onUpperOpened(now));
+    for (const user of this.bridgeUsers) user.onOpened();
+  }
+
+  /** Replaces the lists of keys in the pool of the bridges, now and whenever this node enters it. */
+  reconfigure({ signedClaims }: LevelsNodeSettings): void {
+    this.#trustAbove = signedClaims && identityAbove(signedClaims).trust;
+    this.#applyTrust();
+  }
+
+  #applyTrust(): void {
+    const pool = this.#pool;
+    const trust = this.#trustAbove;
+    if (this.#isOpen && pool && trust)
+      pool.run((now) => pool.machine.run(now, () => pool.machine.scope.find(Identity)?.setTrust(trust)));
+  }
+
+  #closePool(): void {
+    this.#request = undefined;
+    this.#isOpen = false;
+    this.#keys.onUpperClosed();
+    this.#change(async () => {
+      const pool = this.#pool;
+      this.onLeaveLimit();
+      // After a close there is nothing to leave.
+      await pool?.leave().catch(() => {});
+      await pool?.close();
+      this.#pool = undefined;
+      this.#sentBefore += pool?.traffic.bytesSent ?? 0;
+      this.#receivedBefore += pool?.traffic.bytesReceived ?? 0;
+    });
+  }
+
+  /** This node cannot be a bridge: its port is taken, or the protocol machine has thrown. */
+  #onFailure(request: UpperRequest, error: unknown): void {
+    if (this.#request !== request) return;
+    const isOfLevels = error instanceof NodeError && error.option !== "admissionTicket";
+    const problem = error instanceof NodeError ? error.message : `internal error: ${error}`;
+    this.#conditions.error(
+      "no-bridge",
+      problem,
+      { err: error },
+      `this node cannot be a bridge: ${isOfLevels ? "levels." : ""}${problem}`,
+    );
+    this.#closePool();
+    this.#enter((now) => this.machine.onUpperFailed(now));
+  }
+
+  #change(step: () => Promise<void>): void {
+    this.#changes = this.#changes.then(step);
+  }
+
+  // Seeds
+
+  /**
+   * Finds out whether this node is a seed: whether the list has its address. A seed is always a bridge, so that zones find each
+   * other. Names without an address are looked up again.
+   */
+  async #findOwnSeed(): Promise<void> {
+    const { settings, platform, machine } = this.#host;
+    const { seeds, bindHost, bindPort, advertiseHost, advertisePort = bindPort } = settings.levels!;
+    const { signal } = this.#lifetime;
+    const context = { resolver: platform.resolver, reach: "both", signal } as const;
+    const host = advertiseHost ?? (isWildcard(bindHost) ? machine.swim.endpoint.address : bindHost);
+    const ownHost = host.includes(":") ? `[${host}]` : host;
+    const lookUps = await Promise.allSettled([
+      resolveTarget(ownHost, { ...context, defaultPort: advertisePort }),
+      ...seeds.map((seed) => resolveTarget(seed, { ...context, defaultPort: bindPort })),
+    ]);
+    if (signal.aborted) return;
+    const [own = [], ...others] = lookUps.map((one) =>
+      one.status === "fulfilled" ? one.value.map(formatEndpoint) : [],
+    );
+    const isSeed = others.flat().some((address) => own.includes(address));
+    this.#enter((now) => this.machine.setSeed(isSeed, now));
+    if (lookUps.some(({ status }) => status === "rejected")) this.#lookUpTimer.set(this.#now + LOOK_UP_EVERY_MS);
+  }
+}
+
+/** The logger of the pool of the bridges. Its events are none of the node, and have the level debug. */
+function aboutZones(logger: Logger): Logger {
+  const log =
+    (level: keyof Logger) =>
+    ({ event, ...fields }: { readonly event?: unknown }, message: string) =>
+      logger[event !== undefined && level === "info" ? "debug" : level](
+        LOSSES.includes(event) ? { event, ...fields } : fields,
+        `levels: ${message}`,
+      );
+  return { trace: log("trace"), debug: log("debug"), info: log("info"), warn: log("warn"), error: log("error") };
+}

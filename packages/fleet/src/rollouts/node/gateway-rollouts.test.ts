@@ -1,0 +1,169 @@
+/** Tests the orders of a gateway to its devices, and when it counts them, in virtual time. */
+
+import { filePrefix } from "@hearsay/features/state/node/reserved-keys";
+import { Scheduler } from "@hearsay/node/time/scheduler";
+import { expect, test } from "vitest";
+import { turns } from "../../../../node/src/testing/fake-machine.ts";
+import { recordingLogger } from "../../../../node/src/testing/recording-logger.ts";
+import type { GatewayCount } from "../protocol/device-count.ts";
+import { decodeDeviceOrder, encodeDeviceReport } from "../protocol/device-messages.ts";
+import type { Report } from "../protocol/member.ts";
+import { GatewayRollouts } from "./gateway-rollouts.ts";
+import { changeRollout, startRollout } from "./operator.ts";
+import type { Records } from "./records.ts";
+import type { RolloutStartOptions } from "./rollout-api.ts";
+import { FakeRecords, operatorOf } from "./testing/fake-records.ts";
+
+const healthy: Report = { version: "1", health: "healthy" };
+
+function stand() {
+  const pool = new FakeRecords();
+  const { time } = pool;
+  const { logger, lines } = recordingLogger();
+  const own = pool.join("gw");
+  const counts: { readonly at: number; readonly count: GatewayCount | undefined }[] = [];
+  const records: Records = {
+    ...own,
+    reportDevices: (count) => {
+      counts.push({ at: time.now(), count });
+      return own.reportDevices(count);
+    },
+  };
+  const state = { hasJoined: true, gateways: ["gw"], isMoved: (_: string) => false };
+  const gateway = new GatewayRollouts({
+    self: "gw",
+    records,
+    logger,
+    scheduler: new Scheduler(time),
+    meanOf: () => undefined,
+    gateways: () => state.gateways,
+    homeOf: (device) => (state.isMoved(device) ? "other" : "gw"),
+    hasJoined: () => state.hasJoined,
+  });
+  const report = (device: string, given: Report | undefined = healthy, name = "app", periodMs = 60_000) =>
+    gateway.onReport(device, encodeDeviceReport({ name, periodMs, ...(given && { report: given }) }));
+  const orderFor = (...given: Parameters<typeof report>) => decodeDeviceOrder(report(...given)!)!;
+  const start = async (version: string, options: RolloutStartOptions = {}) => {
+    // By then the gateway has published the number of its devices.
+    time.advance(10_000);
+    await turns();
+    await startRollout(operatorOf(own), "app", version, { stages: [1], ...options });
+  };
+  return { counts, gateway, lines, orderFor, own, pool, records, report, start, state, time };
+}
+
+test("a device gets the new version two seconds after the last change of the roll-out", async () => {
+  const { orderFor, own, pool, report, start, state, time } = stand();
+  const none = { id: "", isRunning: false, isNew: false, isFile: false, timeoutMs: 0 };
+  expect(orderFor("d1")).toEqual(none);
+  await start("2", { applyTimeoutMs: 7000, atLeast: 1 });
+  const { id } = own.rollout("app")!.plan;
+  expect(orderFor("d1")).toEqual({ ...none, id, isRunning: true });
+  await own.mark("app", own.rollout("app")!.plan, "stage-0", 1);
+  const seen: (string | undefined)[] = [orderFor("d1").version];
+  for (const ms of [1999, 1]) {
+    time.advance(ms);
+    seen.push(orderFor("d1").version);
+  }
+  expect(seen).toEqual([undefined, undefined, "2"]);
+  expect(orderFor("d1")).toEqual({ id, isRunning: true, version: "2", isNew: true, isFile: false, timeoutMs: 7000 });
+  pool.shared.set(`${filePrefix}app\0${own.rollout("app")!.plan.version}`, {
+    key: "",
+    value: new Uint8Array(),
+    writer: "gw",
+    ms: 0,
+  });
+  expect(orderFor("d1").isFile).toBe(true);
+  expect([orderFor("d1", undefined, ""), orderFor("d1", healthy, "other")]).toEqual([none, none]);
+  state.hasJoined = false;
+  expect(orderFor("d1")).toEqual(none);
+  expect([report("d1", healthy, "a/b"), report("d1", healthy, "")]).toEqual([undefined, expect.anything()]);
+});
+
+test("a device that has the version, and one that must go back", async () => {
+  const { orderFor, own, start } = stand();
+  orderFor("d1");
+  await start("2");
+  await own.mark("app", own.rollout("app")!.plan, "stage-0", 1);
+  orderFor("d1");
+  await changeRollout(operatorOf(own), "app", "back", undefined);
+  const installed: Report = {
+    version: "2",
+    target: "2",
+    before: "1",
+    rollout: own.rollout("app")!.plan.id,
+    health: "healthy",
+  };
+  // The end of a roll-out needs no time to settle.
+  expect(orderFor("d1", installed)).toMatchObject({ version: "1", isNew: false, isRunning: false });
+});
+
+test("a version that is too long for devices is refused with one line", async () => {
+  const { lines, orderFor, start, time } = stand();
+  orderFor("d1");
+  await start("x".repeat(79));
+  for (let i = 0; i < 5; i++) {
+    time.advance(5000);
+    await turns();
+    expect(orderFor("d1").version).toBeUndefined();
+  }
+  expect(lines.map(({ level, message }) => `${level}: ${message.replace(/x+/, "LONG")}`)).toEqual([
+    "warn: roll-out of app LONG: devices do not get it, because it is longer than 80 bytes",
+  ]);
+});
+
+test("devices are counted every ten seconds, and in a roll-out ten times in the time that a stage must be healthy", async () => {
+  /** Seconds between the counts, while new devices arrive all the time. */
+  const gapsFor = async (forMs: number | undefined) => {
+    const { counts, gateway, report, start, time } = stand();
+    report("d0");
+    if (forMs !== undefined) await start("2", { forMs, atLeast: 1000 });
+    time.advance(20_000);
+    const from = counts.length;
+    for (let device = 1; counts.length < from + 4; device++) {
+      report(`d${device}`);
+      time.advance(100);
+      await turns();
+    }
+    gateway.close();
+    expect(time.timers).toEqual([]);
+    return counts.slice(from + 1).map(({ at }, i) => Math.round((at - counts[from + i]!.at) / 100) / 10);
+  };
+  expect([await gapsFor(undefined), await gapsFor(1000), await gapsFor(20_000), await gapsFor(300_000)]).toEqual([
+    [10, 10, 10],
+    [0.5, 0.5, 0.5],
+    [2, 2, 2],
+    [5, 5, 5],
+  ]);
+});
+
+test("a count is published when it changes, again after an error, and removed with the last device", async () => {
+  const { counts, gateway, pool, report, state, time } = stand();
+  const run = async (ms: number) => {
+    for (let passed = 0; passed < ms; passed += 1000) {
+      time.advance(1000);
+      await turns();
+    }
+  };
+  const hour = 3_600_000;
+  report("d1", healthy, "app", hour);
+  await run(60_000);
+  const before = counts.length;
+  await run(30_000);
+  expect(counts.length).toBe(before);
+  pool.failure = new Error("full");
+  report("d2", healthy, "app", hour);
+  await run(30_000);
+  expect(counts.length).toBeGreaterThan(before + 1);
+  pool.failure = undefined;
+  await run(10_000);
+  const repaired = counts.length;
+  await run(30_000);
+  expect([counts.length, pool.join("gw").gateways()]).toMatchObject([repaired, [{ name: "gw" }]]);
+  // Another gateway takes over all devices.
+  state.gateways = ["gw", "other"];
+  state.isMoved = () => true;
+  await run(30_000);
+  expect([counts.at(-1)!.count, pool.join("gw").gateways()]).toEqual([undefined, []]);
+  gateway.close();
+});

@@ -1,0 +1,268 @@
+/** Implements `RolloutApi`: checks the arguments, and loads the code of roll-outs when a program first uses it. */
+
+import { resolve } from "node:path";
+import { stateFeature } from "@hearsay/features/state/node/feature";
+import { rolloutPrefix } from "@hearsay/features/state/node/reserved-keys";
+import type { WithState } from "@hearsay/features/state/node/state-options";
+import type { StatePort } from "@hearsay/features/state/node/state-port";
+import type { StateMeasureValues } from "@hearsay/features/state/node/state-tables";
+import type { Logger } from "@hearsay/node/api/api";
+import type { CallOptions } from "@hearsay/node/api/cancellation";
+import { abortable, NodeError, optionError, show, throwIfAborted, unlessAborted } from "@hearsay/node/api/errors";
+import type { MetricFamily } from "@hearsay/node/api/metric-api";
+import type { IncomingQuery } from "@hearsay/node/api/serf-api";
+import type { NodeSettings } from "@hearsay/node/api/settings";
+import type { ApiHost, ApiPart, Calls } from "@hearsay/node/feature";
+import type { NodeMeasures } from "@hearsay/node/metrics/measures";
+import { readMetrics } from "@hearsay/node/metrics/metric-table";
+import type { NodePort } from "@hearsay/node/node-port";
+import { callOptions } from "@hearsay/node/options/call-options";
+import { aggregatesFeature } from "../../aggregates/node/feature.ts";
+import { filesFeature } from "../../files/node/feature.ts";
+import type { FileCalls } from "../../files/node/file-calls.ts";
+import type { WithFiles } from "../../files/node/file-tables.ts";
+import { clockQuery, requireRightClock } from "./clock-check.ts";
+import type { Guard } from "./guard.ts";
+import { MAX_MEASURED, rolloutMetricSpecs } from "./metrics.ts";
+import type { OperatorContext } from "./operator.ts";
+import { checkProgram, isRolloutName, warnOfAnyOperator } from "./option-checks.ts";
+import type { RolloutParticipant } from "./participant.ts";
+import type { Records } from "./records.ts";
+import type { DeviceOverview, RolloutApi, RolloutOptions, RolloutPart, Rollouts } from "./rollout-api.ts";
+import type { WithRollouts } from "./rollout-tables.ts";
+
+/** The loaded code, with the records as this node obeys them. */
+type Loaded = typeof import("./parts.ts") & { readonly records: Records; readonly guard: Guard };
+
+export type RolloutSettings = NodeSettings & WithRollouts & WithState & WithFiles;
+
+export class RolloutsImplementation implements ApiPart<RolloutApi> {
+  readonly members: RolloutApi;
+  readonly #host: ApiHost;
+  readonly #files: Calls<FileCalls>;
+  readonly #port: NodePort;
+  readonly #logger: Logger | undefined;
+  readonly #stateFile: string | undefined;
+  readonly #participants = new Map<string, RolloutParticipant>();
+  #settings: RolloutSettings;
+  #loading: Promise<Loaded> | undefined;
+  #loaded: Loaded | undefined;
+
+  constructor(host: ApiHost<RolloutSettings>) {
+    const { node, logger, settings } = host;
+    this.#host = host;
+    this.#files = host.port(filesFeature)!;
+    this.#port = node;
+    this.#logger = logger;
+    this.#settings = settings;
+    const stateFile = settings.state?.file;
+    // The process may change its working directory.
+    this.#stateFile = stateFile && resolve(stateFile);
+    const rollouts = this.#operations();
+    this.members = {
+      get rollouts() {
+        return rollouts;
+      },
+      rollout: (name, options) => this.#rollout(name, options),
+      devices: (options) => this.#devices(options),
+    };
+    host.port(stateFeature)?.listen({ sharedChanged: ({ key }) => this.#sharedChanged(key) });
+  }
+
+  /** Loads the code if the pool has roll-outs or the node has operators: for the metrics, and to keep what operators sign. */
+  async start(): Promise<void> {
+    const state = this.#host.port(stateFeature);
+    if (!state) return;
+    let isUsed = this.#settings.rolloutOperators !== undefined;
+    for (const { key } of state.sharedEntries()) isUsed ||= key.startsWith(rolloutPrefix);
+    if (isUsed) (await this.#load()).records.names();
+  }
+
+  reconfigure(settings: RolloutSettings): void {
+    this.#settings = settings;
+    this.start().catch(() => {});
+    for (const participant of this.#participants.values()) participant.changed("");
+  }
+
+  async #rollout(name: string, options: RolloutOptions): Promise<RolloutPart> {
+    const checked = checkName(name);
+    const given = callOptions("rollout", options, ["version", "apply", "isHealthy", "checkTimeoutMs", "signal"]);
+    if (typeof given.version !== "function") checkVersion(given.version);
+    checkProgram(given);
+    throwIfAborted(given.signal, "rollout");
+    const { RolloutParticipant, records, guard } = await this.#load();
+    if (this.#participants.has(checked))
+      throw new NodeError("ALREADY_OPEN", `this node takes part in the roll-outs of ${checked} already`);
+    const participant = new RolloutParticipant(checked, options, {
+      self: this.#state.name,
+      records,
+      scheduler: this.#port.scheduler,
+      logger: this.#logger,
+      stateFile: this.#stateFile,
+      disk: this.#port.disk,
+      meanOf: (aggregate) => this.#host.port(aggregatesFeature)?.reading(aggregate)?.mean,
+      hasJoined: () => this.#port.joinProblem === undefined,
+      clockRefusals: () => (this.#port.measures() as NodeMeasures & StateMeasureValues).clockRefusals,
+      fetch: async (wanted, aborted) =>
+        guard.pathOf(await this.#files.fetchFile(checked, wanted, false, aborted), this.#settings.files.publishers),
+      onClose: () => this.#participants.delete(checked),
+    });
+    this.#participants.set(checked, participant);
+    try {
+      await participant.start();
+    } catch (error) {
+      participant.close();
+      throwIfAborted(given.signal, "rollout");
+      this.#port.requireOpen();
+      throw error;
+    }
+    if (guard.operators === undefined) warnOfAnyOperator(this.#logger, checked);
+    return participant;
+  }
+
+  metrics(): readonly MetricFamily[] {
+    const { records, statusOf } = this.#loaded ?? {};
+    const names = records?.names().slice(0, MAX_MEASURED) ?? [];
+    return readMetrics(
+      rolloutMetricSpecs,
+      names.flatMap((name) => statusOf!(records!, name) ?? []),
+    );
+  }
+
+  async #devices(options?: CallOptions): Promise<DeviceOverview> {
+    throwIfAborted(callOptions("devices", options).signal, "devices");
+    const { deviceOverview, records } = await this.#load();
+    return deviceOverview(records);
+  }
+
+  onQuery({ name, respond }: IncomingQuery): boolean {
+    if (name === clockQuery) respond(String(this.#port.date().getTime())).catch(() => {});
+    return name === clockQuery;
+  }
+
+  #sharedChanged(key: string): void {
+    if (!key.startsWith(rolloutPrefix)) return;
+    const name = key.slice(rolloutPrefix.length).split("/")[0]!;
+    this.#participants.get(name)?.changed(key);
+    // At once if possible, so that the guard has seen each signed key before a member deletes it.
+    if (this.#loaded?.guard.operators) this.#loaded.records.rollout(name);
+    else if (!this.#loading) this.#load().catch(() => {});
+  }
+
+  /** Called when the node has stopped. Resolves when the signed roll-outs are saved. */
+  async end(): Promise<void> {
+    for (const participant of [...this.#participants.values()]) participant.close();
+    await this.#loaded?.guard.saved();
+  }
+
+  get #state(): StatePort {
+    const state = this.#host.port(stateFeature);
+    if (state) return state;
+    throw new NodeError("UNSUPPORTED", "roll-outs need replicated state: this node was started without it");
+  }
+
+  /** @throws NodeError UNSUPPORTED, CLOSED, LEFT */
+  #open(): StatePort {
+    const state = this.#state;
+    this.#port.requireOpen();
+    return state;
+  }
+
+  async #load(): Promise<Loaded> {
+    const state = this.#open();
+    this.#loading ??= import("./parts.ts").then(async (parts) => {
+      const path = this.#stateFile && `${this.#stateFile}.signed-rollouts`;
+      const operators = () => this.#settings.rolloutOperators;
+      const guard = await new parts.Guard({ operators, path, logger: this.#logger, disk: this.#port.disk }).load();
+      const records = parts.guardedRecords(
+        parts.recordsOf(state, () => this.#port.members(), this.#host.port(stateFeature, "all")),
+        guard,
+      );
+      this.#loaded = { ...parts, records, guard };
+      return this.#loaded;
+    });
+    return this.#loading;
+  }
+
+  #operator(records: Records, signal: AbortSignal | undefined): OperatorContext {
+    return {
+      records,
+      logger: this.#logger,
+      checkClock: () => requireRightClock(this.#port, this.#state.name, signal),
+      sign: async (bytes) => {
+        const signing = abortable(this.#files.signAsPublisher(bytes, false), signal, "signing");
+        const signed = await signing.catch((error: unknown) => {
+          if (!(error instanceof NodeError) || error.code !== "FILE_STORAGE") throw error;
+          // Pools without operators need no signature.
+          this.#logger?.warn({ err: error }, `the change of the roll-out is not signed: ${error.message}`);
+        });
+        return signed ? { key: signed.key, signature: signed.signature } : undefined;
+      },
+    };
+  }
+
+  #operations(): Rollouts {
+    const change = (kind: "pause" | "resume" | "stop" | "back") => async (name: string, options?: object) => {
+      const { signal } = callOptions(`rollouts.${kind}`, options) as { signal?: AbortSignal };
+      const checked = checkName(name);
+      throwIfAborted(signal, `rollouts.${kind}`);
+      const { changeRollout, records } = await this.#load();
+      await changeRollout(this.#operator(records, signal), checked, kind, signal);
+    };
+    return {
+      start: async (name, version, options) => {
+        const given = callOptions("rollouts.start", options, [
+          "stages",
+          "healthy",
+          "forMs",
+          "atLeast",
+          "aggregate",
+          "applyTimeoutMs",
+          "requireFiles",
+          "signal",
+        ]);
+        const checked = checkName(name);
+        checkVersion(version);
+        throwIfAborted(given.signal, "rollouts.start");
+        const { startRollout, records } = await this.#load();
+        await startRollout(this.#operator(records, given.signal), checked, version, given);
+      },
+      key: async (options) => {
+        const { signal } = callOptions("rollouts.key", options);
+        throwIfAborted(signal, "rollouts.key");
+        this.#open();
+        const sign = () => this.#files.signAsPublisher(new Uint8Array(0), true);
+        const { key, isKept } = (await unlessAborted(signal, "rollouts.key", sign))!;
+        return { publicKey: key, isKept };
+      },
+      status: async (name, options) => {
+        const { signal } = callOptions("rollouts.status", options);
+        const checked = checkName(name);
+        throwIfAborted(signal, "rollouts.status");
+        const { statusOf, records } = await this.#load();
+        return statusOf(records, checked);
+      },
+      names: async (options) => {
+        throwIfAborted(callOptions("rollouts.names", options).signal, "rollouts.names");
+        return (await this.#load()).records.names();
+      },
+      pause: change("pause"),
+      resume: change("resume"),
+      stop: change("stop"),
+      back: change("back"),
+    };
+  }
+}
+
+function checkName(name: unknown): string {
+  if (isRolloutName(name)) return name;
+  throw new NodeError(
+    "BAD_KEY_NAME",
+    `${show(name)} is no name of a roll-out: want 1 to 64 letters, digits, ".", "_" and "-"`,
+  );
+}
+
+function checkVersion(version: unknown): void {
+  if (typeof version === "string" && version !== "" && version.length <= 255) return;
+  throw optionError("version", version, "is no text of 1 to 255 characters");
+}

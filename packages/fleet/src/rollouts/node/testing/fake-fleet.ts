@@ -1,0 +1,154 @@
+/** Gateways and sleeping devices in virtual time, without a network, for tests of their roll-outs. */
+
+import type { StatePort, StoredShared } from "@hearsay/features/state/node/state-port";
+import type { Member } from "@hearsay/node/api/api";
+import { rendezvous } from "@hearsay/node/rendezvous";
+import { Scheduler } from "@hearsay/node/time/scheduler";
+import { FakeTime } from "../../../../../node/src/testing/fake-time.ts";
+import { recordingLogger } from "../../../../../node/src/testing/recording-logger.ts";
+import type { DeviceState } from "../../protocol/device-part.ts";
+import { DeviceRollouts } from "../device-rollouts.ts";
+import { GatewayRollouts } from "../gateway-rollouts.ts";
+import { type Records, recordsOf } from "../records.ts";
+import type { RolloutOptions } from "../rollout-api.ts";
+import { plainDevice } from "./fake-records.ts";
+
+const stepMs = 1000;
+
+export interface FakeDevice {
+  readonly name: string;
+  installed: string;
+  /** All versions that were installed. */
+  readonly applied: string[];
+  isBroken: boolean;
+  rollouts: DeviceRollouts;
+  saved: DeviceState | undefined;
+}
+
+export class FakeFleet {
+  readonly time = new FakeTime();
+  readonly log = recordingLogger();
+  readonly devices: FakeDevice[] = [];
+  readonly #periodMs: number;
+  readonly #scheduler = new Scheduler(this.time);
+  readonly #shared = new Map<string, StoredShared>();
+  readonly #own = new Map<string, Map<string, Uint8Array>>();
+  readonly #members = new Map<string, { name: string; status: Member["status"] }>();
+  readonly #gateways = new Map<string, GatewayRollouts>();
+  readonly #options: (device: FakeDevice) => Pick<RolloutOptions, "apply" | "isHealthy">;
+
+  constructor(periodMs: number, options: (device: FakeDevice) => Pick<RolloutOptions, "apply" | "isHealthy">) {
+    this.#periodMs = periodMs;
+    this.#options = options;
+  }
+
+  /** Starts a gateway, or restarts it without its memory. */
+  startGateway(name: string): void {
+    this.#members.set(name, { name, status: "alive" });
+    this.#own.delete(name);
+    this.#gateways.set(
+      name,
+      new GatewayRollouts({
+        self: name,
+        records: this.records(name),
+        logger: this.log.logger,
+        scheduler: this.#scheduler,
+        meanOf: () => undefined,
+        gateways: () => this.#living(),
+        homeOf: (device, gateways) => rendezvous(device, gateways)[0]!,
+        hasJoined: () => true,
+      }),
+    );
+  }
+
+  crashGateway(name: string): void {
+    this.#members.get(name)!.status = "failed";
+    this.#gateways.get(name)!.close();
+    this.#gateways.delete(name);
+  }
+
+  records(name: string): Records {
+    const port: Partial<StatePort> = {
+      name,
+      maxValueBytes: 10_000,
+      date: () => new Date(this.time.wallNow()),
+      getShared: (key) => this.#shared.get(key),
+      setShared: async (key, value) => void this.#shared.set(key, { key, value, writer: name, ms: 0 }),
+      deleteShared: async (key) => this.#shared.delete(key),
+      sharedEntries: () => this.#shared.values(),
+      get: (owner, key) => this.#own.get(owner)?.get(key),
+      set: async (key, value) => void this.#ownOf(name).set(key, value),
+      delete: async (key) => this.#ownOf(name).delete(key),
+    };
+    return recordsOf(port as StatePort, () => [...this.#members.values()]);
+  }
+
+  /** Adds devices, or starts one again with what it has saved. */
+  async addDevices(count: number): Promise<void> {
+    for (let i = 0; i < count; i++) {
+      const name = `device-${this.devices.length}`;
+      const device = { name, installed: "1", applied: [], isBroken: false, saved: undefined } as Partial<FakeDevice>;
+      await this.start(device as FakeDevice);
+      this.devices.push(device as FakeDevice);
+    }
+  }
+
+  async start(device: FakeDevice): Promise<void> {
+    const options = { app: { version: device.installed, ...this.#options(device) } };
+    const rollouts: DeviceRollouts = await DeviceRollouts.open(options, {
+      periodMs: this.#periodMs,
+      time: this.time,
+      ...plainDevice(this.time),
+      logger: undefined,
+      files: {
+        load: async () => device.saved,
+        save: async (_, state) => {
+          // Otherwise the process has ended.
+          if (device.rollouts === rollouts) device.saved = state;
+        },
+      },
+      fetch: async (name, version) => `/files/${name}-${version}`,
+    });
+    device.rollouts = rollouts;
+  }
+
+  async run(ms: number): Promise<void> {
+    for (let passed = 0; passed < ms; passed += stepMs) {
+      const before = this.time.now();
+      this.time.advance(stepMs);
+      for (const [index, device] of this.devices.entries()) {
+        // The wake-ups are spread over the period.
+        const phase = (this.#periodMs * index) / this.devices.length;
+        const cycles = (time: number) => Math.floor((time - phase) / this.#periodMs);
+        if (!device.isBroken && cycles(this.time.now()) > cycles(before)) void this.#wake(device);
+      }
+      await new Promise((resolve) => setImmediate(resolve));
+    }
+  }
+
+  async until(condition: () => boolean, limitMs = 3_600_000): Promise<void> {
+    for (let passed = 0; !condition(); passed += stepMs) {
+      if (passed > limitMs) throw new Error(`the condition does not hold after ${limitMs / 1000} s`);
+      await this.run(stepMs);
+    }
+  }
+
+  async #wake({ name, rollouts }: FakeDevice): Promise<void> {
+    const exchange = async (report: Uint8Array) => {
+      const [home] = rendezvous(name, this.#living());
+      return home === undefined ? undefined : this.#gateways.get(home)!.onReport(name, report);
+    };
+    const orders = await exchange(rollouts.report());
+    if (orders) await rollouts.onOrders(orders, { exchange, signal: new AbortController().signal });
+  }
+
+  #ownOf(name: string): Map<string, Uint8Array> {
+    const own = this.#own.get(name) ?? new Map<string, Uint8Array>();
+    this.#own.set(name, own);
+    return own;
+  }
+
+  #living(): string[] {
+    return [...this.#gateways.keys()];
+  }
+}
