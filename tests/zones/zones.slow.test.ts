@@ -155,7 +155,7 @@ it("replicated data sends less to other zones, and still reaches all members", (
     }
     return { idle, added: one.restFor(20_000) - idle };
   });
-  // docs/fleets/zones.md: a zone of any size opens 2 rounds a second for keys, and 8 for counters.
+  // packages/core/README.md: a zone of any size opens 2 rounds a second for keys, and 8 for counters.
   const expected = 2 * 20 * (2 + 8);
   // Standard deviation of the difference of two Poisson counts. Idle packets come in pairs of ping and ack.
   const deviation = Math.sqrt(expected + 4 * zoned!.idle);

@@ -10,11 +10,11 @@ test("the README has under 1,000 words", () => {
   expect(readFileSync(join(root, "README.md"), "utf8").match(/\S+/g)!.length).toBeLessThan(1000);
 });
 
-test("the manual has at most 85,000 words, without the API reference", () => {
+test("the manual has at most 83,000 words, without the API reference", () => {
   const words = readdirSync(join(root, "docs"), { recursive: true, encoding: "utf8" })
     .filter((name) => name.endsWith(".md") && !name.startsWith("api"))
     .flatMap((name) => readFileSync(join(root, "docs", name), "utf8").match(/\S+/g) ?? []);
-  expect(words.length).toBeLessThanOrEqual(85_000);
+  expect(words.length).toBeLessThanOrEqual(83_000);
 });
 
 test("no page installs the package by its name alone, which npm's registry may have given to others", () => {
