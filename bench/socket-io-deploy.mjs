@@ -179,7 +179,7 @@ async function measure(kind, redisAddress, redisBytes = async () => 0) {
     await until(() => moving.every(({ server, socket }) => server !== old && socket.connected), 120_000);
     const backMs = performance.now() - began;
     const bytes = oldBytes + (await bytesOf(servers)) + (await redisBytes()) - before;
-    stops.push({ closeMs: (1000 * closeMs) / moving.length, megabytes: bytes / 1000 / moving.length, backMs });
+    stops.push({ closeMs, megabytes: bytes / 1e6, backMs });
     await leaving;
     await addServer();
     await sleep(2000);
@@ -221,8 +221,8 @@ async function compare() {
   for (const [field, title] of /** @type {const} */ ([
     ["recovered", `clients that always recover, of ${Number(values.clients).toLocaleString("en")}`],
     ["exact", "recovered clients with exactly their messages, in each sender's order"],
-    ["megabytes", "traffic of all servers until the clients are back, MB per 1,000 sessions, worst stop"],
-    ["closeMs", "hand-over in `io.close()`, ms per 1,000 sessions, worst stop"],
+    ["megabytes", "traffic of all servers until the clients are back, MB, worst stop"],
+    ["closeMs", "hand-over in `io.close()`, ms, worst stop"],
     ["backMs", "time until all clients are back, with their reconnection delay, ms, worst stop"],
   ])) {
     const cells = [other, own].map((runs) => median(runs.map((run) => run[field])).toLocaleString("en"));
