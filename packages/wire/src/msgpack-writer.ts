@@ -65,11 +65,6 @@ export class Writer {
     return this.buffer.slice(0, this.bytesWritten);
   }
 
-  /** View of the written bytes, valid until the next write or reset. */
-  finishShared(): Uint8Array {
-    return this.buffer.subarray(0, this.bytesWritten);
-  }
-
   nil(): this {
     return this.byte(0xc0);
   }
