@@ -89,7 +89,7 @@ export interface Channel<T = StateValue, Published = T> extends AsyncIterable<Ch
    * @throws NodeError BAD_OPTION, LEFT, CLOSED
    */
   subscribe<Extra = Disposable>(options?: SubscribeOptions): ChannelSubscription<T> & NotInferred<Extra>;
-  // These overloads keep unions of channels, and a program's own subscriptions, compiling (ARCHITECTURE.md, "Overloads").
+  // These overloads keep unions of channels, and a program's own subscriptions, compiling (CONTRIBUTING.md, "Overloads").
   subscribe<Self>(
     this: Self & Omit<Channel<unknown>, "subscribe">,
     options?: SubscribeOptions,

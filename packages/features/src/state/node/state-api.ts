@@ -120,7 +120,7 @@ export interface MemberState extends ReadValue {
    * @param prefix only keys that begin with it; default: all
    */
   entries<T = StateValue>(prefix?: string): StateEntry<T>[];
-  // The overloads with `<_>` keep untyped uses compiling (ARCHITECTURE.md, "Overloads").
+  // The overloads with `<_>` keep untyped uses compiling (CONTRIBUTING.md, "Overloads").
   entries<_>(prefix?: string): StateEntry[];
   /**
    * As `entries` at the time of the first read, but decodes each value only when it is read. For large maps.
