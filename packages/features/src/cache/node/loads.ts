@@ -12,6 +12,8 @@ import { LEASE_MS } from "./table.ts";
 
 /** Longest wait for a hand-over. It exceeds the wait of `get`, because a load without a lease is not stored. */
 const CLAIM_MS = 2000;
+/** Time between two renewals of a lease. */
+const RENEW_MS = 400;
 /** Time after which other callers no longer wait for a load. */
 const MAX_LOAD_MS = 60_000;
 /** Most loads of other callers that a call waits for in vain. */
@@ -130,8 +132,8 @@ export class Loads {
   }
 
   async #renew(key: string, lease: number | undefined, done: AbortSignal): Promise<undefined> {
-    for (let ms = 0; ms < MAX_LOAD_MS && !done.aborted; ms += LEASE_MS / 3) {
-      await pause(this.#host.node.scheduler.time, LEASE_MS / 3, done);
+    for (let ms = 0; ms < MAX_LOAD_MS && !done.aborted; ms += RENEW_MS) {
+      await pause(this.#host.node.scheduler.time, RENEW_MS, done);
       if (lease !== undefined && !done.aborted) void this.#tell({ verb: "renew", key, token: lease });
     }
   }

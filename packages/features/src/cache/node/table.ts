@@ -13,6 +13,8 @@ import { type MovedEntry, type Operation, type Result, WRITE_MS } from "./messag
 
 /** Time after which a lease ends unless it is renewed. */
 export const LEASE_MS = 3000;
+/** Time without a renewal after which other callers stop waiting for a lease. It exceeds the renewal interval of 0.5.0, a second. */
+const OVERDUE_MS = 1200;
 /** The heap that an entry takes beside its key and value. */
 const ENTRY_BYTES = 256;
 /** Older removals share this many versions. A collision costs a `set` one more round trip, or its value if it had to wait. */
@@ -102,7 +104,10 @@ export class Table {
     if (verb === "get" || verb === "claim") {
       if (typeof content === "string") return { outcome: "hit", value: content };
       if (verb === "get") return { outcome: "miss" };
-      if (content !== undefined) return { outcome: "loading", token: content };
+      if (content !== undefined) {
+        const renewedAt = entry!.expiresAt - LEASE_MS;
+        return now - renewedAt < OVERDUE_MS ? { outcome: "loading", token: content } : { outcome: "miss" };
+      }
       const lease = this.#tick(now);
       this.#store(key, lease, now + LEASE_MS, now);
       return { outcome: "granted", token: lease };
