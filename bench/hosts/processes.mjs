@@ -110,12 +110,18 @@ export function untilComplete(/** @type {readonly Process[]} */ pool) {
   return until(`all of ${all.length} members see each other`, () => pool.every(isComplete));
 }
 
-/** Hosts in network namespaces: the network of the interop tests. Needs root, `ip` and `nft`. */
-export async function openNetwork(/** @type {number} */ count) {
+/** Hosts in network namespaces: the network of the interop tests. Needs root, `ip` and `nft`.
+ *  @returns {Promise<import("../../interop/network.ts").Network>} */
+export async function createNetwork(/** @type {number} */ count) {
   const { transformWithOxc } = await import("vite");
   const { code } = await transformWithOxc(readFileSync(join(root, "interop/network.ts"), "utf8"), "network.ts");
   const { Network } = await import(`data:text/javascript,${encodeURIComponent(code)}`);
-  const network = new Network(count);
+  return new Network(count);
+}
+
+/** A network whose cables can be pulled. */
+export async function openNetwork(/** @type {number} */ count) {
+  const network = await createNetwork(count);
   // One process for all commands, so that no start of a process counts towards the measured times.
   const ip = new Process(["ip", "-n", network.hub.namespace, "-batch", "-"]);
   return {
