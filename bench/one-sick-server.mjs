@@ -18,7 +18,7 @@ import { HOSTS, withHearsay, withRedis } from "./one-sick-server/site.mjs";
 /** @typedef {keyof typeof faults} Fault */
 /** @typedef {Record<string, (runs: Figures[]) => string>} Columns */
 
-const traffic = { perSecond: 100, seconds: 20, graceMs: 3000 };
+const traffic = { perSecond: 100, warmUpMs: 5000, seconds: 20, graceMs: 3000 };
 
 const format = (/** @type {number} */ figure) => Math.round(figure).toLocaleString("en-US");
 /** @type {(key: keyof Figures) => Columns[string]} */

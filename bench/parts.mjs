@@ -37,6 +37,7 @@ export const parts = {
   "rate-limit": "bench/rate-limit.mjs --encrypt",
   "rate-limit-memory": "--expose-gc bench/rate-limit.mjs --memory",
   cache: "bench/cache.mjs --encrypt",
+  "one-sick-server": "bench/one-sick-server.mjs",
 
   requests: "bench/requests.mjs",
   overload: "bench/overload.mjs",

@@ -17,6 +17,7 @@ import { anyOf, Users } from "./users.mjs";
  * @property {string[]} backends The URLs of their modules.
  * @property {keyof typeof faults} fault
  * @property {number} perSecond HTTP requests a second.
+ * @property {number} warmUpMs The time of traffic before the fault.
  * @property {number} seconds The shortest time of traffic from the fault on.
  * @property {number} graceMs The time after the traffic in which late events still count as delivered.
  */
@@ -27,7 +28,7 @@ const CLIENTS = 30;
 /** The clients that lose their connections in turns, and the time between two such losses. */
 const MOBILE_CLIENTS = 20;
 const OUTAGE_EVERY_MS = 250;
-/** The traffic before the fault, and the least traffic after the sick server's return. */
+/** The shortest time of traffic after the sick server's return. */
 const MARGIN_MS = 2000;
 const LIMIT_MS = 240_000;
 
@@ -61,7 +62,7 @@ async function runFault(stage) {
   const traffic = users.run(plan.perSecond, stop.signal);
   let turn = 0;
   const outages = setInterval(() => clients[turn++ % MOBILE_CLIENTS]?.interrupt(), OUTAGE_EVERY_MS);
-  await sleep(MARGIN_MS);
+  await sleep(plan.warmUpMs);
   site.servers = [...healthy];
   await users.untilAnswered();
 

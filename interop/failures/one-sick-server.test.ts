@@ -9,7 +9,7 @@ import { Network } from "../network.ts";
 
 async function measure(backend: string, plan: Pick<Plan, "fault" | "seconds" | "graceMs">) {
   await using network = new Network(HOSTS);
-  const { histories, log } = await runTrial(network, { ...plan, backends: [backend], perSecond: 40 });
+  const { histories, log } = await runTrial(network, { ...plan, backends: [backend], perSecond: 40, warmUpMs: 2000 });
   const figures = figuresOf(histories[0]!);
   return { figures, report: `${JSON.stringify(figures)}\n${log}` };
 }
