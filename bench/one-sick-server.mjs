@@ -31,15 +31,17 @@ const tables = [
   {
     "Failed requests": worst("failed"),
     "p99, ms": typical("p99Ms"),
-    "Slowest request, ms": typical("slowestMs"),
+    "Slowest request, ms": worst("slowestMs"),
     "Failed sick writes": worst("failedSickWrites"),
-    "Slowest sick write, ms": typical("slowestSickWriteMs"),
+    "Slowest sick write, ms": worst("slowestSickWriteMs"),
     "Database queries": typical("queries"),
   },
   {
-    "Lost entries, of 1,000": worst("lostEntries"),
+    "Idle logins dropped, of 1,000": worst("lostEntries"),
     "Logouts undone": worst("logoutsUndone"),
     "Lost events": worst("lostEvents"),
+    "Lost without a reconnection": worst("lostWhileConnected"),
+    "Repeated events": worst("repeatedEvents"),
     "Failed recoveries": worst("unrecovered"),
     "Skipped ticks": typical("skippedTicks"),
     "Repeated ticks": typical("repeatedTicks"),
@@ -75,7 +77,7 @@ function printTable(columns, rows) {
     const cells = Object.entries(columns).map(([head, cellOf]) => {
       // With Redis, no web server owns keys.
       const sides = head.includes("sick write") ? [hearsay] : [hearsay, redis];
-      return sides.map((runs) => (runs ? cellOf(runs) : "–")).join(" / ");
+      return sides.map((runs) => (runs ? cellOf(runs) : "–")).join("/");
     });
     print(title, ...cells);
   }

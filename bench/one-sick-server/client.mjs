@@ -16,13 +16,16 @@ export class Client {
     const socket = io(anyUrl(), { transports: ["websocket"], forceNew: true });
     this.#socket = socket;
     socket.io.on("reconnect_attempt", () => Object.assign(socket.io, { uri: anyUrl() }));
-    socket.on("disconnect", () => this.outages.push({ from: Date.now(), isRecovered: false }));
+    socket.on("disconnect", () => {
+      this.outages.push({ from: Date.now(), isRecovered: false });
+      for (const session of this.sessions) session.wasInterrupted = true;
+    });
     socket.on("connect", () => {
       const outage = this.outages.at(-1);
       if (outage) Object.assign(outage, { to: Date.now(), isRecovered: socket.recovered });
       if (socket.recovered) return;
       for (const session of this.sessions) session.hasEnded = true;
-      this.sessions.push({ heard: [], hasEnded: false });
+      this.sessions.push({ heard: [], wasInterrupted: false, hasEnded: false });
     });
     socket.on("welcome", () => {
       const session = this.sessions.at(-1);

@@ -12,6 +12,9 @@ import { setTimeout as sleep } from "node:timers/promises";
 const SHORT_MS = 2000;
 const LONG_MS = 15_000;
 
+/** The faults in which Hearsay may declare the sick server failed, and so lose its entries. */
+export const failures = ["freeze", "kill", "unplug"];
+
 /** @param {Server} server
  *  @param {number} ms */
 async function pause(server, ms) {

@@ -12,7 +12,7 @@
  * @property {number} ms
  * @property {number | string} status The HTTP status, or the text of an error.
  *
- * @typedef {{ joinedAt?: number, heard: number[], hasEnded: boolean }} Session
+ * @typedef {{ joinedAt?: number, heard: number[], wasInterrupted: boolean, hasEnded: boolean }} Session
  * @typedef {{ from: number, to?: number, isRecovered: boolean }} Outage
  * @typedef {{ tick: number, server: string, at: number }} Run
  *
@@ -37,7 +37,7 @@ const TICK_MS = 1000;
 
 /** @param {History} history */
 export function figuresOf(history) {
-  const { faultAt, backAt, requests, sickKeys } = history;
+  const { faultAt, backAt, requests, sessions, sickKeys } = history;
   const undone = requests.filter(({ isAfterLogout, status }) => isAfterLogout && status === 200);
   const outages = history.outages.filter(({ to = Infinity }) => to >= faultAt);
   const unrecovered = history.outages.filter(({ isRecovered }) => !isRecovered);
@@ -49,6 +49,8 @@ export function figuresOf(history) {
     sickEntries: history.idleKeys.filter((key) => sickKeys.includes(key)).length,
     logoutsUndone: new Set(undone.map(({ token }) => token)).size,
     lostEvents: lostEvents(history),
+    lostWhileConnected: lostEvents({ ...history, sessions: sessions.filter(({ wasInterrupted }) => !wasInterrupted) }),
+    repeatedEvents: sessions.reduce((sum, { heard }) => sum + heard.length - new Set(heard).size, 0),
     outages: outages.length,
     unrecovered: unrecovered.length,
     unrecoveredOutsideFault: unrecovered.filter(({ from, to = 0 }) => to < faultAt || from > backAt).length,

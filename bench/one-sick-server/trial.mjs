@@ -5,7 +5,7 @@
  */
 import { setTimeout as sleep } from "node:timers/promises";
 import { Client } from "./client.mjs";
-import { faults } from "./faults.mjs";
+import { failures, faults } from "./faults.mjs";
 import { lostEvents } from "./figures.mjs";
 import { HOSTS, Site } from "./site.mjs";
 import { anyOf, Users } from "./users.mjs";
@@ -19,7 +19,7 @@ import { anyOf, Users } from "./users.mjs";
  * @property {number} perSecond HTTP requests a second.
  * @property {number} warmUpMs The time of traffic before the fault.
  * @property {number} seconds The shortest time of traffic from the fault on.
- * @property {number} graceMs The time after the traffic in which late events still count as delivered.
+ * @property {number} graceMs The time after the traffic in which late events and entries still count.
  */
 
 /** The number of active logins, and also of idle ones. Only an idle login shows a lost entry, because no request loads it again. */
@@ -81,9 +81,7 @@ async function runFault(stage) {
  *  @returns {Promise<import("./figures.mjs").History>} */
 async function collect({ site, healthy, sickKeys, clients, users, times }) {
   await users.retryLogouts();
-  // A read also misses if its owner is slow, so an entry is lost only if no server finds it.
   let lostKeys = idle;
-  for (const { call } of healthy) lostKeys = await call("uncached", lostKeys);
   const history = () => ({
     ...times,
     healthy: healthy.map(({ host }) => host.address),
@@ -96,8 +94,15 @@ async function collect({ site, healthy, sickKeys, clients, users, times }) {
     sessions: clients.flatMap(({ sessions }) => sessions),
     outages: clients.flatMap(({ outages }) => outages),
   });
-  const isComplete = () => clients.every(({ isListening }) => isListening) && lostEvents(history()) === 0;
-  for (const end = Date.now() + plan.graceMs; !isComplete() && Date.now() < end; ) await sleep(100);
+  const mayBeLost = (/** @type {string} */ key) => failures.includes(plan.fault) && sickKeys.includes(key);
+  const isComplete = () =>
+    lostKeys.every(mayBeLost) && clients.every(({ isListening }) => isListening) && lostEvents(history()) === 0;
+  const end = Date.now() + plan.graceMs;
+  do {
+    // A read also misses if its owner is slow, so an entry is lost only if no read finds it.
+    for (const { call } of healthy) lostKeys = await call("uncached", lostKeys);
+    await sleep(200);
+  } while (!isComplete() && Date.now() < end);
   return history();
 }
 

@@ -8,11 +8,19 @@ import { Adapter } from "socket.io-adapter";
 const entries = new Map();
 const numberOf = (/** @type {string} */ token) => Number(token.split("-")[1]);
 
+class RepeatingAdapter extends Adapter {
+  /** @override */
+  broadcast(/** @type {Parameters<Adapter["broadcast"]>} */ ...call) {
+    super.broadcast(...call);
+    super.broadcast(...call);
+  }
+}
+
 /** @type {import("../../bench/one-sick-server/app.mjs").Backend} */
 export const backend = {
   store: new MemoryStore(),
-  // Events stay on their server, and no client recovers.
-  adapter: Adapter,
+  // Events stay on their server, where they arrive twice. No client recovers.
+  adapter: RepeatingAdapter,
   logins: {
     // Each request queries the database, and ignores a logout.
     async fetch(token, load) {

@@ -1,5 +1,6 @@
 /** The short form of `bench/one-sick-server.mjs`: each fault once, with little traffic and without Redis. It asserts counts, not times. */
 import { describe, expect, test } from "vitest";
+import { failures } from "../../bench/one-sick-server/faults.mjs";
 import { figuresOf } from "../../bench/one-sick-server/figures.mjs";
 import { runTrial } from "../../bench/one-sick-server/run-trial.mjs";
 import { HOSTS, withHearsay } from "../../bench/one-sick-server/site.mjs";
@@ -19,7 +20,8 @@ describe.skipIf(!canNetns)("one sick server of four", () => {
     const { figures, report } = await measure(withHearsay, { fault, seconds: 0, graceMs: 30_000 });
     expect(Math.min(figures.requests, figures.outages), report).toBeGreaterThan(0);
     expect(figures, report).toMatchObject({ failed: 0, logoutsUndone: 0, lostEvents: 0 });
-    expect(figures.lostEntries, report).toBeLessThanOrEqual(1.2 * figures.sickEntries);
+    if (failures.includes(fault)) expect(figures.lostEntries, report).toBeLessThanOrEqual(1.2 * figures.sickEntries);
+    else expect(figures, report).toMatchObject({ lostEntries: 0, failedSickWrites: 0 });
     expect(fault === "kill" ? figures.unrecoveredOutsideFault : figures.unrecovered, report).toBe(0);
   });
 
