@@ -9,6 +9,7 @@
  * past a score equals the flow downwards. This gives the share of each score from those below it.
  *
  * The probes that a suspicion causes at once (`Prober.onSuspected`) are left out: they are few unless most packets are lost.
+ * The wait for the pool's lag (`core/src/patience.ts`) is left out, too: it makes more probes overlap.
  */
 import { chanceWithin, type ProbeChances, probeChances } from "./chance.ts";
 import type { PlanInputs } from "./inputs.ts";
@@ -39,9 +40,14 @@ export function health(inputs: PlanInputs): Health {
   const at = (score: number): Level => (levels[Math.min(score, longest)] ??= level(inputs, Math.min(score, longest)));
   let found = summary([1], at);
   for (let i = 0; i < rounds && found.suspicions > negligible; i++) {
-    found = summary(shares(scores, at, found.suspicions), at);
+    found = summary(shares(scores, at, refutations(found)), at);
   }
   return found;
+}
+
+/** Refutations per probe interval. A probe accuses the incarnation of its start, so one refutation serves all probes that overlap. */
+function refutations({ score, suspicions }: Health): number {
+  return suspicions / (1 + suspicions * (score + 1));
 }
 
 /** Probabilities at one score. */
@@ -96,11 +102,11 @@ function intervals(score: number, { packetsFail }: Level): number {
 }
 
 /** Share of time at each score, up to the score where the rest is negligible. */
-function shares(scores: number, at: (score: number) => Level, suspected: number): number[] {
+function shares(scores: number, at: (score: number) => Level, refuted: number): number[] {
   const found = [1];
   let total = 1;
   for (let score = 1; score < scores; score++) {
-    let up = found[score - 1]! * suspected;
+    let up = found[score - 1]! * refuted;
     for (let from = score - 1; from >= 0; from--) {
       const { fails, adds } = at(from);
       const chance = adds[score - 1 - from];
