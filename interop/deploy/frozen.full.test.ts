@@ -19,6 +19,11 @@ const OWN_LEAVE = /^(\S+): member-leave \1$/gm;
 /** The frozen member starts first, and so has the first port. */
 const FROZEN = `${hostname()}:7946`;
 
+/** Polls often, because a stop follows a join at once. A member that freezes later has inherited further counts. */
+async function until(read: () => number, least: number): Promise<void> {
+  await expect.poll(read, { interval: 10, timeout: mendedMs }).toBeGreaterThanOrEqual(least);
+}
+
 async function startSite(pool: Pool) {
   const folder = await installApplication(projects);
   const config = join(folder, "pm2.config.cjs");
@@ -96,8 +101,6 @@ describe("PM2's reload", needs("PM2 on Linux", pm2 !== undefined && process.plat
     await using pool = new Pool("frozen");
     const { member, traffic, count, exits, noteOwnClients, check, reload } = await startSite(pool);
     const joins = () => count(/member-join/g);
-    const until = (read: () => number, least: number) =>
-      expect.poll(read, { interval: 10, timeout: mendedMs }).toBeGreaterThanOrEqual(least);
     for (let deploy = 0; deploy < DEPLOYS; deploy++) {
       const reloading = reload();
       // PM2 replaces two workers, then the third. The member is frozen from the first join of each batch to its last exit.
@@ -122,7 +125,7 @@ describe("PM2's reload", needs("PM2 on Linux", pm2 !== undefined && process.plat
       const verdict = () => waitFor(() => count(/member-failed/g) > 0);
       const joins = count(/member-join/g);
       // A worker can take seconds to start, so only a freeze after its join leaves time for stops before the verdict.
-      if (moment === "before") void waitFor(() => count(/member-join/g) > joins).then(() => member.kill("SIGSTOP"));
+      if (moment === "before") void until(() => count(/member-join/g), joins + 1).then(() => member.kill("SIGSTOP"));
       else member.kill("SIGSTOP");
       if (moment === "around") await sleep(randomInt(1000, 4000));
       if (moment === "after") await verdict();
