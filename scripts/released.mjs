@@ -22,8 +22,10 @@ export const thirdRelease = "58864f3954928d241ea0ede5642f98fd238f3e4e";
 export const fourthRelease = "86f8fd08cafe7fb0492a3958805126590a9bf39c";
 /** The fifth release. */
 export const fifthRelease = "da2821abe0fc45df5c5c8a6ee62c77232010e4e4";
+/** The sixth release. */
+export const sixthRelease = "00e29da84e2b6a18cdd45b849d6417384968e0fc";
 /** All releases, oldest first. */
-export const releases = [firstRelease, secondRelease, thirdRelease, fourthRelease, fifthRelease];
+export const releases = [firstRelease, secondRelease, thirdRelease, fourthRelease, fifthRelease, sixthRelease];
 
 /**
  * Returns the path of the built checkout, at once if it is cached. Throws SetupError.
