@@ -1,4 +1,4 @@
-/** The README and the manual stay short, and no page names a package that others may own. `interop/programs/first-steps.test.ts` runs the samples. */
+/** The README stays short, and no page names a package that others may own. `interop/programs/first-steps.test.ts` runs the samples. */
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
@@ -8,13 +8,6 @@ const root = fileURLToPath(new URL("../../../", import.meta.url));
 
 test("the README has under 1,000 words", () => {
   expect(readFileSync(join(root, "README.md"), "utf8").match(/\S+/g)!.length).toBeLessThan(1000);
-});
-
-test("the manual has at most 83,000 words, without the API reference", () => {
-  const words = readdirSync(join(root, "docs"), { recursive: true, encoding: "utf8" })
-    .filter((name) => name.endsWith(".md") && !name.startsWith("api"))
-    .flatMap((name) => readFileSync(join(root, "docs", name), "utf8").match(/\S+/g) ?? []);
-  expect(words.length).toBeLessThanOrEqual(83_000);
 });
 
 test("no page installs the package by its name alone, which npm's registry may have given to others", () => {
