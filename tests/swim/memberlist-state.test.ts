@@ -4,6 +4,7 @@
  */
 import { describe, expect, it } from "vitest";
 import { Checks } from "../../packages/core/src/checks.ts";
+import { localOrigin } from "../../packages/core/src/claim.ts";
 import { Claims } from "../../packages/core/src/claims.ts";
 import { lanConfig, type PushPullNode, Rng, type SwimEvent } from "../../packages/core/src/index.ts";
 import { Merger } from "../../packages/core/src/merge.ts";
@@ -102,17 +103,14 @@ class Harness {
     const s = this.shared;
     s.incarnation = 1;
     s.now = 1000;
-    this.alive(
-      { Node: "me", Incarnation: 1, Addr: { hex: "7f000001" }, Port: 7946, Meta: null, Vsn: { hex: toHex(s.vsn) } },
-      true,
-    );
+    this.claims.announceSelf();
     s.started = true;
     this.drain();
   }
 
   readonly conflicts: string[] = [];
 
-  alive(fields: Record<string, unknown>, own = false): void {
+  alive(fields: Record<string, unknown>): void {
     this.claims.applyAlive(
       {
         type: 4,
@@ -123,8 +121,7 @@ class Harness {
         meta: bytes(fields.Meta),
         vsn: bytes(fields.Vsn),
       },
-      undefined,
-      own,
+      localOrigin,
     );
   }
 
@@ -133,12 +130,9 @@ class Harness {
     if (step.advanceMs) s.now += step.advanceMs;
     const fields = step.fields ?? {};
     if (step.message === "alive") this.alive(fields);
-    if (step.message === "suspect") {
-      this.claims.applySuspect(number(fields.Incarnation), text(fields.Node), text(fields.From), undefined);
-    }
-    if (step.message === "dead") {
-      this.claims.applyDead(number(fields.Incarnation), text(fields.Node), text(fields.From), undefined);
-    }
+    const accusation = { incarnation: number(fields.Incarnation), node: text(fields.Node), from: text(fields.From) };
+    if (step.message === "suspect") this.claims.applySuspect(accusation, localOrigin);
+    if (step.message === "dead") this.claims.applyDead(accusation, localOrigin);
     if (step.message === "pushPullEntry") {
       const node: PushPullNode = {
         name: text(fields.Name),
@@ -150,14 +144,19 @@ class Harness {
         vsn: bytes(fields.Vsn),
       };
       const from = { address: "127.0.0.9", port: 9 };
-      this.merger.merge({ type: 6, join: false, nodes: [node], userState: new Uint8Array(0) }, from, false, true);
+      this.merger.merge(
+        { type: 6, join: false, nodes: [node], userState: new Uint8Array(0) },
+        { from, join: false, initiator: true, joinId: 0 },
+      );
     }
     if (step.op === "leave") {
       s.leaving = true;
       this.claims.leave(0);
     }
     if (step.op === "reset-probe-ring") {
-      s.members.endTurn(s.name, s.rng.probe, s.now, s.config.gossipToTheDeadMs, (name) => this.claims.onForget(name));
+      s.members.endTurn(s.name, s.rng.probe, s.now, s.config.gossipToTheDeadMs, (name) =>
+        this.claims.moves.onForget(name),
+      );
     }
   }
 
@@ -230,7 +229,7 @@ describe("the state machine behaves like memberlist", () => {
         );
         for (const node of step.after.nodes) {
           const timer = node.suspicion;
-          const ours = harness.claims.suspicionOf(node.name);
+          const ours = harness.claims.suspicions.get(node.name);
           if (!timer) continue;
           expect(ours, where).toBeDefined();
           expect({ n: ours!.confirmations, k: ours!.wanted, min: ours!.minMs, max: ours!.maxMs }, where).toEqual({

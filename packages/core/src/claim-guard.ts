@@ -5,14 +5,16 @@
 import type { Member } from "./member.ts";
 import type { Alive } from "./messages.ts";
 
+/** `proven`: the member itself has made the claim, so the claim may also bring a new address. */
+export type GuardVerdict = "refused" | "accepted" | "proven";
+
 export interface ClaimGuard {
   /**
    * Judges an alive message about another member, before it changes anything.
    * @param claim its address and port are valid; it is only borrowed
    * @param known the member as this node sees it
-   * @returns `proven`: the member itself has made this claim, so it may also bring a new address
    */
-  judgeAlive(claim: Alive, known: Member | undefined): "refused" | "accepted" | "proven";
+  judgeAlive(claim: Alive, known: Member | undefined): GuardVerdict;
   /** Whether a member has announced that it leaves. Dead messages in a member's own name say so. */
   believesLeave(member: Member): boolean;
   /**

@@ -6,12 +6,12 @@
  * holds. If members disagree, it reclaims its name from those with the other form, as after a move (`reclaim.ts`).
  */
 import { equalBytes } from "./bytes.ts";
-import type { Claims } from "./claims.ts";
 import { addressText, type Endpoint, sameAddress } from "./endpoint.ts";
 import { type Member, viewOf } from "./member.ts";
 import { MemberState, type PushPullNode } from "./messages.ts";
 import { RateLimiter } from "./rate-limiter.ts";
 import type { Reclaimer } from "./reclaim.ts";
+import { refute } from "./refutations.ts";
 import type { Shared } from "./shared.ts";
 
 /** Time for gossip to spread a new form or address, before members with the old one are corrected: ms. */
@@ -21,16 +21,14 @@ const clashReportMs = 60_000;
 
 export class OwnAddress {
   readonly #s: Shared;
-  readonly #claims: Claims;
   readonly #reclaimer: Reclaimer;
   /** When the pool was first seen to hold the present form: ms. */
   #heldSince: number | undefined;
   /** Key: name of the member with this node's address. */
   readonly #clashes = new RateLimiter(clashReportMs);
 
-  constructor(shared: Shared, claims: Claims, reclaimer: Reclaimer) {
+  constructor(shared: Shared, reclaimer: Reclaimer) {
     this.#s = shared;
-    this.#claims = claims;
     this.#reclaimer = reclaimer;
   }
 
@@ -47,7 +45,7 @@ export class OwnAddress {
       this.#heldSince = s.now;
       s.addr = addr.slice();
       s.members.replace({ ...s.self, addr: s.addr });
-      this.#claims.onClaimAboutSelf(Math.max(incarnation, s.incarnation), "");
+      refute(s, Math.max(incarnation, s.incarnation));
     } else if (s.now - this.#heldSince > correctionDelayMs) {
       this.#reclaimer.onStaleAddress(addr, s.options.port, incarnation, from);
     }

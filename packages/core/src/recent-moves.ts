@@ -27,7 +27,7 @@ export class RecentMoves {
   }
 
   /** Whether a claim with another address fits a move, which keeps port and meta and raises the incarnation by two (`Swim.setAddress`). */
-  fits(member: Member, { incarnation, meta }: Alive, port: number): boolean {
+  fits(member: Member, { incarnation, meta, port }: Alive): boolean {
     const changedAt = Math.max(member.since, this.#movedAt.get(member.name) ?? member.since);
     if (member.state !== MemberState.alive || this.#s.now - changedAt >= recentMs) return false;
     const isSame = port === member.port && equalBytes(meta ?? emptyBytes, member.meta);

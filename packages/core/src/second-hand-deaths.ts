@@ -15,6 +15,7 @@
  * unanswered pings.
  */
 import type { Checks } from "./checks.ts";
+import { localOrigin } from "./claim.ts";
 import type { Claims } from "./claims.ts";
 import { suspicionMinMs } from "./formulas.ts";
 import { MessageType } from "./messages.ts";
@@ -54,7 +55,7 @@ export class SecondHandDeaths {
   onSuspicion(name: string, suspicion: Suspicion, isOwn: boolean): void {
     const { config, members, now } = this.#s;
     // The suspicions of the other side began at about the same time, and end within the longest timeout.
-    if (this.#claims.suspicionCount >= Math.max(partitionSuspects, members.aliveCount * partitionShare))
+    if (this.#claims.suspicions.size >= Math.max(partitionSuspects, members.aliveCount * partitionShare))
       this.#doubtsUntil = now + suspicion.maxMs;
     if (suspicion.verification || suspicion.confirmations >= suspicion.wanted) return;
     this.#wait(name, isOwn ? confirmationIntervals * config.probeIntervalMs : suspicion.minMs);
@@ -69,7 +70,7 @@ export class SecondHandDeaths {
   }
 
   onDoubtedDeath(name: string, incarnation: number, suspector: string): void {
-    const suspicion = this.#claims.suspicionOf(name);
+    const suspicion = this.#claims.suspicions.get(name);
     if (!suspicion) return;
     const verification = suspicion.verification ?? this.#begin(name, suspicion, pingsForDeadMessage);
     verification.message ??= { incarnation, suspector };
@@ -81,11 +82,11 @@ export class SecondHandDeaths {
   onListedDead(name: string, incarnation: number): void {
     const s = this.#s;
     const { suspicionMult, probeIntervalMs, probeTimeoutMs } = s.config;
-    const suspicion = this.#claims.suspicionOf(name);
+    const suspicion = this.#claims.suspicions.get(name);
     if (!suspicion || s.members.get(name)!.incarnation > incarnation || probeIntervalMs <= 0) return;
     // The dead message has missed this joiner. After a slightly later join, this node would not list the member at all.
-    if (suspicion.isInherited && !s.options.guard?.isProtected(name)) {
-      this.#claims.applyDead(incarnation, name, s.name, undefined);
+    if (suspicion.isInherited && !s.isProtected(name)) {
+      this.#claims.applyDead({ incarnation, node: name, from: s.name }, localOrigin);
       // The list may be stale, so a suspect message replaces the waiting dead message.
       s.broadcast({ type: MessageType.suspect, incarnation, node: name, from: s.name }, Urgency.failure);
       return;
@@ -97,13 +98,13 @@ export class SecondHandDeaths {
     // A list may be stale or false, so a paused member keeps the time that a confirmed suspicion gives it. After a silence, however,
     // this node is the stale side, and needs only the timeout of the smallest pool.
     let lengthMs = suspicion.minMs;
-    if (s.options.guard?.isProtected(name)) lengthMs += checksBeforeDeath * probeTimeoutMs;
+    if (s.isProtected(name)) lengthMs += checksBeforeDeath * probeTimeoutMs;
     else if (this.#pushPuller.wasSilent) lengthMs = suspicionMinMs(suspicionMult, 1, probeIntervalMs);
     this.#begin(name, suspicion, Math.ceil(lengthMs / probeTimeoutMs));
   }
 
   onTimeout(name: string): void {
-    const suspicion = this.#claims.suspicionOf(name);
+    const suspicion = this.#claims.suspicions.get(name);
     if (!suspicion) return;
     const { verification } = suspicion;
     if (!verification) {
@@ -148,7 +149,7 @@ export class SecondHandDeaths {
     if (!verification.isOver || this.#hasAnswered(name, verification)) return;
     const { message } = verification;
     const incarnation = message?.incarnation ?? this.#s.members.get(name)!.incarnation;
-    this.#claims.applyDead(incarnation, name, message?.suspector ?? this.#s.name, undefined);
+    this.#claims.applyDead({ incarnation, node: name, from: message?.suspector ?? this.#s.name }, localOrigin);
   }
 
   #hasAnswered(name: string, { silence }: Verification): boolean {
