@@ -197,6 +197,16 @@ describe("relaying", () => {
     solo.receive({ ...request });
     expect(solo.swim.counters.relays).toBe(34);
   });
+
+  it("does not count answered requests towards a member's limit", () => {
+    const solo = new Solo();
+    const seqNos = Array.from({ length: 100 }, (_, i) => i);
+    for (const seqNo of seqNos) {
+      solo.receive({ ...request, seqNo });
+      solo.receive({ type: 2, seqNo: solo.sentOf(0).at(-1)!.seqNo, payload: null });
+    }
+    expect(solo.sentOf(2).map(({ seqNo }) => seqNo)).toEqual(seqNos);
+  });
 });
 
 describe("an unhealthy node", () => {

@@ -84,6 +84,17 @@ describe("a member whose host refuses connections", () => {
     expect(verdicts.at(-1)).toEqual(["x", true]);
   });
 
+  it("is judged again at its next refusal if the pool has shrunk so that one observer suffices", () => {
+    state.size = 3;
+    refusals.add(report("a"), 1000);
+    run(3000);
+    expect(verdicts).toEqual([]);
+    state.size = 2;
+    refusals.add(report("me"), 3000);
+    run(3250);
+    expect(verdicts).toEqual([["x", true]]);
+  });
+
   it("is not judged by members without a stream to it while there is one observer", () => {
     refusals.add(report("a"), 1000);
     run(20_000);
