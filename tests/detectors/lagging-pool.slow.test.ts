@@ -77,29 +77,49 @@ test.each([
   expect([...failed]).toEqual(["node-0"]);
 });
 
-test.each([1, 2, 3])("healthy members do not fail a member whose stalls grow to 12 s (seed %i)", async (seed) => {
+test.each([1, 2, 3])("healthy members do not fail two members whose stalls grow to 12 s (seed %i)", async (seed) => {
   const { pool, failed } = await start(5, seed);
   await pool.advance("1m");
   for (const ms of [4000, 4000, 6000, 8000, 12_000, 12_000]) {
     pool.pause(0, ms);
+    pool.pause(1, ms);
     await pool.advance(ms + 1000);
   }
   expect([...failed]).toEqual([]);
 });
 
+test.each([
+  ["the same", 0],
+  ["another", 1],
+])("after a long pause of %s member, a frozen process is failed within 16 s", async (_which, paused) => {
+  for (const seed of [1, 2, 3]) {
+    const { pool, msUntilFailed } = await start(5, seed);
+    await pool.advance("65s");
+    for (let stop = 0; stop < 2; stop++) {
+      pool.pause(paused, "19s");
+      await pool.advance("22s");
+    }
+    expect(pool.nodes[2]!.member("node-0")!.status).toBe("alive");
+    pool.pause(0, "1m");
+    expect(await msUntilFailed()).toBeLessThanOrEqual(16_000);
+  }
+});
+
 test("a metric shows the lag, and `why` says what the node waits for", async () => {
-  const { pool, msUntilFailed } = await start(3, 1);
+  const { pool, msUntilFailed } = await start(5, 1);
   const node = pool.nodes[2]!;
   const lagS = () => node.metrics().find(({ name }) => name === "hearsay_pool_lag_seconds")!.samples[0]!.value;
   await pool.advance("1m");
   expect(lagS()).toBeLessThan(0.01);
-  pool.setTurn(1, 3000);
+  for (const index of [1, 3]) pool.setTurn(index, 3000);
   await pool.advance("30s");
   expect(lagS()).toBeGreaterThan(1);
   pool.pause(0, "1m");
   await msUntilFailed();
-  expect(node.why("node-0")!.summary).toMatch(/waited for three lags, because the member may be busy \(lag [\d.]+ s\)/);
-  pool.setTurn(1, 0);
+  expect(node.why("node-0")!.summary).toMatch(
+    /waited for three lags, because the member may be busy \(lag [\d.]+ s, caused by node-[13] and node-[13]\)/,
+  );
+  for (const index of [1, 3]) pool.setTurn(index, 0);
   await pool.advance("4m");
   expect(lagS()).toBeLessThan(0.1);
 });

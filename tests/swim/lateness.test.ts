@@ -115,20 +115,41 @@ test("an ack that was dropped during a pause accuses no member", () => {
   expect(solo.swim.why("n2")).not.toContainEqual(expect.objectContaining({ type: "probe-failed", seqNo }));
 });
 
-test("the lag is the longest recent wait, at most 20 s, and halves every 20 s", () => {
+/** A node with two peers, and a function that lets a peer refute a suspicion after `ms` and returns the lag. */
+function withLateRefutations() {
   const solo = new Solo({ probeIntervalMs: 100_000 });
   solo.meet(2);
-  const lagAfterRefutation = (incarnation: number, ms: number) => {
-    solo.receive({ ...suspicion, incarnation });
+  solo.meet(3);
+  const lagAfter = (n: number, ms: number) => {
+    const { name, incarnation } = solo.swim.member(`n${n}`)!;
+    solo.receive({ ...suspicion, node: name, incarnation });
     solo.advance(ms);
-    solo.receive(aliveOf(2, { incarnation: incarnation + 1 }));
+    solo.receive(aliveOf(n, { incarnation: incarnation + 1 }));
     return solo.swim.lagMs;
   };
-  expect([lagAfterRefutation(1, 3000), lagAfterRefutation(2, 0), lagAfterRefutation(3, 50_000)]).toEqual([
-    3000, 3000, 20_000,
-  ]);
+  return { solo, lagAfter };
+}
+
+test("one member's waits count as a lag of at most 1 s, however often they repeat", () => {
+  const { lagAfter } = withLateRefutations();
+  expect([300, 3000, 0, 15_000, 15_000].map((ms) => lagAfter(2, ms))).toEqual([300, 1000, 1000, 1000, 1000]);
+});
+
+test("the waits of two members count up to the shorter one, and the lag halves every 20 s", () => {
+  const { solo, lagAfter } = withLateRefutations();
+  expect([lagAfter(2, 16_000), lagAfter(3, 3000)]).toEqual([1000, 3000]);
   solo.advance(20_000);
-  expect(lagAfterRefutation(4, 0)).toBe(10_000);
+  expect(solo.swim.lagMs).toBe(1500);
+  // The first wait is 40 s old when this one ends.
+  expect(lagAfter(3, 17_000)).toBe(4000);
+});
+
+test("a node's own stall counts fully, up to 20 s", () => {
+  const solo = pair();
+  solo.stall(10_000);
+  expect(solo.swim.lagMs).toBeGreaterThan(9000);
+  solo.stall(50_000);
+  expect(solo.swim.lagMs).toBe(20_000);
 });
 
 test.each([

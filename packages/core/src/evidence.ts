@@ -105,6 +105,8 @@ export type Evidence = { readonly at: number; readonly incarnation: number } & (
       readonly cause: WaitCause;
       /** The pool's lag at that time. */
       readonly lagMs: number;
+      /** Names of the members behind the lag, separated by ", ": one or two peers, or this node after its own stall. */
+      readonly lateMembers?: string;
     }
   | {
       /** This process did not run for `lateMs`. Acks that were missing in this time prove nothing. */

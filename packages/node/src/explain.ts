@@ -285,8 +285,9 @@ function suspicionParts(episode: readonly WallEvidence[], words: Words): string[
 function waitParts(episode: readonly WallEvidence[], words: Words): string[] {
   const wait = episode.findLast((one): one is Of<"waited"> => one.type === "waited");
   if (!wait) return [];
-  const { time, cause, lagMs } = wait;
-  return [`at ${words.time(time)} this node waited for ${waitTexts[cause]} (lag ${words.duration(lagMs)})`];
+  const { time, cause, lagMs, lateMembers } = wait;
+  const source = lateMembers ? `, caused by ${list(lateMembers.split(", ").map((name) => words.who(name)))}` : "";
+  return [`at ${words.time(time)} this node waited for ${waitTexts[cause]} (lag ${words.duration(lagMs)}${source})`];
 }
 
 function tcpFailure(reason: string): string {

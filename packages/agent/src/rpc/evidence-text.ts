@@ -11,6 +11,7 @@ const ms = (value: string | number | undefined): string => {
   return number >= 10_000 ? `${(number / 1000).toFixed(1)} s` : `${Math.round(number)} ms`;
 };
 const reportedBy = ({ from }: Details): string => (from ? ` (reported by ${from})` : "");
+const causedBy = ({ lateMembers }: Details): string => (lateMembers ? `, caused by ${lateMembers}` : "");
 const by = ({ from }: Details): string => (from ? String(from) : "another member");
 const via = ({ via: relay }: Details): string => (relay ? ` through ${relay}` : "");
 
@@ -49,7 +50,8 @@ const WORDS: Readonly<Record<EvidenceType, Wording>> = {
   refuted: (d) => `it refuted the suspicion${reportedBy(d)}`,
   conflict: (d) => `another process claims its name from ${d.address}:${d.port}`,
   moved: (d) => `it moved to ${d.address}:${d.port}`,
-  waited: (d) => `this agent waited for ${waitTexts[d.cause as keyof typeof waitTexts]} (lag ${ms(d.lagMs)})`,
+  waited: (d) =>
+    `this agent waited for ${waitTexts[d.cause as keyof typeof waitTexts]} (lag ${ms(d.lagMs)}${causedBy(d)})`,
   stalled: (d) => `this agent was paused for ${ms(d.lateMs)}: silence in that time is no evidence`,
 };
 
