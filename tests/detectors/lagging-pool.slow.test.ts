@@ -123,3 +123,28 @@ test("a metric shows the lag, and `why` says what the node waits for", async () 
   await pool.advance("4m");
   expect(lagS()).toBeLessThan(0.1);
 });
+
+test.each<[number, number, TestNodeOptions]>([
+  [2, 0, {}],
+  [4, 0, {}],
+  [4, 1, {}],
+  [10, 0, {}],
+  [4, 0, { detector: "phi" }],
+  [4, 0, { signedClaims: "enforce" }],
+])(
+  "among %i members, node-0 has no UDP: pauses of node-%i for 2 s fail no member (%j)",
+  async (size, paused, options) => {
+    const { pool, failed } = await start(size, 1, options);
+    await pool.advance("15s");
+    pool.setLink(0, { blocksUdp: true });
+    await pool.advance("20s");
+    for (let round = 0; round < 5; round++) {
+      pool.pause(paused, "2s");
+      await pool.advance("45s");
+      expect([...failed]).toEqual([]);
+      expect(pool.nodes.map((node) => node.alive().length)).toEqual(
+        new Array(size).fill(pool.nodes[paused]!.alive().length),
+      );
+    }
+  },
+);

@@ -91,6 +91,7 @@ class Harness {
       onJoined: () => {},
       onGone: () => {},
       onSuspicion: () => {},
+      askToRefute: () => {},
       doubtsDeaths: () => false,
       onDoubtedDeath: () => {},
     });

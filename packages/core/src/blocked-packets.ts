@@ -25,6 +25,11 @@ export class BlockedPackets {
     return Math.max(ofMember, this.#ofAll) >= pathsForBlock;
   }
 
+  /** Whether the member's latest ack came only over TCP. */
+  has(name: string): boolean {
+    return this.#byMember.has(name);
+  }
+
   /** The member's ack has arrived in a packet, or the member is forgotten. */
   clear(name: string): void {
     this.#ofAll = 0;

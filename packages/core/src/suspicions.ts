@@ -10,6 +10,7 @@
 import type { Checks } from "./checks.ts";
 import type { Accusation, ClaimOrigin } from "./claim.ts";
 import { confirmationsWanted, suspicionMinMs } from "./formulas.ts";
+import type { Member } from "./member.ts";
 import { MessageType } from "./messages.ts";
 import type { Patience } from "./patience.ts";
 import { type Shared, Urgency } from "./shared.ts";
@@ -20,10 +21,13 @@ export class Suspicions {
   readonly #s: Shared;
   readonly #checks: Checks;
   readonly #patience: Patience;
+  /** See `Exchanges.askToRefute`. */
+  readonly #askToRefute: (suspect: Member) => void;
   /** Key: name of the suspect. */
   readonly #running = new Map<string, Suspicion>();
 
-  constructor(shared: Shared, checks: Checks, patience: Patience) {
+  constructor(shared: Shared, checks: Checks, patience: Patience, askToRefute: (suspect: Member) => void) {
+    this.#askToRefute = askToRefute;
     this.#s = shared;
     this.#checks = checks;
     this.#patience = patience;
@@ -79,6 +83,14 @@ export class Suspicions {
     return "suspect";
   }
 
+  /** The member has answered over TCP. If it is a suspect, the packets with the suspicion may not reach it. */
+  tellOverStream(name: string): void {
+    const suspicion = this.#running.get(name);
+    if (!suspicion || suspicion.isToldOverStream) return;
+    suspicion.isToldOverStream = true;
+    this.#askToRefute(this.#s.members.get(name)!);
+  }
+
   end(name: string): void {
     if (!this.#running.delete(name)) return;
     this.#s.timers.clear(TimerKind.suspicion, name);
@@ -124,8 +136,21 @@ export class Suspicions {
     suspicion.checksLeft--;
     suspicion.hold(now + config.probeTimeoutMs);
     // The ping carries the suspicion, which is Lifeguard's buddy system.
-    if (config.buddy || this.#s.isProtected(name)) this.#checks.ping(name);
+    if (config.buddy || this.#s.isProtected(name)) {
+      this.#checks.ping(name);
+      this.#pingOverStream(name, suspicion);
+    }
     this.#setTimer(name, suspicion);
+  }
+
+  /** Only a node that has reached the suspect over TCP connects, so that a busy member does not get a connection from each node. */
+  #pingOverStream(name: string, { silence }: Suspicion): void {
+    const { blockedPackets, config } = this.#s;
+    if (!silence.accepts && !blockedPackets.has(name)) return;
+    this.#patience.dial(silence, config.probeTimeoutMs, (failure, hasUnread) => {
+      // A member with unread packets starts a push/pull itself (`stalls.ts`).
+      if (failure === undefined && !hasUnread) this.tellOverStream(name);
+    });
   }
 
   /** The last ping is part of the suspicion timeout, so the timer fires before the deadline. */
