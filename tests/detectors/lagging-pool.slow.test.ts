@@ -148,3 +148,20 @@ test.each<[number, number, TestNodeOptions]>([
     }
   },
 );
+
+test.each([
+  ["swim", 6, 1200],
+  ["phi", 6, 1200],
+  ["cut", 6, 1200],
+  ["cut", 6, 2500],
+  ["cut", 16, 1000],
+] as const)(
+  "with the detector %s and %i members, a member with turns of %i ms stays",
+  async (detector, size, turnMs) => {
+    const { pool, failed } = await start(size, 1, { detector });
+    await pool.advance("15s");
+    pool.setTurn(1, turnMs);
+    await pool.advance("90s");
+    expect([...failed]).toEqual([]);
+  },
+);

@@ -56,7 +56,7 @@ describe("the check of a member", () => {
   });
 });
 
-it("only an answer to the latest ping counts, once", () => {
+it("an answer counts once", () => {
   const pings: number[] = [];
   const results: boolean[] = [];
   const checks = new SubjectChecks(500, 0xffff_fffe, {
@@ -74,6 +74,19 @@ it("only an answer to the latest ping counts, once", () => {
   checks.stop("x");
   checks.handleTimeout(checks.nextDeadline());
   expect([pings.length, checks.nextDeadline()]).toEqual([2, Number.POSITIVE_INFINITY]);
+});
+
+it("late answers count", () => {
+  const results: boolean[] = [];
+  const checks = new SubjectChecks(500, 0, {
+    ping() {},
+    onDoubt() {},
+    onResult: (_name, isReached) => void results.push(isReached),
+  });
+  checks.start("x", 0);
+  for (let at = 500; at <= 3000; at += 500) checks.handleTimeout(at);
+  for (const seqNo of [1, 2, 3]) checks.onAck("x", seqNo, 3100);
+  expect(results).toEqual([true]);
 });
 
 it("at most 256 members are checked at the same time", () => {

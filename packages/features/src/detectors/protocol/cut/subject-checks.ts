@@ -1,7 +1,8 @@
 /**
  * The checks of this node as an observer: some pings to a member whose state is in question. Eight unanswered pings mean that this
  * node does not reach the member, unless three pings in a row are answered before. So single lost packets and short pauses have no
- * effect, and a member that loses most packets fails as surely as one that has crashed.
+ * effect, and a member that loses most packets fails as surely as one that has crashed. A late answer counts while the check
+ * runs, because a busy member answers several pings in each turn of its event loop.
  */
 import { Lateness } from "@hearsay/core";
 
@@ -14,17 +15,17 @@ const maxChecks = 256;
 /** Time from an answer to the next ping, as a share of the time for an answer. Long checks ping less often after the start. */
 const pauseShare = 0.25;
 
+interface Ping {
+  readonly seqNo: number;
+  isAnswered: boolean;
+}
+
 interface Check {
   readonly answersNeeded: number;
-  /** Number of the latest ping. */
-  seqNo: number;
-  /** End of the time for the answer, or of the pause after it: ms. */
+  /** The pings that count, the oldest first. */
+  readonly pings: Ping[];
+  /** End of the time for the latest answer, or of the pause after it: ms. */
   dueAt: number;
-  isAnswered: boolean;
-  /** Whether any ping was answered. */
-  hasAnswered: boolean;
-  failures: number;
-  answersInRow: number;
 }
 
 interface CheckContext {
@@ -61,15 +62,7 @@ export class SubjectChecks {
   start(name: string, now: number, needed = answersNeeded): boolean {
     if (this.#checks.has(name)) return true;
     if (this.#checks.size >= maxChecks) return false;
-    const check = {
-      answersNeeded: needed,
-      seqNo: 0,
-      dueAt: 0,
-      isAnswered: false,
-      hasAnswered: false,
-      failures: 0,
-      answersInRow: 0,
-    };
+    const check: Check = { answersNeeded: needed, pings: [], dueAt: 0 };
     this.#checks.set(name, check);
     this.#ping(name, check, now);
     return true;
@@ -81,12 +74,13 @@ export class SubjectChecks {
 
   onAck(name: string, seqNo: number, now: number): void {
     const check = this.#checks.get(name);
-    if (check?.seqNo !== seqNo || check.isAnswered) return;
-    check.isAnswered = true;
-    check.hasAnswered = true;
-    check.answersInRow++;
-    if (check.answersInRow >= check.answersNeeded) this.#end(name, true, now);
-    else this.#setDue(check, now + this.#answerMs * (check.answersInRow < answersNeeded ? pauseShare : 1));
+    const ping = check?.pings.find((one) => one.seqNo === seqNo);
+    if (!check || !ping || ping.isAnswered) return;
+    ping.isAnswered = true;
+    const inRow = answersInRow(check.pings);
+    if (inRow >= check.answersNeeded) this.#end(name, true, now);
+    else if (ping === check.pings.at(-1))
+      this.#setDue(check, now + this.#answerMs * (inRow < answersNeeded ? pauseShare : 1));
   }
 
   nextDeadline(): number {
@@ -105,24 +99,23 @@ export class SubjectChecks {
   #onDue(name: string, check: Check, now: number): void {
     // After a pause of this process the answer may be unread: the ping does not count.
     const wasPaused = this.#lateness.mayBeUnread(check.dueAt, now, this.#answerMs / 2);
-    if (!check.isAnswered && !wasPaused) {
-      check.failures++;
-      check.answersInRow = 0;
-    }
-    if (check.failures >= failuresNeeded) {
+    const { pings } = check;
+    if (wasPaused && !pings.at(-1)!.isAnswered) pings.pop();
+    const failures = pings.filter(({ isAnswered }) => !isAnswered).length;
+    const hasAnswered = failures < pings.length;
+    if (failures >= failuresNeeded) {
       this.#end(name, false, now);
       return;
     }
     this.#ping(name, check, now);
-    if (check.failures === failuresForDoubt && !check.hasAnswered) this.#context.onDoubt(name, now);
+    if (failures === failuresForDoubt && !hasAnswered) this.#context.onDoubt(name, now);
   }
 
   #ping(name: string, check: Check, now: number): void {
     this.#lastSeqNo = (this.#lastSeqNo + 1) >>> 0;
-    check.seqNo = this.#lastSeqNo;
-    check.isAnswered = false;
+    check.pings.push({ seqNo: this.#lastSeqNo, isAnswered: false });
     this.#setDue(check, now + this.#answerMs + this.#lateness.allowanceMs(now));
-    this.#context.ping(name, check.seqNo);
+    this.#context.ping(name, this.#lastSeqNo);
   }
 
   #end(name: string, isReached: boolean, now: number): void {
@@ -134,4 +127,10 @@ export class SubjectChecks {
     check.dueAt = at;
     this.#next = Math.min(this.#next, at);
   }
+}
+
+/** The number of consecutive answered pings, up to the latest answered one. */
+function answersInRow(pings: readonly Ping[]): number {
+  const last = pings.findLastIndex(({ isAnswered }) => isAnswered);
+  return last - pings.findLastIndex(({ isAnswered }, index) => index < last && !isAnswered);
 }
