@@ -6,9 +6,10 @@ import type { PhiSettings } from "../protocol/phi/phi-config.ts";
 /** The functions of a node for phi accrual. */
 export interface PhiApi {
   /**
-   * Phi accrual suspicion level of a member: 0 and up, by the model in `options.phi`. It grows with the time since the member's
-   * last heartbeat, and is 0 for this node. The first call makes all members send heartbeats. Undefined until a heartbeat of
-   * the member has arrived, and always for members without heartbeats, such as Serf agents.
+   * Phi accrual suspicion level of a member: 0 and up. It grows with the time since the member's last heartbeat, also after the
+   * member has failed, and is 0 for this node. The model is exponential, unless `options.phi` names another. The first call makes
+   * all members send heartbeats. Undefined until a heartbeat of the member has arrived, after its leave, and for members without
+   * heartbeats, such as Serf agents.
    */
   phi(member: string): number | undefined;
 }

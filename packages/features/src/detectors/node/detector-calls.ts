@@ -19,8 +19,10 @@ export class DetectorCalls implements Service {
 
   /** The phi of another member. Undefined until a heartbeat of it has arrived. Members send heartbeats after `usePhi`. */
   phi(member: string): number | undefined {
-    const { scope, platform } = this.#host;
-    return scope.find(PhiExtension)?.watch.inspect(member, platform.scheduler.time.now())?.phi;
+    const { machine, scope, platform } = this.#host;
+    const phi = scope.find(PhiExtension)?.watch.reading(member, platform.scheduler.time.now());
+    // The silence of a member that has left is no sign of a failure.
+    return phi === undefined || machine.serf.member(member)?.status === "left" ? undefined : phi;
   }
 
   /** The members that have a phi. */

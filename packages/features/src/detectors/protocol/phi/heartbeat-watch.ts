@@ -19,6 +19,7 @@ import type { ReplicatedState } from "../../../state/protocol/replicated-state.t
 import type { PeerStatus, StateEvent } from "../../../state/protocol/types.ts";
 import { type PhiChange, PhiDetector, type PhiInspection } from "./phi.ts";
 import type { PhiSettings } from "./phi-config.ts";
+import { type PhiModel, phiOfSilence } from "./phi-tail.ts";
 
 /** Acceptable pause: this many heartbeat intervals, plus this many times the mean delay of gossip. */
 const pauseHeartbeats = 4;
@@ -43,6 +44,10 @@ export class HeartbeatWatch {
   readonly #lateness: Lateness;
   /** Acceptable pause set by the user. Undefined: derived from the heartbeat interval. */
   readonly #pauseMs: number | undefined;
+  /** The model of `reading`. The intervals of gossiped heartbeats have an exponential tail. */
+  readonly #readingModel: PhiModel;
+  /** Members that have failed or left: their heartbeat statistics at that moment, and its time. */
+  readonly #gone = new Map<string, PhiInspection & { readonly at: number }>();
   /** Live members whose heartbeats have arrived, with the generation of the last one. */
   readonly #members = new Map<string, number>();
   readonly #suspects = new Set<string>();
@@ -68,6 +73,7 @@ export class HeartbeatWatch {
     this.state = state;
     this.#detector = new PhiDetector(settings);
     this.#pauseMs = settings.acceptablePauseMs;
+    this.#readingModel = settings.model ?? "exponential";
   }
 
   // Methods of the state
@@ -85,16 +91,17 @@ export class HeartbeatWatch {
 
   setPeer(name: string, endpoint: Endpoint, status: PeerStatus, now: number): void {
     this.state.setPeer(name, endpoint, status, now);
-    if (status === "dead") this.#forget(name);
+    this.#onStatus(name, status !== "dead", now);
   }
 
   updatePeer(peer: Peer, now: number): void {
     this.state.updatePeer(peer, now);
-    if (!peer.alive) this.#forget(peer.name);
+    this.#onStatus(peer.name, peer.alive, now);
   }
 
   removePeer(name: string): void {
     this.state.removePeer(name);
+    this.#gone.delete(name);
     this.#forget(name);
   }
 
@@ -136,6 +143,19 @@ export class HeartbeatWatch {
   /** Phi accrual suspicion level of a member. 0 if no heartbeat of it was received. */
   phi(name: string, now: number): number {
     return this.#detector.phi(name, now);
+  }
+
+  /**
+   * The phi that programs read. It omits the derived acceptable pause, which outlasts SWIM's verdict, and keeps rising after a
+   * verdict. Undefined if no heartbeat of the member was received.
+   */
+  reading(name: string, now: number): number | undefined {
+    const gone = this.#gone.get(name);
+    const known = gone ?? this.#detector.inspect(name, now);
+    if (!known) return undefined;
+    const silentMs = known.silentMs + (gone ? now - gone.at : 0);
+    const meanMs = Math.max(1, known.meanMs) + (this.#pauseMs ?? 0);
+    return phiOfSilence(this.#readingModel, silentMs, meanMs, known.deviationMs);
   }
 
   inspect(name: string, now: number): PhiInspection | undefined {
@@ -196,6 +216,16 @@ export class HeartbeatWatch {
     this.#sweepBy(this.#detector.suspectAt(name));
   }
 
+  #onStatus(name: string, isAlive: boolean, now: number): void {
+    if (isAlive) {
+      this.#gone.delete(name);
+      return;
+    }
+    const known = this.#detector.inspect(name, now);
+    if (known) this.#gone.set(name, { ...known, at: now });
+    this.#forget(name);
+  }
+
   #forget(name: string): void {
     this.#members.delete(name);
     this.#suspects.delete(name);
@@ -205,6 +235,7 @@ export class HeartbeatWatch {
   #forgetHeartbeats(): void {
     for (const name of this.#members.keys()) this.#detector.forget(name);
     this.#members.clear();
+    this.#gone.clear();
     this.#suspects.clear();
     this.#sweepAt = Number.POSITIVE_INFINITY;
   }

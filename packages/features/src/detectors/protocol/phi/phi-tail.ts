@@ -15,6 +15,11 @@
  */
 export type PhiModel = "normal" | "exponential";
 
+/** Phi of a silence, for heartbeat intervals with this mean and standard deviation. */
+export function phiOfSilence(model: PhiModel, silentMs: number, meanMs: number, deviationMs: number): number {
+  return model === "exponential" ? phiOfExponential(silentMs / meanMs) : phiOfNormal((silentMs - meanMs) / deviationMs);
+}
+
 /**
  * Phi of the normal model: 0.301 at 0, about z^2 / 4.6 for large z, never negative.
  * @param z standard deviations above the mean, any finite number

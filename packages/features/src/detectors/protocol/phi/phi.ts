@@ -11,7 +11,7 @@
  * for problems in practice.
  */
 import { type PhiSettings, phiSettings } from "./phi-config.ts";
-import { deviationsForPhi, phiOfExponential, phiOfNormal } from "./phi-tail.ts";
+import { deviationsForPhi, phiOfSilence } from "./phi-tail.ts";
 import { empty, IntervalWindows } from "./phi-window.ts";
 
 /**
@@ -237,9 +237,7 @@ export class PhiDetector {
 
   #phiOf(row: number, now: number): number {
     const silentMs = Math.max(0, now - this.#heardAt[row]!);
-    const meanMs = this.#meanMs(row);
-    if (this.settings.model === "exponential") return phiOfExponential(silentMs / meanMs);
-    return phiOfNormal((silentMs - meanMs) / this.#deviationMs(row));
+    return phiOfSilence(this.settings.model, silentMs, this.#meanMs(row), this.#deviationMs(row));
   }
 
   /** Mean interval plus the acceptable pause. At least an eighth of a millisecond, the resolution of intervals. */
