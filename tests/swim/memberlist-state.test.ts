@@ -3,6 +3,7 @@
  * listed below with their reasons.
  */
 import { describe, expect, it } from "vitest";
+import { Absence } from "../../packages/core/src/absence.ts";
 import { Checks } from "../../packages/core/src/checks.ts";
 import { localOrigin } from "../../packages/core/src/claim.ts";
 import { Claims } from "../../packages/core/src/claims.ts";
@@ -85,7 +86,8 @@ class Harness {
       { address: "127.0.0.1", port: 7946 },
     );
     const patience = new Patience(this.shared, () => {});
-    this.claims = new Claims(this.shared, new Checks(this.shared, patience), patience, {
+    const checks = new Checks(this.shared, patience);
+    this.claims = new Claims(this.shared, checks, patience, {
       onNameConflict: () => this.conflicts.push("conflict:me"),
       onAddressClash: () => {},
       onJoined: () => {},
@@ -95,7 +97,7 @@ class Harness {
       doubtsDeaths: () => false,
       onDoubtedDeath: () => {},
     });
-    this.merger = new Merger(this.shared, this.claims, {
+    this.merger = new Merger(this.shared, this.claims, new Absence(this.shared, checks, () => {}), {
       onOwnEntry: () => {},
       onAddressClash: () => {},
       onListedDead: () => {},

@@ -73,6 +73,14 @@ export class Suspicions {
     return true;
   }
 
+  /** Gives a suspicion its shortest timeout. */
+  waiveConfirmations(name: string): void {
+    const suspicion = this.#running.get(name);
+    if (!suspicion || suspicion.waived === suspicion.wanted) return;
+    suspicion.waived = suspicion.wanted;
+    this.#setTimer(name, suspicion);
+  }
+
   /** Takes the next step when the timer of a suspicion is due. Returns the member's state after that step. */
   onTimeout(name: string): "suspect" | "dead" {
     const suspicion = this.#running.get(name)!;

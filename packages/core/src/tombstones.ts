@@ -1,0 +1,58 @@
+/**
+ * Tombstones: the ends of processes that the member list does not contain. They stop outdated alive messages from a peer that has
+ * not noticed its own absence (`absence.ts`).
+ *
+ * A tombstone names a process, so it never delays a restart. A forgotten failure leaves none, because the other side of a healed
+ * partition returns with the same processes and incarnations.
+ */
+import { setNewest } from "./bounded.ts";
+import type { ValidAlive } from "./claim.ts";
+import { addressText } from "./endpoint.ts";
+import { MemberState, MessageType, type PushPullNode } from "./messages.ts";
+import { processIdIn } from "./process-id.ts";
+import type { Shared } from "./shared.ts";
+
+/** Beyond this number, the oldest tombstone is evicted. */
+const maxTombstones = 4096;
+
+interface Tombstone {
+  readonly processId: number;
+  readonly incarnation: number;
+  readonly expiresAt: number;
+  /** When the process was last told of its end: ms. */
+  toldAt: number;
+}
+
+export class Tombstones {
+  readonly #s: Shared;
+  /** Key: name of the member. */
+  readonly #byName = new Map<string, Tombstone>();
+
+  constructor(shared: Shared) {
+    this.#s = shared;
+  }
+
+  /** Records a member that has left, or a dead member in the list of this node's seed. A death counts for `gossipToTheDeadMs`. */
+  add({ name, incarnation, state, vsn }: PushPullNode): void {
+    const { config, now } = this.#s;
+    const processId = processIdIn(vsn);
+    if (processId === undefined) return;
+    const expiresAt = state === MemberState.left ? Number.POSITIVE_INFINITY : now + config.gossipToTheDeadMs;
+    const tombstone = { processId, incarnation, expiresAt, toldAt: Number.NEGATIVE_INFINITY };
+    setNewest(this.#byName, name, tombstone, maxTombstones);
+  }
+
+  /** Whether the claim is older than the end of its process. The process is told, so that it can refute a false end. */
+  refuses({ node, incarnation, addr, port, vsn }: ValidAlive): boolean {
+    const s = this.#s;
+    const tombstone = this.#byName.get(node);
+    if (!tombstone || s.now >= tombstone.expiresAt) return false;
+    if (tombstone.processId !== processIdIn(vsn) || incarnation > tombstone.incarnation) return false;
+    if (s.now - tombstone.toldAt >= s.config.probeIntervalMs) {
+      tombstone.toldAt = s.now;
+      const suspect = { type: MessageType.suspect, incarnation: tombstone.incarnation, node, from: s.name };
+      s.send({ address: addressText(addr), port }, suspect, false);
+    }
+    return true;
+  }
+}

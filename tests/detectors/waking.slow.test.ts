@@ -1,0 +1,57 @@
+/** A machine that wakes from a suspension has an old member list, and revives no member with it. */
+import { createTestPool, type TestNodeOptions } from "hearsay/testing";
+import { expect, onTestFinished, test } from "vitest";
+
+test.each<["left" | "failed", number, TestNodeOptions]>([
+  ["left", 14, {}],
+  ["left", 35, {}],
+  ["left", 120, {}],
+  ["failed", 14, {}],
+  ["failed", 35, {}],
+  ["failed", 120, {}],
+  ["failed", 120, { detector: "cut" }],
+  ["left", 120, { signedClaims: "enforce" }],
+])("members that have %s during a suspension of %i s join no old or new server (%j)", async (end, seconds, options) => {
+  for (const seed of [1, 2]) {
+    const pool = await createTestPool({ nodes: new Array(5).fill(options), seed });
+    onTestFinished(() => pool.close());
+    await pool.advance("10s");
+    const sleeper = pool.nodes[4]!;
+    const wakesAt = pool.now() + seconds * 1000;
+    pool.partition([4]);
+    pool.pause(4, seconds * 1000);
+    const servers = [pool.nodes[0]!, pool.nodes[3]!];
+    for (const old of [1, 2]) {
+      if (end === "left") await pool.until(pool.nodes[old]!.leave());
+      pool.crash(old);
+      await pool.advance("2s");
+      servers.push(await pool.add(options));
+    }
+    await pool.advance(wakesAt - pool.now());
+    const joined: string[] = [];
+    for (const server of servers) server.on("member-join", ({ name }) => joined.push(name));
+    pool.heal();
+    await pool.advance("20s");
+    expect(joined.filter((name) => name !== sleeper.name)).toEqual([]);
+    const running = [sleeper, ...servers];
+    for (const node of running) {
+      const listed = node.members().filter(({ status }) => status === "alive");
+      expect(listed.map(({ name }) => name).sort(), node.name).toEqual(running.map(({ name }) => name).sort());
+    }
+  }
+});
+
+test("a pool that was suspended as a whole fails no member, and gives a joiner its whole list", async () => {
+  const pool = await createTestPool(8);
+  onTestFinished(() => pool.close());
+  await pool.advance("10s");
+  const accused: string[] = [];
+  for (const [index, node] of pool.nodes.entries()) {
+    node.on("member-suspect", ({ name }) => accused.push(name));
+    pool.pause(index, "2m");
+  }
+  await pool.advance("122s");
+  expect((await pool.add()).members()).toHaveLength(9);
+  await pool.advance("30s");
+  expect(accused).toEqual([]);
+});
