@@ -1,16 +1,17 @@
 /**
- * Failure detection under load, beside Hearsay 0.5.0: whole nodes with default options, in virtual time.
+ * Failure detection under load, beside Hearsay 0.6.0: whole nodes with default options, in virtual time.
  *
  *   node bench/verdict-matrix.mjs [--sizes 5,20,50] [--seeds 3] [--first-seed 1] [--only REGEX] [--limit 240] [--alone]
  *
  * A row has the median time until no running member lists the victim as alive. Wrong failures are the events `member-failed` about
- * running members, summed over the seeds. Virtual time has no CPU cost, so overload does not feed itself here.
+ * running members, summed over the seeds. A member in a pause of 19 s does not count as running.
+ * Virtual time has no CPU cost, so overload does not feed itself here.
  */
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { parseArgs } from "node:util";
 import { root } from "../scripts/bootstrap.mjs";
-import { fifthRelease, released } from "../scripts/released.mjs";
+import { released, sixthRelease } from "../scripts/released.mjs";
 import { median } from "./compare.mjs";
 
 const text = (value) => ({ type: "string", default: value });
@@ -43,6 +44,8 @@ const loads = {
   uneven: (any, index) => [index % 4 === 3 ? any(2700, 3300) : any(250, 350), tickMs],
   // A quarter of the members blocks for 2 to 8 s, again and again.
   blocking: (any, index) => (index % 4 === 3 ? [any(2000, 8000), any(500, 3000)] : loads.gc(any)),
+  // Two workers of one host stall together, for 3 s in every 5.
+  "two workers": (any, index) => (index < 2 ? [3000, 2000] : loads.gc(any)),
 };
 /** A new process compiles its code after it has joined. */
 const compilation = (any) => [1500, 800, 400, 400].map((ms) => [any(ms / 2, ms * 1.5), any(100, 600)]);
@@ -52,6 +55,14 @@ const faults = {
   "frozen process": (pool, index) => pool.pause(index, 2 * limitMs),
   "crashed process": (pool, index) => pool.crash(index),
   "lost quarter": (pool, index) => pool.crash(index, { powerCut: true }),
+};
+
+/** An earlier fault: a pause that ends 3 s before the row's fault. Each function selects the members that pause. */
+const [pauseAt, pauseMs] = [1000, 19_000];
+const pauses = {
+  "after its own pause": (victims) => victims,
+  "after another member's pause": (_victims, others) => others.slice(0, 1),
+  "after a pause of two workers": (_victims, others) => others.slice(0, 2),
 };
 
 /** "deploy" replaces a tenth of the pool every 6 s, or one member. "scale-up" doubles the pool at once, up to the row's size. */
@@ -73,7 +84,10 @@ const situations = [
   ["frozen process", "calm", "steady"],
   ["frozen process", "gc", "deploy"],
   ["frozen process", "busy", "scale-up"],
+  ["frozen process", "saturated", "steady"],
   ["frozen process", "blocking", "steady"],
+  ["frozen process", "two workers", "steady"],
+  ...Object.keys(pauses).map((pause) => ["frozen process", "calm", pause]),
 ];
 
 /** Each member has random numbers of its own, so that all checkouts meet the same stalls. */
@@ -104,9 +118,11 @@ async function runOnce(createTestPool, [fault, load, change], size, seed) {
       index,
       any,
       first: isNew ? compilation(any) : [],
-      stallAt: time() + any(0, isNew ? 100 : 3000),
+      stallAt: load === "two workers" && index < 2 ? 0 : time() + any(0, isNew ? 100 : 3000),
+      pausedUntil: -1,
     });
-    const isWrong = ({ name }) => Number(running.has(name) && running.has(node.name) && time() <= countedUntil);
+    const isAwake = (name) => running.has(name) && time() > running.get(name).pausedUntil;
+    const isWrong = ({ name }) => Number(isAwake(name) && running.has(node.name) && time() <= countedUntil);
     node.on("member-failed", (member) => {
       result.failures += isWrong(member);
     });
@@ -131,6 +147,10 @@ async function runOnce(createTestPool, [fault, load, change], size, seed) {
     if (change === "scale-up" && at === changeAt) for (let i = firstSize; i < size; i++) void add();
     if (change === "deploy" && at >= changeAt && (at - changeAt) % 6000 === 0)
       old.splice(-Math.ceil(size / 10)).forEach(replace);
+    for (const one of at === pauseAt && change in pauses ? pauses[change](victims, old) : []) {
+      pool.pause(one.index, pauseMs);
+      one.pausedUntil = at + pauseMs;
+    }
     for (const { node, index } of at === faultAt ? victims : []) {
       running.delete(node.name);
       faults[fault](pool, index);
@@ -160,8 +180,8 @@ async function cellsOf(checkout, situation, size) {
 }
 
 process.removeAllListeners("warning");
-const checkouts = flags.alone ? [root] : [root, await released(fifthRelease)];
-const columns = ["members", "seconds", "wrong failures", ...(flags.alone ? [] : ["0.5.0: seconds", "wrong failures"])];
+const checkouts = flags.alone ? [root] : [root, await released(sixthRelease)];
+const columns = ["members", "seconds", "wrong failures", ...(flags.alone ? [] : ["0.6.0: seconds", "wrong failures"])];
 const print = (...cells) => console.log(`| ${cells.join(" | ")} |`);
 print("fault, load, change", ...columns);
 print("---", ...columns.map(() => "---:"));

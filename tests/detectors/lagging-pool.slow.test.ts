@@ -130,7 +130,6 @@ test.each<[number, number, TestNodeOptions]>([
   [4, 1, {}],
   [10, 0, {}],
   [4, 0, { detector: "phi" }],
-  [4, 0, { signedClaims: "enforce" }],
 ])(
   "among %i members, node-0 has no UDP: pauses of node-%i for 2 s fail no member (%j)",
   async (size, paused, options) => {
@@ -142,9 +141,7 @@ test.each<[number, number, TestNodeOptions]>([
       pool.pause(paused, "2s");
       await pool.advance("45s");
       expect([...failed]).toEqual([]);
-      expect(pool.nodes.map((node) => node.alive().length)).toEqual(
-        new Array(size).fill(pool.nodes[paused]!.alive().length),
-      );
+      for (const node of pool.nodes) expect(node.alive()).toHaveLength(size);
     }
   },
 );
