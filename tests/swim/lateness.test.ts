@@ -139,7 +139,7 @@ test("the waits of two members count up to the shorter one, and the lag halves e
   const { solo, lagAfter } = withLateRefutations();
   expect([lagAfter(2, 16_000), lagAfter(3, 3000)]).toEqual([1000, 3000]);
   solo.advance(20_000);
-  expect(solo.swim.lagMs).toBe(1500);
+  expect(lagAfter(3, 0)).toBe(1500);
   // The first wait is 40 s old when this one ends.
   expect(lagAfter(3, 17_000)).toBe(4000);
 });
