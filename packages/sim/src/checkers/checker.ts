@@ -52,7 +52,7 @@ export interface Step {
   readonly after: Opinion;
   /**
    * Reason why the incarnation may start again: the node may have forgotten the member in between, or the name has moved
-   * to another address (`claims.ts` in `core`). Undefined: it may not.
+   * to another address (`moves.ts` in `core`). Undefined: it may not.
    */
   readonly exemption: "forgotten" | "moved" | undefined;
 }

@@ -3,7 +3,7 @@
  * which gives the rates of probes and of suspicions. A successful probe removes a point; points are added
  *
  *   by a probe that fails    one for each missing nack, or one if nacks are off (`core/src/probe.ts`)
- *   by a suspicion           one, when the member refutes it (`core/src/claims.ts`)
+ *   by a suspicion           one, when the member refutes it (`core/src/refutations.ts`)
  *
  * A probe at score s lasts up to s + 1 periods. The score falls by single points only, so in equilibrium the flow upwards
  * past a score equals the flow downwards. This gives the share of each score from those below it.
