@@ -4,7 +4,14 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
 import { root } from "../../scripts/bootstrap.mjs";
-import { fifthRelease, fourthRelease, released, secondRelease, thirdRelease } from "../../scripts/released.mjs";
+import {
+  fifthRelease,
+  fourthRelease,
+  released,
+  secondRelease,
+  sixthRelease,
+  thirdRelease,
+} from "../../scripts/released.mjs";
 import { breaksBetween } from "./declarations.ts";
 
 test.each([
@@ -14,6 +21,11 @@ test.each([
   [
     "0.5.0",
     fifthRelease,
+    ["index", "client", "sim", "testing", "rate-limit", "socket.io", "dashboard", "app", "cache"],
+  ],
+  [
+    "0.6.0",
+    sixthRelease,
     ["index", "client", "sim", "testing", "rate-limit", "socket.io", "dashboard", "app", "cache"],
   ],
 ])("the entry points keep the types of %s", async (_version, commit, entries) => {

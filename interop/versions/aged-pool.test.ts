@@ -12,6 +12,7 @@ import {
   fourthRelease,
   releasedLibrary,
   secondRelease,
+  sixthRelease,
   thirdRelease,
 } from "../../scripts/released.mjs";
 import { counterHistory, formerMember, oldCounter } from "../../tests/counter-history.ts";
@@ -23,6 +24,7 @@ const commits = {
   "0.3.0": thirdRelease,
   "0.4.0": fourthRelease,
   "0.5.0": fifthRelease,
+  "0.6.0": sixthRelease,
 };
 type Release = keyof typeof commits;
 const releases = Object.keys(commits) as Release[];

@@ -10,6 +10,7 @@ import {
   fourthRelease,
   releasedLibrary,
   secondRelease,
+  sixthRelease,
   thirdRelease,
 } from "../../scripts/released.mjs";
 
@@ -19,6 +20,7 @@ test.each([
   ["0.3.0", thirdRelease],
   ["0.4.0", fourthRelease],
   ["0.5.0", fifthRelease],
+  ["0.6.0", sixthRelease],
 ])("a node without peers keeps its data on the way to %s and back", async (version, commit) => {
   const folder = mkdtempSync(join(tmpdir(), "hearsay-way-back-"));
   onTestFinished(() => rmSync(folder, { recursive: true }));

@@ -14,6 +14,7 @@ import {
   released,
   releasedLibrary,
   secondRelease,
+  sixthRelease,
   thirdRelease,
 } from "../../scripts/released.mjs";
 import { type Agent, mendedMs, Pool, runCli, waitFor } from "../harness.ts";
@@ -49,8 +50,17 @@ describe("members of all releases and of the current version", () => {
   let ofThirdRelease: Participant;
   let ofFourthRelease: Participant;
   let ofFifthRelease: Participant;
+  let ofSixthRelease: Participant;
   let today: Participant[];
-  const everyone = () => [...old, ofSecondRelease, ofThirdRelease, ofFourthRelease, ofFifthRelease, ...today];
+  const everyone = () => [
+    ...old,
+    ofSecondRelease,
+    ofThirdRelease,
+    ofFourthRelease,
+    ofFifthRelease,
+    ofSixthRelease,
+    ...today,
+  ];
 
   beforeAll(async () => {
     const checkout = await released();
@@ -73,6 +83,7 @@ describe("members of all releases and of the current version", () => {
       await pool.hearsay({ ...options, checkout: await released(fourthRelease) }),
     );
     ofFifthRelease = await agentParticipant(await pool.hearsay({ ...options, checkout: await released(fifthRelease) }));
+    ofSixthRelease = await agentParticipant(await pool.hearsay({ ...options, checkout: await released(sixthRelease) }));
     today = [
       await agentParticipant(await pool.hearsay(options)),
       await agentParticipant(await pool.hearsay(options)),
@@ -108,7 +119,7 @@ describe("members of all releases and of the current version", () => {
   it("deliver each other's user events once", async () => {
     const names = everyone().map((_, i) => `event-${i}`);
     for (const [i, one] of everyone().entries()) await one.sendEvent(names[i]!);
-    await everywhere(everyone(), async (one) => [...one.events()].sort(), names);
+    await everywhere(everyone(), async (one) => [...one.events()].sort(), names.sort());
   });
 
   it("answer each other's queries", async () => {
@@ -163,6 +174,7 @@ describe.each([
   ["0.3.0", thirdRelease],
   ["0.4.0", fourthRelease],
   ["0.5.0", fifthRelease],
+  ["0.6.0", sixthRelease],
 ])("three agents of %s, upgraded one by one", (_version, commit) => {
   it("keep names, members, shared keys and counters", async () => {
     const checkout = await released(commit);

@@ -1,4 +1,4 @@
-/** Sessions of real Socket.IO clients move between servers of this version and of 0.4.0 or 0.5.0. */
+/** Sessions of real Socket.IO clients move between servers of this version and of 0.4.0 to 0.6.0. */
 import { once } from "node:events";
 import { createServer } from "node:http";
 import { createRequire } from "node:module";
@@ -9,11 +9,11 @@ import { createAdapter } from "hearsay/socket.io";
 import { Server } from "socket.io";
 import { io as connect } from "socket.io-client";
 import { expect, onTestFinished, test } from "vitest";
-import { fifthRelease, fourthRelease, released } from "../../scripts/released.mjs";
+import { fifthRelease, fourthRelease, released, sixthRelease } from "../../scripts/released.mjs";
 import { mendedMs } from "../harness.ts";
 
 const current = { createNode, createAdapter };
-const releases: Record<string, string> = { "0.4.0": fourthRelease, "0.5.0": fifthRelease };
+const releases: Record<string, string> = { "0.4.0": fourthRelease, "0.5.0": fifthRelease, "0.6.0": sixthRelease };
 const poll = (read: () => unknown) => expect.poll(read, { timeout: mendedMs });
 
 async function start(name: string, errors: Error[], seeds: string[] = []) {
@@ -39,6 +39,8 @@ test.each([
   ["current", "0.4.0"],
   ["0.5.0", "current"],
   ["current", "0.5.0"],
+  ["0.6.0", "current"],
+  ["current", "0.6.0"],
 ])("sessions move from %s to %s and back with their clients, and again at a close", async (from, to) => {
   const errors: Error[] = [];
   const first = await start(from, errors);

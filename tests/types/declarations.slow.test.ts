@@ -6,7 +6,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
 import { root } from "../../scripts/bootstrap.mjs";
-import { fifthRelease, fourthRelease, released } from "../../scripts/released.mjs";
+import { fifthRelease, fourthRelease, released, sixthRelease } from "../../scripts/released.mjs";
 
 const compiler = join(root, "node_modules/typescript-5.4/bin/tsc");
 const run = (...words: readonly string[]) => spawnSync(process.execPath, words, { encoding: "utf8" });
@@ -41,6 +41,7 @@ test("maps of types accept and refuse values, and the manual's example runs", ()
 test.each([
   ["0.4.0", () => released(fourthRelease), true],
   ["0.5.0", () => released(fifthRelease), true],
+  ["0.6.0", () => released(sixthRelease), true],
   ["this version", () => root, true],
   ["this version, without `strict`", () => root, false],
 ])("wrappers compile with an older lib and without the types of Node.js: %s", async (_, checkout, strict) => {
