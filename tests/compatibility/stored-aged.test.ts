@@ -2,13 +2,13 @@
  * Later versions must open the state files of protocol revision 5. `stored-aged.tar.gz` has those of a killed member of a test pool:
  * 300 former processes in `state.history`, one addition each in `state` and `state.log`, the key `deleted` in the record of deletions,
  * and the tombstone of `revoked`, which had a time to live. The file `stale` is from before both deletions.
- * The folder `aged` of `stored-0.5.0.tar.gz` has such files of that release, and the record of a daily job: see `write-samples.mjs`.
+ * The folder `aged` of each release from `stored-0.5.0.tar.gz` on has such files, and the record of a daily job: see `write-samples.mjs`.
  */
 import { execFileSync } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { schedule } from "hearsay/app";
 import { createTestPool } from "hearsay/testing";
-import { expect, test } from "vitest";
+import { describe, expect, test } from "vitest";
 
 const input = readFileSync(new URL("stored-aged.tar.gz", import.meta.url));
 const diskWith = (...names: string[]) =>
@@ -48,30 +48,34 @@ test("a state file with the field hadHistory is whole", async () => {
   expect(new TextDecoder().decode(pool.disk(0).read("/s"))).toContain('"hadHistory":true');
 });
 
-test.each([
-  ["27h", []],
-  ["75h", ["2026-01-04T00:00:00.000Z"]],
-  ["87601h", ["2035-12-30T00:00:00.000Z"]],
-])("the counts, deletions and job records of 0.5.0 are whole after %s", async (later, missedTicks) => {
-  const input = readFileSync(new URL("stored-0.5.0.tar.gz", import.meta.url));
-  await using pool = await createTestPool({
-    disk: "memory",
-    nodes: [{ stateFile: "/stale" }, { stateFile: "/state" }],
+describe.each(["0.5.0", "0.6.0"])("%s", (version) => {
+  test.each([
+    ["27h", []],
+    ["75h", ["2026-01-04T00:00:00.000Z"]],
+    ["87601h", ["2035-12-30T00:00:00.000Z"]],
+  ])("the counts, deletions and job records are whole after %s", async (later, missedTicks) => {
+    const input = readFileSync(new URL(`stored-${version}.tar.gz`, import.meta.url));
+    await using pool = await createTestPool({
+      disk: "memory",
+      nodes: [{ stateFile: "/stale" }, { stateFile: "/state" }],
+    });
+    for (const [i, names] of [["stale"], ["state", "state.log", "state.history"]].entries()) {
+      pool.crash(i);
+      pool.setClock(i, later);
+      for (const name of names)
+        pool
+          .disk(i)
+          .write(`/${name}`, execFileSync("tar", ["-xzOf", "-", `./aged/${name}`], { input, maxBuffer: 2 ** 22 }));
+    }
+    expect((await pool.restart(0)).shared.get("deleted")).toBe(true);
+    const ticks: string[] = [];
+    schedule(await pool.restart(1), "report", { everyMs: 86_400_000 }, ({ time }) => ticks.push(time.toISOString()));
+    await pool.advance("30s");
+    expect(ticks).toEqual(missedTicks);
+    for (const node of pool.nodes) {
+      expect(node.shared.entries().map(({ key }) => key)).toEqual(["kept"]);
+      const orders = node.counter("orders");
+      expect([orders.value(), orders.contribution("web-0"), orders.contribution("stored")]).toEqual([307n, 1n, 7n]);
+    }
   });
-  for (const [i, names] of [["stale"], ["state", "state.log", "state.history"]].entries()) {
-    pool.crash(i);
-    pool.setClock(i, later);
-    for (const name of names)
-      pool.disk(i).write(`/${name}`, execFileSync("tar", ["-xzOf", "-", `./aged/${name}`], { input }));
-  }
-  expect((await pool.restart(0)).shared.get("deleted")).toBe(true);
-  const ticks: string[] = [];
-  schedule(await pool.restart(1), "report", { everyMs: 86_400_000 }, ({ time }) => ticks.push(time.toISOString()));
-  await pool.advance("30s");
-  expect(ticks).toEqual(missedTicks);
-  for (const node of pool.nodes) {
-    expect(node.shared.entries().map(({ key }) => key)).toEqual(["kept"]);
-    const orders = node.counter("orders");
-    expect([orders.value(), orders.contribution("web-0"), orders.contribution("stored")]).toEqual([307n, 1n, 7n]);
-  }
 });

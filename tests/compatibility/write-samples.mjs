@@ -1,6 +1,6 @@
 // @ts-check
 /**
- * Runs the build of a release, 0.5.0 or later, and keeps its files as samples for `stored-release.test.ts` and `stored-aged.test.ts`:
+ * Runs the build of a release, 0.6.0 or later, and keeps its files as samples for `stored-{release,aged,jobs}.test.ts`:
  *
  *   node tests/compatibility/write-samples.mjs COMMIT tests/compatibility/stored-X.Y.Z.tar.gz
  *
@@ -132,6 +132,28 @@ pool.crash(0);
 for (const name of ["state", "state.log", "state.history"]) keep(name);
 await pool.close();
 if (readFileSync("aged/state").includes("deleted")) throw new Error("the tombstone is not in the record of deletions");
+
+// Three jobs succeed once. In the second tick one job throws, and the member is killed during one or two runs of the others.
+const lone = await createTestPool({ disk: "memory", nodes: [{ name: "stored", stateFile: "/state" }] });
+const hang = () => new Promise(() => {});
+const secondRuns = {
+  throws: () => Promise.reject(new Error("no database")),
+  "killed-once": hang,
+  "killed-twice": hang,
+};
+for (const [names, time] of /** @type {const} */ ([
+  [["throws", "killed-once", "killed-twice"], "25m"],
+  [["killed-twice"], "1m"],
+])) {
+  const owner = await lone.restart(0);
+  for (const name of names)
+    schedule(owner, name, { everyMs: 600_000 }, (tick) => tick.time.getUTCMinutes() > 10 && secondRuns[name]());
+  await lone.advance(time);
+  await lone.until(owner.saveState());
+  lone.crash(0);
+}
+writeFileSync("jobs.state", /** @type {Uint8Array} */ (lone.disk(0).read("/state")));
+await lone.close();
 
 for (const file of ["source", "lost", "authority"]) rmSync(file);
 writeFileSync("public-keys.json", JSON.stringify({ authorityKey, publicKey, lostKey }));
