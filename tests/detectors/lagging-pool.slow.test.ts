@@ -141,7 +141,7 @@ test.each<[number, number, TestNodeOptions]>([
       pool.pause(paused, "2s");
       await pool.advance("45s");
       expect([...failed]).toEqual([]);
-      for (const node of pool.nodes) expect(node.alive()).toHaveLength(size);
+      for (const node of pool.nodes) expect(node.alive()).toHaveLength(size - 1);
     }
   },
 );

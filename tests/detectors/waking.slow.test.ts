@@ -50,8 +50,45 @@ test("a pool that was suspended as a whole fails no member, and gives a joiner i
     node.on("member-suspect", ({ name }) => accused.push(name));
     pool.pause(index, "2m");
   }
-  await pool.advance("122s");
-  expect((await pool.add()).members()).toHaveLength(9);
+  await pool.advance("119s");
+  const joiner = await pool.add();
+  await pool.until(() => joiner.members().length > 1);
+  expect(joiner.members()).toHaveLength(9);
   await pool.advance("30s");
   expect(accused).toEqual([]);
+});
+
+test.each([1, 2])("packets that have waited for a paused process revive no member (seed %i)", async (seed) => {
+  const pool = await createTestPool({ nodes: 5, seed });
+  onTestFinished(() => pool.close());
+  await pool.advance("10s");
+  pool.pause(4, "60s");
+  await pool.add();
+  await pool.until(pool.nodes[3]!.setTags({ version: "2" }));
+  await pool.advance("3s");
+  pool.crash(3);
+  pool.crash(5);
+  await pool.advance("20s");
+  const joined = new Set<string>();
+  for (const node of pool.nodes.slice(0, 3)) node.on("member-join", ({ name }) => joined.add(name));
+  await pool.advance("60s");
+  expect([...joined]).toEqual(["node-4"]);
+  expect(pool.nodes[4]!.alive().map(({ name }) => name)).toEqual(["node-0", "node-1", "node-2"]);
+});
+
+test.each([1, 2, 3])("an outage of the network that ends in two steps fails no member (seed %i)", async (seed) => {
+  const pool = await createTestPool({ nodes: 8, seed });
+  onTestFinished(() => pool.close());
+  await pool.advance("10s");
+  const failed: string[] = [];
+  for (const node of pool.nodes) node.on("member-failed", ({ name }) => failed.push(name));
+  const eachAlone = pool.nodes.map((_, index) => [index]);
+  pool.partition(...eachAlone);
+  await pool.advance("16s");
+  pool.heal();
+  pool.partition([0, 1], ...eachAlone.slice(2));
+  await pool.advance("6s");
+  pool.heal();
+  await pool.advance("30s");
+  expect(failed).toEqual([]);
 });

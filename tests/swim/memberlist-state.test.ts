@@ -93,6 +93,7 @@ class Harness {
       onJoined: () => {},
       onGone: () => {},
       onSuspicion: () => {},
+      onAlive: () => true,
       askToRefute: () => {},
       doubtsDeaths: () => false,
       onDoubtedDeath: () => {},

@@ -16,7 +16,7 @@ function exchange(solo: Solo, nodes: PushPullNode[] = []) {
 }
 
 test.each(["runs", "stops"])(
-  "after a suspension in which the monotonic clock %s, only confirmed members are passed on",
+  "after a suspension in which the monotonic clock %s, only verified members are passed on",
   (clock) => {
     let wallMs = 0;
     const solo = new Solo({}, { wallNow: () => wallMs });
@@ -25,7 +25,9 @@ test.each(["runs", "stops"])(
     wallMs += 60_000;
     solo.stall(clock === "runs" ? 60_000 : 0);
     expect(exchange(solo, [entryOf(2)])).toEqual(["me"]);
-    solo.advance(1);
+    // That list may have waited in the kernel during the suspension.
+    solo.advance(500);
+    expect(exchange(solo, [entryOf(2)])).toEqual(["me"]);
     const { seqNo } = solo.sentOf(MessageType.ping).find(({ node }) => node === "n3")!;
     solo.receive({ type: MessageType.ack, seqNo, payload: null });
     expect(exchange(solo)).toEqual(["me", "n2", "n3"]);

@@ -2,8 +2,10 @@
  * Absence: a time in which this node has heard no peer, because its machine was suspended or cut off. Members may have left or
  * failed meanwhile. Peers forget such members after `gossipToTheDeadMs`, and would take this node's old entries for joins.
  *
- * After an absence, each living member is therefore unconfirmed, and this node omits it from its lists and gossip. A peer's list or
- * the member's own ack confirms it. A member that stays unconfirmed while peers answer becomes suspect.
+ * After an absence, each living member is therefore unverified, and this node omits it from its lists and gossip. A peer's list or
+ * the member's own ack verifies it. A member that stays unverified while peers answer becomes suspect.
+ *
+ * The packets and connections that the kernel has queued during a pause are as old as the list, so they verify no member.
  */
 import { setNewest } from "./bounded.ts";
 import type { Checks } from "./checks.ts";
@@ -13,11 +15,11 @@ import { MemberState, type PushPullNode } from "./messages.ts";
 import type { Shared } from "./shared.ts";
 import { TimerKind } from "./timers.ts";
 
-/** Most pings to unconfirmed members in one probe interval. */
+/** Most pings to unverified members in one probe interval. */
 const pingsPerRound = 32;
 const pingsBeforeSuspicion = 3;
 
-/** The pings to an unconfirmed member. They have one sequence number, so that a late ack counts. */
+/** The pings to an unverified member. They have one sequence number, so that a late ack counts. */
 interface Inquiry {
   readonly seqNo: number;
   pings: number;
@@ -28,9 +30,11 @@ export class Absence {
   readonly #checks: Checks;
   readonly #onMissing: (name: string) => void;
   /** Key: name of the member. */
-  readonly #unconfirmed = new Map<string, Inquiry>();
-  /** `returning`: a peer was heard again, but no list has arrived. */
+  readonly #unverified = new Map<string, Inquiry>();
+  /** `returning`: a peer was heard again, but has not replied with its list. */
   #state: "present" | "absent" | "returning" = "present";
+  /** Until when input may stem from the absence: ms. */
+  #wakingUntil = Number.NEGATIVE_INFINITY;
   #heardAt = Number.POSITIVE_INFINITY;
   /** `#heardAt` by the wall clock, because the monotonic clock may stop while a machine is suspended. */
   #heardAtWall = Number.POSITIVE_INFINITY;
@@ -48,18 +52,35 @@ export class Absence {
     const s = this.#s;
     this.#state = "absent";
     s.timers.clear(TimerKind.absence);
+    if (s.members.aliveCount > 1) this.#wakingUntil = s.now + s.config.probeTimeoutMs;
     for (const member of s.members.all()) {
       if (member.name === s.name || isDeadOrLeft(member)) continue;
-      this.settle(member.name);
-      this.#unconfirmed.set(member.name, { seqNo: s.nextSeqNo(), pings: 0 });
+      this.#doubt(member.name);
       if (member.state === MemberState.alive) s.memberQueue.remove(member.name);
     }
   }
 
   /** The entries of this node's list that peers may get. */
-  confirmedOf(nodes: PushPullNode[]): PushPullNode[] {
+  verifiedOf(nodes: PushPullNode[]): PushPullNode[] {
     this.review();
-    return this.#unconfirmed.size === 0 ? nodes : nodes.filter(({ name }) => !this.#unconfirmed.has(name));
+    return this.#unverified.size === 0 ? nodes : nodes.filter(({ name }) => !this.#unverified.has(name));
+  }
+
+  /** Whether this node has just woken, and has had no time to verify its members. */
+  get isWaking(): boolean {
+    this.review();
+    return this.#s.now < this.#wakingUntil;
+  }
+
+  /** An alive message has changed a member's entry. Returns whether the message is recent, so that this node may gossip it. */
+  onAlive(name: string): boolean {
+    if (!this.isWaking) {
+      this.settle(name);
+      return true;
+    }
+    this.#doubt(name);
+    this.#s.timers.set(TimerKind.absence, 0, this.#s.timers.get(TimerKind.absence) ?? this.#s.now);
+    return false;
   }
 
   /** A ping, an ack or a list of a peer has arrived. */
@@ -70,36 +91,41 @@ export class Absence {
     this.#heardAtWall = options.wallNow?.() ?? now;
     if (this.#state !== "absent") return;
     this.#state = "returning";
-    if (this.#unconfirmed.size > 0) timers.set(TimerKind.absence, 0, now);
+    if (this.#unverified.size > 0) timers.set(TimerKind.absence, 0, now);
   }
 
-  /** A peer's list has arrived, and is merged next. */
-  onList(nodes: readonly PushPullNode[]): void {
+  /** A peer's list has arrived, and is merged next. `isReply`: this node has asked for the list. */
+  onList(nodes: readonly PushPullNode[], isReply: boolean): void {
     this.onHeard();
-    if (nodes.length > 0) this.#state = "present";
-    if (this.#unconfirmed.size === 0) return;
+    if (isReply) this.#state = "present";
+    if (this.#unverified.size === 0 || (this.isWaking && !isReply)) return;
     for (const { name, state } of nodes) if (state === MemberState.alive) this.settle(name);
   }
 
   /** The member's entry is up to date: the member is known to be alive, or is gone. */
   settle(name: string): void {
-    const inquiry = this.#unconfirmed.get(name);
+    const inquiry = this.#unverified.get(name);
     if (!inquiry) return;
-    this.#unconfirmed.delete(name);
+    this.#unverified.delete(name);
     this.#checks.forgetPing(inquiry.seqNo);
   }
 
-  /** Pings the next unconfirmed members, in turn. */
+  /** Pings the next unverified members, in turn. */
   onTick(): void {
     const { config, lateness, timers, leaving, now } = this.#s;
-    if (this.#unconfirmed.size === 0 || leaving) return;
+    if (this.#unverified.size === 0 || leaving) return;
     timers.set(TimerKind.absence, 0, now + config.probeIntervalMs);
     if (lateness.hasUnread) return;
-    for (const [name, inquiry] of [...this.#unconfirmed].slice(0, pingsPerRound)) {
-      setNewest(this.#unconfirmed, name, inquiry, config.maxMembers);
+    for (const [name, inquiry] of [...this.#unverified].slice(0, pingsPerRound)) {
+      setNewest(this.#unverified, name, inquiry, config.maxMembers);
       this.#ping(name, inquiry);
       if (inquiry.pings > pingsBeforeSuspicion && this.#state === "present") this.#onMissing(name);
     }
+  }
+
+  #doubt(name: string): void {
+    this.settle(name);
+    this.#unverified.set(name, { seqNo: this.#s.nextSeqNo(), pings: 0 });
   }
 
   #ping(name: string, inquiry: Inquiry): void {
@@ -112,7 +138,7 @@ export class Absence {
   #isSilenceLong(): boolean {
     const { config, members, options, now } = this.#s;
     const silentMs = Math.max(now - this.#heardAt, (options.wallNow?.() ?? now) - this.#heardAtWall);
-    // The other half of this time covers news from just before the silence, and the first exchange after it.
+    // The limit has a margin, because a member may have departed just before the silence, and the first exchange comes after it.
     if (silentMs < config.gossipToTheDeadMs / 2) return false;
     // A node without probes expects no acks, and a flooded seed gets them late.
     if (config.probeIntervalMs <= 0 || options.carrier?.isSwamped) return false;

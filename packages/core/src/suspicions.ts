@@ -73,11 +73,11 @@ export class Suspicions {
     return true;
   }
 
-  /** Gives a suspicion its shortest timeout. */
+  /** Lets a suspicion end after the shortest timeout from now, also without confirmations. */
   waiveConfirmations(name: string): void {
     const suspicion = this.#running.get(name);
-    if (!suspicion || suspicion.waived === suspicion.wanted) return;
-    suspicion.waived = suspicion.wanted;
+    if (!suspicion || Number.isFinite(suspicion.endsBy)) return;
+    suspicion.endsBy = this.#s.now + suspicion.minMs;
     this.#setTimer(name, suspicion);
   }
 
@@ -94,8 +94,8 @@ export class Suspicions {
   /** The member has answered over TCP. If it is a suspect, the packets with the suspicion may not reach it. */
   tellOverStream(name: string): void {
     const suspicion = this.#running.get(name);
-    if (!suspicion || suspicion.isToldOverStream) return;
-    suspicion.isToldOverStream = true;
+    if (!suspicion || this.#s.now - suspicion.toldAt < suspicion.minMs / 2) return;
+    suspicion.toldAt = this.#s.now;
     this.#askToRefute(this.#s.members.get(name)!);
   }
 

@@ -1,8 +1,8 @@
 /**
- * Tombstones: the ends of processes that the member list does not contain. They stop outdated alive messages from a peer that has
+ * Tombstones: records of leaves and deaths that outlast the member list's entries. They stop outdated alive messages from a peer that has
  * not noticed its own absence (`absence.ts`).
  *
- * A tombstone names a process, so it never delays a restart. A forgotten failure leaves none, because the other side of a healed
+ * A tombstone names a process, so it never delays a restart. A death has no lasting tombstone, because the other side of a healed
  * partition returns with the same processes and incarnations.
  */
 import { setNewest } from "./bounded.ts";
@@ -19,7 +19,7 @@ interface Tombstone {
   readonly processId: number;
   readonly incarnation: number;
   readonly expiresAt: number;
-  /** When the process was last told of its end: ms. */
+  /** When the process was last told of its tombstone: ms. */
   toldAt: number;
 }
 
@@ -42,7 +42,7 @@ export class Tombstones {
     setNewest(this.#byName, name, tombstone, maxTombstones);
   }
 
-  /** Whether the claim is older than the end of its process. The process is told, so that it can refute a false end. */
+  /** Whether the claim is older than the leave or death of its process. The process is told, so that it can refute if it lives. */
   refuses({ node, incarnation, addr, port, vsn }: ValidAlive): boolean {
     const s = this.#s;
     const tombstone = this.#byName.get(node);
