@@ -6,7 +6,7 @@ import type { MakeGatewayDuty } from "./duties.ts";
 import type { DeviceGateway, GatewayContext } from "./gateway.ts";
 
 export class DeviceCalls implements Service {
-  /** Called at the first request. Set by a feature that gives orders to devices. */
+  /** Called once, at the start. Set by a feature that gives orders to devices. */
   loadDuty: (() => Promise<MakeGatewayDuty>) | undefined;
   readonly #context: GatewayContext;
   /** Loaded before the first request, because devices wait only some seconds for an answer. */
@@ -18,14 +18,23 @@ export class DeviceCalls implements Service {
     this.#context = context;
   }
 
+  /** The duty has work before the first device asks. */
+  start(): void {
+    if (!this.#isClosed) void this.#open();
+  }
+
   onEvent(event: DeviceRequestEvent): void {
     if (event.type !== "device-request") return;
-    this.#gateway ??= this.#code.then(async (code) => new code.DeviceGateway(this.#context, await this.loadDuty?.()));
-    void this.#gateway.then((gateway) => this.#isClosed || gateway.onRequest(event));
+    void this.#open().then((gateway) => this.#isClosed || gateway.onRequest(event));
   }
 
   stop(): void {
     this.#isClosed = true;
     void this.#gateway?.then((gateway) => gateway.close());
+  }
+
+  #open(): Promise<DeviceGateway> {
+    this.#gateway ??= this.#code.then(async (code) => new code.DeviceGateway(this.#context, await this.loadDuty?.()));
+    return this.#gateway;
   }
 }

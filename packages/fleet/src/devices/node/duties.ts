@@ -35,7 +35,7 @@ export type MakeGatewayDuty = (gateways: () => readonly string[]) => GatewayDuty
 
 export interface GatewayDuty {
   /** Returns the orders for the device: at most `maxReportBytes`, or `maxOrderBytes` with a signed plan. Called only on the home gateway of the device. */
-  onReport(device: string, report: Uint8Array): Uint8Array | undefined;
+  onReport(device: string, report: Uint8Array): Uint8Array | Promise<Uint8Array> | undefined;
   /** The device has learnt that another gateway is its home. If it cannot reach that one, `onReport` follows. */
   onGuest(device: string): void;
   close(): void;

@@ -82,6 +82,7 @@ function stand(others: readonly string[]) {
         records: recordsOf(pool.port("me"), () => [...pool.members.values()]),
         hasJoined: () => state.hasJoined,
         meanOf: () => undefined,
+        prefetch: async () => undefined,
       }),
   );
   open.push(gateway);

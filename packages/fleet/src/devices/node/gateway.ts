@@ -92,7 +92,7 @@ export class DeviceGateway {
 
   async #answer(id: number, sender: DeviceSender, place: Endpoint, request: DeviceRequest): Promise<void> {
     if (request.kind === "greeting") {
-      await this.#send(id, this.#greet(sender, place, request), emptyBytes);
+      await this.#send(id, await this.#greet(sender, place, request), emptyBytes);
       return;
     }
     // It may not know the published files yet. The device asks another gateway.
@@ -108,7 +108,11 @@ export class DeviceGateway {
     this.#uploads.answer(peer, request, (head, data) => this.#send(id, head, data));
   }
 
-  #greet({ name }: DeviceSender, place: Endpoint, request: Extract<DeviceRequest, { kind: "greeting" }>): Uint8Array {
+  async #greet(
+    { name }: DeviceSender,
+    place: Endpoint,
+    request: Extract<DeviceRequest, { kind: "greeting" }>,
+  ): Promise<Uint8Array> {
     const { machine } = this.#context;
     const gateways = this.#gateways();
     const home = homeGateway(name, gateways);
@@ -129,7 +133,7 @@ export class DeviceGateway {
         isHome,
         isGateway: true,
         files: this.#filesChecksum(),
-        orders: (isHome && this.#duty?.onReport(name, request.report)) || emptyBytes,
+        orders: (isHome && (await this.#duty?.onReport(name, request.report))) || emptyBytes,
         peers: [...peers, ...this.#table.pick(devicesNamed, place, this.#now)],
       },
       this.#now,

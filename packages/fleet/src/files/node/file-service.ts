@@ -117,21 +117,45 @@ export class FileService {
 
   /** A file with this content. Fetches it if it is published and missing here. After a failure, tries again a minute later. */
   async obtain(root: Uint8Array): Promise<StoredFile | undefined> {
-    const known = this.withRoot(root);
+    return this.#obtainOnce(root, this.withRoot(root));
+  }
+
+  /**
+   * As `obtain`, for a version that no peer has asked for yet, so no file that a roll-out needs is evicted for it. Resolves when the
+   * download has begun. Undefined: the version is not published, or has no space.
+   */
+  async prefetch(name: string, version: string): Promise<StoredFile | undefined> {
+    const manifest = this.publications.list(name).find((one) => one.version === version);
+    if (manifest === undefined) return undefined;
+    const known = this.#store.find(manifest);
+    const hasSpace =
+      known?.isComplete || known?.wanted || (await this.#store.hasSpareSpace(manifest.size - (known?.bytes ?? 0)));
+    return hasSpace ? this.#obtainOnce(manifest.root, known, manifest) : undefined;
+  }
+
+  async #obtainOnce(
+    root: Uint8Array,
+    known: StoredFile | undefined,
+    manifest = known?.manifest,
+  ): Promise<StoredFile | undefined> {
     if (known && (known.isComplete || this.#active.has(known.id))) return known;
     const key = hex(root);
     if ((this.#obtainAt.get(key) ?? 0) > this.now()) return known;
     let obtaining = this.#obtaining.get(key);
     if (obtaining === undefined) {
-      obtaining = this.#obtain(root, known).finally(() => this.#obtaining.delete(key));
+      obtaining = this.#obtain(root, known, manifest).finally(() => this.#obtaining.delete(key));
       this.#obtaining.set(key, obtaining);
     }
     return obtaining;
   }
 
-  async #obtain(root: Uint8Array, known: StoredFile | undefined): Promise<StoredFile | undefined> {
-    if (known === undefined) await this.publications.check();
-    const manifest = known?.manifest ?? this.publications.list().find((one) => Buffer.compare(one.root, root) === 0);
+  async #obtain(
+    root: Uint8Array,
+    known: StoredFile | undefined,
+    given: Manifest | undefined,
+  ): Promise<StoredFile | undefined> {
+    if (given === undefined) await this.publications.check();
+    const manifest = given ?? this.publications.list().find((one) => Buffer.compare(one.root, root) === 0);
     if (manifest === undefined) return undefined;
     const onFailure = (file = known) => {
       this.#obtainAt.set(hex(root), this.now() + obtainMs);

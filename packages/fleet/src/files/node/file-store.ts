@@ -205,6 +205,15 @@ export class FileStore {
     return this.#makeSpace(bytes, 0, undefined);
   }
 
+  /** Whether these bytes fit without the eviction of a file that a roll-out needs. */
+  async hasSpareSpace(bytes: number): Promise<boolean> {
+    const free = await this.#disk.freeBytes(this.folder);
+    const spare = this.files().filter(
+      (file) => isEvictable(file) && !this.#isNeeded(file.manifest.name, file.manifest.version),
+    );
+    return bytes <= sum(spare) + Math.min(free, this.#maxBytes - sum(this.files()) - this.#reserved);
+  }
+
   /**
    * Deletes files until the disk has `free` bytes and `maxBytes` allows `added` further ones: the least recently used first, never a
    * pinned one or one that is being fetched. Files that a roll-out needs are deleted last, and only for another file of a roll-out.
@@ -219,7 +228,6 @@ export class FileStore {
       .map((file) => ({ file, needed: isNeeded(file.manifest) }))
       .filter(({ needed }) => !needed || mayTakeNeeded)
       .sort((a, b) => Number(a.needed) - Number(b.needed) || a.file.usedAt - b.file.usedAt);
-    const sum = (files: readonly StoredFile[]) => files.reduce((total, file) => total + spaceOf(file), 0);
     const beyondLimit = () => sum(this.files()) + this.#reserved + added - this.#maxBytes;
     const missing = async () => Math.max(beyondLimit(), free - (await this.#disk.freeBytes(this.folder)));
     if ((await missing()) > sum(evictable.map(({ file }) => file))) {
@@ -269,6 +277,8 @@ function isEvictable({ pinned, isChecking, isComplete, wanted }: StoredFile): bo
 function spaceOf(file: StoredFile): number {
   return file.wanted ? file.manifest.size : file.bytes;
 }
+
+const sum = (files: readonly StoredFile[]): number => files.reduce((total, file) => total + spaceOf(file), 0);
 
 /** Copies a file, computes its hashes, and closes `target`. Fails if the file becomes shorter meanwhile. */
 async function copyFile(

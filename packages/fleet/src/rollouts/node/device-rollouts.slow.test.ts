@@ -81,7 +81,7 @@ test("a version that breaks devices reaches no others when the gateways restart 
   }
   await fleet.until(() => status(fleet).phase === "back");
   expect(having(fleet, "4")).toBe(2);
-  expect(status(fleet).reason).toBe("the devices in stage 1 have not reported since they began to install it");
+  expect(status(fleet).reason).toBe("2 of 2 devices in stage 1 are unhealthy");
 });
 
 test("a gateway that fails delays a roll-out, and no device is counted twice", async () => {

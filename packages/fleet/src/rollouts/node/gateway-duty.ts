@@ -6,9 +6,10 @@ import type { Host } from "@hearsay/node/feature";
 import { aggregatesFeature } from "../../aggregates/node/feature.ts";
 import type { MakeGatewayDuty } from "../../devices/node/duties.ts";
 import { homeGateway } from "../../devices/node/home-gateway.ts";
+import { filesFeature } from "../../files/node/feature.ts";
 import { GatewayRollouts } from "./gateway-rollouts.ts";
 import { Guard, type GuardContext, guardedRecords } from "./guard.ts";
-import { recordsOf } from "./records.ts";
+import { namesImages, recordsOf } from "./records.ts";
 
 export async function gatewayDuty(
   host: Host<WithState>,
@@ -24,8 +25,8 @@ export async function gatewayDuty(
     () => machine.serf.members(),
     host.service(stateFeature, "all"),
   );
-  return (gateways) =>
-    new GatewayRollouts({
+  return (gateways) => {
+    const rollouts = new GatewayRollouts({
       self: machine.name,
       scheduler: platform.scheduler,
       logger,
@@ -34,5 +35,13 @@ export async function gatewayDuty(
       homeOf: homeGateway,
       records: guardedRecords(records, guard),
       meanOf: (aggregate) => host.service(aggregatesFeature)?.reading(aggregate)?.mean,
+      prefetch: async (name, version) => (await host.service(filesFeature)!.serve()).prefetch(name, version),
     });
+    host.service(stateFeature)!.listen({
+      sharedChanged({ key }) {
+        if (namesImages(key)) rollouts.onChange();
+      },
+    });
+    return rollouts;
+  };
 }

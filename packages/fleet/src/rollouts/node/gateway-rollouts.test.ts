@@ -36,13 +36,14 @@ function stand() {
     logger,
     scheduler: new Scheduler(time),
     meanOf: () => undefined,
+    prefetch: async () => undefined,
     gateways: () => state.gateways,
     homeOf: (device) => (state.isMoved(device) ? "other" : "gw"),
     hasJoined: () => state.hasJoined,
   });
   const report = (device: string, given: Report | undefined = healthy, name = "app", periodMs = 60_000) =>
     gateway.onReport(device, encodeDeviceReport({ name, periodMs, ...(given && { report: given }) }));
-  const orderFor = (...given: Parameters<typeof report>) => decodeDeviceOrder(report(...given)!)!;
+  const orderFor = (...given: Parameters<typeof report>) => decodeDeviceOrder(report(...given) as Uint8Array)!;
   const start = async (version: string, options: RolloutStartOptions = {}) => {
     // By then the gateway has published the number of its devices.
     time.advance(10_000);
@@ -166,4 +167,54 @@ test("a count is published when it changes, again after an error, and removed wi
   await run(30_000);
   expect([counts.at(-1)!.count, pool.join("gw").gateways()]).toEqual([undefined, []]);
   gateway.close();
+});
+
+/** A gateway in a first stage that has nearly all devices. `announce` resolves to the version that a device may install. */
+async function inFirstStage() {
+  const made = stand();
+  const { orderFor, own, report, start, time } = made;
+  orderFor("d1");
+  await start("2", { stages: [0.999, 1] });
+  const { plan } = own.rollout("app")!;
+  await own.mark("app", plan, "stage-0", 0.999);
+  time.advance(10_000);
+  const announce = async (device: string, meanwhile = async () => {}) => {
+    const answer = report(device, { version: "1", target: "2", health: "applying", rollout: plan.id });
+    await meanwhile();
+    for (let i = 0; i < 2; i++) {
+      time.advance(500);
+      await turns();
+    }
+    return decodeDeviceOrder((await answer)!)!.version;
+  };
+  return { ...made, announce, plan };
+}
+
+test("a canary waits while its installation cannot be recorded, with one warning", async () => {
+  const { announce, lines, pool } = await inFirstStage();
+  pool.failure = new Error("full");
+  expect([await announce("d1"), await announce("d1")]).toEqual([undefined, undefined]);
+  expect(lines.map(({ message }) => message)).toEqual([expect.stringContaining("installations cannot be recorded")]);
+  pool.failure = undefined;
+  expect(await announce("d1")).toBe("2");
+});
+
+test("a roll-out that stops while an announcement waits gives the device no version", async () => {
+  const { announce, own } = await inFirstStage();
+  expect(await announce("d1", () => changeRollout(operatorOf(own), "app", "stop", undefined))).toBeUndefined();
+});
+
+test("a record of the gateway's earlier process still counts if it arrives after the first write", async () => {
+  const { announce, counts, own, plan, pool, time } = await inFirstStage();
+  await own.writeInstallations("app", plan, { gateway: "gw", open: [7], closed: [], periodMs: 60_000, successes: 0 });
+  const late = [...pool.shared.values()].at(-1)!;
+  pool.shared.delete(late.key);
+  await announce("d1");
+  // The later write of a key wins.
+  if (!pool.shared.has(late.key)) pool.shared.set(late.key, late);
+  time.advance(5000);
+  expect(counts.at(-1)!.count!.rollouts.app!.rollout).toMatchObject({
+    stage: { pending: 2 },
+    unaccounted: { pending: 1 },
+  });
 });

@@ -6,11 +6,13 @@ import { decodeValue, encodeValue } from "@hearsay/features/state/node/value-cod
 import { revisionOf } from "@hearsay/mesh/capabilities";
 import { finish, hashText } from "@hearsay/mesh/hash";
 import type { Member } from "@hearsay/node/api/api";
+import { NodeError } from "@hearsay/node/api/errors";
 import { type Attempt, maxAttemptKeys, readAttempt } from "../protocol/attempt.ts";
 import { type Gateway, type GatewayCount, readGatewayCount } from "../protocol/device-count.ts";
 import { type Findings, readFindings } from "../protocol/findings.ts";
+import { type InstallationRecord, onePerGateway, readInstallationRecord } from "../protocol/installations.ts";
 import { neededVersions, type Participant, type Report, readReport } from "../protocol/member.ts";
-import { type Plan, readPlan, type Signature } from "../protocol/plan.ts";
+import { isVersion, type Marks, type Plan, phaseOf, readPlan, type Signature } from "../protocol/plan.ts";
 import { type Command, readCommands, type SignedRollout } from "../protocol/signed.ts";
 import { isRolloutName } from "./option-checks.ts";
 
@@ -19,6 +21,8 @@ type Mark = "complete" | "paused" | "stopped" | "back" | "begun" | "causes" | `s
 type KnownMember = Pick<Member, "name" | "status"> & Partial<Pick<Member, "reservedTags">>;
 
 export interface Records {
+  /** Largest size of one record: bytes. */
+  readonly maxValueBytes: number;
   /** An id for a roll-out that this node starts now. */
   newId(): string;
   /** Wall-clock ms. */
@@ -38,6 +42,17 @@ export interface Records {
   noteCauses(name: string, plan: Plan, findings: Findings): Promise<void>;
   /** Whether a device has begun to install the version. It may have broken the device. */
   hasBegun(name: string, plan: Plan): boolean;
+  /** The records of all gateways that this roll-out has had. */
+  installations(name: string, plan: Plan): InstallationRecord[];
+  /** Also saves the state file, if this node has one. */
+  writeInstallations(name: string, plan: Plan, record: InstallationRecord): Promise<void>;
+  /** The published versions that devices may still install in this roll-out: the new version first, then the plan's old version. */
+  images(name: string, plan: Plan, marks: Marks): string[];
+  /** Adds a version to `images`, if its file is published. */
+  addImage(name: string, plan: Plan, version: string): Promise<void>;
+  /** The versions whose files a living gateway has reported. */
+  heldImages(name: string): ReadonlySet<unknown>;
+  reportImages(held: readonly (readonly [name: string, version: string])[]): Promise<void>;
   names(): string[];
   /** Whether a file with the name of the roll-out was published with this version. */
   hasFile(name: string, version: string): boolean;
@@ -45,7 +60,7 @@ export interface Records {
   hasFiles(name: string): boolean;
   /** Names of the members of revision 1. */
   oldMembers(): string[];
-  /** Whether a member may still apply this version in the latest roll-out of the name, so that its file has to be kept. */
+  /** Whether a member or device may still apply this version in the latest roll-out of the name, so that its file has to be kept. */
   needs(name: string, version: string): boolean;
   participants(name: string): Participant[];
   /** Members that count devices. */
@@ -74,8 +89,13 @@ export interface Records {
 /** @param wide the shared keys of all zones, which may have published files */
 export function recordsOf(port: StatePort, members: () => readonly KnownMember[], wide?: StatePort): Records {
   const markKey = (name: string, id: string, mark: string) => `${rolloutPrefix}${name}/${id}/${mark}`;
-  const attemptKey = (name: string, plan: Plan) =>
-    markKey(name, plan.id, attemptPrefix + finish(hashText(port.name)).toString(36));
+  const hashedKey = (name: string, plan: Plan, prefix: string, text: string) =>
+    markKey(name, plan.id, prefix + finish(hashText(text)).toString(36));
+  const attemptKey = (name: string, plan: Plan) => hashedKey(name, plan, attemptPrefix, port.name);
+  const entriesOf = (name: string, plan: Plan, prefix: string) => {
+    const start = markKey(name, plan.id, prefix);
+    return [...port.sharedEntries()].filter(({ key }) => key.startsWith(start));
+  };
   const read = (stored: Pick<StoredShared, "value"> | undefined) => stored && decodeValue(stored.value);
   const write = (key: string, value: unknown, signal?: AbortSignal) =>
     port.setShared(key, encodeValue(value, port.maxValueBytes), undefined, signal);
@@ -91,6 +111,8 @@ export function recordsOf(port: StatePort, members: () => readonly KnownMember[]
     else await port.delete(key, undefined);
   };
   const records: Records = {
+    maxValueBytes: port.maxValueBytes,
+
     // Of two starts by one node, the second one is refused while the first one runs.
     newId: () => `${port.date().getTime().toString(36)}-${finish(hashText(port.name)).toString(36)}`,
 
@@ -141,6 +163,41 @@ export function recordsOf(port: StatePort, members: () => readonly KnownMember[]
 
     hasBegun: (name, plan) => read(port.getShared(markKey(name, plan.id, "begun"))) === true,
 
+    installations: (name, plan) =>
+      onePerGateway(
+        entriesOf(name, plan, installationsPrefix).flatMap((entry) => readInstallationRecord(read(entry)) ?? []),
+      ),
+
+    async writeInstallations(name, plan, record) {
+      const prefix = `${installationsPrefix}${finish(hashText(record.gateway)).toString(36)}-`;
+      const keys = entriesOf(name, plan, prefix).map(({ key }) => key);
+      // A new key cannot overwrite a record of the gateway's earlier process that has not arrived yet.
+      if (keys.length === 0) keys.push(markKey(name, plan.id, prefix + records.now().toString(36)));
+      await Promise.all(keys.map((key) => write(key, record)));
+      // Rejects at once without a state file. The store itself warns of a full disk.
+      await port.saveState(undefined).catch(() => {});
+    },
+
+    images(name, plan, marks) {
+      const listed = entriesOf(name, plan, imagePrefix).map(read).filter(isVersion).sort();
+      const versions = new Set(listed.length === 0 ? [] : [plan.version, plan.from ?? plan.version, ...listed]);
+      if (phaseOf(marks) === "back") versions.delete(plan.version);
+      return [...versions].filter((version) => records.hasFile(name, version));
+    },
+
+    async addImage(name, plan, version) {
+      const key = hashedKey(name, plan, imagePrefix, version);
+      if (records.hasFile(name, version) && !port.getShared(key)) await write(key, version);
+    },
+
+    heldImages(name) {
+      const lists = ownValues(imagesKey, (value): unknown[] => (Array.isArray(value) ? value : []));
+      const held = lists.flatMap(({ isReachable, value }) => (isReachable ? value : []));
+      return new Set(held.flatMap((image) => (Array.isArray(image) && image[0] === name ? [image[1]] : [])));
+    },
+
+    reportImages: (held) => writeOwn(imagesKey, held.length > 0 ? held : undefined),
+
     names: () =>
       Array.from(port.sharedEntries(), ({ key }) => key)
         .filter((key) => key.startsWith(rolloutPrefix))
@@ -164,7 +221,10 @@ export function recordsOf(port: StatePort, members: () => readonly KnownMember[]
       const rollout = records.rollout(name);
       const own = port.get(port.name, reportKey(name));
       const report = own && readReport(decodeValue(own));
-      return rollout !== undefined && neededVersions(rollout.plan, rollout.marks, report).has(version);
+      if (!rollout) return false;
+      const { plan, marks } = rollout;
+      if (neededVersions(plan, marks, report).has(version)) return true;
+      return version !== plan.version && port.getShared(hashedKey(name, plan, imagePrefix, version)) !== undefined;
     },
 
     participants: (name) =>
@@ -192,9 +252,8 @@ export function recordsOf(port: StatePort, members: () => readonly KnownMember[]
     attempt: (name, plan) => readAttempt(read(port.getShared(attemptKey(name, plan)))),
     async writeAttempt(name, plan, attempt) {
       const key = attemptKey(name, plan);
-      const prefix = markKey(name, plan.id, attemptPrefix);
-      const count = () => [...port.sharedEntries()].filter((entry) => entry.key.startsWith(prefix)).length;
-      if (port.getShared(key) || count() < maxAttemptKeys) await write(key, attempt);
+      if (port.getShared(key) || entriesOf(name, plan, attemptPrefix).length < maxAttemptKeys)
+        await write(key, attempt);
     },
 
     report: (name, report) => writeOwn(reportKey(name), report),
@@ -207,11 +266,26 @@ export function recordsOf(port: StatePort, members: () => readonly KnownMember[]
 const reasonOf = (value: unknown) =>
   value === undefined ? undefined : typeof value === "string" ? value.slice(0, 300) : "";
 
+/** Whether a write has failed because this node has left or closed. */
+export const hasStopped = (error: unknown): boolean =>
+  error instanceof NodeError && (error.code === "LEFT" || error.code === "CLOSED");
+
 const attemptPrefix = "attempt-";
+/** Ends like the key of an attempt, so that members of all releases take a change for no decision. */
+const installationsPrefix = "devices/attempt-";
+const imagePrefix = "image-";
 
 /** Whether a change of this shared key can change what members should do. */
 export const isDecision = (key: string): boolean => !key.includes(`/${attemptPrefix}`) && !key.endsWith("/causes");
 
+/** Whether this shared key is a plan, or adds an image to a plan. */
+export function namesImages(key: string): boolean {
+  if (!key.startsWith(rolloutPrefix)) return false;
+  const [, , mark] = key.slice(rolloutPrefix.length).split("/");
+  return mark === undefined || mark.startsWith(imagePrefix);
+}
+
 /** Own keys of a member. Programs can read them, too. */
 const reportKey = (name: string) => `rollout/${name}`;
 const devicesKey = "rollout/*/devices";
+const imagesKey = "rollout/*/images";

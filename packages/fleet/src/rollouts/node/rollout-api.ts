@@ -139,7 +139,7 @@ export interface RolloutStatus {
   readonly causes?: RolloutFindings;
   /** After a rollback: reachable members and devices that are still on their way back. A gateway that has not counted again adds 1. */
   readonly returning?: number;
-  /** Until the end: why the roll-out or its rollback may not work as planned, such as a version without a file. */
+  /** Why the roll-out or its rollback may not work as planned, such as a version without a file. After the end: only files that no gateway holds. */
   readonly warnings?: readonly string[];
   /** Members of the present stage, as the gate counts them. */
   readonly members: {

@@ -4,15 +4,15 @@
  */
 
 import type { Logger } from "@hearsay/node/api/api";
-import { NodeError } from "@hearsay/node/api/errors";
-import { addCounts, countDevices, type DeviceCount } from "../protocol/device-count.ts";
+import { addCounts, countDevices, type DeviceCount, isOlderGateway, usuallySilent } from "../protocol/device-count.ts";
 import type { Findings } from "../protocol/findings.ts";
 import { GateWatch, judge, type StageCount, type Verdict } from "../protocol/gate.ts";
+import { compacted } from "../protocol/installations.ts";
 import { countStage, type Participant, targetOf } from "../protocol/member.ts";
 import { applyTimeoutOf, type Marks, type Plan } from "../protocol/plan.ts";
 import { shareOf } from "../protocol/share.ts";
 import { cutoffOver } from "../protocol/stage.ts";
-import type { Records } from "./records.ts";
+import { hasStopped, type Records } from "./records.ts";
 import { allFindings } from "./status.ts";
 
 /** Each judge waits this long for the one before it to write a mark: ms. */
@@ -39,6 +39,8 @@ export class StageJudge {
   #gate: { readonly stage: string; readonly watch: GateWatch; verdict: Verdict; since: number } | undefined;
   /** Since when each member of the stage has been without the version. */
   #waiting = new Map<string, number>();
+  /** The most devices that the stage has had while no gateway was learning. 0: unknown. */
+  #stageSize = 0;
   /** Number of members that take part, at the last look. */
   participants = 0;
 
@@ -58,6 +60,7 @@ export class StageJudge {
     const stage = `${plan.id}/${marks.stage}`;
     if (this.#gate?.stage !== stage) {
       this.#gate = { stage, watch: new GateWatch(plan.gate), verdict: "wait", since: now };
+      this.#stageSize = 0;
       this.#waiting.clear();
     }
     const gate = this.#gate;
@@ -71,7 +74,13 @@ export class StageJudge {
     const stuck = this.#stuck(plan, marks, participants, now);
     const members = countStage(plan, marks.cutoff, participants);
     const late = { pending: members.pending - stuck.size, unhealthy: members.unhealthy + stuck.size };
-    const count = addCounts([{ ...members, ...late }, deviceStage]);
+    // Devices that have not reported to a new gateway yet may be unhealthy.
+    const isLearning = devices.length > 0 && gateways.some((one) => one.count.isLearning);
+    const knowsAll = !isLearning && devices.every((one) => one.devices > 0);
+    if (knowsAll) this.#stageSize = Math.max(this.#stageSize, insideOf(deviceStage));
+    const withMembers = (ofDevices: StageCount) => addCounts([{ ...members, ...late }, ofDevices]);
+    const mayMislead = isLearning && judge(plan.gate, withMembers(deviceStage)) === "bad";
+    const count = withMembers(mayMislead ? withUnheard(deviceStage, this.#stageSize) : deviceStage);
     const { aggregate } = plan.gate;
     const mean = aggregate && this.#context.meanOf(aggregate.name);
     // Members with a value in the aggregate decide for the others.
@@ -79,12 +88,10 @@ export class StageJudge {
     const isExceeded = aggregate !== undefined && Number(mean) > aggregate.most;
     const isFirst = marks.stage < 0 && judge(plan.gate, count) === "small";
     const observed = isFirst ? "widen" : gate.watch.observe(count, now, isExceeded);
-    // Devices that have not reported to a new gateway yet may be unhealthy.
-    const isLearning = devices.length > 0 && gateways.some((one) => one.count.isLearning);
-    // Broken devices report to no new gateway. Without this, each change of the gateways would give the version to further devices.
-    const hasVanished = devices.length > 0 && insideOf(deviceStage) === 0 && records.hasBegun(this.#name, plan);
+    const hasVanished = devices.length > 0 && insideOf(deviceStage) === 0 && this.#mayHaveBricked(plan, devices);
     const settled = hasVanished ? "fail" : observed;
-    const verdict = isLearning && observed !== "fail" ? "wait" : settled;
+    const isIncomplete = () => isLearning || !this.#countsAllInstallations(plan, devices);
+    const verdict = settled !== "wait" && observed !== "fail" && isIncomplete() ? "wait" : settled;
     if (verdict !== gate.verdict) Object.assign(gate, { verdict, since: now });
     const longestPeriodMs = Math.max(0, ...gateways.map(({ count: { longestPeriodMs: ms } }) => ms));
     if (hasVanished && now - gate.since < Math.max(plan.gate.forMs, MISSED_WAKE_UPS * longestPeriodMs)) return;
@@ -101,10 +108,29 @@ export class StageJudge {
     if (verdict === "fail")
       void records.noteCauses(this.#name, plan, withStuck(allFindings(records, this.#name, plan, marks), stuck));
     this.#act(verdict, plan, marks, participants, devices, reason).catch((error: unknown) => {
-      if (error instanceof NodeError && (error.code === "LEFT" || error.code === "CLOSED")) return;
+      if (hasStopped(error)) return;
       const fields = { err: error, rollout: this.#name };
       this.#context.logger?.warn(fields, `roll-out of ${this.#name}: the next step could not be written: ${error}`);
     });
+  }
+
+  /** Whether each record with open installations is in the count of a living gateway. Beside an older gateway, no record counts. */
+  #countsAllInstallations(plan: Plan, devices: readonly DeviceCount[]): boolean {
+    if (devices.some(isOlderGateway)) return true;
+    const counted = new Set(devices.flatMap(({ rollout }) => rollout?.unaccounted?.gateways ?? []));
+    const records = compacted(this.#context.records.installations(this.#name, plan));
+    return records.every(({ gateway, open }) => open.length === 0 || counted.has(gateway));
+  }
+
+  /**
+   * For a stage of which the gateways know no device: whether the version may be the cause. The records lack the installations of older
+   * gateways, and the devices that fell silent after a success. A stage tolerates a few of the latter.
+   */
+  #mayHaveBricked(plan: Plan, devices: readonly DeviceCount[]): boolean {
+    const { records } = this.#context;
+    if (!records.hasBegun(this.#name, plan)) return false;
+    const successes = records.installations(this.#name, plan).reduce((sum, record) => sum + record.successes, 0);
+    return devices.some(isOlderGateway) || successes === 0 || successes > usuallySilent;
   }
 
   /** The pending members of the stage whose time limit has passed: they miss the plan, or wait for its file without a limit. */
@@ -155,4 +181,13 @@ function withStuck({ count, first }: Findings, stuck: ReadonlySet<string>): Find
 /** The devices of a stage that the gateways know. */
 function insideOf({ healthy, unhealthy, pending, lost, away }: StageCount): number {
   return healthy + unhealthy + pending + lost + away;
+}
+
+/**
+ * A change of the gateways keeps the lost devices in the count, but drops healthy ones until their next check-in. The dropped devices
+ * count as pending, so that the share of failures does not rise. If the stage's size is unknown, the lost devices count as pending.
+ */
+function withUnheard(count: StageCount, size: number): StageCount {
+  if (size === 0) return { ...count, lost: 0, pending: count.pending + count.lost };
+  return { ...count, pending: count.pending + Math.max(size - insideOf(count), 0) };
 }

@@ -1,15 +1,18 @@
 /** The status of roll-outs and of devices, computed from the records at each call. */
 
-import { countDevices, type DeviceCount, type VersionCount } from "../protocol/device-count.ts";
+import { countDevices, type DeviceCount, isOlderGateway, type VersionCount } from "../protocol/device-count.ts";
 import { mostFrequent } from "../protocol/device-reports.ts";
 import { type Findings, findingsOf, joinFindings } from "../protocol/findings.ts";
-import { countStage, fallbackOf, keyPrefix, type Participant, targetOf } from "../protocol/member.ts";
-import { applyTimeoutOf, type Marks, type Plan, phaseOf, versionProblem } from "../protocol/plan.ts";
+import { compacted } from "../protocol/installations.ts";
+import { countStage, fallbackOf, keyPrefix, originOf, type Participant, targetOf } from "../protocol/member.ts";
+import { applyTimeoutOf, isOpen, type Marks, type Plan, phaseOf, versionProblem } from "../protocol/plan.ts";
 import type { Records } from "./records.ts";
 import type { DeviceOverview, RolloutStatus } from "./rollout-api.ts";
 
 const MAX_PROBLEMS = 100;
 const MAX_NAMED = 20;
+/** Time after the start of a roll-out in which the gateways report their images: ms. */
+const IMAGES_MS = 5000;
 
 export function statusOf(records: Records, name: string): RolloutStatus | undefined {
   const rollout = records.rollout(name);
@@ -42,7 +45,10 @@ export function statusOf(records: Records, name: string): RolloutStatus | undefi
     findings,
     ...(causes ? { causes: { count: causes.count, first: causes.first } } : {}),
     ...(phase === "back" ? { returning: moving + uncounted } : {}),
-    warnings: phase === "running" || phase === "paused" ? warningsOf(records, name, plan) : [],
+    warnings: [
+      ...(isOpen(marks) ? [...warningsOf(records, name, plan), ...installationWarnings(records, name, plan)] : []),
+      ...imageWarnings(records, name, plan, marks),
+    ],
     ...devicesOf(name, plan, marks, records),
   };
 }
@@ -70,9 +76,7 @@ export function allFindings(
 
 /** The versions to which members and devices would roll back. */
 function fallbacksOf(records: Records, name: string, plan: Plan): readonly string[] {
-  const members = records.participants(name).map(({ report }) => {
-    return report.rollout === plan.id || targetOf(report) === plan.version ? report.before : report.version;
-  });
+  const members = records.participants(name).map(({ report }) => originOf(plan, report));
   const devices = versionsOfDevices(countsOf(records, name)).map(({ version }) => version);
   return [...new Set([...members, ...devices].flatMap((before) => fallbackOf(plan, before) ?? []))].sort();
 }
@@ -109,6 +113,43 @@ export function warningsOf(records: Records, name: string, plan: Plan): readonly
   if (old.length > 0)
     warnings.push(`these members run a version before 0.3.0, and may call apply without a file: ${listed(old)}`);
   return warnings;
+}
+
+/** The open installations that hold the stage, and of which no finding speaks. */
+function installationWarnings(records: Records, name: string, plan: Plan): readonly string[] {
+  const counts = countsOf(records, name);
+  const warnings: string[] = [];
+  const numbers =
+    counts.length === 0
+      ? compacted(records.installations(name, plan)).map(({ open }) => open.length)
+      : counts.map(({ rollout }) => (rollout?.unaccounted?.pending ?? 0) + (rollout?.unaccounted?.lost ?? 0));
+  const missing = numbers.reduce((sum, count) => sum + count, 0);
+  if (missing > 0)
+    warnings.push(`devices that began to install ${plan.version}, and are not accounted for: ${missing}`);
+  const full = records
+    .gateways()
+    .filter(({ isReachable, count }) => isReachable && count.rollouts[name]?.rollout?.isFull);
+  if (full.length > 0)
+    warnings.push(
+      `devices wait, because these gateways have reached their limit of open installations: ${listed(full.map((one) => one.name))}`,
+    );
+  return warnings;
+}
+
+/** A sentence for each image that devices may need, and that no living gateway holds. */
+function imageWarnings(records: Records, name: string, plan: Plan, marks: Marks): readonly string[] {
+  if (Math.abs(records.now() - records.startOf(name, plan).getTime()) < IMAGES_MS) return [];
+  const held = records.heldImages(name);
+  // Older gateways do not report their files.
+  const holds = countsOf(records, name).some(isOlderGateway) ? "is known to hold" : "holds";
+  const cure = "keep its publisher running or publish it again, and check the gateways' space for files";
+  return records
+    .images(name, plan, marks)
+    .filter((version) => !held.has(version))
+    .map((version) => {
+      const purpose = version === plan.version ? "" : ", which a rollback needs";
+      return `no living gateway ${holds} the file ${name} ${version}${purpose}: ${cure}`;
+    });
 }
 
 /** The reachable members that take part, themselves or as gateways, each with its operators. */

@@ -33,6 +33,19 @@ export interface RolloutCount {
   readonly silent: number;
   /** The gateway knows of the rollback. */
   readonly isBack?: boolean;
+  /** `stage` contains these devices. Undefined from gateways of 0.6.0 and earlier. */
+  readonly unaccounted?: Unaccounted;
+  /** Devices wait, because the gateway's record of installations is full. */
+  readonly isFull?: boolean;
+}
+
+/** Devices that have begun to install, and whose reports no gateway has any more: see `installations.ts`. */
+export interface Unaccounted {
+  readonly pending: number;
+  /** Have missed three wake-ups. */
+  readonly lost: number;
+  /** The gateways whose records were counted. */
+  readonly gateways: readonly string[];
 }
 
 export interface VersionCount {
@@ -75,7 +88,7 @@ export const maxProblems = 5;
 /** Names of roll-outs. */
 export const maxCounted = 8;
 /** Devices of a stage that may fall silent although none does outside it. */
-const usuallySilent = 2;
+export const usuallySilent = 2;
 
 const zero: StageCount = { healthy: 0, unhealthy: 0, pending: 0, lost: 0, away: 0, others: 0, othersAway: 0 };
 const stageFields = Object.keys(zero) as (keyof StageCount)[];
@@ -104,6 +117,9 @@ export function countDevices(plan: Plan, { cutoff }: Marks, counts: readonly Dev
   const isUsual = outside === 0 || silent <= usuallySilent + (2 * inside * sum.othersAway) / outside;
   return isUsual ? sum : { ...sum, lost: sum.lost + silent, away: sum.away - silent };
 }
+
+/** Whether this count comes from a gateway that keeps no record of installations. */
+export const isOlderGateway = ({ rollout }: DeviceCount): boolean => rollout !== undefined && !rollout.unaccounted;
 
 /** Reads what a gateway has published. Undefined: it is invalid. */
 export function readGatewayCount(value: unknown): GatewayCount | undefined {
@@ -148,7 +164,7 @@ function listOf(value: unknown, most: number, isValid: (one: unknown) => boolean
   return Array.isArray(value) ? value.slice(0, most).filter(isValid) : [];
 }
 
-function isCount(value: unknown): value is number {
+export function isCount(value: unknown): value is number {
   return Number.isSafeInteger(value) && Number(value) >= 0;
 }
 
@@ -163,12 +179,19 @@ function isDeviceProblem(value: unknown): value is DeviceProblem {
 }
 
 function isStage(value: unknown): value is RolloutCount {
-  const { id, cutoff, stage, silent } = Object(value) as Partial<RolloutCount>;
+  const { id, cutoff, stage, silent, unaccounted } = Object(value) as Partial<RolloutCount>;
   const counts = Object(stage) as Partial<StageCount>;
   return (
     typeof id === "string" &&
     typeof cutoff === "number" &&
     isCount(silent) &&
+    (unaccounted === undefined || isUnaccounted(unaccounted)) &&
     stageFields.every((one) => isCount(counts[one]))
   );
+}
+
+function isUnaccounted(value: unknown): value is Unaccounted {
+  const { pending, lost, gateways } = Object(value) as Partial<Unaccounted>;
+  const hasNames = Array.isArray(gateways) && gateways.every((name) => typeof name === "string");
+  return isCount(pending) && isCount(lost) && hasNames;
 }

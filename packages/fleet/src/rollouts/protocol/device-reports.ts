@@ -9,12 +9,13 @@ import {
   maxPositions,
   maxProblems,
   maxVersionsCounted,
+  type RolloutCount,
   type VersionCount,
 } from "./device-count.ts";
 import type { DeviceReport } from "./device-messages.ts";
 import { findingsOf } from "./findings.ts";
-import { countStage, type Participant, type Report, targetOf } from "./member.ts";
-import { type Marks, type Plan, phaseOf } from "./plan.ts";
+import { countStage, originOf, type Participant, type Report, targetOf } from "./member.ts";
+import { isOpen, type Marks, type Plan, phaseOf } from "./plan.ts";
 import { shareOf } from "./share.ts";
 
 /** Wake-ups that a device can miss until it counts as away, and until it is forgotten. */
@@ -45,10 +46,17 @@ interface Device {
 }
 
 /** A roll-out as the gateway knows it. */
-export interface KnownRollout {
+export interface KnownRollout extends Pick<RolloutCount, "unaccounted" | "isFull"> {
   readonly plan: Plan;
   readonly marks: Marks;
 }
+
+/** The time within which a device that reports this period has to check in again: ms. */
+export const expectedPeriod = (periodMs: number): number =>
+  Math.min(Math.max(periodMs || dayMs, patientMs), longestPeriodMs);
+
+/** Whether a device that has been silent for this time has missed too many wake-ups. */
+export const isAway = (silentMs: number, periodMs: number): boolean => silentMs > awayAfter * expectedPeriod(periodMs);
 
 export class DeviceReports {
   readonly #most: number;
@@ -71,6 +79,19 @@ export class DeviceReports {
   /** Names of the roll-outs that devices take part in. */
   get names(): readonly string[] {
     return [...this.#names];
+  }
+
+  has(device: string): boolean {
+    return this.#devices.has(device);
+  }
+
+  /** The versions that the devices had before this roll-out. */
+  originsOf(name: string, plan: Plan): ReadonlySet<string | undefined> {
+    const origins = new Set<string | undefined>();
+    for (const { reports } of this.#devices.values()) {
+      for (const { rollout, report } of reports) if (rollout === name) origins.add(originOf(plan, report));
+    }
+    return origins;
   }
 
   note(name: string, { name: rollout, periodMs, report }: DeviceReport, now: number): void {
@@ -114,7 +135,7 @@ export class DeviceReports {
     let away = 0;
     let longest = 0;
     for (const [name, { seenAt, leftAt = now, periodMs, reports }] of this.#devices) {
-      const missed = (now - seenAt) / Math.max(periodMs || dayMs, patientMs);
+      const missed = (now - seenAt) / expectedPeriod(periodMs);
       if (now - leftAt > returnMs || (missed > forgottenAfter && !mayBeBroken(reports, rollouts))) {
         this.#devices.delete(name);
         continue;
@@ -130,6 +151,9 @@ export class DeviceReports {
       }
     }
     this.#names = new Set(byName.keys());
+    for (const [name, { unaccounted }] of rollouts) {
+      if (unaccounted && unaccounted.pending + unaccounted.lost > 0 && !byName.has(name)) byName.set(name, []);
+    }
     const counts = Array.from(byName, ([name, participants]) => {
       return [name, countOf(participants, rollouts.get(name))] as const;
     });
@@ -143,13 +167,12 @@ function mayBeBroken(reports: Device["reports"], rollouts: ReadonlyMap<string, K
   for (const { rollout, report } of reports) {
     const known = rollouts.get(rollout);
     if (!known || !hasTried(known.plan, report) || report.health === "healthy") continue;
-    const phase = phaseOf(known.marks);
-    if (phase === "running" || phase === "paused") return true;
+    if (isOpen(known.marks)) return true;
   }
   return false;
 }
 
-const hasTried = ({ id, version }: Plan, report: Report): boolean =>
+export const hasTried = ({ id, version }: Plan, report: Report): boolean =>
   report.rollout === id && targetOf(report) === version;
 
 function countOf(participants: readonly Participant[], known: KnownRollout | undefined): DeviceCount {
@@ -172,7 +195,7 @@ function countOf(participants: readonly Participant[], known: KnownRollout | und
     problems,
   };
   if (!known) return { ...count, positions: [] };
-  const { plan, marks } = known;
+  const { plan, marks, unaccounted, isFull } = known;
   const { id } = plan;
   const { cutoff } = marks;
   const stage = countStage(plan, cutoff, participants);
@@ -181,11 +204,24 @@ function countOf(participants: readonly Participant[], known: KnownRollout | und
   }).length;
   // They decide about the next stage only.
   const positions = phaseOf(marks) === "running" ? lowestPositions(id, present) : [];
-  const counted = { ...stage, lost: stage.lost - silent, away: stage.away + silent };
+  const counted = {
+    ...stage,
+    pending: stage.pending + (unaccounted?.pending ?? 0),
+    lost: stage.lost - silent + (unaccounted?.lost ?? 0),
+    away: stage.away + silent,
+  };
   const findings = findingsOf(plan, marks, participants);
   return {
     ...count,
-    rollout: { id, cutoff, stage: counted, silent, ...(phaseOf(marks) === "back" && { isBack: true }) },
+    rollout: {
+      id,
+      cutoff,
+      stage: counted,
+      silent,
+      ...(phaseOf(marks) === "back" && { isBack: true }),
+      ...(unaccounted && { unaccounted }),
+      ...(isFull && { isFull }),
+    },
     positions,
     findings,
   };

@@ -87,6 +87,11 @@ export function fallbackOf({ version, from, revoked, unproven }: Plan, before: s
   return isBad ? from : before;
 }
 
+/** The version that a member had before this roll-out. Undefined: the member does not remember it. */
+export function originOf(plan: Plan, report: Report): string | undefined {
+  return report.rollout === plan.id || targetOf(report) === plan.version ? report.before : report.version;
+}
+
 /** The versions that this member or others may still apply: the new one, and those to which members roll back. */
 export function neededVersions(plan: Plan, marks: Marks, own: Report | undefined): ReadonlySet<string | undefined> {
   const needed = new Set([plan.version, plan.from, own?.version, own?.before]);

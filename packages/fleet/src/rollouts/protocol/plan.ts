@@ -71,6 +71,12 @@ export function phaseOf({ takenBack, stopped, isComplete, isPaused }: Marks): Ro
   return isPaused ? "paused" : "running";
 }
 
+/** Whether further stages can begin, now or after a pause. */
+export function isOpen(marks: Marks): boolean {
+  const phase = phaseOf(marks);
+  return phase === "running" || phase === "paused";
+}
+
 /** Limits of a plan. They bound what one write of a peer can cost. */
 const maxStages = 20;
 export const maxRevoked = 16;

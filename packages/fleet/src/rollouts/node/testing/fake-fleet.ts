@@ -11,9 +11,10 @@ import { DeviceRollouts } from "../device-rollouts.ts";
 import { GatewayRollouts } from "../gateway-rollouts.ts";
 import { type Records, recordsOf } from "../records.ts";
 import type { RolloutOptions } from "../rollout-api.ts";
+import { StageJudge } from "../stage-judge.ts";
 import { plainDevice } from "./fake-records.ts";
 
-const stepMs = 1000;
+const usualStepMs = 1000;
 
 export interface FakeDevice {
   readonly name: string;
@@ -54,6 +55,7 @@ export class FakeFleet {
         logger: this.log.logger,
         scheduler: this.#scheduler,
         meanOf: () => undefined,
+        prefetch: async () => undefined,
         gateways: () => this.#living(),
         homeOf: (device, gateways) => rendezvous(device, gateways)[0]!,
         hasJoined: () => true,
@@ -61,8 +63,8 @@ export class FakeFleet {
     );
   }
 
-  crashGateway(name: string): void {
-    this.#members.get(name)!.status = "failed";
+  crashGateway(name: string, status: Member["status"] = "failed"): void {
+    this.#members.get(name)!.status = status;
     this.#gateways.get(name)!.close();
     this.#gateways.delete(name);
   }
@@ -75,6 +77,7 @@ export class FakeFleet {
       getShared: (key) => this.#shared.get(key),
       setShared: async (key, value) => void this.#shared.set(key, { key, value, writer: name, ms: 0 }),
       deleteShared: async (key) => this.#shared.delete(key),
+      saveState: async () => {},
       sharedEntries: () => this.#shared.values(),
       get: (owner, key) => this.#own.get(owner)?.get(key),
       set: async (key, value) => void this.#ownOf(name).set(key, value),
@@ -91,6 +94,26 @@ export class FakeFleet {
       await this.start(device as FakeDevice);
       this.devices.push(device as FakeDevice);
     }
+  }
+
+  /** Puts a new device with the first version into the place of this one. */
+  async replaceDevice(device: FakeDevice): Promise<void> {
+    await this.start(Object.assign(device, { name: `${device.name}+`, installed: "1", applied: [], saved: undefined }));
+  }
+
+  /** Returns a function that lets one of the members judge the stage. */
+  async addHealthyMembers(count: number, version: string): Promise<() => void> {
+    for (let i = 0; i < count; i++) {
+      const name = `member-${i}`;
+      this.#members.set(name, { name, status: "alive" });
+      await this.records(name).report("app", { version, health: "healthy" });
+    }
+    const records = this.records("member-0");
+    const judge = new StageJudge("app", { self: "member-0", records, logger: undefined, meanOf: () => undefined });
+    return () => {
+      const { plan, marks } = records.rollout("app")!;
+      judge.look(plan, marks, this.time.now());
+    };
   }
 
   async start(device: FakeDevice): Promise<void> {
@@ -112,7 +135,7 @@ export class FakeFleet {
     device.rollouts = rollouts;
   }
 
-  async run(ms: number): Promise<void> {
+  async run(ms: number, stepMs = usualStepMs): Promise<void> {
     for (let passed = 0; passed < ms; passed += stepMs) {
       const before = this.time.now();
       this.time.advance(stepMs);
@@ -127,9 +150,9 @@ export class FakeFleet {
   }
 
   async until(condition: () => boolean, limitMs = 3_600_000): Promise<void> {
-    for (let passed = 0; !condition(); passed += stepMs) {
+    for (let passed = 0; !condition(); passed += usualStepMs) {
       if (passed > limitMs) throw new Error(`the condition does not hold after ${limitMs / 1000} s`);
-      await this.run(stepMs);
+      await this.run(usualStepMs);
     }
   }
 

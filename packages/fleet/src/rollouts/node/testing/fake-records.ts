@@ -42,6 +42,7 @@ export class FakeRecords {
           this.onChange(key);
         }),
       deleteShared: async (key) => this.shared.delete(key),
+      saveState: async () => {},
       sharedEntries: () => this.shared.values(),
       get: (owner, key) => this.#own.get(owner)?.get(key),
       set: (key, value) => write(() => own.set(key, value)),

@@ -1,0 +1,140 @@
+/** Open installations in large fleets, while gateways restart and devices are replaced, in virtual time. */
+
+import { Rng } from "@hearsay/core";
+import { expect, test } from "vitest";
+import { capacityOf } from "../protocol/installations.ts";
+import { changeRollout, startRollout } from "./operator.ts";
+import type { RolloutStartOptions } from "./rollout-api.ts";
+import { statusOf } from "./status.ts";
+import { type FakeDevice, FakeFleet } from "./testing/fake-fleet.ts";
+import { operatorOf } from "./testing/fake-records.ts";
+
+const minute = 60_000;
+
+async function rollOut(
+  { gateways = ["a"], devices = 10, periodMs = minute },
+  options: RolloutStartOptions,
+  install: (device: FakeDevice) => unknown = () => {},
+) {
+  const fleet = new FakeFleet(periodMs, (device) => ({
+    async apply(version) {
+      device.applied.push(version);
+      await install(device);
+      device.installed = version;
+    },
+  }));
+  for (const name of gateways) fleet.startGateway(name);
+  await fleet.addDevices(devices);
+  await fleet.run(periodMs + 20_000);
+  const records = fleet.records("desk");
+  await startRollout(operatorOf(records), "app", "2", { forMs: 2 * periodMs, ...options });
+  const status = () => statusOf(records, "app")!;
+  return {
+    fleet,
+    records,
+    status,
+    reached: () => fleet.devices.filter(({ applied }) => applied.length > 0),
+    stored: () => records.installations("app", records.rollout("app")!.plan),
+    untilEnd: () => fleet.until(() => status().phase !== "running"),
+  };
+}
+
+/** The device stays silent until `FakeFleet.start` boots it. */
+function powerOff(device: FakeDevice): Promise<never> {
+  Object.assign(device, { installed: "2", isBroken: true });
+  return new Promise(() => {});
+}
+
+test("a good version completes through retries, changing gateways, and 1 % of the devices replaced each hour", async () => {
+  const rng = new Rng(1);
+  const gateways = ["a", "b", "c"];
+  const rebooting: FakeDevice[] = [];
+  const size = { gateways, devices: 300, periodMs: 10 * minute };
+  const { fleet, status, stored } = await rollOut(size, { stages: [0.3, 1], forMs: 20 * minute }, (device) => {
+    if (device.applied.length === 1 && rng.float() < 0.05) throw new Error("the flash memory is busy");
+    rebooting.push(device);
+    return powerOff(device);
+  });
+  let minutes = 0;
+  while (status().phase === "running" && ++minutes < 300) {
+    await fleet.run(minute, 10_000);
+    for (const device of rebooting.splice(0)) await fleet.start(Object.assign(device, { isBroken: false }));
+    if (minutes % 20 === 0) {
+      // A device that vanishes in the middle of an installation cannot be told from a bricked one.
+      const idle = fleet.devices.filter(({ saved }) => saved?.report.health === "healthy");
+      await fleet.replaceDevice(idle[rng.below(idle.length)]!);
+    }
+    if (minutes % 25 === 8) {
+      const former = gateways.shift()!;
+      gateways.push(minutes % 2 === 0 ? `g${minutes}` : former);
+      fleet.crashGateway(former, "left");
+      fleet.startGateway(gateways.at(-1)!);
+    }
+  }
+  expect(status()).toMatchObject({ phase: "complete" });
+  expect(fleet.devices.some(({ applied }) => applied.length > 1)).toBe(true);
+  expect(stored().length).toBeGreaterThan(4);
+  // Only the latest replacement can still be installing.
+  expect(stored().flatMap(({ open, closed }) => [...open, ...closed]).length).toBeLessThanOrEqual(2);
+});
+
+test.each([
+  [1, "complete"],
+  [3, "back"],
+])("all %i canaries fall silent after their success, and the gateway restarts: %s", async (atLeast, phase) => {
+  const { fleet, reached, status, untilEnd } = await rollOut({}, { stages: [0.01, 1], atLeast });
+  await fleet.until(() => status().devices?.healthy === atLeast);
+  await fleet.run(2000);
+  for (const device of reached()) device.isBroken = true;
+  fleet.crashGateway("a");
+  fleet.startGateway("a");
+  await untilEnd();
+  expect(status().phase).toBe(phase);
+});
+
+test("healthy members pass no stage while the gateway of a bricked device is away", async () => {
+  const { fleet, reached, status, untilEnd } = await rollOut({}, { stages: [0.2, 1] }, powerOff);
+  await fleet.until(() => reached().length === 2);
+  fleet.crashGateway("a", "left");
+  const judge = await fleet.addHealthyMembers(30, "2");
+  for (let i = 0; i < 30; i++) await fleet.run(10_000, 10_000).then(judge);
+  expect(status()).toMatchObject({
+    stage: 1,
+    warnings: ["devices that began to install 2, and are not accounted for: 2"],
+  });
+  fleet.startGateway("b");
+  await untilEnd();
+  expect([status().phase, reached().length]).toEqual(["back", 2]);
+});
+
+test.each([0.5, 1])("a stage of %d with more installations at once than the record holds", async (share) => {
+  const { fleet, reached, records, status, stored } = await rollOut({ devices: 600 }, { stages: [share] }, powerOff);
+  const capacity = capacityOf(records.maxValueBytes);
+  await fleet.run(1.5 * minute);
+  expect(stored().map(({ open }) => open.length)).toEqual([capacity]);
+  expect([reached().length, status().warnings]).toEqual(
+    share < 1 ? [capacity, [expect.stringMatching(/limit of open installations: a$/)]] : [600, []],
+  );
+  for (let minutes = 0; minutes < 10 && status().phase === "running"; minutes++) {
+    for (const device of reached()) if (device.isBroken) await fleet.start(Object.assign(device, { isBroken: false }));
+    await fleet.run(minute, 5000);
+  }
+  expect([status().phase, stored()[0]!.open]).toEqual(["complete", []]);
+});
+
+test("losses that the plan allows roll nothing back while a new gateway learns its devices", async () => {
+  let installations = 0;
+  const options = { stages: [1], healthy: 0.9, forMs: 10_000 };
+  const { fleet, records, status, untilEnd } = await rollOut(
+    { devices: 20 },
+    options,
+    (device) => ++installations <= 2 && powerOff(device),
+  );
+  await fleet.until(() => installations === 20);
+  await changeRollout(operatorOf(records), "app", "pause", undefined);
+  await fleet.until(() => status().devices!.failed === 2);
+  for (const name of ["b", "c"]) fleet.startGateway(name);
+  await changeRollout(operatorOf(records), "app", "resume", undefined);
+  await untilEnd();
+  expect(status().phase).toBe("complete");
+});
