@@ -126,6 +126,15 @@ export interface Age {
 /** Limits that a history reaches with tens of keys, and within seconds. */
 export const agedLimits = { maxSharedKeys: 32, maxKeysPerOwner: 64, maxEvents: 32, maxDriftMs: 5000 };
 
+/** The new image of a roll-out to devices. */
+export interface Firmware {
+  /** The image bricks this number of devices: the first ones that install it. */
+  readonly bricks: number;
+  /** The option of the plan. */
+  readonly healthy: number;
+  readonly installMs: number;
+}
+
 export interface History {
   /** Determines the randomness of the nodes and of the network. */
   readonly seed: number;
@@ -140,6 +149,8 @@ export interface History {
   readonly age?: Age;
   /** Each node runs `OwnerProgram` with these settings, and uses no other feature. */
   readonly owners?: { readonly parts: readonly Part[]; readonly saveMs: number };
+  /** The pool rolls out this image, and uses no other feature. */
+  readonly firmware?: Firmware;
   readonly nodes: readonly NodeSpec[];
   readonly devices: readonly DeviceSpec[];
   readonly steps: readonly Step[];

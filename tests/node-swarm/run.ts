@@ -11,6 +11,7 @@ import type { OwnerLibrary } from "../owner-model/program.ts";
 import type { Checker, Context, Machine, Process, Violation } from "./checker.ts";
 import { ChannelChecker } from "./checkers/channels.ts";
 import { FileChecker } from "./checkers/files.ts";
+import { FirmwareChecker } from "./checkers/firmware.ts";
 import { ListenerChecker } from "./checkers/listeners.ts";
 import { MemberChecker } from "./checkers/members.ts";
 import { FORGET_MS, forgetful, MemoryChecker } from "./checkers/memory.ts";
@@ -110,7 +111,8 @@ class Run implements Context {
       MemoryChecker,
       ...(history.age ? [OldCounterChecker, OldKeyChecker, ListenerChecker] : []),
     ];
-    this.#checkers = [MemberChecker, ...(history.owners ? [OwnerChecker] : usual)].map((Kind) => new Kind(this));
+    const only = (history.owners && OwnerChecker) ?? (history.firmware && FirmwareChecker);
+    this.#checkers = [MemberChecker, ...(only ? [only] : usual)].map((Kind) => new Kind(this));
   }
 
   async play(): Promise<Outcome> {

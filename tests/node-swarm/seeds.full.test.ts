@@ -1,5 +1,6 @@
 /** Further seeds of the swarm, for the run before a release. */
 import { AGED_SEEDS } from "./draw-aged.ts";
+import { FIRMWARE_SEEDS } from "./draw-firmware.ts";
 import { NEWCOMER_SEEDS, OWNER_SEEDS } from "./draw-owners.ts";
 import { testSeeds } from "./seed-tests.ts";
 
@@ -7,3 +8,4 @@ testSeeds(41, 120);
 testSeeds(AGED_SEEDS + 13, AGED_SEEDS + 80);
 testSeeds(OWNER_SEEDS + 13, OWNER_SEEDS + 120);
 testSeeds(NEWCOMER_SEEDS + 7, NEWCOMER_SEEDS + 30);
+testSeeds(FIRMWARE_SEEDS + 5, FIRMWARE_SEEDS + 80);
