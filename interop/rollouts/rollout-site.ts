@@ -64,7 +64,12 @@ export class Site implements AsyncDisposable {
   }
 
   /** Starts a device. Returns a function that ends it. */
-  device(name: string, gateway: Agent, flags: readonly string[] = [], checkout?: string): () => Promise<unknown> {
+  device(
+    name: string,
+    gateway: Agent,
+    flags: readonly string[] = [],
+    checkout?: string,
+  ): (signal?: NodeJS.Signals) => Promise<unknown> {
     this.#prepare(name);
     const device = this.pool.run([
       ...(checkout ? [process.execPath, join(checkout, "dist/bin.js")] : program("hearsay")),
@@ -83,7 +88,7 @@ export class Site implements AsyncDisposable {
         this.output += `${name}: ${text}`;
       });
     }
-    return () => new Promise((resolve) => device.once("exit", resolve).kill());
+    return (signal) => new Promise((resolve) => device.once("exit", resolve).kill(signal));
   }
 
   hearsay(command: string, words: readonly string[] = [], agent = this.desk): Promise<string> {
