@@ -61,6 +61,8 @@ export interface StreamAnswer {
   readonly id: number;
   /** Undefined: the stream is closed without a reply. */
   readonly bytes: Uint8Array | undefined;
+  /** The stream lasts until the peer closes it, or until its time limit. Otherwise it may end while the kernel still sends the reply. */
+  readonly awaitsClose?: boolean;
   /** Called by the driver when the stream has ended: the reply no longer takes memory. Must not call the machine. */
   readonly onEnd?: () => void;
 }

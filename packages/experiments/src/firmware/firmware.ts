@@ -36,7 +36,7 @@ export const firmware: Experiment = {
       help: "share of the devices on mains power; only these send chunks to others",
       kind: "share",
       default: 0.2,
-      min: 0.01,
+      min: 0,
       max: 1,
     },
     {
@@ -106,8 +106,9 @@ function* run(report: Report, settings: Settings): Generator<Progress, void, voi
       throw new SettingError(`awake: at least ${seconds} s, twice the time that a chunk takes on this link`);
     }
     if (i === 0) {
-      // The image has to pass the link of each device once, and only devices on mains power send.
-      const leastMs = (fleet.fileMs * periodMs) / (awakeMs * powered);
+      // The image has to pass the link of each device once, and only the publisher and devices on mains power send.
+      const senders = powered * (awakeMs / periodMs) + options.publisherBytes / options.linkBytes / devices;
+      const leastMs = fleet.fileMs / Math.min(senders, awakeMs / periodMs);
       report.notes.push(`With these links, all devices need at least ${Math.round(leastMs / minute)} minutes.`);
     }
     // Each device checks in once before the start.

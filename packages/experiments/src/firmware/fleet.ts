@@ -12,8 +12,9 @@ import type { Rng } from "@hearsay/core";
 import { chooseChunk } from "@hearsay/fleet/files/protocol/choose-chunk";
 import { addChunk, allChunks, chunkSetBytes, deleteChunk } from "@hearsay/fleet/files/protocol/chunk-set";
 import { chunkBytesFor, chunkCount, chunkLength } from "@hearsay/fleet/files/protocol/manifest";
+import { defaultUploads } from "@hearsay/fleet/files/protocol/upload-slots";
 import { WakeQueue } from "@hearsay/sim/world/wake-queue";
-import { maxUploads, Publisher } from "./publisher.ts";
+import { Publisher } from "./publisher.ts";
 
 export interface FleetOptions {
   readonly devices: number;
@@ -130,7 +131,7 @@ export class Fleet {
     this.#copies = new Uint16Array(8 * rowBytes);
     this.#known = new Uint8Array(rowBytes);
     this.#all = allChunks(this.chunks);
-    this.publisher = new Publisher(this.chunks);
+    this.publisher = new Publisher(this.chunks, this.#chunkBytes, options.awakeMs);
   }
 
   isPowered(device: number): boolean {
@@ -238,7 +239,7 @@ export class Fleet {
       const isUseful = this.#compare(own, requested, this.#maps[peer]!);
       if (chosen >= 0) continue;
       if (i < maxAsked) this.#count(device, peer, question);
-      if (isUseful && this.#sendsUntil[peer]! - this.now < (maxUploads - 1) * this.chunkMs) chosen = peer;
+      if (isUseful && this.#sendsUntil[peer]! - this.now < (defaultUploads - 1) * this.chunkMs) chosen = peer;
     }
     const chunk =
       chosen >= 0
@@ -262,7 +263,7 @@ export class Fleet {
     else if (isPowered) chunk = publisher.offer(known, now, this.#rng);
     if (chunk < 0) return -1;
     this.#count(device, -1, question);
-    if (!publisher.isFree(now)) return -1;
+    if (!publisher.isFree(device, now)) return -1;
     if (isPowered) publisher.source.onSent(chunk, now);
     return chunk;
   }
@@ -281,7 +282,7 @@ export class Fleet {
     const arrivesAt = Math.max(sentAt, this.#receivesUntil[to]!, startsAt + share * this.chunkMs) + roundTripMs / 2;
     if (from < 0) {
       publisher.busyUntil = sentAt;
-      publisher.give(bytes, this.now, arrivesAt);
+      publisher.give(to, bytes, this.now, arrivesAt);
     } else {
       this.#sendsUntil[from] = sentAt;
       this.sent[from]! += bytes;

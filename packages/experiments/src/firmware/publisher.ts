@@ -1,12 +1,11 @@
-/** The gateway of a fleet as the source of a file, with the rules of `DeviceUploads` and the default of `files.maxUploads`. */
+/** The gateway of a fleet as the source of a file, with the rules of `DeviceUploads` and `UploadWindow`. */
 
 import type { Rng } from "@hearsay/core";
 import { ChunkSource } from "@hearsay/fleet/devices/protocol/chunk-source";
+import { UploadWindow } from "@hearsay/fleet/devices/protocol/upload-window";
 
 /** Time until a chunk is offered again to devices that can get it from others: ms. */
 const pauseMs = 60_000;
-/** Chunks that a gateway or a device sends at the same time. */
-export const maxUploads = 8;
 
 export class Publisher {
   readonly source: ChunkSource;
@@ -16,10 +15,15 @@ export class Publisher {
   receivedBytes = 0;
   /** The time until which its link is in use. */
   busyUntil = 0;
-  /** The end of the last upload in each place. */
-  readonly #uploads = new Float64Array(maxUploads);
+  readonly #window = new UploadWindow();
+  readonly #chunkBytes: number;
+  readonly #awakeMs: number;
+  /** The open uploads, in the order of their arrival. */
+  readonly #uploads: { readonly arrivesAt: number; end(at: number): void }[] = [];
 
-  constructor(chunks: number) {
+  constructor(chunks: number, chunkBytes: number, awakeMs: number) {
+    this.#chunkBytes = chunkBytes;
+    this.#awakeMs = awakeMs;
     this.source = new ChunkSource(chunks);
   }
 
@@ -28,12 +32,18 @@ export class Publisher {
     return this.source.offer(own, pauseMs, now, rng);
   }
 
-  isFree(now: number): boolean {
-    return this.#uploads.some((end) => end <= now);
+  isFree(device: number, now: number): boolean {
+    while (this.#uploads.length > 0 && this.#uploads[0]!.arrivesAt <= now) {
+      const { arrivesAt, end } = this.#uploads.shift()!;
+      end(arrivesAt);
+    }
+    return this.#window.slotsFor(String(device), this.#awakeMs).waitMs(this.#chunkBytes, now) === 0;
   }
 
-  give(bytes: number, now: number, arrivesAt: number): void {
-    this.#uploads[this.#uploads.findIndex((end) => end <= now)] = arrivesAt;
+  give(device: number, bytes: number, now: number, arrivesAt: number): void {
+    const end = this.#window.slotsFor(String(device), this.#awakeMs).take(this.#chunkBytes, now);
+    const place = this.#uploads.findLastIndex((upload) => upload.arrivesAt <= arrivesAt) + 1;
+    this.#uploads.splice(place, 0, { arrivesAt, end });
     this.sentBytes += bytes;
     this.chunkBytes += bytes;
   }

@@ -75,6 +75,21 @@ test("a stream waits 30 s for a late reply, although other streams have less tim
   await until(() => late.driver.inbound.open === 0);
 });
 
+test("a reply that awaits the peer's close lasts up to 30 s, although the kernel has taken it", async () => {
+  const late = await lateRig();
+  vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout"] });
+  const { socket } = await client(late);
+  await until(() => late.asked() === 1);
+  late.answers.push({ id: 1, bytes: Uint8Array.of(7), awaitsClose: true });
+  late.driver.run(() => {});
+  await until(() => socket.readableEnded);
+  vi.advanceTimersByTime(29_999);
+  await turns();
+  expect(late.driver.inbound.open).toBe(1);
+  vi.advanceTimersByTime(1);
+  await until(() => late.driver.inbound.open === 0);
+});
+
 test("at most 128 streams are open, and further requests wait", async () => {
   const [from, to] = [await rig(), await lateRig()];
   const count = 130;

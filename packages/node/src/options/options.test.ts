@@ -53,7 +53,7 @@ test("defaults", () => {
       maxBytes: 10 * 1024 ** 3,
       uploadRate: Number.POSITIVE_INFINITY,
       downloadRate: Number.POSITIVE_INFINITY,
-      maxUploads: 8,
+      maxUploads: undefined,
       maxRequests: 8,
       publishers: undefined,
     },

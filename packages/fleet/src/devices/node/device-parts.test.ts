@@ -59,9 +59,9 @@ test("options", () => {
     `${given.map((options) => `${plainText(options)}\n  ${describe(options)}`).join("\n")}\n`,
   ).toMatchInlineSnapshot(`
     "{}
-      ["unnamed",0,2,8,60000,600000,"mains",[]]
+      ["unnamed",0,2,"undefined",60000,600000,"mains",[]]
     {"name":"d","bind":"10.0.0.2:80","power":"battery","awakeMs":100,"periodMs":0}
-      ["d",80,2,8,100,0,"battery",[]]
+      ["d",80,2,"undefined",100,0,"battery",[]]
     {"awakeMs":604800000,"periodMs":604800000,"files":{"maxRequests":5,"maxUploads":0}}
       ["unnamed",0,5,0,604800000,604800000,"mains",[]]
     {"seeds":[]}
@@ -87,7 +87,7 @@ test("options", () => {
     {"rollouts":{"a b":{"version":"1","apply":"function"}}}
       BAD_OPTION rollouts | rollouts: "a b" is no name of a roll-out; want 1 to 64 letters, digits, ".", "_" and "-"
     {"rollouts":{"app":{"version":"1","apply":"function","isHealthy":"function"}}}
-      ["unnamed",0,2,8,60000,600000,"mains",["app"]]
+      ["unnamed",0,2,"undefined",60000,600000,"mains",["app"]]
     {"rollouts":{"app":{"version":"","apply":"function"}}}
       BAD_OPTION rollouts.app.version | rollouts.app.version: "" is no text of 1 to 80 bytes
     {"rollouts":{"app":{"version":1,"apply":"function"}}}

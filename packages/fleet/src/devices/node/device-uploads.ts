@@ -7,6 +7,7 @@ import type { StoredFile } from "../../files/node/stored-file.ts";
 import type { SendReply, UploadFiles } from "../../files/node/uploads.ts";
 import { addChunk } from "../../files/protocol/chunk-set.ts";
 import { encodeManifest } from "../../files/protocol/manifest.ts";
+import type { UploadSlots } from "../../files/protocol/upload-slots.ts";
 import { ChunkSource } from "../protocol/chunk-source.ts";
 import { type DeviceRequest, encodeFilesReply } from "../protocol/messages.ts";
 
@@ -33,9 +34,9 @@ export class DeviceUploads {
   }
 
   /** @param peer `ADDRESS:PORT` at which the requester answers others; "" for none */
-  answer(peer: string, request: Extract<DeviceRequest, { kind: "chunk" }>, send: SendReply): void {
+  answer(peer: string, request: Extract<DeviceRequest, { kind: "chunk" }>, send: SendReply, slots?: UploadSlots): void {
     const files = this.#rng ? this.#forGateway(this.#rng, peer !== "", request.isStarving) : this.#forDevice;
-    this.#service.answer(peer, request.body, files, send);
+    this.#service.answer(peer, request.body, { ...files, slots }, send);
   }
 
   readonly #forDevice: UploadFiles = {

@@ -19,6 +19,7 @@ import {
   decodeDeviceRequest,
   encodeGreetingReply,
 } from "../protocol/messages.ts";
+import { UploadWindow } from "../protocol/upload-window.ts";
 import { DeviceUploads, filesReply } from "./device-uploads.ts";
 import type { GatewayDuty, MakeGatewayDuty } from "./duties.ts";
 import { homeGateway } from "./home-gateway.ts";
@@ -48,6 +49,7 @@ export class DeviceGateway {
   readonly #duty: GatewayDuty | undefined;
   readonly #conditions: ConditionLog;
   readonly #names = new SharedNames();
+  readonly #window = new UploadWindow();
   #uploads: DeviceUploads | undefined;
   #checksum = { value: 0, at: Number.NEGATIVE_INFINITY };
 
@@ -105,7 +107,9 @@ export class DeviceGateway {
     }
     const peer = place.port > 0 ? formatEndpoint(place) : "";
     this.#uploads ??= new DeviceUploads(service, (address) => this.#table.isAwake(address, this.#now), this.#rng);
-    this.#uploads.answer(peer, request, (head, data) => this.#send(id, head, data));
+    const slots = this.#window.slotsFor(sender.name, sender.schedule.awakeMs);
+    // The machine copies the chunk, so its buffer can be reused.
+    this.#uploads.answer(peer, request, (head, data) => this.#send(id, head, data).then(() => true), slots);
   }
 
   async #greet(

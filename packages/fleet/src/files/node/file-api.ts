@@ -19,7 +19,7 @@ export interface FileOptions {
   readonly downloadRate?: number;
   /**
    * Chunks that this node sends at the same time. Further members are asked to wait. 0: it only fetches, for example on battery, and
-   * cannot publish. Default 8.
+   * cannot publish. Default 8; a gateway then also sends up to 248 chunks to devices, as far as its link allows.
    */
   readonly maxUploads?: number;
   /** Chunks that each download requests at the same time. Default 8. */

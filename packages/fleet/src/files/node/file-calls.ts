@@ -194,7 +194,7 @@ export class FileCalls implements Service {
     const service = await this.#open();
     const { commands, machine, settings } = this.#options;
     commands.requireOpen();
-    if (settings.maxUploads > 0) {
+    if (settings.maxUploads !== 0) {
       commands.run((now) => machine.run(now, () => machine.scope.get(FileStreams).serve()));
       const bridges = this.#options.bridges();
       bridges?.run((now) => bridges.machine.run(now, () => bridges.machine.scope.get(FileStreams).serve()));

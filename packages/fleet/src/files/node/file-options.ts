@@ -11,7 +11,8 @@ export interface FileSettings {
   /** Bytes a second; Infinity: no limit. */
   readonly uploadRate: number;
   readonly downloadRate: number;
-  readonly maxUploads: number;
+  /** Undefined: the option is not set. */
+  readonly maxUploads: number | undefined;
   readonly maxRequests: number;
   /** Undefined: any member may publish. */
   readonly publishers: readonly string[] | undefined;
@@ -45,7 +46,7 @@ export function fileSettings(options: unknown = {}): FileSettings {
     maxBytes: number("maxBytes", 10 * 1024 ** 3),
     uploadRate: number("uploadRate", Number.POSITIVE_INFINITY),
     downloadRate: number("downloadRate", Number.POSITIVE_INFINITY),
-    maxUploads: few("maxUploads", 0),
+    maxUploads: given.maxUploads === undefined ? undefined : few("maxUploads", 0),
     maxRequests: few("maxRequests", 1),
     publishers,
   };

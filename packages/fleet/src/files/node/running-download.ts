@@ -6,12 +6,11 @@ import { Download, type WantedRequest } from "../protocol/download.ts";
 import { chunkLength } from "../protocol/manifest.ts";
 import { type ChunkReply, decodeReply, encodeRequest } from "../protocol/messages.ts";
 import type { Pacer } from "../protocol/pacer.ts";
+import { requestMs } from "../protocol/upload-slots.ts";
 import type { FileNetwork } from "./file-network.ts";
 import { commonChunks } from "./reuse-chunks.ts";
 import type { StoredFile } from "./stored-file.ts";
 
-/** Time limit for connecting to a peer, and again for its reply: ms. */
-const requestMs = 30_000;
 /** A peer counts as fast while its chunks arrive within this time: ms. */
 const fastMs = 50;
 /** Interval between looks for further peers: ms. */

@@ -6,6 +6,7 @@ import { FakeTime } from "../../../../node/src/testing/fake-time.ts";
 import { recordingLogger } from "../../../../node/src/testing/recording-logger.ts";
 import { addChunk, allChunks } from "../protocol/chunk-set.ts";
 import { type ChunkRequest, decodeReply, encodeRequest } from "../protocol/messages.ts";
+import { FixedSlots } from "../protocol/upload-slots.ts";
 import { fileSettings } from "./file-options.ts";
 import type { StoredFile } from "./stored-file.ts";
 import { SentChunks, type UploadFiles, Uploads } from "./uploads.ts";
@@ -13,7 +14,7 @@ import { SentChunks, type UploadFiles, Uploads } from "./uploads.ts";
 const root = new Uint8Array(32).fill(1);
 const chunkBytes = 1000;
 
-function stand(options: object = {}, changes: object = {}) {
+function stand(options: object = {}, changes: object = {}, slots?: FixedSlots) {
   const time = new FakeTime();
   const { logger, lines } = recordingLogger();
   const lost: number[] = [];
@@ -27,6 +28,7 @@ function stand(options: object = {}, changes: object = {}) {
     ...changes,
   } as unknown as StoredFile;
   const files: UploadFiles = {
+    slots,
     find: async (wanted) => (wanted[0] === 1 ? file : undefined),
     onPeer: () => Array.from({ length: 20 }, (_, i) => `peer-${i}`),
     offer: ({ have }) => have,
@@ -111,6 +113,17 @@ test("while all uploads are taken, a member waits as long as the last one took, 
     "busy 5000 ms",
     "ok 0 ms, 0 bytes, 16 peers, 2 have",
   ]);
+});
+
+test.each([
+  [8, {}, undefined],
+  [20, {}, new FixedSlots(20)],
+  [8, { maxUploads: 8 }, new FixedSlots(20)],
+])("separate slots count only without maxUploads: %i uploads with %o", async (expected, options, slots) => {
+  const { ask } = stand(options, {}, slots);
+  const replies = Array.from({ length: 30 }, () => ask({ chunk: 1 }, true));
+  await turns();
+  expect(replies.filter(({ text }) => text.startsWith("ok"))).toHaveLength(expected);
 });
 
 test("with a limited rate a reply waits up to half a second, and a longer wait is left to the member", async () => {

@@ -5,20 +5,20 @@ import { hasChunk } from "../protocol/chunk-set.ts";
 import { chunkLength } from "../protocol/manifest.ts";
 import { type ChunkReply, decodeRequest, encodeReplyHead, maxPeersSent } from "../protocol/messages.ts";
 import { Pacer } from "../protocol/pacer.ts";
+import { defaultUploads, FixedSlots, type UploadSlots } from "../protocol/upload-slots.ts";
 import type { FileNetwork } from "./file-network.ts";
 import type { FileSettings } from "./file-options.ts";
 import type { StoredFile } from "./stored-file.ts";
 
 /** Longest wait of a request. Otherwise the reply is `busy`, and the member asks again: ms. */
 const maxWaitMs = 500;
-/** Shortest and longest time that a member waits while all uploads are taken: ms. Between them, as long as the last upload took. */
-const busyMs = 100;
-const longestBusyMs = 5000;
 
 const nothing: Uint8Array = new Uint8Array(0);
 
 /** The files as one kind of requesters sees them: members, or devices. */
 export interface UploadFiles {
+  /** Separate slots for these requesters. Ignored if `maxUploads` is set, which limits all uploads together. */
+  readonly slots?: UploadSlots | undefined;
   find(root: Uint8Array): StoredFile | undefined | Promise<StoredFile | undefined>;
   /** Called for each request, with the have-map of its sender. Returns other members that exchange the file. */
   onPeer(file: StoredFile, peer: string, have: Uint8Array): readonly string[];
@@ -33,20 +33,27 @@ export interface UploadFiles {
 /** Sends a reply. Undefined: there is none. Resolves when it was sent, or cannot be: to true if `data` may be changed. */
 export type SendReply = (head: Uint8Array | undefined, data: Uint8Array) => Promise<unknown>;
 
+interface OpenUpload {
+  readonly buffer: Uint8Array;
+  freeSlot(now: number): void;
+  /** See `StoredFile.keepOpen`. */
+  release(): Promise<void>;
+}
+
 export class Uploads {
   readonly #network: FileNetwork;
-  readonly #maxUploads: number;
+  readonly #slots: UploadSlots;
+  readonly #hasMaxUploads: boolean;
   readonly #pacer: Pacer;
-  /** The open uploads by request. `since`: when one may begin. `release`: see `StoredFile.keepOpen`. */
-  readonly #open = new Map<Uint8Array, { since: number; buffer: Uint8Array; release(): Promise<void> }>();
+  /** The open uploads by request. */
+  readonly #open = new Map<Uint8Array, OpenUpload>();
   /** Buffers of ended uploads. A new one for each chunk would cost more in page faults and garbage collection than its hash. */
   readonly #spare: WeakRef<Uint8Array>[] = [];
-  /** How long the last upload took: ms. */
-  #lastMs = 0;
 
   constructor(network: FileNetwork, { maxUploads, uploadRate }: FileSettings) {
     this.#network = network;
-    this.#maxUploads = maxUploads;
+    this.#slots = new FixedSlots(maxUploads ?? defaultUploads);
+    this.#hasMaxUploads = maxUploads !== undefined;
     this.#pacer = new Pacer(uploadRate, network.time.now());
   }
 
@@ -65,7 +72,7 @@ export class Uploads {
     const upload = this.#open.get(body);
     if (upload === undefined) return;
     this.#open.delete(body);
-    this.#lastMs = this.#network.time.now() - upload.since;
+    upload.freeSlot(this.#network.time.now());
     if (isFree === true) this.#spare.push(new WeakRef(upload.buffer));
     await upload.release();
   }
@@ -86,14 +93,15 @@ export class Uploads {
     const { time } = this.#network;
     const waitMs = this.#pacer.waitMs(time.now());
     if (waitMs > maxWaitMs) return reply("busy", nothing, waitMs);
-    if (this.#open.size >= this.#maxUploads)
-      return reply("busy", nothing, Math.max(busyMs, Math.min(this.#lastMs, longestBusyMs)));
-    if (!files.grant(file, chunk)) return reply("missing");
     const length = chunkLength(file.manifest, chunk);
+    const slots = this.#hasMaxUploads ? this.#slots : (files.slots ?? this.#slots);
+    const busyMs = slots.waitMs(length, time.now());
+    if (busyMs > 0) return reply("busy", nothing, busyMs);
+    if (!files.grant(file, chunk)) return reply("missing");
     this.#pacer.take(length, time.now());
     const spare = this.#spare.pop()?.deref();
     const buffer = spare && spare.length >= length ? spare : Buffer.allocUnsafe(length);
-    this.#open.set(body, { since: time.now() + waitMs, buffer, release: file.keepOpen() });
+    this.#open.set(body, { buffer, freeSlot: slots.take(length, time.now() + waitMs), release: file.keepOpen() });
     if (waitMs > 0) await new Promise<void>((resolve) => time.setTimer(resolve, Math.ceil(waitMs)));
     if (!hasChunk(file.have, chunk)) return reply("missing");
     const data = await file.chunk(chunk, buffer);
