@@ -125,6 +125,11 @@ describe("names of features", () => {
       /^(channel|no handler|handler failed)/,
       "the dashboard's figures, and its requests for them",
     ],
+    [
+      /^(mesh\/key-result|node\/(api\/serf-api|keys\/device-count|serf-calls))\.ts|^(agent|fleet\/levels)\/.*\/(wide-)?key(s|-messages|-change)\.ts/,
+      /^(device|gateway)/,
+      "the public field `KeyResult.devices`, which any member can ask for",
+    ],
     [/^features\/channels\//, /^publisher/, "the sending end of publish/subscribe"],
     [/^features\/requests\/node\/tracing\.ts/, /^channel/, "the channels of node:diagnostics_channel"],
     [/^(mesh|node|agent)\//, /^damp/, "the public field `Member.damped`, and the events that set it"],

@@ -101,8 +101,13 @@ export interface Codec {
   ): void;
   /** Decodes a packet and passes its messages to `sink`. Never throws, whatever the packet contains. */
   openPacket(bytes: Uint8Array, sink: PacketSink, from?: Endpoint): void;
-  /** Encodes one stream message. The connecting side (`initiator`) puts the label header first. */
-  encodeStream(message: StreamMessage, initiator: boolean, to?: Endpoint): Uint8Array;
+  /**
+   * Encodes one stream message. The connecting side (`initiator`) puts the label header first.
+   * @param key encrypts in place of the primary key, if it is still installed
+   */
+  encodeStream(message: StreamMessage, initiator: boolean, to?: Endpoint, key?: Uint8Array): Uint8Array;
+  /** The key that decrypted a message of `streamReader`. Read-only. Undefined: the message was not encrypted. */
+  keyOf?(message: StreamMessage): Uint8Array | undefined;
   /**
    * Encrypts `bytes[start..end)` of a long-lived connection in place, and appends the tag of 16 bytes. False: messages to this peer
    * are not encrypted. The caller never repeats a nonce.

@@ -298,7 +298,7 @@ export class ExtendedSerf<E = ExtensionEvent> implements Machine<MeshEvent | E> 
     this.#scope.enter(now, from);
     const mayBeOurs = this.isExtended && !this.#hasLeft && message.type === MessageType.user;
     const reply =
-      (mayBeOurs && this.#scope.handleRequest(message.payload, from, now)) ||
+      (mayBeOurs && this.#scope.handleRequest(message.payload, from, now, this.codec.keyOf?.(message))) ||
       this.serf.handleStreamRequest(from, message, now);
     this.drain();
     return reply;

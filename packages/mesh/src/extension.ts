@@ -36,6 +36,7 @@ export type SerfHooks = Pick<
   SerfOptions,
   | "guard"
   | "keyGuard"
+  | "keyUsage"
   | "broadcast"
   | "carrier"
   | "isJudgedElsewhere"
@@ -72,8 +73,17 @@ export interface Extension {
   onReap?(name: string): void;
   /** Handles a message, which is borrowed. Returns false if it is malformed. `source` may be forged. */
   onMessage?(from: CapablePeer, body: Uint8Array, now: number, source?: Endpoint): boolean;
-  /** Handles the message of an accepted stream. Returns the reply, "later" (`ZoneScope.answer` with `id`), or "hold" to keep it open. */
-  onRequest?(from: CapablePeer, body: Uint8Array, now: number, id: number): Uint8Array | "later" | "hold" | undefined;
+  /**
+   * Handles the message of an accepted stream. Returns the reply, "later" (`ZoneScope.answer` with `id`), or "hold" to keep it open.
+   * @param key the encryption key of the message
+   */
+  onRequest?(
+    from: CapablePeer,
+    body: Uint8Array,
+    now: number,
+    id: number,
+    key?: Uint8Array,
+  ): Uint8Array | "later" | "hold" | undefined;
   /**
    * Handles a frame of a connection. Returns false if it is malformed. `body` may be kept. A small frame pins up to 256 KiB of other
    * bytes; a large one has a buffer of its own.

@@ -23,6 +23,8 @@ export interface KeyResult {
   readonly keys: Readonly<Record<string, number>>;
   /** `list` only: number of members that encrypt with each key, by the key in base64. */
   readonly primaryKeys: Readonly<Record<string, number>>;
+  /** `list` and `remove` only, in a pool with gateways: the devices that use the listed keys, or the removed key. */
+  readonly devices?: DeviceKeyCount;
   /**
    * With the scope `"all"`: the result of each zone, this node's zone first. The fields above then have the sums, members of other zones are
    * called `name.zone`, and at most 100 of each zone are named.
@@ -37,4 +39,23 @@ export interface KeyResult {
 export interface KeyResultOfZone extends Omit<KeyResult, "zones"> {
   /** The zone's name. */
   readonly zone: string;
+}
+
+/** The encryption keys with which devices last checked in. */
+export interface DeviceKeyCount {
+  /** Number of devices that last used each key, by the key in base64. Keys without devices are absent. */
+  readonly keys: Readonly<Record<string, number>>;
+  /** Reasons why devices may be missing from the count, such as a gateway that has just started. Empty if the count is complete. */
+  readonly incomplete: readonly string[];
+}
+
+/** The warning for the result of `remove`. Undefined if the removal has locked no device out. */
+export function lockOutWarning({ devices, errors, responses }: KeyResult): string | undefined {
+  if (devices === undefined || errors === responses) return undefined;
+  const count = Object.values(devices.keys).reduce((sum, some) => sum + some, 0);
+  const [reason] = devices.incomplete;
+  if (count === 0 && reason === undefined) return undefined;
+  const counted = `${count} ${count === 1 ? "device" : "devices"} last used the removed key`;
+  const doubt = reason === undefined ? "" : `, but the count is incomplete: ${reason}`;
+  return `${counted}${doubt}. A device without another installed key is locked out until the key is installed again`;
 }

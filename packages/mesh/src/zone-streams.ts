@@ -11,7 +11,10 @@ export class ZoneStreams {
   readonly #sealer: Sealer;
   readonly #open = new Map<number, Stream>();
   /** Senders of the requests that wait for a later reply. */
-  readonly #waiting = new Map<number, { readonly to: Endpoint; readonly isBare: boolean }>();
+  readonly #waiting = new Map<
+    number,
+    { readonly to: Endpoint; readonly isBare: boolean; readonly key: Uint8Array | undefined }
+  >();
   /** The number for the next accepted stream that is answered later. */
   nextAccepted = 1;
   /** Number of the last opened stream. It is negative, because Serf's streams have the positive numbers. */
@@ -49,15 +52,23 @@ export class ZoneStreams {
     return stream;
   }
 
-  /** The bytes to write on an accepted stream. */
-  reply(to: Endpoint, body: Uint8Array, isBare = false, bulk?: Uint8Array): Uint8Array {
+  /**
+   * The bytes to write on an accepted stream.
+   * @param key the key of the request. A bare reply uses it, because a requester that is no member takes no part in key changes
+   */
+  reply(to: Endpoint, body: Uint8Array, isBare = false, key?: Uint8Array, bulk?: Uint8Array): Uint8Array {
     const payload = isBare ? body : this.#sealer.seal(body);
-    return this.#codec.encodeStream({ type: MessageType.user, payload, ...(bulk ? { bulk } : {}) }, false, to);
+    return this.#codec.encodeStream(
+      { type: MessageType.user, payload, ...(bulk ? { bulk } : {}) },
+      false,
+      to,
+      isBare ? key : undefined,
+    );
   }
 
   /** Expects a later reply. Returns its number. */
-  later(to: Endpoint, isBare: boolean): number {
-    this.#waiting.set(this.nextAccepted, { to, isBare });
+  later(to: Endpoint, isBare: boolean, key?: Uint8Array): number {
+    this.#waiting.set(this.nextAccepted, { to, isBare, key });
     return this.nextAccepted++;
   }
 
@@ -69,7 +80,7 @@ export class ZoneStreams {
     else
       this.answers.push({
         id,
-        bytes: body && this.reply(waiting.to, body, waiting.isBare, bulk),
+        bytes: body && this.reply(waiting.to, body, waiting.isBare, waiting.key, bulk),
         // A requester that is no member sends no receipt for bulk data, but closes the stream.
         ...(waiting.isBare && bulk?.length ? { awaitsClose: true } : {}),
         ...(onEnd ? { onEnd } : {}),

@@ -13,6 +13,7 @@ function setUp(verbs: Partial<SerfVerbs> = {}) {
   let handle = 0;
   const state = { closed: false };
   const serf: SerfVerbs = {
+    serf: { members: () => [] },
     hasUnsentUserEvents: false,
     userEvent: (...args) => asked.push(["userEvent", ...args]),
     query: (command, now) => {

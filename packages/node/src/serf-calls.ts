@@ -7,14 +7,17 @@ import type { WideScope } from "@hearsay/mesh/scope-names";
 import type { MeshEvent } from "@hearsay/mesh/types";
 import {
   type KeyOperation,
+  type KeyOperationResult,
   type QueryRequest,
   type QueryTicket,
   SerfError,
+  type SerfMember,
   type SerfQueryEvent,
   type SerfUserEvent,
 } from "@hearsay/serf";
 import { abortable } from "./api/errors.ts";
 import type { IncomingQuery, KeyResult, QueryCall, UserEvent } from "./api/serf-api.ts";
+import { countDevices } from "./keys/device-count.ts";
 import { KeyQueue } from "./keys/key-queue.ts";
 import type { QueryToSend } from "./options/call-checks.ts";
 import { isWide } from "./options/call-checks.ts";
@@ -26,6 +29,7 @@ import { type EventToSend, WaitingEvents } from "./waiting-events.ts";
 
 /** The functions of the protocol machine that this file uses. */
 export interface SerfVerbs {
+  readonly serf: { members(): readonly SerfMember[] };
   readonly hasUnsentUserEvents: boolean;
   userEvent(name: string, payload: Uint8Array | null, coalesce: boolean, now: number): number | undefined;
   query(command: QueryRequest, now: number): QueryTicket;
@@ -54,7 +58,7 @@ export interface CommandRunner {
 }
 
 interface KeyWaiter {
-  resolve(result: KeyResult): void;
+  resolve(result: KeyOperationResult): void;
   reject(error: Error): void;
 }
 
@@ -175,7 +179,7 @@ export class SerfCalls {
       case "key-result": {
         const waiter = this.#keyWaiters.get(event.handle);
         this.#keyWaiters.delete(event.handle);
-        waiter?.resolve(keyResult(event.result));
+        waiter?.resolve(event.result);
         break;
       }
       default:
@@ -212,7 +216,7 @@ export class SerfCalls {
   async #askForKeys(operation: KeyOperation, key: Uint8Array | undefined): Promise<KeyResult> {
     // The node may have closed while this operation waited for earlier ones.
     this.#commands.requireOpen();
-    return new Promise((resolve, reject) => {
+    const result = await new Promise<KeyOperationResult>((resolve, reject) => {
       withNodeErrors(() =>
         this.#commands.run((now) => {
           const handle = this.#serf.keys(operation, key, now);
@@ -220,6 +224,9 @@ export class SerfCalls {
         }),
       );
     });
+    const isCounted = operation === "list" || operation === "remove";
+    const devices = isCounted ? countDevices(result, this.#serf.serf.members()) : undefined;
+    return { ...keyResult(result), ...(devices && { devices }) };
   }
 }
 

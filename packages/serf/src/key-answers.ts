@@ -4,7 +4,7 @@
  */
 import { toBase64 } from "./base64.ts";
 import { encodeKeyResponse, type KeyResponse, readKeyRequest } from "./key-messages.ts";
-import type { KeyOperation, KeyringPort } from "./types.ts";
+import type { KeyOperation, KeyringPort, KeyUsage } from "./types.ts";
 
 /** Serf's estimate of the size of one key in a response: bytes. */
 const bytesPerKey = 25;
@@ -23,6 +23,7 @@ export const keyQueries: ReadonlyMap<string, KeyOperation> = new Map([
 /**
  * Carries out the operation and returns the encoded response.
  * @param fits whether an encoded response of this many bytes is within the size limit
+ * @param usage added to the response if it fits
  */
 export function answerKeyQuery(
   operation: KeyOperation,
@@ -30,10 +31,28 @@ export function answerKeyQuery(
   keyring: KeyringPort | undefined,
   fits: (bytes: number) => boolean,
   sizeLimit: number,
+  usage?: KeyUsage,
 ): Uint8Array {
-  if (operation === "list") return listKeys(keyring, fits, sizeLimit);
-  const response: KeyResponse = { result: false, message: "", keys: null, primaryKey: "" };
   const key = readKeyRequest(payload);
+  const response =
+    operation === "list" ? listKeys(keyring, fits, sizeLimit) : changeKeys(operation, key, keyring, fits);
+  if (usage) {
+    // The response names no other keys: a removed key still decrypts recorded traffic.
+    const named = response.keys ?? (key ? [toBase64(key)] : []);
+    const keys = Object.fromEntries(Object.entries(usage.keys).filter(([used]) => named.includes(used)));
+    const counted = encodeKeyResponse({ ...response, usage: { ...usage, keys } });
+    if (fits(counted.length)) return counted;
+  }
+  return encodeKeyResponse(response);
+}
+
+function changeKeys(
+  operation: Exclude<KeyOperation, "list">,
+  key: Uint8Array | undefined,
+  keyring: KeyringPort | undefined,
+  fits: (bytes: number) => boolean,
+): KeyResponse {
+  const response: KeyResponse = { result: false, message: "", keys: null, primaryKey: "" };
   if (!key) response.message = "Invalid key request";
   else if (!keyring || keyring.keys().length === 0) response.message = noKeyring;
   else if (operation === "install" && key.length !== 16 && key.length !== 24 && key.length !== 32) {
@@ -50,26 +69,21 @@ export function answerKeyQuery(
   while (!fits(encodeKeyResponse(response).length) && response.message.length > 0) {
     response.message = response.message.slice(0, response.message.length >> 1);
   }
-  return encodeKeyResponse(response);
+  return response;
 }
 
 /** Lists as many keys as fit. A truncated list says so in its message. */
-function listKeys(keyring: KeyringPort | undefined, fits: (bytes: number) => boolean, sizeLimit: number): Uint8Array {
+function listKeys(keyring: KeyringPort | undefined, fits: (bytes: number) => boolean, sizeLimit: number): KeyResponse {
   const keys = keyring?.keys().map(toBase64) ?? [];
   if (keys.length === 0) {
-    return encodeKeyResponse({ result: false, message: emptyKeyring, keys: null, primaryKey: "" });
+    return { result: false, message: emptyKeyring, keys: null, primaryKey: "" };
   }
   const atMost = Math.min(Math.floor(sizeLimit / bytesPerKey), keys.length);
   for (let count = atMost; count > 0; count--) {
     const message =
       count === keys.length ? "" : `truncated key list response, showing first ${count} of ${keys.length} keys`;
-    const answer = encodeKeyResponse({ result: true, message, keys: keys.slice(0, count), primaryKey: keys[0]! });
-    if (fits(answer.length)) return answer;
+    const response = { result: true, message, keys: keys.slice(0, count), primaryKey: keys[0]! };
+    if (fits(encodeKeyResponse(response).length)) return response;
   }
-  return encodeKeyResponse({
-    result: false,
-    message: "the list of keys exceeds the limit",
-    keys: null,
-    primaryKey: "",
-  });
+  return { result: false, message: "the list of keys exceeds the limit", keys: null, primaryKey: "" };
 }

@@ -1,6 +1,7 @@
 /** Encodes and decodes key requests and responses: the payloads of Serf's key queries and of their responses. */
 import { field, Writer } from "@hearsay/wire";
 import { SerfType } from "./messages.ts";
+import type { KeyUsage } from "./types.ts";
 
 export interface KeyResponse {
   result: boolean;
@@ -10,6 +11,8 @@ export interface KeyResponse {
   keys: string[] | null;
   /** Only for `list`: base64; otherwise empty. */
   primaryKey: string;
+  /** Serf's agents and versions up to 0.6.0 skip this field. */
+  usage?: KeyUsage | undefined;
 }
 
 /** Limit of decoded keys, more than any keyring has; surplus entries are skipped. */
@@ -19,11 +22,18 @@ const viewOrEmpty: field.Field<Uint8Array> = (reader) => reader.blobView() ?? ne
 /** Serf's agents and earlier versions skip the field `Signature`. */
 const requestTable = field.struct({ key: viewOrEmpty, signature: { read: viewOrEmpty, missing: undefined } });
 
+const usageTable = field.struct<KeyUsage>({
+  keys: field.map(field.lossyText, field.u32, maxListedKeys),
+  countedMs: field.u53,
+  longestPeriodMs: field.u53,
+});
+
 const responseTable = field.struct<KeyResponse>({
   result: field.bool,
   message: field.lossyText,
   keys: field.lastNotNull(field.nullable(field.firstOf(field.lossyText, maxListedKeys))),
   primaryKey: field.lossyText,
+  usage: { read: usageTable, missing: undefined },
 });
 
 /** @param key raw bytes; empty for `list` */
@@ -47,7 +57,7 @@ export function readSignedKeyRequest(
 }
 
 export function encodeKeyResponse(response: KeyResponse): Uint8Array {
-  const writer = new Writer({ initialBytes: 128 }).byte(SerfType.keyResponse).map(4);
+  const writer = new Writer({ initialBytes: 128 }).byte(SerfType.keyResponse).map(response.usage ? 5 : 4);
   writer.text("Keys");
   if (response.keys === null) writer.nil();
   else {
@@ -57,7 +67,15 @@ export function encodeKeyResponse(response: KeyResponse): Uint8Array {
   writer.text("Message").text(response.message);
   writer.text("PrimaryKey").text(response.primaryKey);
   writer.text("Result").bool(response.result);
+  if (response.usage) writeUsage(writer.text("Usage"), response.usage);
   return writer.finish();
+}
+
+function writeUsage(writer: Writer, { keys, countedMs, longestPeriodMs }: KeyUsage): void {
+  const counts = Object.entries(keys);
+  writer.array(3).map(counts.length);
+  for (const [key, count] of counts) writer.text(key).uint(count);
+  writer.uint(countedMs).uint(longestPeriodMs);
 }
 
 /** Undefined if the value is malformed. The caller checks the type byte. */

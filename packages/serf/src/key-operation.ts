@@ -3,7 +3,7 @@
 import { type KeyResponse, readKeyResponse } from "./key-messages.ts";
 import { SerfType } from "./messages.ts";
 import type { QuerySink } from "./pending-responses.ts";
-import type { KeyOperation, KeyOperationResult } from "./types.ts";
+import type { KeyOperation, KeyOperationResult, KeyUsage } from "./types.ts";
 
 /** Name of the query for each operation. */
 export const keyQueryNames: Readonly<Record<KeyOperation, string>> = {
@@ -20,6 +20,7 @@ export class KeyTally implements QuerySink {
   readonly #messages = new Map<string, string>();
   readonly #keys = new Map<string, number>();
   readonly #primaryKeys = new Map<string, number>();
+  readonly #usage = new Map<string, KeyUsage>();
   #errors = 0;
 
   /** @param alive names of the queried nodes, this one included */
@@ -53,12 +54,14 @@ export class KeyTally implements QuerySink {
       messages: sorted(this.#messages),
       keys: sorted(this.#keys),
       primaryKeys: sorted(this.#primaryKeys),
+      ...(this.#usage.size > 0 ? { usage: sorted(this.#usage) } : {}),
       silent,
       error: this.#error(nodes, silent.length),
     });
   }
 
-  #count(from: string, { result, message, keys, primaryKey }: KeyResponse): void {
+  #count(from: string, { result, message, keys, primaryKey, usage }: KeyResponse): void {
+    if (usage) this.#usage.set(from, usage);
     if (!result) this.#errors++;
     if (message !== "" || !result) this.#messages.set(from, message);
     for (const key of new Set(keys ?? [])) this.#keys.set(key, (this.#keys.get(key) ?? 0) + 1);

@@ -17,7 +17,15 @@ import { type MemberRecordMessage, type Query, QueryFlag } from "./messages.ts";
 import { QueryBuffer } from "./query-buffer.ts";
 import type { Responses } from "./responses.ts";
 import type { Tags } from "./tags.ts";
-import type { KeyGuard, KeyOperation, KeyringChange, KeyringPort, SerfDropReason, SerfQueryEvent } from "./types.ts";
+import type {
+  KeyGuard,
+  KeyOperation,
+  KeyringChange,
+  KeyringPort,
+  KeyUsage,
+  SerfDropReason,
+  SerfQueryEvent,
+} from "./types.ts";
 
 interface QueryListener {
   onQuery(event: SerfQueryEvent): void;
@@ -30,6 +38,7 @@ interface QueryListener {
   /** The keyring that key queries change. */
   readonly keyring: KeyringPort | undefined;
   readonly keyGuard?: KeyGuard | undefined;
+  readonly keyUsage?: ((now: number) => KeyUsage) | undefined;
   onKeyringChange?(event: KeyringChange): void;
 }
 
@@ -169,10 +178,11 @@ export class Queries {
 
   #answerKeys(operation: KeyOperation, query: Query, now: number): void {
     const fits = (bytes: number) => this.#responses.fits(query, bytes);
-    const { keyring } = this.#listener;
+    const { keyring, keyUsage } = this.#listener;
     // The answer does not tell: a repeated operation changes nothing, and one whose file cannot be written does.
     const before = String(keyring?.keys());
-    const answer = answerKeyQuery(operation, query.payload, keyring, fits, this.#responses.limit);
+    const usage = operation === "list" || operation === "remove" ? keyUsage?.(now) : undefined;
+    const answer = answerKeyQuery(operation, query.payload, keyring, fits, this.#responses.limit, usage);
     if (operation !== "list" && String(keyring?.keys()) !== before) {
       const endpoint = { address: addressText(query.addr ?? emptyBytes), port: query.port };
       const key = readKeyRequest(query.payload)!.slice();

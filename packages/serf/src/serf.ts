@@ -117,6 +117,7 @@ export class Serf implements Machine<SerfEvent> {
       serfConfig,
       keyring,
       keyGuard,
+      keyUsage,
       restored,
       coordinates = true,
       extensions = false,
@@ -200,6 +201,7 @@ export class Serf implements Machine<SerfEvent> {
       record: (name) => this.#views.record(name),
       keyring,
       keyGuard,
+      keyUsage,
       onKeyringChange: (event) => this.#events.push(event),
     });
     this.#outgoingQueries = new OutgoingQueries({

@@ -18,6 +18,8 @@ export interface SerfOptions extends Omit<SwimOptions, "meta" | "delegateVersion
   readonly keyring?: KeyringPort;
   /** Signs the key queries of this node, and judges the key queries of other members. Default: the node obeys all key queries. */
   readonly keyGuard?: KeyGuard | undefined;
+  /** Set if this node has clients. Its answers to the key queries `list` and `remove` then count them. */
+  readonly keyUsage?: ((now: number) => KeyUsage) | undefined;
   /**
    * The clocks and seen events from a snapshot. Queries up to the restored time are not delivered, nor are the user events in
    * `seenEvents`. Without `seenEvents`, no user event up to the restored time is delivered.
@@ -121,6 +123,16 @@ export interface QueryTicket {
 
 export type KeyOperation = "install" | "use" | "remove" | "list";
 
+/** The keys of a node's clients: programs that encrypt their requests with a key of the pool, but are no members. */
+export interface KeyUsage {
+  /** Number of clients that last used each key, by the key in base64. */
+  readonly keys: Readonly<Record<string, number>>;
+  /** How long the node has counted its present clients: ms. */
+  readonly countedMs: number;
+  /** Longest time between two requests of a counted client: ms. */
+  readonly longestPeriodMs: number;
+}
+
 /** Result of a key operation. Maps and lists are sorted by name or key. */
 export interface KeyOperationResult {
   /** Number of live nodes when the query was sent, this one included. */
@@ -131,6 +143,8 @@ export interface KeyOperationResult {
   /** Base64 to number of nodes; list only. */
   readonly keys: ReadonlyMap<string, number>;
   readonly primaryKeys: ReadonlyMap<string, number>;
+  /** By the name of the node. Absent if no node has clients. */
+  readonly usage?: ReadonlyMap<string, KeyUsage>;
   /** Names of the live nodes that did not answer. */
   readonly silent: readonly string[];
   /** Serf's error text; empty on success. */

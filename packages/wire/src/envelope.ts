@@ -6,7 +6,7 @@
  * all bytes of the padding are checked, and version 0 can be switched off.
  */
 
-import type { DropReason } from "@hearsay/core";
+import { type DropReason, equalBytes } from "@hearsay/core";
 import type { ByteBuffer } from "./byte-buffer.ts";
 import { viewOf } from "./byte-views.ts";
 import type { Cipher, CipherFactory, NonceSource } from "./cipher.ts";
@@ -30,8 +30,12 @@ interface EnvelopeOptions {
 }
 
 export class Envelope {
+  /** The key of the last successful `open`. */
+  openedWith: Uint8Array | undefined;
   private readonly options: EnvelopeOptions;
   private readonly nonce = new Uint8Array(nonceBytes);
+  /** The keys of `ciphers`. */
+  private keys: Uint8Array[] = [];
   private ciphers: Cipher[] = [];
   private revision = -1;
 
@@ -53,8 +57,9 @@ export class Envelope {
   /**
    * Encrypts the payload at `bytes[start + 13..end)` in place. The encrypted form begins at `start`; returns the offset after
    * it. The array must have space for it, see `sealedBytes`.
+   * @param key encrypts in place of the primary key, if the keyring has it
    */
-  seal(bytes: Uint8Array, start: number, end: number, aad: Uint8Array): number {
+  seal(bytes: Uint8Array, start: number, end: number, aad: Uint8Array, key?: Uint8Array): number {
     const body = start + envelopeHeadBytes;
     let plainEnd = end;
     if (this.options.version === 0) {
@@ -65,7 +70,9 @@ export class Envelope {
     this.options.nonceSource(this.nonce);
     bytes[start] = this.options.version;
     bytes.set(this.nonce, start + 1);
-    this.current()[0]!.seal(this.nonce, aad, viewOf(bytes, body, plainEnd), bytes, body);
+    const ciphers = this.current();
+    const chosen = key && ciphers[this.keys.findIndex((installed) => equalBytes(installed, key))];
+    (chosen ?? ciphers[0]!).seal(this.nonce, aad, viewOf(bytes, body, plainEnd), bytes, body);
     return plainEnd + tagBytes;
   }
 
@@ -83,6 +90,7 @@ export class Envelope {
       const kept = version === 0 ? unpadded(target, length) : length;
       if (kept < 0) return "decrypt-failed";
       plain.length = kept;
+      this.openedWith = this.keys[this.ciphers.indexOf(cipher)];
       return undefined;
     }
     return "decrypt-failed";
@@ -92,7 +100,8 @@ export class Envelope {
   current(): readonly Cipher[] {
     const { keyring, cipherFactory } = this.options;
     if (this.revision !== keyring.revision) {
-      this.ciphers = keyring.keys().map(cipherFactory);
+      this.keys = keyring.keys();
+      this.ciphers = this.keys.map(cipherFactory);
       this.revision = keyring.revision;
     }
     return this.ciphers;

@@ -167,6 +167,7 @@ export class MemberlistCodec implements Codec {
       envelope,
       verifyIncoming,
       encryptingPeers,
+      usedKeys: new WeakMap(),
       decoder: new StreamDecoder({
         names,
         decoder,
@@ -253,8 +254,12 @@ export class MemberlistCodec implements Codec {
     this.opener.open(bytes, sink, from);
   }
 
-  encodeStream(message: StreamMessage, initiator: boolean, to?: Endpoint): Uint8Array {
-    return this.streamWriter.write(message, initiator, to);
+  encodeStream(message: StreamMessage, initiator: boolean, to?: Endpoint, key?: Uint8Array): Uint8Array {
+    return this.streamWriter.write(message, initiator, to, key);
+  }
+
+  keyOf(message: StreamMessage): Uint8Array | undefined {
+    return this.streamOptions.usedKeys.get(message);
   }
 
   sealBatch(bytes: Uint8Array, start: number, end: number, nonce: Uint8Array, aad: Uint8Array, to: Endpoint): boolean {

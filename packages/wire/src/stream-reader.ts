@@ -23,6 +23,8 @@ export interface StreamReaderOptions {
   readonly verifyIncoming: boolean;
   /** Records in which form a message came. Undefined: nothing depends on that. */
   readonly encryptingPeers: EncryptingPeers | undefined;
+  /** Records the key that decrypted each message. A field of the message could end up in a log. */
+  readonly usedKeys: WeakMap<object, Uint8Array>;
   readonly decoder: StreamDecoder;
   readonly maxBytes: number;
 }
@@ -177,7 +179,9 @@ export class MessageStreamReader implements StreamReader {
     const failure = options.envelope!.open(bytes, body, body + sealedBytes, aad, plain);
     if (failure !== undefined) return { error: failure };
     if (this.from) options.encryptingPeers?.note(this.from, true);
-    return options.decoder.decode(plain.bytes, 0, plain.length);
+    const message = options.decoder.decode(plain.bytes, 0, plain.length);
+    options.usedKeys.set(message, options.envelope!.openedWith!);
+    return message;
   }
 
   /** Reads the header of a push/pull or user message, which gives the length of the rest. */

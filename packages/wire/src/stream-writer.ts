@@ -41,7 +41,7 @@ export class StreamWriter {
    * See `Codec.encodeStream`.
    * @throws RangeError for an encrypted message over 20 MiB, which peers refuse
    */
-  write(message: StreamMessage, initiator: boolean, to?: Endpoint): Uint8Array {
+  write(message: StreamMessage, initiator: boolean, to?: Endpoint, key?: Uint8Array): Uint8Array {
     const { label, envelopeFor } = this.options;
     const sealing = envelopeFor(to);
     const start = initiator ? label.header.length : 0;
@@ -65,7 +65,7 @@ export class StreamWriter {
       bytes[start + 2] = length >>> 16;
       bytes[start + 3] = length >>> 8;
       bytes[start + 4] = length;
-      end = sealing.seal(bytes, start + sealedHeadBytes, end, streamAad(bytes, start, label.bytes));
+      end = sealing.seal(bytes, start + sealedHeadBytes, end, streamAad(bytes, start, label.bytes), key);
     }
     if (start > 0) bytes.set(label.header, 0);
     // Small messages are copied, so that a stored one does not keep the larger buffer in memory.

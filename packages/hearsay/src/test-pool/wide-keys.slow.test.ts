@@ -117,3 +117,20 @@ test("a zone that knows no other one, and a node without zones, refuse", async (
   const [alone] = (await createTestPool({ nodes: [{ keys: [old] }] })).nodes as [HearsayNode];
   await expect(alone.keys.install(next, all)).rejects.toMatchObject({ code: "UNSUPPORTED" });
 });
+
+test("a list and a removal count the devices of other zones", async () => {
+  const [pool, node] = await startZones([
+    ...nodesOf("eu", 2),
+    ...nodesOf("us", 1, { devices: true }),
+    ...nodesOf("as", 1),
+  ]);
+  onTestFinished(() => pool.close());
+  await pool.addDevice({ keys: [old], periodMs: 20_000, awakeMs: 5000, power: "battery" });
+  await pool.advance("1s");
+  const keys = { [oldName]: 1 };
+  const incomplete = [expect.stringContaining("us: gateway us-0 is learning")];
+  expect((await pool.until(node.keys.list(all))).devices).toEqual({ keys, incomplete });
+  await pool.advance("40s");
+  for (const operation of ["install", "use"] as const) await pool.until(node.keys[operation](next, all));
+  expect((await pool.until(node.keys.remove(old, all))).devices).toEqual({ keys, incomplete: [] });
+});

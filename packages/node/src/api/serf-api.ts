@@ -6,7 +6,7 @@
 import type { KeyResult } from "@hearsay/mesh/key-result";
 import type { CallOptions } from "./cancellation.ts";
 
-export type { KeyResult, KeyResultOfZone } from "@hearsay/mesh/key-result";
+export type { DeviceKeyCount, KeyResult, KeyResultOfZone } from "@hearsay/mesh/key-result";
 
 /** Receivers: the members of this pool, of all zones in its region, or of all zones. */
 export type Scope = "zone" | "region" | "all";

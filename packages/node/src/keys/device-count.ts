@@ -12,7 +12,9 @@ export function countDevices(
   { usage, silent }: KeyOperationResult,
   members: readonly SerfMember[],
 ): DeviceKeyCount | undefined {
-  const gateways = members.filter(({ name, tags }) => usage?.has(name) || capabilitiesOf(tags).includes(Capability.devices));
+  const gateways = members.filter(
+    ({ name, tags }) => usage?.has(name) || capabilitiesOf(tags).includes(Capability.devices),
+  );
   if (gateways.length === 0) return undefined;
   const keys: Record<string, number> = {};
   let periodMs = 0;

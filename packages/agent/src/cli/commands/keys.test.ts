@@ -201,3 +201,17 @@ test("remarks of members, and members that a Serf agent does not name", async ()
     "1 failed:  n2  no\nError installing key: 1/2 nodes reported failure\n",
   );
 });
+
+test("a list and a removal say that the count of devices is incomplete", async () => {
+  await using gateway = await CliStand.open([{ name: "n1", keys: [NEW, OLD], devices: true }]);
+  const reason = "no device has checked in with a living gateway";
+  expect(await gateway.run(["keys", "-list"])).toMatchObject({
+    code: 0,
+    out: expect.stringContaining(`${OLD}  [1/1]  devices: 0 or more\n`),
+    err: `The count of devices is incomplete: ${reason}\n`,
+  });
+  expect(await gateway.run(["keys", `-remove=${OLD}`])).toMatchObject({
+    code: 0,
+    err: expect.stringMatching(`^Warning: 0 devices last used the removed key, but the count is incomplete: ${reason}`),
+  });
+});

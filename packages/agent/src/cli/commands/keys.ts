@@ -1,5 +1,5 @@
 /** `hearsay keys`: manages the encryption keys of the whole pool. */
-import type { KeyResult, KeyResultOfZone } from "@hearsay/mesh/key-result";
+import { type DeviceKeyCount, type KeyResult, type KeyResultOfZone, lockOutWarning } from "@hearsay/mesh/key-result";
 import type { KeyOptions } from "@hearsay/node/api/serf-api";
 import type { RpcClient } from "../../rpc/client/client.ts";
 import { withHearsayAgent } from "../client/hearsay-agent.ts";
@@ -62,6 +62,8 @@ function change(call: Call, { begin, done, failing, ask }: Change, key: string, 
     const answer = await ask(client, key, { scope });
     call.io.out(table(answer.zones?.map(zoneRow) ?? []));
     printMessages(call.io, answer);
+    const warning = lockOutWarning(answer);
+    if (warning !== undefined) call.io.err(`Warning: ${printable(warning)}\n`);
     if (answer.error !== "") throw new CommandError(`${failing}: ${problem(answer)}`);
     call.io.out(`==> ${done}\n`);
     return 0;
@@ -91,14 +93,21 @@ function list(call: Call, scope: KeyScope, asJson: boolean): Promise<number> {
       const rows = Object.entries(sorted(answer.keys)).map(([key, n]) => [
         key,
         `[${n}/${answer.nodes}]`,
+        ...(answer.devices ? [devicesWith(answer.devices, key)] : []),
         ...missingIn(answer.zones ?? [], key),
       ]);
       io.out(table(rows));
     }
     printMessages(io, answer);
+    for (const reason of answer.devices?.incomplete ?? [])
+      io.err(`The count of devices is incomplete: ${printable(reason)}\n`);
     if (answer.error !== "") throw new CommandError(`${failing}: ${problem(answer)}`);
     return 0;
   });
+}
+
+function devicesWith({ keys, incomplete }: DeviceKeyCount, key: string): string {
+  return `devices: ${keys[key] ?? 0}${incomplete.length > 0 ? " or more" : ""}`;
 }
 
 /** The zones in which not all members have a key. */
@@ -133,6 +142,7 @@ function jsonResult(answer: Omit<KeyResult, "zones">): object {
     keys: sorted(answer.keys),
     // Serf agents do not report primary keys.
     primaryKeys: primary ? sorted(answer.primaryKeys) : null,
+    ...(answer.devices && { devices: answer.devices }),
     members: answer.nodes,
     responses: answer.responses,
     failures: answer.errors,

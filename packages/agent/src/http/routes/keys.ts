@@ -4,11 +4,12 @@
  */
 
 import { createHash } from "node:crypto";
+import { type DeviceKeyCount, lockOutWarning } from "@hearsay/mesh/key-result";
 import type { BaseNode } from "@hearsay/node/api/api";
 import type { KeyResult } from "@hearsay/node/api/serf-api";
 import { checkKey } from "@hearsay/node/keys/encryption-key";
 import * as v from "valibot";
-import { described, integer, text } from "../base/describe.ts";
+import { described, integer, text, whole } from "../base/describe.ts";
 import { HttpProblem } from "../base/problem.ts";
 import { jsonRoute, type Route } from "../base/route.ts";
 
@@ -23,6 +24,15 @@ const counts = {
 };
 const resultEntries = {
   ...counts,
+  devices: v.optional(
+    described(
+      "For a list or a removal in a pool with gateways: the keys with which devices last checked in.",
+      v.object({
+        keys: described("Number of devices by the key's fingerprint.", v.record(v.string(), whole)),
+        incomplete: described("Reasons why devices may be missing from the count.", v.array(v.string())),
+      }),
+    ),
+  ),
   zones: v.optional(
     described("With the scope `all`: the result of each zone.", v.array(v.object({ zone: v.string(), ...counts }))),
   ),
@@ -37,13 +47,23 @@ const scopeQuery = v.object({
 type Scope = v.InferOutput<typeof scopeQuery>["scope"];
 
 const fingerprint = text("First eight hex digits of the SHA-256 of the key's bytes.");
-export const keyChangeSchema = v.object({ fingerprint, ...resultEntries });
+export const keyChangeSchema = v.object({
+  fingerprint,
+  ...resultEntries,
+  warning: v.optional(text("Set if a removal may have locked devices out.")),
+});
 
-function resultJson({ zones, ...result }: KeyResult) {
+function resultJson({ zones, devices, ...result }: KeyResult) {
   return {
     ...countsJson(result),
+    ...(devices && { devices: devicesJson(devices) }),
     ...(zones ? { zones: zones.map((of) => ({ zone: of.zone, ...countsJson(of) })) } : {}),
   };
+}
+
+function devicesJson({ keys, incomplete }: DeviceKeyCount) {
+  const byFingerprint = Object.entries(keys).map(([key, count]) => [fingerprintOf(bytesOf(key)), count] as const);
+  return { keys: Object.fromEntries(byFingerprint), incomplete: [...incomplete] };
 }
 
 /** Without the keys. */
@@ -124,7 +144,9 @@ export const KEY_ROUTES: readonly Route[] = [
     answer: keyChangeSchema,
     async run({ host: { node }, params: { fingerprint: wanted = "" }, query: { scope }, signal }) {
       const key = await findKey(node, wanted, scope, signal);
-      return { fingerprint: wanted, ...resultJson(await node.keys.remove(key, { scope, signal })) };
+      const result = await node.keys.remove(key, { scope, signal });
+      const warning = lockOutWarning(result);
+      return { fingerprint: wanted, ...resultJson(result), ...(warning === undefined ? {} : { warning }) };
     },
   }),
 ];

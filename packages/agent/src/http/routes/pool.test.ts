@@ -123,6 +123,19 @@ test("the keys of all zones, without the keys in the answer", async () => {
   expect(remove.mock.calls[0]![1]?.scope).toBe("all");
 });
 
+test("devices are counted by fingerprint, and a removal warns of them", async () => {
+  await using agent = await withMembers();
+  const keys = { [Buffer.alloc(32, 1).toString("base64")]: 2 };
+  const counts = { ok: true, error: "", nodes: 2, responses: 2, errors: 0, messages: {}, silent: [] };
+  const result = { ...counts, keys, primaryKeys: {}, devices: { keys, incomplete: [] } };
+  vi.spyOn(agent.node.keys, "list").mockResolvedValue(result);
+  vi.spyOn(agent.node.keys, "remove").mockResolvedValue(result);
+  const { body } = await agent.ask("GET /v1/keys");
+  const [{ fingerprint }] = body.keys;
+  expect(body.devices).toEqual({ keys: { [fingerprint]: 2 }, incomplete: [] });
+  expect((await agent.ask(`DELETE /v1/keys/${fingerprint}`)).body.warning).toContain("2 devices last used");
+});
+
 test("a change of the encryption key, without the keys in any answer", async () => {
   const [old, fresh] = [1, 2].map((byte) => Buffer.alloc(32, byte).toString("base64")) as [string, string];
   await using agent = await withMembers({ keys: [old] });

@@ -13,10 +13,17 @@ interface PoolKey {
   readonly primary: number;
 }
 
+interface KeyList {
+  readonly keys: readonly PoolKey[];
+  /** Only in a pool with gateways. `keys`: number of devices by fingerprint. */
+  readonly devices?: { readonly keys: Readonly<Record<string, number>>; readonly incomplete: readonly string[] };
+}
+
 interface KeyAnswer {
   readonly fingerprint: string;
   readonly ok: boolean;
   readonly error: string;
+  readonly warning?: string;
 }
 
 type Step = "install" | "use" | "remove";
@@ -33,17 +40,18 @@ const CONSEQUENCES: Readonly<Record<Step, (key: string) => string>> = {
   remove: (key) => `All members will forget the key ${key}. A member that still encrypts with it is cut off.`,
 };
 
+function devicesText(devices: KeyList["devices"], fingerprint: string): string {
+  if (devices === undefined) return "";
+  return `, ${plural(devices.keys[fingerprint] ?? 0, "device")}${devices.incomplete.length > 0 ? " or more" : ""}`;
+}
+
 export function RotateKeys({ obstacle }: ActionProps): JSX.Element {
   const { api } = useDashboard();
-  const [keys, setKeys] = useState<readonly PoolKey[]>([]);
+  const [{ keys, devices }, setList] = useState<KeyList>({ keys: [] });
   const [step, setStep] = useState<Step>("install");
   const [newKey, setNewKey] = useState("");
   const [chosen, choose] = useState("");
-  const load = () =>
-    api.json<{ keys: PoolKey[] }>("v1/keys").then(
-      (answer) => setKeys(answer.keys),
-      () => {},
-    );
+  const load = () => api.json<KeyList>("v1/keys").then(setList, () => {});
   useEffect(() => {
     // An agent without a token refuses the request.
     if (api.token !== "") void load();
@@ -62,9 +70,10 @@ export function RotateKeys({ obstacle }: ActionProps): JSX.Element {
       obstacle={obstacle ?? (keys.length === 0 ? "This pool is not encrypted." : undefined)}
       consequence={() => CONSEQUENCES[step](key)}
       run={async () => {
-        const { ok, error, fingerprint } = await requests[step]();
+        const { ok, error, fingerprint, warning } = await requests[step]();
         await load();
-        return ok ? `Done on all members: ${fingerprint}.` : `Not on all members: ${error}. Repeat this step.`;
+        const outcome = ok ? `Done on all members: ${fingerprint}.` : `Not on all members: ${error}. Repeat this step.`;
+        return warning === undefined ? outcome : `${outcome} Warning: ${warning}.`;
       }}
     >
       <label>
@@ -85,7 +94,7 @@ export function RotateKeys({ obstacle }: ActionProps): JSX.Element {
           <select value={key} onChange={(event) => choose(event.currentTarget.value)}>
             {keys.map(({ fingerprint, members, primary }) => (
               <option key={fingerprint} value={fingerprint}>
-                {`${fingerprint}: on ${plural(members, "member")}${primary > 0 ? ", in use" : ""}`}
+                {`${fingerprint}: on ${plural(members, "member")}${primary > 0 ? ", in use" : ""}${devicesText(devices, fingerprint)}`}
               </option>
             ))}
           </select>

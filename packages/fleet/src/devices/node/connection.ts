@@ -63,6 +63,7 @@ export class Connection {
     this.#time = platform.scheduler.time;
     this.#link = new DeviceLink({
       codec,
+      keys: settings.keys,
       isAllowed: allowedBy(settings.cidrsAllowed),
       serves: () => handler.serves(),
     });

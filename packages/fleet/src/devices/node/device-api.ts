@@ -9,10 +9,12 @@ import type { FetchOptions, FileOptions, PoolFile, RemoveOptions } from "../../f
 export type DevicePower = "mains" | "battery";
 
 export interface BaseDeviceOptions
-  extends Pick<
-    PoolOptions,
-    "keys" | "verifyIncoming" | "verifyOutgoing" | "label" | "cidrsAllowed" | "compression" | "logger"
-  > {
+  extends Pick<PoolOptions, "verifyIncoming" | "verifyOutgoing" | "label" | "cidrsAllowed" | "compression" | "logger"> {
+  /**
+   * Encryption keys, as bytes or base64. Each request uses the first key that the gateway or the other device has. During a key
+   * rotation, list the new key first. Default: no encryption.
+   */
+  readonly keys?: Required<PoolOptions>["keys"];
   /** Unique name of this device: 1 to 255 bytes. Default: a random one, which is kept in `files.folder`. */
   readonly name?: string;
   /**

@@ -4,7 +4,7 @@ import { stateFeature } from "@hearsay/features/state/node/feature";
 import type { NodeSettings } from "@hearsay/node/api/settings";
 import type { Feature, Host } from "@hearsay/node/feature";
 import { filesFeature } from "../../files/node/feature.ts";
-import { devicesExtension } from "../protocol/extension.ts";
+import { DeviceStreams, devicesExtension } from "../protocol/extension.ts";
 import { DeviceCalls } from "./device-calls.ts";
 import { deviceTables, type WithDevices } from "./device-tables.ts";
 
@@ -15,6 +15,11 @@ export const devicesFeature: Feature<DeviceCalls | undefined> = {
   extensions: ({ devices }: NodeSettings & WithDevices) => (devices ? [devicesExtension] : []),
   open: (host: Host<WithDevices>) =>
     host.settings.devices
-      ? new DeviceCalls({ ...host, files: host.service(filesFeature)!, state: host.service(stateFeature)! })
+      ? new DeviceCalls({
+          ...host,
+          keys: host.machine.scope.get(DeviceStreams).keys,
+          files: host.service(filesFeature)!,
+          state: host.service(stateFeature)!,
+        })
       : undefined,
 };

@@ -8,6 +8,7 @@ import { recordingLogger } from "../../../../node/src/testing/recording-logger.t
 import { GatewayRollouts } from "../../rollouts/node/gateway-rollouts.ts";
 import { recordsOf } from "../../rollouts/node/records.ts";
 import { FakeRecords } from "../../rollouts/node/testing/fake-records.ts";
+import { DeviceKeys } from "../protocol/device-keys.ts";
 import {
   type DeviceRequest,
   decodeFilesReply,
@@ -61,6 +62,7 @@ function stand(others: readonly string[]) {
     {
       machine,
       commands,
+      keys: new DeviceKeys(),
       logger,
       state: pool.port("me"),
       hasJoined: () => state.hasJoined,

@@ -11,6 +11,7 @@ import type { Platform } from "@hearsay/node/platform/platform";
 import type { CommandRunner } from "@hearsay/node/serf-calls";
 import { crc32 } from "@hearsay/wire";
 import type { FileCalls } from "../../files/node/file-calls.ts";
+import type { DeviceKeys } from "../protocol/device-keys.ts";
 import { DeviceTable } from "../protocol/device-table.ts";
 import type { DeviceRequestEvent } from "../protocol/extension.ts";
 import {
@@ -30,6 +31,7 @@ export interface GatewayContext {
   readonly commands: CommandRunner;
   readonly platform: Platform;
   readonly files: FileCalls;
+  readonly keys: DeviceKeys;
   readonly state: StatePort;
   readonly logger: Logger | undefined;
   /** False while this node has not found its pool. */
@@ -61,7 +63,7 @@ export class DeviceGateway {
     this.#duty = makeDuty?.(() => this.#gateways());
   }
 
-  onRequest({ id, from, body }: DeviceRequestEvent): void {
+  onRequest({ id, from, body, key }: DeviceRequestEvent): void {
     const { commands, machine } = this.#context;
     if (commands.closed) return;
     const now = this.#now;
@@ -76,7 +78,7 @@ export class DeviceGateway {
     const { sender, request } = decoded;
     const place = { address: from.address, port: sender.port };
     if (sender.port > 0) this.#table.set(place, sender.schedule, now);
-    this.#answer(id, sender, place, request).catch((error: unknown) => {
+    this.#answer(id, sender, place, request, key).catch((error: unknown) => {
       if (commands.closed) return;
       const problem = error instanceof Error ? error.message : String(error);
       this.#conditions.warn("device-unanswered", problem, { err: error }, `devices get no answer: ${problem}`);
@@ -92,9 +94,15 @@ export class DeviceGateway {
     return this.#context.platform.scheduler.time.now();
   }
 
-  async #answer(id: number, sender: DeviceSender, place: Endpoint, request: DeviceRequest): Promise<void> {
+  async #answer(
+    id: number,
+    sender: DeviceSender,
+    place: Endpoint,
+    request: DeviceRequest,
+    key: Uint8Array | undefined,
+  ): Promise<void> {
     if (request.kind === "greeting") {
-      await this.#send(id, await this.#greet(sender, place, request), emptyBytes);
+      await this.#send(id, await this.#greet(sender, place, request, key), emptyBytes);
       return;
     }
     // It may not know the published files yet. The device asks another gateway.
@@ -113,11 +121,12 @@ export class DeviceGateway {
   }
 
   async #greet(
-    { name }: DeviceSender,
+    { name, schedule }: DeviceSender,
     place: Endpoint,
     request: Extract<DeviceRequest, { kind: "greeting" }>,
+    key: Uint8Array | undefined,
   ): Promise<Uint8Array> {
-    const { machine } = this.#context;
+    const { machine, keys } = this.#context;
     const gateways = this.#gateways();
     const home = homeGateway(name, gateways);
     const isHome = home === machine.name || request.isHomeSilent;
@@ -125,6 +134,8 @@ export class DeviceGateway {
     const named = home === machine.name ? [] : [home];
     if (isHome) this.#checkName(name, place.address);
     else this.#duty?.onGuest(name);
+    if (isHome) keys.note(name, key, schedule.periodMs, this.#now);
+    else keys.forget(name);
     while (named.length < gatewaysNamed && others.length > 0) {
       named.push(others.splice(this.#rng.below(others.length), 1)[0]!);
     }

@@ -9,7 +9,7 @@ type Endpoint = { readonly address: string; readonly port: number };
 const question = Uint8Array.of(deviceMessageType, 1);
 
 const linkOf = (options: Partial<LinkOptions> = {}) =>
-  new DeviceLink({ codec: createCodec(), isAllowed: undefined, serves: () => true, ...options });
+  new DeviceLink({ codec: createCodec(), keys: [], isAllowed: undefined, serves: () => true, ...options });
 
 function eventsOf(link: DeviceLink): LinkEvent[] {
   const events: LinkEvent[] = [];

@@ -13,6 +13,7 @@ import {
   type Machine,
   MessageType,
   type StreamAnswer,
+  type StreamFailure,
   type StreamMessage,
   type StreamReply,
   type StreamRequest,
@@ -27,10 +28,20 @@ export type LinkEvent =
 
 export interface LinkOptions {
   readonly codec: Codec;
+  /** The codec's keys. A request tries them in this order, until the peer accepts one. */
+  readonly keys: readonly Uint8Array[];
   /** Undefined: all addresses are allowed. */
   readonly isAllowed: ((address: string) => boolean) | undefined;
   /** Whether this device answers others. */
   serves(): boolean;
+}
+
+interface OpenRequest {
+  readonly stream: StreamRequest;
+  readonly body: Uint8Array;
+  isConnected: boolean;
+  /** Index of the key of the present attempt. */
+  keyIndex: number;
 }
 
 const noReply: StreamReply = { bytes: undefined };
@@ -40,11 +51,11 @@ export class DeviceLink implements Machine<LinkEvent> {
   /** Number of refused messages by reason. */
   readonly drops: Record<string, number> = {};
   readonly #options: LinkOptions;
-  readonly #requests = new Map<number, { readonly to: Endpoint; readonly body: Uint8Array; isConnected: boolean }>();
+  readonly #requests = new Map<number, OpenRequest>();
   readonly #streams = new Fifo<StreamRequest>();
   readonly #events = new Fifo<LinkEvent>();
-  /** Senders of the requests that wait for an answer. */
-  readonly #askers = new Map<number, Endpoint>();
+  /** Senders of the requests that wait for an answer, with the keys that they used. */
+  readonly #askers = new Map<number, { readonly from: Endpoint; readonly key: Uint8Array | undefined }>();
   readonly #answers = new Fifo<StreamAnswer>();
   #lastId = 0;
 
@@ -60,8 +71,9 @@ export class DeviceLink implements Machine<LinkEvent> {
   request(to: Endpoint, body: Uint8Array, timeoutMs: number): number | undefined {
     if (this.#options.isAllowed?.(to.address) === false) return undefined;
     const id = ++this.#lastId;
-    this.#requests.set(id, { to, body, isConnected: false });
-    this.#streams.push({ id, kind: "user", to, timeoutMs, reply: true });
+    const stream = { id, kind: "user", to, timeoutMs, reply: true } as const;
+    this.#requests.set(id, { stream, body, isConnected: false, keyIndex: 0 });
+    this.#streams.push(stream);
     return id;
   }
 
@@ -76,9 +88,9 @@ export class DeviceLink implements Machine<LinkEvent> {
    * @param onEnd called when the answer was sent, or cannot be
    */
   answer(id: number, body: Uint8Array | undefined, bulk: Uint8Array, onEnd: () => void): void {
-    const to = this.#askers.get(id);
+    const { from, key } = this.#askers.get(id) ?? {};
     this.#askers.delete(id);
-    const bytes = body && this.codec.encodeStream({ type: MessageType.user, payload: body, bulk }, false, to);
+    const bytes = body && this.codec.encodeStream({ type: MessageType.user, payload: body, bulk }, false, from, key);
     this.#answers.push({ id, bytes, onEnd });
   }
 
@@ -115,7 +127,7 @@ export class DeviceLink implements Machine<LinkEvent> {
       return noReply;
     }
     const later = ++this.#lastId;
-    this.#askers.set(later, from);
+    this.#askers.set(later, { from, key: this.codec.keyOf?.(message) });
     this.#events.push({ type: "request", id: later, from, body: message.payload });
     return { bytes: undefined, later };
   }
@@ -127,16 +139,20 @@ export class DeviceLink implements Machine<LinkEvent> {
 
   streamPayload(id: number): Uint8Array | undefined {
     const request = this.#requests.get(id);
-    if (request) request.isConnected = true;
-    return request && this.codec.encodeStream({ type: MessageType.user, payload: request.body }, true, request.to);
+    if (request === undefined) return undefined;
+    request.isConnected = true;
+    const key = this.#options.keys[request.keyIndex];
+    return this.codec.encodeStream({ type: MessageType.user, payload: request.body }, true, request.stream.to, key);
   }
 
   handleStreamReply(id: number, message: StreamMessage): void {
-    this.#end(id, message.type === MessageType.user ? message.payload : undefined);
+    if (message.type === MessageType.err) this.#tryNextKey(id);
+    else this.#end(id, message.type === MessageType.user ? message.payload : undefined);
   }
 
-  handleStreamEnd(id: number): void {
-    this.#end(id, undefined);
+  handleStreamEnd(id: number, reason?: StreamFailure): void {
+    if (reason === "closed" || reason === "decrypt-failed") this.#tryNextKey(id);
+    else this.#end(id, undefined);
   }
 
   pollTransmit(): boolean {
@@ -161,6 +177,13 @@ export class DeviceLink implements Machine<LinkEvent> {
 
   latestDeadline(): number {
     return Number.POSITIVE_INFINITY;
+  }
+
+  /** A gateway that lacks the key sends an error, encrypted with its primary key. A device that lacks the key closes the stream. */
+  #tryNextKey(id: number): void {
+    const request = this.#requests.get(id);
+    if (request && ++request.keyIndex < this.#options.keys.length) this.#streams.push(request.stream);
+    else this.#end(id, undefined);
   }
 
   #end(id: number, body: Uint8Array | undefined): void {

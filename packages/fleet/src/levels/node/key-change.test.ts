@@ -5,9 +5,11 @@ import { expect, test } from "vitest";
 import type { ZoneKeyReply, ZoneKeyResult } from "../protocol/key-messages.ts";
 import { changeKeysOfAll } from "./key-change.ts";
 
+type Counts = Omit<ZoneKeyResult, "devices">;
+
 const key = Buffer.alloc(16, 1);
 const name = key.toString("base64");
-const result = (changes: Partial<ZoneKeyResult> = {}): ZoneKeyResult => ({
+const result = (changes: Partial<Counts> = {}): Counts => ({
   error: "",
   nodes: 2,
   responses: 2,
@@ -92,4 +94,11 @@ test("the error names ten zones at most", async () => {
   expect(error).toMatch(
     /^complete in eu, z0, .*, z8, and 11 more; not complete in z20 \(no answer\), z21 .*, and 10 more$/,
   );
+});
+
+test("the count of devices is incomplete behind an older bridge, and in a zone that has not answered", async () => {
+  const counted = { ...result(), devices: { keys: { [name]: 5 }, incomplete: [] } };
+  const { devices } = await setUp({ as: { type: "result", result: counted }, us: undefined }).run("remove");
+  const incomplete = ["sa: a bridge of version 0.6.0 or older reports no gateways", "us: no answer"];
+  expect(devices).toEqual({ keys: { [name]: 5 }, incomplete });
 });

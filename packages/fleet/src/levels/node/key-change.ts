@@ -4,7 +4,7 @@
  */
 
 import { NodeError } from "@hearsay/node/api/errors";
-import type { KeyResult, KeyResultOfZone } from "@hearsay/node/api/serf-api";
+import type { DeviceKeyCount, KeyResult, KeyResultOfZone } from "@hearsay/node/api/serf-api";
 import type { KeyOperation } from "@hearsay/serf";
 import type { ReachableZone, ZoneKeyReply, ZoneKeyRequest, ZoneKeyResult } from "../protocol/key-messages.ts";
 
@@ -27,7 +27,16 @@ interface ZonesToChange {
 }
 
 /** The counts of a zone that has not answered. */
-const nothing = { nodes: 0, responses: 0, errors: 0, messages: {}, silent: [], keys: {}, primaryKeys: {} };
+const nothing: ZoneKeyResult = {
+  error: "",
+  nodes: 0,
+  responses: 0,
+  errors: 0,
+  messages: {},
+  silent: [],
+  keys: {},
+  primaryKeys: {},
+};
 
 interface Outcome {
   readonly zone: string;
@@ -52,7 +61,7 @@ export async function changeKeysOfAll(
     const next = all.slice(listed.length, listed.length + LISTED_AT_ONCE);
     listed.push(...(await Promise.all(next.map((zone) => runIn(zones, zone, "list", undefined)))));
   }
-  if (operation === "list") return combined(zones.own, listed);
+  if (operation === "list") return combined(zones.own, listed, devicesOfAll(listed));
 
   const name = Buffer.from(key!).toString("base64");
   const obstacles = listed.flatMap((outcome) => obstacleIn(outcome, operation, name) ?? []);
@@ -63,7 +72,7 @@ export async function changeKeysOfAll(
     const isStopped = outcomes.some(({ problem }) => problem !== "");
     outcomes.push(isStopped ? { zone: zone.zone, problem: "not begun" } : await runIn(zones, zone, operation, key));
   }
-  return combined(zones.own, outcomes);
+  return combined(zones.own, outcomes, operation === "remove" ? devicesOfAll(outcomes) : undefined);
 }
 
 async function findOthers({ known, ask }: ZonesToChange): Promise<readonly ReachableZone[]> {
@@ -105,7 +114,7 @@ async function runOnce(
   if (problem !== "") return { zone, problem };
   if (zone === own) {
     const result = await change(operation, key);
-    return { zone, result, problem: result.error };
+    return { zone, result: { devices: null, ...result }, problem: result.error };
   }
   const reply = key ? await changeIn(zone, operation, key, ask) : await ask(listOf(zone));
   if (reply?.type === "result") return { zone, result: reply.result, problem: reply.result.error };
@@ -140,13 +149,11 @@ function obstacleIn({ zone, result, problem }: Outcome, operation: KeyOperation,
 }
 
 /** The sums over all zones, and the result of each. */
-function combined(own: string, outcomes: readonly Outcome[]): KeyResult {
-  const zones = outcomes.map(({ zone, result, problem }) => ({
-    ...(result ?? nothing),
-    zone,
-    ok: problem === "",
-    error: problem,
-  }));
+function combined(own: string, outcomes: readonly Outcome[], devices: DeviceKeyCount | undefined): KeyResult {
+  const zones = outcomes.map(({ zone, result, problem }) => {
+    const { devices: ofZone, ...counts } = result ?? nothing;
+    return { ...counts, ...(ofZone && { devices: ofZone }), zone, ok: problem === "", error: problem };
+  });
   const messages: Record<string, string> = {};
   const silent: string[] = [];
   const keys: Record<string, number> = {};
@@ -161,7 +168,33 @@ function combined(own: string, outcomes: readonly Outcome[]): KeyResult {
   const sum = (field: "nodes" | "responses" | "errors") => zones.reduce((total, zone) => total + zone[field], 0);
   const counts = { nodes: sum("nodes"), responses: sum("responses"), errors: sum("errors") };
   const error = errorOf(zones);
-  return { ok: error === "", error, ...counts, messages, silent: silent.sort(), keys, primaryKeys, zones };
+  return {
+    ok: error === "",
+    error,
+    ...counts,
+    messages,
+    silent: silent.sort(),
+    keys,
+    primaryKeys,
+    ...(devices && { devices }),
+    zones,
+  };
+}
+
+/** Undefined if the zones that have answered have no gateway. */
+function devicesOfAll(outcomes: readonly Outcome[]): DeviceKeyCount | undefined {
+  if (outcomes.every(({ result }) => result === undefined || result.devices === null)) return undefined;
+  const keys: Record<string, number> = {};
+  const incomplete: string[] = [];
+  for (const { zone, result, problem } of outcomes) {
+    if (result?.devices === null) continue;
+    add(keys, result?.devices?.keys ?? {});
+    const reasons = result?.devices?.incomplete ?? [
+      result ? "a bridge of version 0.6.0 or older reports no gateways" : problem,
+    ];
+    incomplete.push(...reasons.map((reason) => `${zone}: ${reason}`));
+  }
+  return { keys, incomplete };
 }
 
 function errorOf(zones: readonly KeyResultOfZone[]): string {

@@ -182,7 +182,7 @@ export class WideKeys {
     const timer = time.setTimer(() => limit.abort(), REMOTE_REPLY_MS);
     try {
       const result = await changeKeys(operation, operation === "list" ? undefined : key, limit.signal);
-      return { type: "result", result };
+      return { type: "result", result: { devices: null, ...result } };
     } catch (error) {
       return { type: "refusal", reason: error instanceof Error ? error.message : String(error) };
     } finally {

@@ -11,7 +11,7 @@
  */
 
 import { emptyBytes, levelsMessageType } from "@hearsay/core";
-import type { KeyResult } from "@hearsay/mesh/key-result";
+import type { DeviceKeyCount, KeyResult } from "@hearsay/mesh/key-result";
 import type { KeyOperation } from "@hearsay/serf";
 import { field, Writer } from "@hearsay/wire";
 import { messageKind } from "./messages.ts";
@@ -30,7 +30,10 @@ export interface ZoneKeyRequest {
 }
 
 /** Result of a key operation in one zone. */
-export type ZoneKeyResult = Omit<KeyResult, "ok" | "zones">;
+export interface ZoneKeyResult extends Omit<KeyResult, "ok" | "zones" | "devices"> {
+  /** Null: the zone has no gateway. Undefined: the result has passed a bridge of version 0.6.0 or older. */
+  readonly devices?: DeviceKeyCount | null | undefined;
+}
 
 export interface ReachableZone {
   readonly zone: string;
@@ -77,6 +80,10 @@ const resultTable = field.struct<ZoneKeyResult>({
   silent: field.list(text, maxNamed),
   keys: counts,
   primaryKeys: counts,
+  devices: {
+    read: field.nullable(field.struct({ keys: counts, incomplete: field.list(text, maxNamed) })),
+    missing: undefined,
+  },
 });
 const replyTable = field.struct({
   type: { read: field.oneOf(replyTypes), missing: undefined },
@@ -125,18 +132,34 @@ function start(): Writer {
 }
 
 function writeResult(writer: Writer, result: ZoneKeyResult): void {
-  const { error, nodes, responses, errors, messages, silent, keys, primaryKeys } = result;
-  writer.array(8).text(short(error)).uint(nodes).uint(responses).uint(errors);
+  const { error, nodes, responses, errors, messages, silent, keys, primaryKeys, devices } = result;
+  writer
+    .array(devices === undefined ? 8 : 9)
+    .text(short(error))
+    .uint(nodes)
+    .uint(responses)
+    .uint(errors);
   const named = Object.entries(messages).slice(0, maxNamed);
   writer.map(named.length);
   for (const [name, message] of named) writer.text(name).text(short(message));
   writer.array(Math.min(silent.length, maxNamed));
   for (const name of silent.slice(0, maxNamed)) writer.text(name);
-  for (const counts of [keys, primaryKeys]) {
-    const entries = Object.entries(counts);
-    writer.map(entries.length);
-    for (const [key, count] of entries) writer.text(key).uint(count);
-  }
+  writeCounts(writer, keys);
+  writeCounts(writer, primaryKeys);
+  if (devices) writeDevices(writer, devices);
+  else if (devices === null) writer.nil();
+}
+
+function writeDevices(writer: Writer, { keys, incomplete }: DeviceKeyCount): void {
+  writeCounts(writer.array(2), keys);
+  writer.array(Math.min(incomplete.length, maxNamed));
+  for (const reason of incomplete.slice(0, maxNamed)) writer.text(short(reason));
+}
+
+function writeCounts(writer: Writer, byKey: Readonly<Record<string, number>>): void {
+  const entries = Object.entries(byKey);
+  writer.map(entries.length);
+  for (const [key, count] of entries) writer.text(key).uint(count);
 }
 
 function short(text: string): string {

@@ -33,6 +33,7 @@ test.each<[string[], object]>([
   [[], {}],
   [["-join=b"], { seeds: [SEED, "b"] }],
   [[`-encrypt=${KEY}`], { keys: [KEY] }],
+  [[`-encrypt=${OTHER},${KEY}`], { keys: [OTHER, KEY] }],
   [["-label=pool"], { label: "pool" }],
   [["-name=meter"], { name: "meter" }],
   [["-folder=f", "-publisher=p", "-publisher=q"], { files: { folder: "f", publishers: ["p", "q"] } }],
@@ -47,6 +48,7 @@ test.each<[string[], object]>([
 
 test("the key in the environment, unless the flag is given", async () => {
   const env = { HEARSAY_ENCRYPT_KEY: KEY };
+  expect(await optionsFor([], { HEARSAY_ENCRYPT_KEY: `${OTHER},${KEY}` })).toMatchObject({ keys: [OTHER, KEY] });
   expect(await optionsFor([], env)).toMatchObject({ keys: [KEY] });
   expect(await optionsFor([`-encrypt=${OTHER}`], env)).toMatchObject({ keys: [OTHER] });
 });

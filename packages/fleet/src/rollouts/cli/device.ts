@@ -17,8 +17,8 @@ export async function run({ flags, io }: Call): Promise<number> {
   const options = deviceOptions(flags, io.env);
   const commands = rolloutCommands(flags);
   const checkTimeoutMs = duration(flags, "rollout-check-timeout");
-  const level = readFlag(flags, "logLevel") ?? "INFO";
-  const format = readFlag(flags, "logFormat") ?? "text";
+  const level = readFlag("logLevel", flags.text("log-level")) ?? "INFO";
+  const format = readFlag("logFormat", flags.text("log-format")) ?? "text";
   const log = new AgentLog({ level, format, write: io.out, unread: io.outUnread });
   log.open();
   const logger = log.child("device");
@@ -89,7 +89,7 @@ function deviceOptions(flags: Flags, env: Readonly<Record<string, string | undef
   const folder = flags.text("folder");
   if (flags.on("once") && folder === undefined)
     throw new UsageError("-once needs -folder: the device keeps its name and unfinished files there");
-  const key = readFlag(flags, "encryptKey") ?? env.HEARSAY_ENCRYPT_KEY;
+  const keys = encryptionKeys(flags, env.HEARSAY_ENCRYPT_KEY);
   const [name, bind, label, power] = ["name", "bind", "label", "power"].map((flag) => flags.text(flag));
   if (power !== undefined && power !== "mains" && power !== "battery")
     throw new UsageError(`-power must be mains or battery, not ${power}`);
@@ -102,7 +102,7 @@ function deviceOptions(flags: Flags, env: Readonly<Record<string, string | undef
   return {
     seeds,
     files: { ...(folder === undefined ? {} : { folder }), ...(publishers.length === 0 ? {} : { publishers }) },
-    ...(key ? { keys: [key] } : {}),
+    ...(keys.length === 0 ? {} : { keys }),
     ...(name === undefined ? {} : { name }),
     ...(bind === undefined ? {} : { bind: /:\d+$/.test(bind) ? bind : `${bind}:0` }),
     ...(label === undefined ? {} : { label }),
@@ -111,6 +111,13 @@ function deviceOptions(flags: Flags, env: Readonly<Record<string, string | undef
     awakeMs,
     periodMs,
   };
+}
+
+/** The keys of `-encrypt`, or else of the environment variable. Commas separate several keys. */
+function encryptionKeys(flags: Flags, variable = ""): readonly (Uint8Array | string)[] {
+  const given = flags.text("encrypt")?.split(",") ?? [];
+  const keys = given.flatMap((text) => readFlag("encryptKey", text) ?? []);
+  return keys.length > 0 || variable === "" ? keys : variable.split(",");
 }
 
 /** `-rollout NAME=COMMAND`. */
@@ -133,11 +140,10 @@ function duration(flags: Flags, name: string): number | undefined {
 
 /** A flag with the meaning that it has for agents. */
 function readFlag<K extends "encryptKey" | "logLevel" | "logFormat">(
-  flags: Flags,
   setting: K,
+  text: string | undefined,
 ): (typeof agentSettings)[K]["default"] | undefined {
   const { flag } = agentSettings[setting];
-  const text = flags.text(flag![0]);
   if (text === undefined) return undefined;
   try {
     return readValue(agentSettings[setting], `-${flag![0]}`, text) as (typeof agentSettings)[K]["default"];
