@@ -15,10 +15,12 @@ export interface SeenMembers {
 }
 
 export class MemberList {
+  /** See `Swim.watchMembers`. */
+  onChange: ((name: string) => void) | undefined;
   #store: MemberStore = new MemberMap();
   #probeIndex = 0;
   #alive = 0;
-  #version = 0;
+  #left = 0;
   /** Computed at its first use, and kept up to date from then on. */
   #checksum: number | undefined;
   readonly #seen: SeenMembers | undefined;
@@ -39,9 +41,9 @@ export class MemberList {
     return this.#alive;
   }
 
-  /** Increases with every change of a member. */
-  get version(): number {
-    return this.#version;
+  /** Entries that have left. */
+  get leftCount(): number {
+    return this.#left;
   }
 
   /** Covers the names and incarnations of the living members, in any order: an int32. It is on the wire. */
@@ -63,6 +65,7 @@ export class MemberList {
   load(store: MemberStore, rng: Rng): void {
     this.#store = store;
     this.#alive = store.length;
+    this.#left = 0;
     this.#checksum = undefined;
     this.#shuffle(rng);
   }
@@ -94,7 +97,7 @@ export class MemberList {
 
   /** Replaces a known member after a change. */
   replace(member: Member): void {
-    if (!isDeadOrLeft(this.#store.get(member.name)!)) this.#alive--;
+    this.#count(this.#store.get(member.name)!, -1);
     this.#set(member);
   }
 
@@ -122,7 +125,8 @@ export class MemberList {
   endTurn(self: string, rng: Rng, now: number, forgetAfterMs: number, onForget: (name: string) => void): void {
     this.#store.filter((member) => {
       if (!isDeadOrLeft(member) || now - member.since <= forgetAfterMs || member.name === self) return true;
-      this.#version++;
+      this.#count(member, -1);
+      this.onChange?.(member.name);
       onForget(member.name);
       return false;
     });
@@ -159,8 +163,13 @@ export class MemberList {
     if (this.#checksum !== undefined) this.#checksum ^= hashOf(this.get(member.name)) ^ hashOf(member);
     this.#store.set(member);
     this.#seen?.set(member.name, member);
-    this.#version++;
-    if (!isDeadOrLeft(member)) this.#alive++;
+    this.#count(member, 1);
+    this.onChange?.(member.name);
+  }
+
+  #count({ state }: Member, step: number): void {
+    if (state === MemberState.left) this.#left += step;
+    else if (state !== MemberState.dead) this.#alive += step;
   }
 
   #shuffle(rng: Rng): void {

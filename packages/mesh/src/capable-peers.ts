@@ -34,15 +34,26 @@ interface Living {
   /** The capabilities. In most pools all members have the same ones, so that few lists are needed. */
   letters: string;
   readonly names: string[];
+  /** The numbers of `names`, from the first removal on. A search among numbers does not have to load each name. */
+  ids?: number[];
 }
 
 export class CapablePeers {
   readonly #all: NameMap<CapablePeer>;
+  readonly #names: NameTable;
+  /** The number of live peers, by revision. */
+  readonly #revisions = new Map<number, number>();
   /** Cache. */
   #living: Living[] = [];
 
   constructor(names = new NameTable()) {
     this.#all = new NameMap(names);
+    this.#names = names;
+  }
+
+  /** Whether all live peers are known to speak this revision, or a later one. */
+  allSpeak(revision: number): boolean {
+    return [...this.#revisions.keys()].every((spoken) => spoken >= revision);
   }
 
   find(name: string): CapablePeer | undefined {
@@ -70,6 +81,8 @@ export class CapablePeers {
 
   /** A list without the member is updated in place: after a crash, every member does this at the same moment. */
   #updateLiving(before: CapablePeer | undefined, after: CapablePeer | undefined): void {
+    this.#countRevision(before, -1);
+    this.#countRevision(after, 1);
     let areValid = true;
     for (const living of this.#living) {
       const was = countOf(before, living.letters);
@@ -79,10 +92,30 @@ export class CapablePeers {
         // The letters need different lists from now on, or the place of the member is not known.
         living.letters = "";
         areValid = false;
-      } else if (was > is) living.names.splice(living.names.indexOf(before!.name), 1);
-      else if (is > was) living.names.push(after!.name);
+      } else if (was > is) this.#remove(living, before!.name);
+      else if (is > was) this.#append(living, after!.name);
     }
     if (!areValid) this.#living = this.#living.filter(({ letters }) => letters !== "");
+  }
+
+  #append(living: Living, name: string): void {
+    living.names.push(name);
+    living.ids?.push(this.#names.find(name));
+  }
+
+  #remove(living: Living, name: string): void {
+    living.ids ??= living.names.map((one) => this.#names.find(one));
+    const place = living.ids.indexOf(this.#names.find(name));
+    living.names.splice(place, 1);
+    living.ids.splice(place, 1);
+  }
+
+  #countRevision(peer: CapablePeer | undefined, step: number): void {
+    if (!peer?.alive) return;
+    const { revision = 0 } = peer;
+    const count = (this.#revisions.get(revision) ?? 0) + step;
+    if (count > 0) this.#revisions.set(revision, count);
+    else this.#revisions.delete(revision);
   }
 
   /** Names of the live peers with this capability. The array is valid until the next change. */

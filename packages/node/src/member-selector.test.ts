@@ -1,6 +1,7 @@
 import { expect, test } from "vitest";
 import { MemberSelector, type Selectable } from "./member-selector.ts";
 import { rendezvous } from "./rendezvous.ts";
+import { ListedMembers } from "./testing/listed-members.ts";
 
 const member = (name: string, fields: Partial<Selectable> = {}): Selectable => ({
   name,
@@ -11,14 +12,8 @@ const member = (name: string, fields: Partial<Selectable> = {}): Selectable => (
 });
 
 function pool(...members: Selectable[]) {
-  const source = { members, version: 1, reads: 0 };
-  const selector = new MemberSelector("me", {
-    version: () => source.version,
-    members: () => {
-      source.reads++;
-      return source.members;
-    },
-  });
+  const source = new ListedMembers(members);
+  const selector = new MemberSelector<Selectable>("me", source);
   return { source, selector };
 }
 
@@ -35,7 +30,7 @@ test("living members, and candidates for the owner of a key", () => {
   );
   const names = (tags: Record<string, string>, withSelf = false) => selector.alive(tags, withSelf).map((m) => m.name);
   expect(names({ role: "web" })).toEqual(["a"]);
-  expect(names({ role: "web" }, true)).toEqual(["me", "a"]);
+  expect(names({ role: "web" }, true)).toEqual(["a", "me"]);
   expect(names({})).toEqual(["a", "db", "untagged"]);
   expect(names({ role: "db", zone: "x" })).toEqual(["db"]);
   expect(names({ role: "db", zone: "y" })).toEqual([]);
@@ -56,17 +51,25 @@ test("damped members are selected only if all are damped", () => {
   expect(names({ role: "db" })).toEqual(["c", "d"]);
 });
 
-test("the member list is read once for each change of it", () => {
+test("a member is read once for each change of it", () => {
   const { source, selector } = pool(member("me"), member("a"));
   for (let i = 0; i < 300; i++) {
     selector.alive({ role: "web" }, false).length = 0;
     selector.owners(`key ${i}`, 1, { role: "web", i: `${i}` });
   }
   expect(selector.alive({ role: "web" }, false)).toHaveLength(1);
-  expect(source.reads).toBe(1);
-  source.members.push(member("b"));
-  expect(selector.alive({ role: "web" }, false)).toHaveLength(1);
-  source.version++;
-  expect(selector.alive({ role: "web" }, false)).toHaveLength(2);
   expect(source.reads).toBe(2);
+  source.set(member("b"));
+  expect(selector.alive({ role: "web" }, false)).toHaveLength(2);
+  expect(selector.owners("key", 9, {})).toHaveLength(3);
+  expect(source.reads).toBe(3);
+});
+
+test("a selection keeps its tags when the caller changes the object", () => {
+  const { source, selector } = pool(member("a"));
+  const tags = { role: "web" };
+  selector.alive(tags, false);
+  tags.role = "db";
+  source.set(member("b"));
+  expect(selector.alive({ role: "web" }, false)).toHaveLength(2);
 });

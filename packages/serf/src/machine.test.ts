@@ -83,12 +83,13 @@ it("a ping that the system refuses to send is counted, and reported with the rea
   expect(solo.serf.swim.counters.sendFailures).toBe(1);
 });
 
-it("the version of the member list grows with each change, and with nothing else", () => {
+it("the watcher of the member list hears of each change, and of nothing else", () => {
   const solo = new Solo();
-  const grows = (act: () => void) => {
-    const before = solo.serf.membersVersion;
+  const namesAfter = (act: () => void) => {
+    const names = new Set<string>();
+    solo.serf.watchMembers((name) => names.add(name));
     act();
-    return solo.serf.membersVersion > before;
+    return [...names];
   };
   const changes = [
     () => solo.meet(2),
@@ -98,8 +99,8 @@ it("the version of the member list grows with each change, and with nothing else
     () => solo.act((serf, now) => serf.reportObserved("n2", 2, true, now)),
     () => solo.act((serf, now) => serf.forceLeave("n2", true, now)),
   ];
-  expect(changes.map(grows)).toEqual(changes.map(() => true));
-  expect([() => solo.advance(5000), () => solo.meet(2, { incarnation: 0 })].map(grows)).toEqual([false, false]);
+  expect(changes.map(namesAfter)).toEqual(changes.map(() => ["n2"]));
+  expect([() => solo.advance(5000), () => solo.meet(2, { incarnation: 0 })].map(namesAfter)).toEqual([[], []]);
 });
 
 describe("the latest time for a wake-up", () => {

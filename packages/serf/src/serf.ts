@@ -547,9 +547,10 @@ export class Serf implements Machine<SerfEvent> {
     return this.swim.why(name);
   }
 
-  /** Increases with every change of a member, so that equal versions mean equal member lists. */
-  get membersVersion(): number {
-    return this.swim.membersVersion + this.#membership.members.version;
+  /** As `Swim.watchMembers`, also for changes of the status. */
+  watchMembers(onChange: (name: string) => void): void {
+    this.swim.watchMembers(onChange);
+    this.#membership.members.onChange = onChange;
   }
 
   stats(): SerfStats {

@@ -130,15 +130,9 @@ test("statistics are written ten times a second, measures each second; coordinat
   expect(await sentAfter(0, () => host.onChanged("me"))).toEqual([["me"]]);
   const coordinate = () => host.onCoordinate("me");
   expect([await sentAfter(999, coordinate), await sentAfter(1, coordinate)]).toEqual([[], [[]]]);
-  // A new incarnation is no event. It is found by a comparison of all members, each half minute.
-  const drained = () => host.onDrained();
-  await sentAfter(30_000, drained);
+  // Time alone sends no member again.
   await call("setTags", { role: "new" });
-  expect([await sentAfter(29_999, drained), await sentAfter(1, drained), await sentAfter(30_000, drained)]).toEqual([
-    [],
-    [["me"]],
-    [],
-  ]);
+  expect(await sentAfter(30_000, () => host.onDrained())).toEqual([]);
 });
 
 test("the thread ends after a leave, and after an internal error, which it reports", async () => {

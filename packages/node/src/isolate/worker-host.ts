@@ -2,7 +2,6 @@
 
 import type { MessagePort } from "node:worker_threads";
 import type { QueryRequest } from "@hearsay/serf";
-import { presentStatuses } from "@hearsay/serf";
 import type { Logger } from "../api/api.ts";
 import type { NodeError } from "../api/errors.ts";
 import type { QueryCall, Scope } from "../api/serf-api.ts";
@@ -28,8 +27,6 @@ import {
 const COUNTERS_EVERY_MS = 100;
 /** The same for the measures, which only metrics use: ms. */
 const MEASURE_EVERY_MS = 1000;
-/** Shortest time between two comparisons of all members: ms. They find changes without an event, such as a new incarnation. */
-const COMPARE_EVERY_MS = 30_000;
 /**
  * Shortest time between two batches for changed coordinates only: ms. Each probe changes this node's coordinate a little, which
  * is no reason to wake the main thread.
@@ -47,8 +44,8 @@ export class WorkerHost implements NodeListener {
   readonly #calls = new Map<number, AbortController>();
   /** Open queries, by the main thread's number. */
   readonly #queries = new Map<number, QueryCall>();
-  /** The last compared status, state and incarnation of each member. */
-  #reported = new Map<string, string>();
+  /** The version of the change log up to which the mirror has the changes. */
+  #version = 0;
   #node: LocalPort | undefined;
   /** The latest call of the seed function. Earlier ones have ended, or have taken too long. */
   #seeds = { id: 0, settle: (_result: readonly string[] | string) => {} };
@@ -58,7 +55,6 @@ export class WorkerHost implements NodeListener {
   #notifiedAt = -Infinity;
   #countedAt = -Infinity;
   #measuredAt = -Infinity;
-  #comparedAt = -Infinity;
 
   constructor(port: MessagePort, start: WorkerStart, features: readonly Feature[]) {
     this.#features = features;
@@ -97,10 +93,7 @@ export class WorkerHost implements NodeListener {
       this.#countedAt = now;
       this.#count();
     }
-    if (now - this.#comparedAt >= COMPARE_EVERY_MS) {
-      this.#comparedAt = now;
-      this.#compare();
-    }
+    this.#followMembers();
   }
 
   readonly #onMessage = (message: ToWorker): void => {
@@ -181,6 +174,7 @@ export class WorkerHost implements NodeListener {
       }
     }
     for (const name of node.names().sort()) this.#mirror.change(name);
+    this.#version = node.changes.version;
     this.#mirror.coordinate(settings.name);
     return node.port;
   }
@@ -222,14 +216,12 @@ export class WorkerHost implements NodeListener {
     this.#counters.set(packMeasures(this.#node!.measures(), initialMeasures(this.#features)), MEASURES);
   }
 
-  #compare(): void {
-    const before = this.#reported;
-    this.#reported = new Map();
-    for (const member of this.#node?.members(presentStatuses) ?? []) {
-      const line = `${member.status} ${member.state} ${member.incarnation}`;
-      if (before.get(member.name) !== line) this.onChanged(member.name);
-      this.#reported.set(member.name, line);
-    }
+  /** Finds the changes without an event, such as a new incarnation. The removal of a member always has an event. */
+  #followMembers(): void {
+    const node = this.#node;
+    if (!node || node.changes.version === this.#version) return;
+    for (const name of node.changes.since(this.#version) ?? node.names()) this.onChanged(name);
+    this.#version = node.changes.version;
   }
 
   /** Sends a batch after this turn of the event loop, so that the changes of several packets go together. */

@@ -147,9 +147,9 @@ test("a batch is applied before its events are reported, and the next one is req
   (port.member("a") as { status: string }).status = "wrong";
   (port.members()[1] as { status: string }).status = "wrong";
   expect([port.member("a")?.status, port.members().map(({ name }) => name)]).toEqual(["alive", ["me", "a"]]);
-  const version = port.membersVersion;
+  const version = port.changes.version;
   batch({ coordinates: [["a", undefined]] });
-  expect([port.membersVersion, port.coordinate("a"), port.joinProblem]).toEqual([version, undefined, undefined]);
+  expect([port.changes.version, port.coordinate("a"), port.joinProblem]).toEqual([version, undefined, undefined]);
   batch({ coordinates: [["a", coordinate]] });
   const counts = { id: "00000000000000aa", writer: "a", from: 0, to: 1 };
   const generations = [{ ...counts, tallies: [{ counter: "n", plus: 5, minus: 0, version: 1 }] }];
@@ -159,7 +159,7 @@ test("a batch is applied before its events are reported, and the next one is req
   batch({ forgotten: ["a"], evidence: [["a", []]] });
   // The counts of a forgotten member remain, without its name.
   expect([counters.value("n"), counters.contribution("a", "n")]).toEqual([5n, 0n]);
-  expect(port.membersVersion).not.toBe(version);
+  expect(port.changes.version).not.toBe(version);
   expect([port.member("a"), port.coordinate("a"), port.evidence("a")]).toEqual([undefined, undefined, []]);
 });
 

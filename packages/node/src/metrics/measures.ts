@@ -99,7 +99,7 @@ export interface PoolNumbers {
 export interface NodeNumbers<OfFeature = unknown> {
   readonly stats: NodeStats;
   readonly measures: NodeMeasures & OfFeature;
-  /** See `zoneCounts`. */
+  /** See `ZoneCounts`. */
   zones(): ByLabel;
 }
 

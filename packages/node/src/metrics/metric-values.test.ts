@@ -3,12 +3,12 @@
 import { expect, test } from "vitest";
 import type { Member } from "../api/api.ts";
 import { features } from "../testing/all-features.ts";
+import { zoneCounts } from "../testing/listed-members.ts";
 import { Histogram, histogramLimits } from "../time/histogram.ts";
 import { initialMeasures, measuresOf, type NodeMeasures, packMeasures, unpackMeasures } from "./measures.ts";
 import { nodeMetrics } from "./node-metrics.ts";
 import { rawMetrics } from "./raw-metrics.ts";
 import { metricsText } from "./text.ts";
-import { zoneCounts } from "./zone-counts.ts";
 
 /** A number for each name. Names of the same letters have different numbers. */
 const numberOf = (name: string) => [...name].reduce((sum, letter) => (sum * 31 + letter.charCodeAt(0)) % 99_991, 7);

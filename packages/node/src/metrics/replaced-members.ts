@@ -42,6 +42,8 @@ export class ReplacedMembers {
   readonly #vacancies: string[] = [];
   /** Joins that a leave can undo, oldest first. */
   #joins: Join[] = [];
+  /** The join of this node, until a leave undoes it. */
+  #ownJoin: Join | undefined;
   /** Time of the latest leave, except for scripts that came and went. */
   #leftAt = Number.NEGATIVE_INFINITY;
 
@@ -78,7 +80,7 @@ export class ReplacedMembers {
         break;
       case "member-reap":
         this.#alive.delete(event.member.name);
-        this.#joins = this.#joins.filter(({ name }) => name !== event.member.name);
+        this.#joins = this.#recentJoins().filter(({ name }) => name !== event.member.name);
         this.#forget(event.member.name);
     }
   }
@@ -89,6 +91,7 @@ export class ReplacedMembers {
     const hadVacancy = this.#forget(name);
     if (hadVacancy) return;
     const join = { name, at };
+    if (this.#node.isSelf(name)) this.#ownJoin = join;
     this.#recentJoins().push(join);
     this.#fill(join);
   }
@@ -101,15 +104,31 @@ export class ReplacedMembers {
     this.#vacancies.push(name);
     // A join soon after a leave is part of a deploy.
     const earliest = Math.max(this.#node.now() - DETECTION_MS, this.#leftAt + UNDO_MS);
-    // Members that start together are not each other's successors. This node does not know the age of the members that it has found.
-    const isLater = (join: Join) =>
-      this.#node.isSelf(join.name) ? this.#node.hasNeverAnswered(name) : join.at > joinedAt + TOGETHER_MS;
-    const early = this.#joins.find((join) => join.at > earliest && join.predecessor === undefined && isLater(join));
+    // Members that start together are not each other's successors.
+    const early = this.#ownJoinFor(name, earliest) ?? this.#freeJoinAfter(Math.max(earliest, joinedAt + TOGETHER_MS));
     if (early) this.#fill(early);
+  }
+
+  /** This node does not know the age of the members that it has found, so it succeeds only a member that has never answered. */
+  #ownJoinFor(failed: string, earliest: number): Join | undefined {
+    const join = this.#ownJoin;
+    const isFree = join !== undefined && join.at > earliest && join.predecessor === undefined;
+    return isFree && this.#node.hasNeverAnswered(failed) ? join : undefined;
+  }
+
+  /** The first join of another member after this time that has no predecessor. */
+  #freeJoinAfter(time: number): Join | undefined {
+    let first: Join | undefined;
+    for (let i = this.#joins.length - 1; i >= 0 && this.#joins[i]!.at > time; i--) {
+      const join = this.#joins[i]!;
+      if (join.predecessor === undefined && join !== this.#ownJoin) first = join;
+    }
+    return first;
   }
 
   #onLeave(name: string): void {
     const { name: newest, predecessor } = this.#recentJoins().pop() ?? {};
+    if (newest === this.#ownJoin?.name) this.#ownJoin = undefined;
     if (name !== newest) this.#leftAt = this.#node.now();
     const isReopened = predecessor !== undefined && this.#replaced.delete(predecessor);
     this.#vacancies.push(isReopened ? predecessor : name);

@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { zoneCounts } from "./zone-counts.ts";
+import { zoneCounts } from "../testing/listed-members.ts";
 
 const member = (zone?: string, status: "alive" | "failed" = "alive") => ({
   status,

@@ -1,17 +1,20 @@
 /** The owners of one cache as a caller sees them: their ring, the requests to them, and the versions of their tables. */
 
 import crypto from "node:crypto";
+import type { Member } from "@hearsay/node/api/api";
 import { readyAloneReason } from "@hearsay/node/engine/ready-alone";
-import { holdersOf } from "../../ring/node/inquiries.ts";
+import { MemberIndex } from "@hearsay/node/members/member-index";
+import { findSorted } from "@hearsay/node/members/sorted-lists";
+import { Selection } from "@hearsay/node/selection";
+import { holdingTerm } from "../../ring/node/holders.ts";
 import type { NodeRing, RingHost } from "../../ring/node/node-ring.ts";
-import { markOf, Stage } from "../../ring/protocol/drain-tag.ts";
 import { packMessage, type Result, readResults, type Send } from "./messages.ts";
 
 /** From this revision on, the version of a table rises with time. */
 const CLOCK_REVISION = 7;
 
-/** The owners' terms, by name. */
-export type Terms = ReadonlyMap<string, string>;
+/** The living members that have a term, sorted by name. Immutable. */
+export type Terms = readonly Member[];
 
 export class Owners {
   readonly ring: NodeRing;
@@ -19,11 +22,16 @@ export class Owners {
   readonly handler: string;
   readonly #host: RingHost;
   readonly #versions = new Map<string, number>();
-  #listed: { readonly version: number; readonly terms: Terms } | undefined;
+  readonly #holders: Selection<Member>;
+  /** Includes the terms of failed members. */
+  readonly #listedTerms: MemberIndex<Member, string>;
 
   constructor(host: RingHost, name: string) {
     this.#host = host;
     this.ring = host.namedRing(`cache ${name}`);
+    const termOf = (member: Member) => holdingTerm(member, this.ring.id);
+    this.#holders = new Selection<Member>(host.living, (member) => termOf(member) !== undefined);
+    this.#listedTerms = new MemberIndex(host.node, termOf, ["alive", "leaving", "failed"]);
     this.handler = `hearsay:cache:${this.ring.id}`;
     host.requests.binary.add(this.handler);
     this.ring.on("change", ({ removed }) => {
@@ -42,20 +50,20 @@ export class Owners {
     const { node } = this.#host;
     const isAlone = node.joinProblem !== undefined || node.reasons.some(({ code }) => code === readyAloneReason.code);
     if (isAlone || node.isSyncing) return false;
-    const listed = node.members(["alive", "leaving", "failed"]);
-    return listed.every(({ reservedTags }) => (markOf(reservedTags, this.ring.id)?.stage ?? Stage.out) === Stage.out);
+    this.#listedTerms.update();
+    return this.#listedTerms.values.size === 0;
   }
 
   get terms(): Terms {
-    const version = this.#host.node.membersVersion;
-    if (this.#listed?.version !== version) this.#listed = { version, terms: holdersOf(this.#host, this.ring.id).terms };
-    return this.#listed.terms;
+    this.#holders.update();
+    return this.#holders.members;
   }
 
   /** Whether an owner has begun, and another one has ended, since `before`. The new one may know nothing of the other's writes. */
   isSuccessor(owner: string, before: Terms): boolean {
-    const hasChanged = (name: string) => name !== this.#host.name && before.get(name) !== this.terms.get(name);
-    return hasChanged(owner) && [...before.keys()].some(hasChanged);
+    const termIn = (terms: Terms, name: string) => holdingTerm(findSorted(terms, name), this.ring.id);
+    const hasChanged = (name: string) => name !== this.#host.name && termIn(before, name) !== termIn(this.terms, name);
+    return hasChanged(owner) && before.some(({ name }) => hasChanged(name));
   }
 
   /** The version in an owner's latest reply, or 0. */

@@ -114,6 +114,7 @@ export class EndingCounters {
 
   get #knowsWatermark(): boolean {
     const peers = this.#peers;
+    if (peers.allSpeak(watermarkRevision)) return true;
     return peers.living(Capability.counters).every((name) => (peers.find(name)!.revision ?? 0) >= watermarkRevision);
   }
 

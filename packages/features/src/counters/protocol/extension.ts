@@ -92,6 +92,7 @@ export class Counters extends EndingCounters implements Extension {
   }
 
   get #earlierPeer(): string | undefined {
+    if (this.#revision >= historyRevision && this.#scope.peers.allSpeak(historyRevision)) return undefined;
     return this.#scope.peers.living(this.letter).find((name) => !this.#isCurrent(name));
   }
 

@@ -27,7 +27,8 @@ export class DetectorCalls implements Service {
 
   /** The members that have a phi. */
   phis(): (readonly [member: string, phi: number])[] {
-    return this.#host.machine.serf.members().flatMap(({ name }) => {
+    const names = this.#host.scope.find(PhiExtension)?.watch.names() ?? [];
+    return names.flatMap((name) => {
       const phi = this.phi(name);
       return phi === undefined ? [] : [[name, phi] as const];
     });

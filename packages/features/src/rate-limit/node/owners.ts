@@ -4,7 +4,7 @@
  */
 
 import type { NodeError } from "@hearsay/node/api/errors";
-import { isCandidate } from "@hearsay/node/member-selector";
+import { diffSorted } from "@hearsay/node/members/sorted-lists";
 import { Candidates } from "@hearsay/node/rendezvous";
 import { pause } from "@hearsay/node/time/pause";
 import type { TimeSource } from "@hearsay/node/time/scheduler";
@@ -46,7 +46,7 @@ export class Owners {
   /** The other members of the ring. */
   readonly #peers = new Map<string, Peer>();
   /** The members of the ring at the last `#follow`. */
-  #followed: readonly string[] | undefined;
+  #followed: readonly string[] = [];
   #owners = new Candidates([]);
   /** The owners, and the living members that were owners since the ring was last settled. */
   #holders = new Candidates([]);
@@ -108,7 +108,7 @@ export class Owners {
 
   leave(): void {
     this.#leaving.abort();
-    this.#update();
+    this.#update([this.host.name]);
   }
 
   /** Notes what a member has said about itself. @param hasStore false: it cannot be asked for counts either */
@@ -116,8 +116,8 @@ export class Owners {
     const peer = this.#peers.get(name);
     if (!peer || peer.isOwner === isOwner) return;
     peer.isOwner = isOwner;
-    this.#update();
-    if (!hasStore) this.#holders = new Candidates(this.#holders.names.filter((holder) => holder !== name));
+    this.#update([name]);
+    if (!hasStore) this.#holders = this.#holders.with([], [name]);
     void this.#probe(name, peer);
   }
 
@@ -203,33 +203,36 @@ export class Owners {
 
   #follow(): void {
     if (this.#followed === this.#ring.names) return;
+    const { added: entered, removed } = diffSorted(this.#followed, this.#ring.names);
     this.#followed = this.#ring.names;
-    const names = new Set(this.#followed);
     const wasOwner = this.#isOwner;
-    for (const name of this.#peers.keys()) if (!names.has(name)) this.#peers.delete(name);
-    const added = [...names].filter((name) => name !== this.host.name && !this.#peers.has(name));
+    for (const name of removed) this.#peers.delete(name);
+    const added = entered.filter((name) => name !== this.host.name);
     for (const name of added)
       this.#peers.set(name, { isOwner: undefined, isProbed: false, addedAt: this.time.now(), countedUpTo: 0 });
-    this.#update();
+    this.#update([...entered, ...removed]);
     // A probe also tells its receiver that this node is an owner.
     for (const name of this.#isOwner && !wasOwner ? this.#peers.keys() : added)
       void this.#probe(name, this.#peers.get(name)!, true);
   }
 
-  #update(): void {
-    const { name: own, node } = this.host;
-    const names = this.#ring.names.filter((name) =>
-      name === own ? !this.#leaving.signal.aborted : this.#peers.get(name)?.isOwner !== false,
+  #owns(name: string): boolean {
+    if (!this.#ring.has(name)) return false;
+    return name === this.host.name ? !this.#leaving.signal.aborted : this.#peers.get(name)?.isOwner !== false;
+  }
+
+  /** @param changed the members that may have become owners, or have ceased to be */
+  #update(changed: readonly string[]): void {
+    const before = this.#owners;
+    this.#owners = before.with(
+      changed.filter((name) => this.#owns(name)),
+      changed.filter((name) => !this.#owns(name)),
     );
-    const before = this.#owners.names;
-    if (names.length === before.length && names.every((name, i) => name === before[i])) return;
-    const former = (this.isSettled(this.time.now()) ? before : this.#holders.names).filter((name) => {
-      const member = node.member(name);
-      return member && isCandidate(member, {});
-    });
-    this.#owners = new Candidates(names);
-    this.#holders = new Candidates([...names, ...former]);
-    this.#isOwner = names.includes(own);
+    if (this.#owners === before) return;
+    const earlier = this.isSettled(this.time.now()) ? before : this.#holders;
+    const former = diffSorted(earlier.names, this.#owners.names).removed;
+    this.#holders = this.#owners.with(former.filter((name) => this.host.living.member(name)));
+    this.#isOwner = this.#owners.has(this.host.name);
     this.unsettle();
     this.#onChange();
   }

@@ -8,7 +8,8 @@ import { markOf, TERM_LENGTH } from "../protocol/drain-tag.ts";
 import { Absences } from "./absences.ts";
 import { type HandOverHost, type Holder, LIMIT_MS, type RingView } from "./hand-over-contract.ts";
 import { type Answer, accountRevision, type Question, type Standing } from "./hand-over-messages.ts";
-import { arbitersOf, holdersOf, Inquiry } from "./inquiries.ts";
+import { Holders } from "./holders.ts";
+import { Inquiry } from "./inquiries.ts";
 import { type Meeting, NOTICE_MS, type Outcome, Peer } from "./peer.ts";
 
 /** Most peers that are asked at once. */
@@ -53,7 +54,7 @@ interface Asker {
 }
 
 export class EarlierOwners {
-  holders: ReturnType<typeof holdersOf>;
+  readonly holders: Holders;
   readonly absences: Absences;
   readonly #host: HandOverHost;
   readonly #ring: RingView;
@@ -63,6 +64,10 @@ export class EarlierOwners {
   readonly #inquiries = new Map<Peer, Inquiry>();
   /** The terms whose keys this node may have taken without a release, by member. */
   readonly #failed = new Map<string, string>();
+  /** The members in `#failed` that the member list has lost, oldest first. */
+  readonly #reaped = new Set<string>();
+  /** The version of the member list at the last check of `#failed`. */
+  #version = -1;
   /** The members that had failed before this node's entry, as its peers report. They can return from the other side of a partition. */
   readonly #failedEarlier = new Set<string>();
   /** Until this node has settled: the peers on whose answers it serves keys, by name and term. */
@@ -83,7 +88,7 @@ export class EarlierOwners {
     this.#ring = ring;
     this.#asker = asker;
     this.absences = new Absences(host.name, host.node.scheduler.time);
-    this.holders = holdersOf(host, ring.id);
+    this.holders = new Holders(host.living, ring.id);
   }
 
   get isSettled(): boolean {
@@ -143,18 +148,32 @@ export class EarlierOwners {
 
   /** Follows the member list. Returns false if no peer is left that could report a take-over during this node's pause. */
   follow(): boolean {
-    const { node, name: own } = this.#host;
     const awaitsVerdict =
       this.#phase === "resuming" && [...this.#peers.values()].some(({ progress }) => progress.is === "unheard");
-    this.holders = holdersOf(this.#host, this.#ring.id);
+    const changes = this.holders.update().filter(({ name }) => name !== this.#host.name);
     this.#barriers = undefined;
-    const known = new Set(this.#peers.keys());
-    for (const peer of this.#peers.values()) if (this.holders.terms.get(peer.name) !== peer.term) this.#remove(peer);
-    for (const [name, term] of this.holders.terms)
-      if (name !== own && !this.#peers.has(name)) this.#add(name, term, known.has(name));
-    for (const [name, term] of this.#failed)
-      if (node.member(name) ? this.#termOf(name) !== term : this.#failed.size > MAX_FAILED) this.#failed.delete(name);
+    for (const { name, before } of changes) if (before !== undefined) this.#remove(this.#peers.get(name)!);
+    for (const { name, before, after } of changes)
+      if (after !== undefined) this.#add(name, after, before !== undefined);
+    this.#forgetFailed();
     return !awaitsVerdict || this.#peers.size > 0;
+  }
+
+  /** Forgets the failed terms of members that have another term now, and beyond `MAX_FAILED` the terms of reaped members. */
+  #forgetFailed(): void {
+    const { node } = this.#host;
+    for (const name of node.changes.since(this.#version) ?? this.#failed.keys()) {
+      if (!this.#failed.has(name)) continue;
+      this.#reaped.delete(name);
+      if (!node.member(name)) this.#reaped.add(name);
+      else if (this.#termOf(name) !== this.#failed.get(name)) this.#failed.delete(name);
+    }
+    this.#version = node.changes.version;
+    for (const name of this.#reaped) {
+      if (this.#failed.size <= MAX_FAILED) break;
+      this.#reaped.delete(name);
+      this.#failed.delete(name);
+    }
   }
 
   #remove(peer: Peer): void {
@@ -245,7 +264,7 @@ export class EarlierOwners {
 
   verdictOn(name: string): Pick<Standing, "failed" | "late" | "account"> {
     const peer = this.#peers.get(name);
-    const listed = [...this.#failed].filter(([member]) => member === name || this.#host.node.member(member));
+    const listed = [...this.#failed].filter(([member]) => member === name || !this.#reaped.has(member));
     const failed = listed.map(([member, term]) => member + term).concat(this.#lostAs);
     const isAccountable = this.#asker.holder.onOutdated && failed.length > 0;
     const isRead = isAccountable && this.#ring.revisionOf(name) >= accountRevision;
@@ -278,15 +297,20 @@ export class EarlierOwners {
   }
 
   #findBarriers(): Barriers {
-    const peers = [...this.#peers.values()];
-    const namesOf = (wanted: (peer: Peer) => boolean) => peers.filter(wanted).map(({ name }) => name);
-    const exiting = namesOf(({ name, outcome }) => outcome !== "out" && !this.#ring.has(name));
-    const below = namesOf(({ outcome }) => outcome === undefined || outcome === "settled");
-    const limits = peers.flatMap(({ progress }) => (progress.is === "unheard" ? progress.until : []));
-    const ends = peers.flatMap(({ confirmation }) => (confirmation.is === "provisional" ? confirmation.until : []));
+    const exiting: string[] = [];
+    const below: string[] = [];
+    let unheardUntil: number | undefined;
+    let confirmedUntil: number | undefined;
+    for (const { name, outcome, progress, confirmation } of this.#peers.values()) {
+      if (outcome !== "out" && !this.#ring.has(name)) exiting.push(name);
+      if (outcome === undefined || outcome === "settled") below.push(name);
+      if (progress.is === "unheard") unheardUntil = Math.max(unheardUntil ?? progress.until, progress.until);
+      if (confirmation.is === "provisional")
+        confirmedUntil = Math.min(confirmedUntil ?? confirmation.until, confirmation.until);
+    }
     return {
-      unheardUntil: limits.length > 0 ? Math.max(...limits) : undefined,
-      confirmedUntil: ends.length > 0 ? Math.min(...ends) : undefined,
+      unheardUntil,
+      confirmedUntil,
       exiting: exiting.length > 0 ? new Candidates([this.#host.name, ...exiting]) : undefined,
       below: this.isSettled ? undefined : new Candidates(below),
     };
@@ -320,9 +344,9 @@ export class EarlierOwners {
 
   /** Empty if a majority has answered. */
   #openArbiters(): Peer[] {
-    this.#arbiters = arbitersOf(this.#host, this.#ring.id).map(
-      (name) => this.#arbiters.find((one) => one.name === name) ?? new Peer(name, undefined, "early"),
-    );
+    this.#arbiters = this.#host
+      .arbitersOf(this.#ring.id)
+      .map((name) => this.#arbiters.find((one) => one.name === name) ?? new Peer(name, undefined, "early"));
     const open = this.#arbiters.filter(({ name, outcome }) => !outcome && name !== this.#host.name);
     return 2 * open.length < this.#arbiters.length ? [] : open;
   }
@@ -347,7 +371,7 @@ export class EarlierOwners {
       this.absences.onEnd(name, term, false);
     }
     // A partition causes suspicions. Without one the peer's program hangs, which can last for ever.
-    if (this.#host.members().every(({ state }) => state === "alive")) peer.confirm("lasting", this.#now());
+    if (this.#host.living.members().every(({ state }) => state === "alive")) peer.confirm("lasting", this.#now());
     this.#conclude(peer, this.#ring.has(name) ? (peer.outcome ?? "yielded") : "out");
   }
 

@@ -129,8 +129,8 @@ export const ringFeature: Feature<Service & RingCalls, RingCalls> = {
     );
     return {
       members: { ring: (tags = {}) => ringOf(tags, true) },
-      onMemberChange(name) {
-        for (const ring of rings.values()) ring.onMemberChange(name);
+      onMemberChange() {
+        for (const ring of rings.values()) ring.refresh();
         handOvers.reviewSoon();
       },
       metrics: () => host.metrics.flatMap((read) => read()),

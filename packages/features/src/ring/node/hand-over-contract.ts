@@ -3,6 +3,8 @@
 import type { Member } from "@hearsay/node/api/api";
 import type { ApiHost } from "@hearsay/node/feature";
 import type { WarningCode } from "@hearsay/node/log/process-warning";
+import type { LivingMembers } from "@hearsay/node/members/living-members";
+import type { Candidates } from "@hearsay/node/rendezvous";
 import type { NodeRequests } from "../../requests/node/node-requests.ts";
 import type { Changes } from "./hand-over-messages.ts";
 import type { Ring, RingRelease } from "./ring-api.ts";
@@ -49,6 +51,7 @@ export interface RingView extends Ring {
   /** Names the ring in messages. */
   readonly label: string;
   readonly names: readonly string[];
+  readonly candidates: Candidates;
   refresh(): void;
   revisionOf(member: string): number;
   has(member: string): boolean;
@@ -61,7 +64,9 @@ export interface HandOverHost extends Pick<ApiHost, "node" | "settings" | "stop"
   /** Fires when the node has stopped. */
   readonly ended: AbortSignal;
   /** The members that are alive or suspect. All rings share the objects. */
-  members(): readonly Member[];
+  readonly living: LivingMembers<Member>;
+  /** The three members of the pool that rank first for a text, among the members that answer questions. */
+  arbitersOf(text: string): string[];
   /**
    * Replaces an entry of the reserved tag. Undefined is no entry.
    * @throws NodeError TAGS_TOO_LARGE, at once

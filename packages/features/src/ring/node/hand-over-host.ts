@@ -1,19 +1,23 @@
 /** Adapts a node to the needs of rings and their hand-overs. */
 
-import { drainTag, fits } from "@hearsay/mesh/capabilities";
+import { drainTag, fits, revisionOf } from "@hearsay/mesh/capabilities";
 import type { Member } from "@hearsay/node/api/api";
 import { NodeError } from "@hearsay/node/api/errors";
 import type { ApiHost } from "@hearsay/node/feature";
-import { isCandidate } from "@hearsay/node/member-selector";
-import { presentStatuses } from "@hearsay/serf";
+import { LivingMembers } from "@hearsay/node/members/living-members";
+import { Selection } from "@hearsay/node/selection";
 import { requestsOf } from "../../requests/node/feature.ts";
 import type { HandOverHost } from "./hand-over-contract.ts";
+import { handOverRevision } from "./hand-over-messages.ts";
 
 export const noTagSpace = () =>
   new NodeError(
     "TAGS_TOO_LARGE",
     "the tags leave no space to announce a drain, a listener or a name; shorten them by 20 bytes",
   );
+
+const canArbitrate = ({ status, reservedTags }: Member) =>
+  status === "alive" && revisionOf(reservedTags) >= handOverRevision;
 
 export interface RingCalls {
   setDrainTag(value: string): Promise<void>;
@@ -29,18 +33,18 @@ export function handOverHostOf(
 ): HandOverHost {
   const { node, logger } = api;
   const { name } = api.settings;
-  let listed: { readonly version: number; readonly members: readonly Member[] } | undefined;
+  const living = new LivingMembers<Member>(node);
+  const arbiters = new Selection(living, canArbitrate);
   let entries = firstEntries;
   return {
     ...api,
     name,
     ended,
     requests: requestsOf(api),
-    members() {
-      const version = node.membersVersion;
-      if (listed?.version !== version)
-        listed = { version, members: node.members(presentStatuses).filter((one) => isCandidate(one, {})) };
-      return listed.members;
+    living,
+    arbitersOf(text) {
+      arbiters.update();
+      return arbiters.candidates.rank(text, 3);
     },
     announce(before, after) {
       if (ended.aborted) return Promise.resolve();

@@ -1,6 +1,7 @@
 /** This node's part in the hand-overs of one ring: its terms, and the gate at which work for a key waits until the node holds the key. */
 
 import { onAbort } from "@hearsay/node/api/on-abort";
+import { diffSorted } from "@hearsay/node/members/sorted-lists";
 import { markText, Stage } from "../protocol/drain-tag.ts";
 import { EarlierOwners } from "./earlier-owners.ts";
 import type { HandOverHost, Holder, RingView } from "./hand-over-contract.ts";
@@ -215,7 +216,7 @@ export class KeyHandOver {
     const own = this.#standing(from);
     if (isPassing(own.state) && this.#host.node.member(from)) this.#told.set(from, own.state);
     else this.#told.delete(from);
-    return { standing: own, ...this.#earlier.holders };
+    return { standing: own, holders: this.#earlier.holders };
   }
 
   /**
@@ -250,7 +251,7 @@ export class KeyHandOver {
 
   get #needsAnswers(): boolean {
     if (this.#stage !== Stage.owning) return false;
-    if (this.#hasServed || this.holder.movesData || this.#host.members().length <= EAGER_MEMBERS) return true;
+    if (this.#hasServed || this.holder.movesData || this.#host.living.size <= EAGER_MEMBERS) return true;
     return this.#wanted !== undefined && this.ring.ownerOf(this.#wanted) === this.#host.name;
   }
 
@@ -274,11 +275,10 @@ export class KeyHandOver {
     this.ring.refresh();
     const entry = this.#entry;
     if (entry !== "joined") this.#entry = this.#nextEntry();
-    if (node.membersVersion === this.#version && entry === this.#entry) return;
-    this.#version = node.membersVersion;
-    const known = new Set([name, ...this.#names]);
+    if (node.changes.version === this.#version && entry === this.#entry) return;
+    this.#version = node.changes.version;
+    const entered = diffSorted(this.#names, this.ring.names).added.filter((one) => one !== name);
     this.#names = this.ring.names;
-    const entered = this.#names.filter((one) => !known.has(one));
     if (entry !== "joined" && !this.#earlier.isInDoubt) this.#earlier.begin("entering");
     this.#followIncarnation();
     const isConfirmable = this.#earlier.follow();

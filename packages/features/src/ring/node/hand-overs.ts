@@ -7,7 +7,7 @@ import { TERM_LENGTH } from "../protocol/drain-tag.ts";
 import { KeyHandOver, type Supervisor } from "./hand-over.ts";
 import type { HandOverHost, Holder, RingView } from "./hand-over-contract.ts";
 import { type Answer, checkQuestion, handOverHandler, type Question } from "./hand-over-messages.ts";
-import { holdersOf } from "./inquiries.ts";
+import { Holders } from "./holders.ts";
 
 /** Time until the next review in calm, and after a change: ms. A review visits all members, so a large pool waits longer. */
 const CALM_MS = 250;
@@ -108,7 +108,7 @@ export class KeyHandOvers implements Supervisor {
     this.checkPause();
     this.#lateness.noteWakeUp(now - this.#dueAt, now);
     this.#dueAt = Number.POSITIVE_INFINITY;
-    this.#soonMs = Math.floor(SOON_MS + SOON_MS_PER_MEMBER * this.#host.members().length);
+    this.#soonMs = Math.floor(SOON_MS + SOON_MS_PER_MEMBER * this.#host.living.size);
     this.#reviewWithin(CALM_MS);
     for (const handOver of this.#open.values()) handOver.review();
   }
@@ -116,12 +116,13 @@ export class KeyHandOvers implements Supervisor {
   #answer(question: Question): Answer {
     const { ring, from } = question;
     const own = this.#open.get(ring)?.onQuestion(question);
-    const { terms, digest } = own ?? holdersOf(this.#host, ring);
+    const holders = own?.holders ?? new Holders(this.#host.living, ring);
+    if (!own) holders.update();
     const asker = this.#host.node.member(from);
     return {
-      isSeen: terms.get(from) === question.standing.term && asker?.state === "alive",
+      isSeen: holders.terms.get(from) === question.standing.term && asker?.state === "alive",
       incarnation: asker?.incarnation ?? 0,
-      holders: digest() === question.digest ? [] : [...terms],
+      holders: holders.digest() === question.digest ? [] : [...holders.terms],
       standing: own?.standing,
     };
   }

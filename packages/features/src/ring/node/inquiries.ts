@@ -1,17 +1,13 @@
 /** Sends the questions of a hand-over, and repeats them. After a failure a third member relays them, which gets around a cut pair. */
 
-import crypto from "node:crypto";
 import { revisionOf } from "@hearsay/mesh/capabilities";
 import { onAbort } from "@hearsay/node/api/on-abort";
-import { Candidates } from "@hearsay/node/rendezvous";
 import { pause } from "@hearsay/node/time/pause";
-import { markOf, Stage } from "../protocol/drain-tag.ts";
 import { type HandOverHost, LIMIT_MS } from "./hand-over-contract.ts";
 import {
   type Answer,
   checkAnswer,
   handOverHandler,
-  handOverRevision,
   isPassing,
   noticeRevision,
   type Question,
@@ -27,29 +23,6 @@ const LONGEST_PAUSE_MS = 500;
 const GOSSIP_MS = 1000;
 /** The limit for a member that answers, but whose member list differs. It allows for two push/pulls: ms. */
 const DISAGREEMENT_MS = 60_000;
-
-/** The living members that may hold keys of a ring, with their terms, and a hash of both. */
-export function holdersOf(host: HandOverHost, ring: string) {
-  const terms = new Map<string, string>();
-  for (const { name, reservedTags } of host.members()) {
-    const mark = markOf(reservedTags, ring);
-    if (mark && mark.stage !== Stage.out) terms.set(name, mark.term);
-  }
-  let digest: string | undefined;
-  const text = () =>
-    Array.from(terms, ([name, term]) => name + term)
-      .sort()
-      .join();
-  return { terms, digest: () => (digest ??= crypto.hash("sha256", text(), "base64url").slice(0, 12)) };
-}
-
-/** The three members of the pool that rank first for a text, among those that answer questions. */
-export function arbitersOf(host: HandOverHost, text: string): string[] {
-  const able = host
-    .members()
-    .filter((one) => one.status === "alive" && revisionOf(one.reservedTags) >= handOverRevision);
-  return new Candidates(able.map(({ name }) => name)).rank(text, 3);
-}
 
 /** Resolves to undefined after any failure. */
 export function ask(host: HandOverHost, question: Question, timeoutMs: number, via = question.to) {
@@ -103,7 +76,7 @@ export class Inquiry {
       this.answer = answer;
       if (answer) this.#inquirer.onAnswer(answer);
       else if (++failures % 2 === 0) relay = undefined;
-      else relay = arbitersOf(this.#host, `${from} ${failures}`).find((name) => name !== from && name !== to);
+      else relay = this.#host.arbitersOf(`${from} ${failures}`).find((name) => name !== from && name !== to);
       const isBehind = answer && !ended.aborted && (answer.incarnation ?? 0) < node.member(from)!.incarnation;
       if (isBehind && time.now() > beganAt + GOSSIP_MS) this.#host.announceTo(to);
       if (answer?.standing?.state === "releasing") agreedAt = time.now();

@@ -6,12 +6,13 @@ import type { Member } from "@hearsay/node/api/api";
 import { abortable, NodeError, optionError, show, throwIfAborted } from "@hearsay/node/api/errors";
 import type { MetricFamily } from "@hearsay/node/api/metric-api";
 import { isCandidate } from "@hearsay/node/member-selector";
+import { findSorted } from "@hearsay/node/members/sorted-lists";
 import { checkOwnedKey, checkOwnerCount } from "@hearsay/node/options/call-checks";
-import { Candidates } from "@hearsay/node/rendezvous";
+import type { Candidates } from "@hearsay/node/rendezvous";
 import { SafeEmitter } from "@hearsay/node/safe-emitter";
+import { Selection } from "@hearsay/node/selection";
 import { pause, within } from "@hearsay/node/time/pause";
 import { keyOfCopies, VERSION } from "@hearsay/node/version";
-import { presentStatuses } from "@hearsay/serf";
 import { requestOptions } from "../../requests/node/node-requests.ts";
 import type { RequestOptions } from "../../requests/node/request-api.ts";
 import { checkHandlerName, encodeLimited, failureOf } from "../../requests/node/request-errors.ts";
@@ -51,15 +52,20 @@ export interface RingHost extends HandOverHost {
   joinWait(): AbortSignal | undefined;
 }
 
+function ownerAmong(members: readonly Member[], candidates: Candidates): (key: string) => Member | undefined {
+  return (key) => {
+    const [name] = candidates.rank(checkOwnedKey(key), 1);
+    return name === undefined ? undefined : { ...findSorted(members, name)! };
+  };
+}
+
 export class NodeRing extends SafeEmitter<RingEventMap> implements RingView {
   /** The same on all members. */
   readonly id: string;
   readonly name: string | undefined;
   readonly #host: RingHost;
   readonly #tags: Tags;
-  #version = Number.NaN;
-  #members = new Map<string, Member>();
-  #candidates = new Candidates([]);
+  readonly #selection: Selection<Member>;
 
   constructor(host: RingHost, id: string, tags: Tags, name?: string) {
     super();
@@ -68,6 +74,7 @@ export class NodeRing extends SafeEmitter<RingEventMap> implements RingView {
     Object.defineProperty(this, hostKey, { value: host });
     this.id = id;
     this.#tags = tags;
+    this.#selection = new Selection<Member>(host.living, (member) => this.#includes(member));
     this.refresh();
   }
 
@@ -83,26 +90,9 @@ export class NodeRing extends SafeEmitter<RingEventMap> implements RingView {
 
   /** Follows the member list, and emits `change`. Every read calls it, so no read is ahead of the event. */
   refresh(): void {
-    const { node } = this.#host;
-    if (node.membersVersion === this.#version) return;
-    this.#version = node.membersVersion;
-    const [before, candidates] = [this.#members, this.#candidates];
-    const members = this.#host.members().filter((one) => this.#includes(one));
-    this.#members = new Map(members.map((one) => [one.name, one]));
-    const added = [...this.#members.keys()].filter((name) => !before.has(name)).sort();
-    const removed = candidates.names.filter((name) => !this.#members.has(name));
-    if (added.length + removed.length === 0) return;
-    this.#candidates = new Candidates(this.#members.keys());
-    const previousOwner = (key: string) => before.get(candidates.rank(checkOwnedKey(key), 1)[0]!);
-    this.emit("change", { added, removed, previousOwner });
-  }
-
-  /** Copies the member list only if this member enters or leaves the ring. Most changes, such as a process id, do neither. */
-  onMemberChange(name: string): void {
-    const member = this.#host.node.member(name);
-    const isIncluded = member !== undefined && this.#includes(member);
-    if (isIncluded !== this.#members.has(name)) this.refresh();
-    else if (isIncluded) this.#members.set(name, member);
+    const { members, candidates } = this.#selection;
+    const difference = this.#selection.update();
+    if (difference) this.emit("change", { ...difference, previousOwner: ownerAmong(members, candidates) });
   }
 
   #includes(member: Member): boolean {
@@ -117,12 +107,12 @@ export class NodeRing extends SafeEmitter<RingEventMap> implements RingView {
 
   /** As of the last `refresh`. */
   has(member: string): boolean {
-    return this.#members.has(member);
+    return this.#selection.get(member) !== undefined;
   }
 
   ownerOf(key: string): string | undefined {
     this.refresh();
-    return this.#candidates.rank(key, 1)[0];
+    return this.candidates.rank(key, 1)[0];
   }
 
   onRelease(listener: (release: RingRelease) => unknown): void {
@@ -134,21 +124,26 @@ export class NodeRing extends SafeEmitter<RingEventMap> implements RingView {
     return this.owners(key, 1)[0];
   }
 
+  /** As of the last `refresh`. */
+  get candidates(): Candidates {
+    return this.#selection.candidates;
+  }
+
   /** The names of the members at the last `refresh`, sorted. */
   get names(): readonly string[] {
-    return this.#candidates.names;
+    return this.candidates.names;
   }
 
   /** The revision of a member's protocol. For a member of the ring this is cheap enough for each request. */
   revisionOf(name: string): number {
     this.refresh();
-    return revisionOf((this.#members.get(name) ?? this.#host.node.member(name))?.reservedTags ?? {});
+    return revisionOf((this.#selection.get(name) ?? this.#host.node.member(name))?.reservedTags ?? {});
   }
 
   owners(key: string, count: number): Member[] {
     this.refresh();
-    const names = this.#candidates.rank(checkOwnedKey(key), checkOwnerCount(count));
-    return names.map((name) => ({ ...this.#members.get(name)! }));
+    const names = this.candidates.rank(checkOwnedKey(key), checkOwnerCount(count));
+    return names.map((name) => ({ ...this.#selection.get(name)! }));
   }
 
   request<R>(key: string, name: string, value?: unknown, options?: RequestOptions): Promise<R> {
@@ -203,7 +198,7 @@ export class NodeRing extends SafeEmitter<RingEventMap> implements RingView {
         else await attempts.wait(new NodeError("TIMED_OUT", text));
       }
     };
-    for (let waiting: Member[]; (waiting = node.members(presentStatuses).filter(mustConfirm)).length > 0; )
+    for (let waiting: Member[]; (waiting = this.#host.living.members().filter(mustConfirm)).length > 0; )
       await Promise.all(waiting.slice(0, DRAIN_WIDTH).map(confirm));
     if (released) await attempts.awaitRelease(released);
   }

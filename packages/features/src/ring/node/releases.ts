@@ -3,7 +3,7 @@
 import { withoutContext } from "@hearsay/node/api/async-context";
 import { closedError, NodeError } from "@hearsay/node/api/errors";
 import { onAbort } from "@hearsay/node/api/on-abort";
-import { Candidates } from "@hearsay/node/rendezvous";
+import type { Candidates } from "@hearsay/node/rendezvous";
 import { pause } from "@hearsay/node/time/pause";
 import { isThenable } from "../../requests/node/node-requests.ts";
 import { describeThrown } from "../../requests/node/request-errors.ts";
@@ -78,7 +78,7 @@ export class Releases {
         : (this.#holder.patienceMs?.[cause] ?? LIMIT_MS);
     this.#next = {
       gainers,
-      rivals: keepsSome ? new Candidates([name, ...gainers, ...this.#ring.names]) : undefined,
+      rivals: keepsSome ? this.#ring.candidates.with([name, ...gainers]) : undefined,
       isLost: cause === "lost" || before?.isLost === true,
       dueAt: Math.min(node.scheduler.time.now() + patienceMs, before?.dueAt ?? Number.POSITIVE_INFINITY),
     };

@@ -4,11 +4,10 @@ import { revisionOf } from "@hearsay/mesh/capabilities";
 import type { HealthReason, Member } from "@hearsay/node/api/api";
 import { NodeError } from "@hearsay/node/api/errors";
 import type { ApiHost, Feature } from "@hearsay/node/feature";
-import { isCandidate } from "@hearsay/node/member-selector";
+import { LivingMembers } from "@hearsay/node/members/living-members";
 import { readMetrics } from "@hearsay/node/metrics/metric-table";
 import { Candidates } from "@hearsay/node/rendezvous";
 import { keyOfCopies } from "@hearsay/node/version";
-import { presentStatuses } from "@hearsay/serf";
 import { requestsOf } from "../../requests/node/feature.ts";
 import { ringFeature } from "../../ring/node/feature.ts";
 import { markOf, Stage } from "../../ring/protocol/drain-tag.ts";
@@ -37,10 +36,12 @@ export const jobTableOf = ({ node }: Pick<ApiHost, "node">): JobTable => Reflect
 export class JobTable {
   readonly registered = new Set<JobNumbers & { reasons(): HealthReason[] }>();
   readonly #host: ApiHost;
+  readonly #living: LivingMembers<Member>;
   readonly #statuses = new Map<string, Status>();
 
   constructor(host: ApiHost) {
     this.#host = host;
+    this.#living = new LivingMembers<Member>(host.node);
   }
 
   /** Merges the known status, the shared key and `news`, and keeps the result. */
@@ -60,7 +61,7 @@ export class JobTable {
     const { node, port } = this.#host;
     const stored = [...(port(stateFeature)?.sharedEntries() ?? [])].filter(({ key }) => key.startsWith(statusPrefix));
     if (stored.length === 0) return undefined;
-    const members = node.members(presentStatuses).filter((one) => isCandidate(one, {}));
+    const members = this.#living.members();
     return stored.flatMap(({ key, value, writer }) => {
       const name = key.slice(statusPrefix.length);
       const { ring, nextTick, stuckAt } = Object(decodeValue(value));

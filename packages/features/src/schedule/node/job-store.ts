@@ -93,7 +93,7 @@ export class JobStore {
   /** The witnesses are the next owners of the job, and then other members. */
   #exchange(): Promise<Status>[] {
     const [host, name] = [this.#host, this.#name];
-    const able = host.members().filter(reportsStatus);
+    const able = host.living.members().filter(reportsStatus);
     const peers = able.map((one) => one.name).filter((peer) => peer !== host.name);
     const groups = [peers.filter((peer) => this.#ring.has(peer)), peers.filter((peer) => !this.#ring.has(peer))];
     const witnesses = groups.flatMap((group) => new Candidates(group).rank(name, WITNESSES)).slice(0, WITNESSES);

@@ -148,7 +148,7 @@ class Job {
       // A take-over without a pause is a partition. Later runs count all the same, since a job may saturate its network.
       const isCutOff = !this.#hasPaused && running.attempts.begun <= MAX_ATTEMPTS;
       if (reason === "moved" || isCutOff) this.#store.withdraw(running.attempts);
-    } else if (reason === "moved" && this.#isCurrent && this.#host.members().length > 1) {
+    } else if (reason === "moved" && this.#isCurrent && this.#host.living.size > 1) {
       // The next owner may start only after this process has ended.
       const record = this.#recordForPeers();
       if (record !== undefined) this.#store.saveRecord(record);
@@ -217,7 +217,7 @@ class Job {
   /** A restarted seed lacks the pool's record and attempts, so it waits, unless a tick has become due since its start. */
   #waitForPoolMs(now: number): number {
     const { settings, node } = this.#host;
-    const isLoneSeed = settings.seeds.length > 0 && node.joinProblem === undefined && this.#host.members().length === 1;
+    const isLoneSeed = settings.seeds.length > 0 && node.joinProblem === undefined && this.#host.living.size === 1;
     this.#foundBy ??= this.#time.now() + (isLoneSeed ? REUNION_MS : 0);
     const leftMs = this.#foundBy - this.#time.now();
     return leftMs > 0 ? Math.min(leftMs, this.#peek(this.#registeredAt) - now) : 0;

@@ -280,7 +280,7 @@ test("malformed frames and items do not stop a server", async () => {
   const switchboard = (other as unknown as Record<symbol, () => Switchboard>)[switchboardMethod]!();
   const nothing = () => {};
   const events = { onUp: nothing, onGone: nothing, onHeard: nothing, onItem: nothing };
-  const host = { ownName: "other", report: nothing, onMembers: nothing, onNodeEnd: nothing };
+  const host = { ownName: "other", report: nothing, onMember: nothing, onNodeEnd: nothing };
   const abilities = { routesByRooms: true, recovers: true };
   const peers = new Peers(switchboard, "default", abilities, events, host);
   await pool.advance("1s");

@@ -1,6 +1,5 @@
 /** The parts that the namespaces of one Socket.IO server share: the exchange with other servers, and the sessions. */
 
-import type { Member } from "@hearsay/node/api/api";
 import { leftError, NodeError } from "@hearsay/node/api/errors";
 import { awaitsJoin, JOIN_WAIT_MS } from "@hearsay/node/join-wait";
 import { warnOnce } from "@hearsay/node/log/process-warning";
@@ -12,7 +11,7 @@ import type { Switchboard } from "./feature.ts";
 import { type Call, CallType, type Delivery, type Report, type Request } from "./messages.ts";
 import { ServerCounts } from "./metrics.ts";
 import { OldServers, type ServerNode } from "./old-servers.ts";
-import { type Peer, SILENCE_MS } from "./peers.ts";
+import { type Listing, type Peer, SILENCE_MS } from "./peers.ts";
 import type { Asking } from "./question.ts";
 import { SessionMoves } from "./session-moves.ts";
 import { type LoggedEvent, Sessions, type Socket } from "./sessions.ts";
@@ -230,8 +229,8 @@ export class Hub implements ExchangeHost, StopPart {
     return this.#moves?.onRequest(peer, request) ?? false;
   }
 
-  onMembers(members: readonly Member[]): void {
-    this.#oldServers.onMembers(members);
+  onMember(name: string, listing: Listing | undefined): void {
+    this.#oldServers.onMember(name, listing);
   }
 
   onNodeEnd(): void {

@@ -3,9 +3,8 @@
  * one channel, and answers travel as requests.
  */
 
-import { revisionOf } from "@hearsay/mesh/capabilities";
 import { connectionRevision } from "@hearsay/mesh/connections/contract";
-import type { BaseNode, Member } from "@hearsay/node/api/api";
+import type { BaseNode } from "@hearsay/node/api/api";
 import { withoutContext } from "@hearsay/node/api/async-context";
 import { NodeError } from "@hearsay/node/api/errors";
 import { awaitsJoin } from "@hearsay/node/join-wait";
@@ -26,6 +25,7 @@ import {
   type Reply,
   type Report,
 } from "./messages.ts";
+import type { Listing } from "./peers.ts";
 import { type Question, TIMEOUT_MS } from "./question.ts";
 
 /** Most bytes of the messages that no other server has yet. */
@@ -81,7 +81,9 @@ export class OldServers {
   /** By member: the id of its first question that was published after this server began. */
   readonly #firstIds = new Map<string, number>();
   /** The members of 0.3.0 that have not left, and the time until which the channel is used for them. */
-  #members = new Set<string>();
+  readonly #members = new Set<string>();
+  /** The `#members` that have not failed. */
+  readonly #living = new Set<string>();
   #usedUntil = Number.NEGATIVE_INFINITY;
   #backlogBytes = 0;
 
@@ -113,13 +115,14 @@ export class OldServers {
     if (this.#members.size > 0) await this.#subscription.ready;
   }
 
-  onMembers(members: readonly Member[]): void {
-    const old = members.filter(({ status, reservedTags }) => {
-      const revision = revisionOf(reservedTags);
-      return status !== "left" && revision >= connectionRevision && revision < linkRevision;
-    });
-    const isOneAlive = old.some(({ status }) => status !== "failed");
-    this.#members = new Set(old.map(({ name }) => name));
+  onMember(name: string, listing: Listing | undefined): void {
+    this.#members.delete(name);
+    this.#living.delete(name);
+    if (listing && listing.revision >= connectionRevision && listing.revision < linkRevision) {
+      this.#members.add(name);
+      if (!listing.hasFailed) this.#living.add(name);
+    }
+    const isOneAlive = this.#living.size > 0;
     this.#usedUntil = isOneAlive ? Number.POSITIVE_INFINITY : Math.min(this.#usedUntil, this.#host.now() + KEEP_MS);
   }
 

@@ -3,6 +3,7 @@
 import { randomBytes } from "node:crypto";
 import { revisionOf } from "@hearsay/mesh/capabilities";
 import type { Member } from "@hearsay/node/api/api";
+import { MemberIndex } from "@hearsay/node/members/member-index";
 import type { Stop } from "@hearsay/node/stop";
 import { MAX_DELAY_MS, type TimeSource } from "@hearsay/node/time/scheduler";
 import type { TurnBudget } from "@hearsay/node/time/turn-budget";
@@ -36,11 +37,24 @@ const RETRY_MS = 1000;
 /** For this long after its first refusal, a member may still be starting its server: ms. */
 const STARTING_MS = 60_000;
 
+/** The facts about a member that decide on its link. */
+export interface Listing {
+  readonly revision: number;
+  readonly hasFailed: boolean;
+  readonly refusesConnections: boolean;
+}
+
+const listingOf = ({ status, cause, reservedTags }: Member): Listing => ({
+  revision: revisionOf(reservedTags),
+  hasFailed: status === "failed",
+  refusesConnections: cause === "connection refused",
+});
+
 export interface PeerHost {
   readonly ownName: string;
   readonly report: Report;
-  /** The member list has changed. It lacks this node. */
-  onMembers(members: readonly Member[]): void;
+  /** Another member has changed. Undefined: it has left, or is no longer listed. */
+  onMember(name: string, listing: Listing | undefined): void;
   onNodeEnd(): void;
 }
 
@@ -183,7 +197,9 @@ export class Peers implements FrameListener, LinkHost {
   readonly #unflushed = new Set<Link>();
   /** The checks of the open calls of `until`. */
   readonly #waits = new Set<() => void>();
-  #membersVersion = -1;
+  readonly #members: MemberIndex<Member, Listing>;
+  /** The peers whose status may contradict the member list. The next change of the list corrects them. */
+  readonly #unchecked = new Set<string>();
   #lastRequest = 0;
   #isClosed = false;
 
@@ -197,6 +213,8 @@ export class Peers implements FrameListener, LinkHost {
     this.stop = switchboard.stop;
     this.startedAt = this.now();
     this.#host = host;
+    const ofOthers = (member: Member) => (member.name === host.ownName ? undefined : listingOf(member));
+    this.#members = new MemberIndex(switchboard.node, ofOthers, ["alive", "leaving", "failed"]);
   }
 
   open(): void {
@@ -316,11 +334,13 @@ export class Peers implements FrameListener, LinkHost {
   /** Opens the links that are down. Called at intervals. */
   greetAgain(): void {
     const now = this.now();
-    for (const peer of this.all.values()) {
-      if (peer.status !== "alive" || peer.link.isActive || now < peer.greetAt) continue;
-      peer.greetAt = now + RETRY_MS;
-      peer.link.greet();
-    }
+    for (const peer of this.all.values()) this.#greetIfDue(peer, now);
+  }
+
+  #greetIfDue(peer: Peer, now: number): void {
+    if (peer.status !== "alive" || peer.link.isActive || now < peer.greetAt) return;
+    peer.greetAt = now + RETRY_MS;
+    peer.link.greet();
   }
 
   /** Greets the members again that may have started a server since their refusal. That server's own hello may be held up. */
@@ -345,28 +365,34 @@ export class Peers implements FrameListener, LinkHost {
 
   /** Updates the peers, if the member list has changed. */
   readMembers(): void {
-    const { node } = this.#switchboard;
-    if (this.#isClosed || node.membersVersion === this.#membersVersion) return;
-    this.#membersVersion = node.membersVersion;
-    const members = node.members(["alive", "leaving", "failed"]).filter(({ name }) => name !== this.#host.ownName);
-    const missing = new Map(this.all);
-    for (const { name, status, cause, reservedTags } of members) {
-      if (status === "left" || revisionOf(reservedTags) < linkRevision) continue;
-      missing.delete(name);
-      const peer = this.#peer(name);
-      peer.revision = revisionOf(reservedTags);
-      peer.refusesConnections = cause === "connection refused";
-      if (status === "failed") this.drop(peer, "failed");
-      else if (peer.status === "failed") Object.assign(peer, { status: "alive", downSince: this.now(), greetAt: 0 });
+    if (this.#isClosed || this.#members.isCurrent) return;
+    for (const { name, after } of this.#members.update()) {
+      this.#unchecked.add(name);
+      this.#host.onMember(name, after);
     }
-    for (const peer of missing.values()) {
-      this.all.delete(peer.name);
-      peer.hasLeft = peer.link.isUp;
-      this.drop(peer, "absent");
+    for (const name of this.#unchecked) {
+      this.#unchecked.delete(name);
+      const listing = this.#members.values.get(name);
+      if (listing && listing.revision >= linkRevision) this.#follow(this.#peer(name), listing);
+      else this.#remove(name);
     }
-    this.greetAgain();
-    this.#host.onMembers(members);
     this.checkWaits();
+  }
+
+  #follow(peer: Peer, { revision, hasFailed, refusesConnections }: Listing): void {
+    peer.revision = revision;
+    peer.refusesConnections = refusesConnections;
+    if (hasFailed) this.drop(peer, "failed");
+    else if (peer.status === "failed") Object.assign(peer, { status: "alive", downSince: this.now(), greetAt: 0 });
+    this.#greetIfDue(peer, this.now());
+  }
+
+  #remove(name: string): void {
+    const peer = this.all.get(name);
+    if (!peer) return;
+    this.all.delete(name);
+    peer.hasLeft = peer.link.isUp;
+    this.drop(peer, "absent");
   }
 
   wantFlush(link: Link): void {
@@ -378,6 +404,7 @@ export class Peers implements FrameListener, LinkHost {
     if (kind === FrameKind.hello) this.readMembers();
     const peer = kind === FrameKind.hello ? this.#peer(from) : this.all.get(from);
     if (!peer) return;
+    if (kind === FrameKind.hello || kind === FrameKind.absent) this.#unchecked.add(from);
     peer.askedAt = undefined;
     if (peer.requests.size > 0) peer.heardAt = this.now();
     if (peer.isSilent) {
@@ -412,7 +439,7 @@ export class Peers implements FrameListener, LinkHost {
   }
 
   onMemberChange(): void {
-    if (this.#switchboard.node.membersVersion !== this.#membersVersion) queueMicrotask(() => this.readMembers());
+    if (!this.#members.isCurrent) queueMicrotask(() => this.readMembers());
   }
 
   onNodeEnd(): void {

@@ -162,6 +162,11 @@ export class HeartbeatWatch {
     return this.#detector.inspect(name, now);
   }
 
+  /** The members that `inspect` knows. */
+  names(): string[] {
+    return this.#detector.names();
+  }
+
   /**
    * Whether the heartbeats of all members have stopped, which indicates a local problem. Meanwhile no member is
    * suspected.

@@ -206,6 +206,11 @@ export class PhiDetector {
     };
   }
 
+  /** The members that `inspect` knows. */
+  names(): string[] {
+    return [...this.#rows.keys()];
+  }
+
   /** Memory for each member, without its name: bytes. */
   get memberBytes(): number {
     return this.#windows.rowBytes + 16;
