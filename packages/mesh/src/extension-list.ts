@@ -14,11 +14,14 @@ export class ExtensionList {
   readonly #timers: Extension[] = [];
   readonly #reviewers: Extension[] = [];
   readonly #senders: Extension[] = [];
+  /** The results of `find`, which runs several times for each member that a program reads. */
+  readonly #byClass = new Map<unknown, Extension | undefined>();
   /** The extensions that use connections. */
   readonly framers: Extension[] = [];
 
   add<T extends Extension>(extension: T): T {
     this.all.push(extension);
+    this.#byClass.clear();
     if (extension.onInput) this.#listeners.push(extension);
     if (extension.onSerfEvent) this.#observers.push(extension);
     if (extension.nextDeadline) this.#timers.push(extension);
@@ -42,8 +45,11 @@ export class ExtensionList {
   }
 
   find<T>(type: ExtensionClass<T>): T | undefined {
-    for (const extension of this.all) if (extension instanceof type) return extension;
-    return undefined;
+    if (!this.#byClass.has(type)) {
+      const extension = this.all.find((one) => one instanceof type);
+      this.#byClass.set(type, extension);
+    }
+    return this.#byClass.get(type) as T | undefined;
   }
 
   /** The extension for a message with this first byte. */

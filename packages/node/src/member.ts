@@ -2,7 +2,7 @@
 
 import { Capability, capabilitiesOf, capabilityTag, drainTag } from "@hearsay/mesh/capabilities";
 import { publicKeyTag } from "@hearsay/mesh/key-tag";
-import type { SerfMember } from "@hearsay/serf";
+import { type SerfMember, setTag } from "@hearsay/serf";
 import type { Member } from "./api/api.ts";
 import type { WallClock } from "./time/wall-clock.ts";
 
@@ -35,9 +35,11 @@ export function memberFor(member: SerfMember, clock: WallClock, traits: Partial<
 /** Separates the reserved tags, so that a program can pass the other tags to `setTags` again. */
 function dividedTags(all: Readonly<Record<string, string>>): Pick<Member, "tags" | "reservedTags"> {
   if (!Object.hasOwn(all, capabilityTag)) return { tags: all, reservedTags: {} };
-  const { [capabilityTag]: value, [drainTag]: drained, ...tags } = all;
-  const reservedTags = { [capabilityTag]: value!, ...(drained !== undefined && { [drainTag]: drained }) };
-  if (!capabilitiesOf(all).includes(Capability.signatures)) return { tags, reservedTags };
-  const { [publicKeyTag]: key = "", ...rest } = tags;
-  return { tags: rest, reservedTags: { ...reservedTags, [publicKeyTag]: key } };
+  const isSigning = capabilitiesOf(all).includes(Capability.signatures);
+  const reservedTags: Record<string, string> = { [capabilityTag]: all[capabilityTag]! };
+  if (all[drainTag] !== undefined) reservedTags[drainTag] = all[drainTag];
+  if (isSigning) reservedTags[publicKeyTag] = all[publicKeyTag] ?? "";
+  const tags: Record<string, string> = {};
+  for (const key of Object.keys(all)) if (!Object.hasOwn(reservedTags, key)) setTag(tags, key, all[key]!);
+  return { tags, reservedTags };
 }

@@ -2,8 +2,7 @@
  * Encodes and decodes tags: names and values that a member sets about itself. They travel in the metadata of memberlist's alive
  * message.
  */
-import { emptyBytes, equalBytes } from "@hearsay/core";
-import { encodeUtf8, Reader, readUtf8Lossy, Writer } from "@hearsay/wire";
+import { encodeUtf8, NameCache, Reader, readUtf8Lossy, Writer } from "@hearsay/wire";
 import { SerfError } from "./errors.ts";
 
 export type Tags = Readonly<Record<string, string>>;
@@ -27,26 +26,30 @@ export function encodeTags(tags: Tags, protocol = 5): Uint8Array {
  */
 export function decodeTags(meta: Uint8Array): Record<string, string> {
   if (meta.length === 0 || meta[0] !== mapMark) return { role: readUtf8Lossy(meta, 0, meta.length) };
-  if (!equalBytes(meta, latest.meta)) latest = { meta: meta.slice(), tags: readTags(new Reader(meta, 1)) };
-  // A program may change the object that it gets.
-  return { ...latest.tags };
+  return readTags(new Reader(meta, 1));
 }
 
-/** The latest map that was decoded. Many members of a pool have equal tags. */
-let latest: { readonly meta: Uint8Array; readonly tags: Tags } = { meta: emptyBytes, tags: {} };
+/** The members of a pool have the same few tag names, and many equal values. Unique values must not evict the names. */
+const knownKeys = new NameCache(256);
+const knownValues = new NameCache(256);
 
 /** Reads a map of strings; empty for nil. Stops at the first malformed entry. */
 export function readTags(reader: Reader): Record<string, string> {
-  const entries: [string, string][] = [];
+  const tags: Record<string, string> = {};
   const count = reader.map();
   for (let i = 0; i < count; i++) {
-    const key = reader.textLossy();
-    const value = reader.textLossy();
+    const key = reader.textLossy(knownKeys);
+    const value = reader.textLossy(knownValues);
     if (!reader.ok) break;
-    entries.push([key, value]);
+    setTag(tags, key, value);
   }
-  // Not by assignment, since a peer may send a tag named `__proto__`.
-  return Object.fromEntries(entries);
+  return tags;
+}
+
+/** A peer may name a tag `__proto__`, or like another inherited property, which an assignment may fail to create. */
+export function setTag(tags: Record<string, string>, key: string, value: string): void {
+  if (key in tags) Object.defineProperty(tags, key, { value, enumerable: true, writable: true, configurable: true });
+  else tags[key] = value;
 }
 
 function checkLength(meta: Uint8Array): Uint8Array {

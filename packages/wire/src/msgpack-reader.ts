@@ -10,6 +10,7 @@
 
 import { copyOf, viewOf } from "./byte-views.ts";
 import { maxMsgpackDepth } from "./limits.ts";
+import type { NameCache } from "./name-cache.ts";
 import { readUtf8, readUtf8Lossy } from "./utf8.ts";
 
 /** Why reading failed. These are drop reasons of `@hearsay/core`. */
@@ -147,11 +148,12 @@ export class Reader {
   }
 
   /** A text for display: malformed UTF-8 becomes U+FFFD. */
-  textLossy(): string {
+  textLossy(cache?: NameCache): string {
     const length = this.blob();
     if (length <= 0) return "";
     this.offset += length;
-    return readUtf8Lossy(this.bytes, this.offset - length, this.offset);
+    const start = this.offset - length;
+    return cache?.get(this.bytes, start, this.offset) ?? readUtf8Lossy(this.bytes, start, this.offset);
   }
 
   /** Bytes in raw, str or bin form (as a view of the input), or an array of integers (as a copy); null for nil. */

@@ -41,12 +41,11 @@ export class DetectorCalls implements Service {
     queueMicrotask(() => commands.closed || scope.run(PhiExtension, (machine, now) => machine.use(now)));
   }
 
-  traits({ name, status }: SerfMember): Partial<Member> {
+  traits({ name, status }: SerfMember): Partial<Member> | undefined {
     const { scope } = this.#host;
-    return {
-      ...(status === "alive" && scope.find(CrashExtension)?.isStopping(name) ? { stopping: true } : {}),
-      ...(scope.find(DampingExtension)?.isDamped(name) ? { damped: true } : {}),
-    };
+    const stopping = status === "alive" && scope.find(CrashExtension)?.isStopping(name);
+    const damped = scope.find(DampingExtension)?.isDamped(name);
+    return stopping || damped ? { ...(stopping && { stopping }), ...(damped && { damped }) } : undefined;
   }
 
   onEvent(event: { readonly type: string; readonly name: string }): void {

@@ -1,6 +1,7 @@
 /** The failure detectors besides SWIM's probes, and flap damping, in a node. */
 
 import { Capability } from "@hearsay/mesh/capabilities";
+import type { Member } from "@hearsay/node/api/api";
 import type { NodeSettings } from "@hearsay/node/api/settings";
 import type { ApiHost, ApiPart, Feature } from "@hearsay/node/feature";
 import type { StateUser } from "../../state/node/feature.ts";
@@ -33,6 +34,13 @@ function phiApi({ settings }: ApiHost, port: PhiPort): ApiPart<PhiApi> {
     usesPhi = true;
     return known(member);
   };
+  // With a getter of its own, each member would become a slow dictionary object.
+  const lazyPhi = {
+    configurable: true,
+    get(this: Member) {
+      return phi(this.name);
+    },
+  };
   return {
     members: { phi },
     // While a member's phi is unknown, the first read of the property starts the heartbeats of the pool. Until then the property is
@@ -42,7 +50,7 @@ function phiApi({ settings }: ApiHost, port: PhiPort): ApiPart<PhiApi> {
       const value = known(member.name);
       if (value !== undefined) Object.assign(member, { phi: value });
       else if (!usesPhi && member.capabilities.includes(Capability.state))
-        Object.defineProperty(member, "phi", { get: () => phi(member.name), configurable: true });
+        Object.defineProperty(member, "phi", lazyPhi);
     },
   };
 }
