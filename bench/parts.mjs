@@ -22,6 +22,7 @@ export const parts = {
   memberlist: "bench/run.mjs cluster",
   rush: "bench/run.mjs rush",
   thousand: "bench/thousand.mjs --n 0",
+  crowd: "bench/crowd.mjs",
   "pool-costs": "bench/pool-costs.mjs",
   codec: "bench/run.mjs codec",
 

@@ -1,0 +1,88 @@
+/** The short form of `bench/crowd.mjs`, whose played members use the build in `dist`. It counts the members that a node reads, not time. */
+import { EventEmitter } from "node:events";
+import { MessageChannel, type Worker } from "node:worker_threads";
+import type { WorkerStart } from "@hearsay/node/isolate/protocol";
+import { WorkerHost } from "@hearsay/node/isolate/worker-host";
+import { WorkerPort } from "@hearsay/node/isolate/worker-port";
+import { LivingMembers } from "@hearsay/node/members/living-members";
+import { startNode } from "@hearsay/node/node";
+import { features } from "@hearsay/node/testing/all-features";
+import { createNode, type HearsayNode, type NodeOptions } from "hearsay";
+import { schedule } from "hearsay/app";
+import { createCache } from "hearsay/cache";
+import { expressStore } from "hearsay/rate-limit";
+import { createAdapter } from "hearsay/socket.io";
+import { Server } from "socket.io";
+import { expect, onTestFinished, test, vi } from "vitest";
+import { Crowd, GUEST } from "../../bench/crowd/crowd.mjs";
+import { MemberViews } from "../../packages/serf/src/member-views.ts";
+import { needsLoopbackAddresses } from "../needs.ts";
+
+const SIZE = 200;
+const patience = { timeout: 10_000, interval: 5 };
+
+/** A node with `isolate` whose worker runs in this thread, so that the spies see both sides. */
+function createMirroredNode(options: NodeOptions): Promise<HearsayNode> {
+  const start = (_: unknown, data: WorkerStart) => {
+    const { port1, port2 } = new MessageChannel();
+    const postMessage = (message: unknown) => port1.postMessage(message);
+    const worker = Object.assign(new EventEmitter(), { postMessage, terminate: () => port1.close() });
+    port1.on("message", (message) => worker.emit("message", message)).on("close", () => worker.emit("exit", 0));
+    new WorkerHost(port2, data, features);
+    return worker as unknown as Worker;
+  };
+  const program = { source: "", isText: true };
+  return startNode(features, options, (settings, context) =>
+    WorkerPort.open(features, program, settings, context, start),
+  );
+}
+
+/** Returns a function that counts the members that were decoded, copied or listed since this call. */
+function countReads(): () => number {
+  const single = [vi.spyOn(MemberViews.prototype, "of"), vi.spyOn(WorkerPort.prototype, "member")];
+  const lists = [vi.spyOn(WorkerPort.prototype, "members"), vi.spyOn(LivingMembers.prototype, "members")];
+  onTestFinished(() => void vi.restoreAllMocks());
+  return () => {
+    const read = [...single, ...lists].flatMap(({ mock }) => mock.results.flatMap(({ value }) => value ?? []));
+    return new Set(read.map(({ name }) => name)).size;
+  };
+}
+
+for (const [kind, create] of Object.entries({ plain: createNode, isolate: createMirroredNode })) {
+  test(`a change of one member reads no other members: ${kind}`, needsLoopbackAddresses, async () => {
+    const crowd = new Crowd();
+    await crowd.open(SIZE);
+    const node = await create({ name: GUEST, bind: "127.0.0.1:0", seeds: [crowd.seed] });
+    onTestFinished(() => node.close().then(() => crowd.close()));
+    await node.ready();
+    const ring = node.ring();
+    ring.onRelease(() => {});
+    const cache = createCache(node, { name: "users", maxBytes: 1_000_000 });
+    expressStore(node).init({ windowMs: 60_000 });
+    schedule(node, "report", { everyMs: 2 ** 40 }, () => {});
+    new Server({ adapter: createAdapter(node) });
+    const useAll = async () => {
+      await vi.waitUntil(() => node.alive({}, { self: true }).length === crowd.aliveCount, patience);
+      expect(ring.owners("key", 2 * SIZE)).toHaveLength(crowd.aliveCount);
+      expect(ring.owner("key")?.name).toBe(node.owner("key")?.name);
+      node.alive({ role: "web" });
+      node.metrics();
+      node.health();
+      await cache.set("key", 1);
+    };
+    await useAll();
+
+    const reads = countReads();
+    for (const change of [() => crowd.join(), () => crowd.leave(), () => crowd.fail(1)]) {
+      await change();
+      await useAll();
+    }
+    const name = crowd.join();
+    await useAll();
+    crowd.intendLeave(name);
+    await vi.waitUntil(() => node.member(name)?.status === "leaving", patience);
+    expect(reads()).toBeLessThan(SIZE / 5);
+    node.members();
+    expect(reads()).toBeGreaterThan(SIZE);
+  });
+}
