@@ -1,6 +1,8 @@
 /** Keeps the record and the status of one job beyond this process: in shared keys, on witnesses, and in the state file. */
 
-import { Candidates } from "@hearsay/node/rendezvous";
+import type { Member } from "@hearsay/node/api/api";
+import { diffSorted } from "@hearsay/node/members/sorted-lists";
+import { Selection } from "@hearsay/node/selection";
 import { pause } from "@hearsay/node/time/pause";
 import type { HandOverHost, RingView } from "../../ring/node/hand-over-contract.ts";
 import { stateFeature } from "../../state/node/feature.ts";
@@ -23,6 +25,8 @@ export class JobStore {
   readonly #name: string;
   readonly #ring: RingView;
   readonly #onError: (error: unknown) => void;
+  /** The other members that keep the status of jobs. */
+  readonly #peers: Selection<Member>;
   /** The keys whose last write has failed. A series of failures is reported once. */
   readonly #refused = new Set<string>();
   #record: number | undefined;
@@ -34,6 +38,7 @@ export class JobStore {
     this.#name = name;
     this.#ring = ring;
     this.#onError = onError;
+    this.#peers = new Selection<Member>(host.living, (one) => one.name !== host.name && reportsStatus(one));
   }
 
   /** The record in the shared key. */
@@ -91,14 +96,18 @@ export class JobStore {
   }
 
   /** The witnesses are the next owners of the job, and then other members. */
+  #witnesses(): string[] {
+    this.#peers.update();
+    const peers = this.#peers.candidates;
+    const unable = diffSorted(this.#ring.names, peers.names).removed;
+    const nextOwners = this.#ring.candidates.with([], unable).rank(this.#name, WITNESSES);
+    return [...new Set([...nextOwners, ...peers.rank(this.#name, WITNESSES)])].slice(0, WITNESSES);
+  }
+
   #exchange(): Promise<Status>[] {
     const [host, name] = [this.#host, this.#name];
-    const able = host.living.members().filter(reportsStatus);
-    const peers = able.map((one) => one.name).filter((peer) => peer !== host.name);
-    const groups = [peers.filter((peer) => this.#ring.has(peer)), peers.filter((peer) => !this.#ring.has(peer))];
-    const witnesses = groups.flatMap((group) => new Candidates(group).rank(name, WITNESSES)).slice(0, WITNESSES);
     const request = { name, status: this.status() };
-    return witnesses.map(async (peer) =>
+    return this.#witnesses().map(async (peer) =>
       this.status(await host.requests.request(peer, statusHandler, request, { timeoutMs: WAIT_MS })),
     );
   }
