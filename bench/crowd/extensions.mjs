@@ -3,7 +3,7 @@
  * The answers of played members to Hearsay's extensions: they are ready, name their processes, accept watchers and dial back. One replica
  * holds the empty key maps of all of them, and answers the guest's anti-entropy rounds.
  */
-import * as core from "../../packages/core/dist/index.js";
+import * as core from "@hearsay/core";
 import * as dialBack from "../../packages/features/dist/dial-back/protocol/messages.js";
 import * as processes from "../../packages/features/dist/processes/protocol/messages.js";
 import { encodeDelta, MessageBuilder } from "../../packages/features/dist/state/protocol/codec/encode.js";
@@ -55,7 +55,11 @@ export class Extensions {
     this.setPeer(owner, endpoint, "alive");
     const builder = new MessageBuilder(Number.POSITIVE_INFINITY);
     builder.add(Section.deltas, encodeDelta({ owner, generation, from: 0, to: 0, lastGcVersion: 0 }, []));
-    this.#replica.handleStreamPush(endpoint, builder.finish({ mode: "push-pull", rumour: false, gc: noStamp }), now());
+    this.#replica.handleStreamPush(
+      endpoint,
+      builder.finish({ mode: "push-pull", initiator: false, rumour: false, gc: noStamp, roots: undefined }),
+      now(),
+    );
   }
 
   /** Returns the answers, one for each packet.

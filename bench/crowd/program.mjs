@@ -27,11 +27,13 @@ async function longestTurn(work) {
   return longest;
 }
 
-/** @param {() => unknown} call */
+/** The clock also counts other processes, and the CPU time other threads, so the lower one holds. @param {() => unknown} call */
 function durationMs(call) {
+  const cpu = process.cpuUsage();
   const began = performance.now();
   call();
-  return performance.now() - began;
+  const { user, system } = process.cpuUsage(cpu);
+  return Math.min(performance.now() - began, (user + system) / 1000);
 }
 
 const commands = {

@@ -56,7 +56,9 @@ test("followed selections equal selections that are built anew", () => {
       const after = all.filter(inZone);
       const added = namesOf(after).filter((one) => !namesOf(before).includes(one));
       const removed = namesOf(before).filter((one) => !namesOf(after).includes(one));
-      expect(selection.update()).toEqual(added.length + removed.length > 0 ? { added, removed } : undefined);
+      expect(selection.update()).toEqual(
+        added.length + removed.length > 0 ? { added, removed, previous: before } : undefined,
+      );
       expect(selection.members).toEqual(after);
       expect(diffSorted(held.candidates.names, selection.candidates.names)).toEqual({ added, removed });
       expect(held.members).toEqual(before);

@@ -4,9 +4,16 @@ import { type Listed, MemberIndex, type MemberSource } from "./members/member-in
 import { type Difference, patchSorted } from "./members/sorted-lists.ts";
 import { Candidates } from "./rendezvous.ts";
 
+export interface SelectionChange<M> extends Difference {
+  /** The members before the update. */
+  readonly previous: readonly M[];
+}
+
 export class Selection<M extends Listed> {
   readonly #index: MemberIndex<M, M>;
   #members: readonly M[] = [];
+  /** The changes that `#members` lacks. Thousands of changes in a row, such as the process ids at a join, cost one copy. */
+  readonly #pending = new Map<string, M | undefined>();
   #candidates: Candidates | undefined;
 
   /** @param passes must depend on the member alone */
@@ -16,12 +23,16 @@ export class Selection<M extends Listed> {
 
   /** An update replaces the array, so a caller may keep it. */
   get members(): readonly M[] {
+    if (this.#pending.size > 0) {
+      this.#members = patchSorted(this.#members, this.#pending);
+      this.#pending.clear();
+    }
     return this.#members;
   }
 
   /** The same object for as long as the names are the same. */
   get candidates(): Candidates {
-    this.#candidates ??= new Candidates(this.#members.map(({ name }) => name));
+    this.#candidates ??= new Candidates(this.members.map(({ name }) => name));
     return this.#candidates;
   }
 
@@ -30,14 +41,15 @@ export class Selection<M extends Listed> {
   }
 
   /** Catches up with the member list. Returns undefined if no member has entered or left the selection. */
-  update(): Difference | undefined {
+  update(): SelectionChange<M> | undefined {
     const changes = this.#index.update();
     if (changes.length === 0) return undefined;
-    this.#members = patchSorted(this.#members, new Map(changes.map(({ name, after }) => [name, after])));
     const added = changes.filter(({ before }) => !before).map(({ name }) => name);
     const removed = changes.filter(({ after }) => !after).map(({ name }) => name);
-    if (added.length + removed.length === 0) return undefined;
+    const previous = added.length + removed.length > 0 ? this.members : undefined;
+    for (const { name, after } of changes) this.#pending.set(name, after);
+    if (!previous) return undefined;
     this.#candidates = this.#candidates?.with(added, removed);
-    return { added: added.sort(), removed: removed.sort() };
+    return { added: added.sort(), removed: removed.sort(), previous };
   }
 }

@@ -90,9 +90,11 @@ export class NodeRing extends SafeEmitter<RingEventMap> implements RingView {
 
   /** Follows the member list, and emits `change`. Every read calls it, so no read is ahead of the event. */
   refresh(): void {
-    const { members, candidates } = this.#selection;
-    const difference = this.#selection.update();
-    if (difference) this.emit("change", { ...difference, previousOwner: ownerAmong(members, candidates) });
+    const { candidates } = this.#selection;
+    const change = this.#selection.update();
+    if (!change) return;
+    const { added, removed, previous } = change;
+    this.emit("change", { added, removed, previousOwner: ownerAmong(previous, candidates) });
   }
 
   #includes(member: Member): boolean {
