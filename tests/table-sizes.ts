@@ -9,6 +9,7 @@ import type { HashTree } from "../packages/features/src/state/protocol/codec/has
 /** Tables that may grow up to a limit, because they are cleaned only there. The limit is the most entries of one instance. */
 export const limitedTables: ReadonlyMap<string, number> = new Map([
   ["AnswerableQueries.#waiting", 16_384], // maxOpenAnswers
+  ["ChangeLog.#names", 2 * 4096], // KEPT_CHANGES
   ["ChannelLog.#messages", 2 * 16_384], // MAX_MESSAGES, and as many slots of dropped messages
   ["Checks.#checks", 1024], // maxChecked
   ["Checks.#names", 1024],

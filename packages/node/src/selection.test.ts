@@ -4,7 +4,7 @@ import { isCandidate, MemberSelector, serving } from "./member-selector.ts";
 import { KEPT_CHANGES } from "./members/change-log.ts";
 import { diffSorted } from "./members/sorted-lists.ts";
 import { ZoneCounts } from "./metrics/zone-counts.ts";
-import { rendezvous } from "./rendezvous.ts";
+import { Candidates, rendezvous } from "./rendezvous.ts";
 import { Selection } from "./selection.ts";
 import { ListedMembers, zoneCounts } from "./testing/listed-members.ts";
 
@@ -67,4 +67,14 @@ test("followed selections equal selections that are built anew", () => {
     }
   });
   fc.assert(property, { numRuns: 60 });
+});
+
+test.each([1, 30, 200])("candidates rank as new ones after %i joins and as many failures at once", (count) => {
+  // The first words of these two names are equal, so their second words decide.
+  const twins = ["node-31705", "node-40730"];
+  const names = Array.from({ length: 300 + count }, (_, i) => `node-${i}`);
+  const changed = new Candidates([...twins, ...names.slice(0, 300)]).with(names.slice(300), names.slice(0, count));
+  const anew = new Candidates([...twins, ...names.slice(count)]);
+  expect(changed.names).toEqual(anew.names);
+  for (const key of "abcdef") expect(changed.rank(key, 302)).toEqual(anew.rank(key, 302));
 });

@@ -2,10 +2,13 @@
 
 type Entry = string | { readonly name: string };
 
+/** A splice moves the rest of the list. For more changes than this, one merge of the whole list is cheaper. */
+const MAX_SPLICES = 64;
+
 const nameOf = (entry: Entry): string => (typeof entry === "string" ? entry : entry.name);
 
 /** The index at which a name is, or belongs. */
-function placeOf(list: readonly Entry[], name: string): number {
+export function placeOf(list: readonly Entry[], name: string): number {
   let low = 0;
   let high = list.length;
   while (low < high) {
@@ -23,18 +26,18 @@ export function findSorted<T extends Entry>(list: readonly T[], name: string): T
 
 /** A copy of the list in which each of these names has its new entry, or none. */
 export function patchSorted<T extends Entry>(list: readonly T[], entries: ReadonlyMap<string, T | undefined>): T[] {
-  const patched = new Array<T>(list.length + entries.size);
-  let from = 0;
-  let to = 0;
-  for (const name of [...entries.keys()].sort()) {
-    const place = placeOf(list, name);
-    while (from < place) patched[to++] = list[from++]!;
-    if (from < list.length && nameOf(list[from]!) === name) from++;
-    const entry = entries.get(name);
-    if (entry !== undefined) patched[to++] = entry;
+  if (entries.size > MAX_SPLICES) {
+    const kept = list.filter((entry) => !entries.has(nameOf(entry)));
+    const added = [...entries.values()].filter((entry) => entry !== undefined);
+    return kept.concat(added).sort((a, b) => (nameOf(a) < nameOf(b) ? -1 : 1));
   }
-  while (from < list.length) patched[to++] = list[from++]!;
-  patched.length = to;
+  const patched = list.slice();
+  for (const [name, entry] of entries) {
+    const place = placeOf(patched, name);
+    const count = place < patched.length && nameOf(patched[place]!) === name ? 1 : 0;
+    if (entry === undefined) patched.splice(place, count);
+    else patched.splice(place, count, entry);
+  }
   return patched;
 }
 
