@@ -265,13 +265,20 @@ describe("a status time of this node from before a restart", () => {
     expect(status("self")).toBe("alive");
   });
 
-  it("has no effect before the first join intent, which will be later", () => {
+  it("has no effect in the first join, whose intent will be later", () => {
     const { membership, log } = setUp();
     membership.onAlive(view("self"), 0);
     log.length = 0;
-    membership.applyKnownThere("self", 20, 0);
+    membership.applyKnownThere("self", 20, 0, true);
     expect(log).toEqual([]);
     expect(membership.stampJoin(0)).toBeGreaterThan(20);
+  });
+
+  it("causes the first join intent of a node that its peers have found", () => {
+    const { membership, lTime } = setUp();
+    membership.onAlive(view("self"), 0);
+    membership.applyKnownThere("self", 20, 0);
+    expect(lTime("self")).toBeGreaterThan(20);
   });
 });
 

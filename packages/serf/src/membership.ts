@@ -180,14 +180,17 @@ export class Membership {
   /**
    * Handles an entry of a peer's push/pull state: the status time of a member that the peer does not list as left. It may be
    * the time of a leave that is under way, so an equal time changes nothing.
+   * @param isJoining whether this node joins by the exchange, so that a join intent follows. A node that its peers find sends none
    */
-  applyKnownThere(name: string, lTime: number, now: number): void {
+  applyKnownThere(name: string, lTime: number, now: number, isJoining = false): void {
     const id = this.members.find(name);
-    const own = id >= 0 && name === this.#self ? this.members.statusLTime(id) : 0;
-    this.#join(name, lTime, Status.none, now);
+    const isSelf = id >= 0 && name === this.#self;
+    const isFirstJoin = isSelf && isJoining && this.members.statusLTime(id) === 0;
+    const isLater = this.#join(name, lTime, Status.none, now);
+    if (!isSelf || isFirstJoin) return;
     // The peer knows a status time of this node that is later than its own: it is from before a restart. Peers that know it
-    // would ignore the present join intent as old.
-    if (own > 0 && lTime > own && this.members.statusLTime(id) === lTime && !this.leaving) this.#listener.onAccused();
+    // would ignore the present join intent as old, and may take this node for leaving.
+    if (isLater && !this.leaving) this.#listener.onAccused();
   }
 
   /**
