@@ -1,7 +1,7 @@
 /** Where a subscription begins, and how long it waits, in whole nodes of the test pool. */
 import type { ChannelMessage, HearsayNode } from "hearsay";
 import { createTestPool, type TestPool } from "hearsay/testing";
-import { expect, test } from "vitest";
+import { describe, expect, test } from "vitest";
 
 async function listen(pool: TestPool, node: HearsayNode) {
   const subscription = node.channel("x").subscribe({ self: false });
@@ -49,6 +49,61 @@ test.each([1, 2])(
     expect(got()).toEqual(["1", "2"]);
   },
 );
+
+describe("a subscriber that first hears of a process from a later subscriber", () => {
+  /** Node 0 is cut off and publishes 1 and 2. Node 2 subscribes in between, and then brings only the second message to node 1. */
+  async function hearOfSender(pool: TestPool, earlier: "has crashed" | "has left" | "is unknown") {
+    let got = await listen(pool, pool.nodes[1]!);
+    await publish(pool, 0);
+    if (earlier === "has left") await pool.until(pool.nodes[0]!.leave());
+    else pool.crash(0);
+    await pool.advance("5s");
+    pool.partition([0]);
+    if (earlier === "is unknown") got = await listen(pool, await pool.restart(1));
+    await pool.restart(0);
+    await publish(pool, 1);
+    await pool.advance("5s");
+    await listen(pool, pool.nodes[2]!);
+    pool.partition([1]);
+    await pool.advance("60s");
+    await publish(pool, 2);
+    pool.partition([0]);
+    await pool.until(() => pool.nodes[1]!.alive().some(({ name }) => name === pool.nodes[2]!.name));
+    return () => got().filter((value) => value !== "0");
+  }
+
+  test.each([
+    ["has crashed", "60s"],
+    ["has left", "5s"],
+    ["is unknown", "5s"],
+  ] as const)("gets all messages, if the earlier process %s and the sender returns after %s", async (earlier, time) => {
+    await using pool = await createTestPool(3);
+    const got = await hearOfSender(pool, earlier);
+    await pool.advance(time);
+    pool.heal();
+    await pool.advance("60s");
+    expect(got()).toEqual(["1", "2"]);
+  });
+
+  test("counts the first messages at once, if the process has ended with them", async () => {
+    await using pool = await createTestPool(3);
+    const got = await hearOfSender(pool, "has crashed");
+    await pool.advance("5s");
+    pool.crash(0);
+    pool.heal();
+    await pool.restart(0);
+    await publish(pool, 3);
+    await pool.advance("20s");
+    expect(got()).toEqual(["2 -1", "3"]);
+  });
+
+  test("waits only seconds for a sender that it has never met", async () => {
+    await using pool = await createTestPool(3);
+    const got = await hearOfSender(pool, "is unknown");
+    await pool.advance("20s");
+    expect(got()).toEqual(["2"]);
+  });
+});
 
 test("a paused subscriber dates messages by their publication, and gives a later subscription none of them", async () => {
   const patient = { config: { suspicionMult: 200 } };

@@ -171,8 +171,8 @@ export class Sender {
   propose(generation: number, start: LogPlace, certainty: Certainty, now: number): SenderLog | undefined {
     const log = this.find(generation);
     if (!log || log.certainty === "exact") return undefined;
-    const isUnread = log.certainty === "open" || (this.#ordinal === 0 && this.#oldest <= generation);
     if (log.certainty === "estimated") {
+      const isUnread = this.#oldest < generation || (this.#oldest === generation && this.#ordinal === 0);
       const isBetter = certainty === "exact" || (certainty === "estimated" && start.index < log.start.index);
       if (!isBetter) return undefined;
       log.certainty = certainty;

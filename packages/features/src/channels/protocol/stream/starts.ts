@@ -5,7 +5,8 @@
  * 2. The position that the process names itself, in the directory or in a handshake.
  * 3. The position that a witness names: a member that has received the process's messages since before the subscription, and knows when
  *    they were published.
- * 4. The earliest estimate of the other members. A later answer of a higher rank corrects it.
+ * 4. The first message, if an earlier process of the sender has run since the subscription began.
+ * 5. The earliest estimate of the other members. A later answer of a higher rank corrects it.
  *
  * A log takes no records until its start is decided.
  */
@@ -26,8 +27,8 @@ import { holdMs, Inquiries, type Inquiry } from "./inquiries.ts";
 
 /** Where ages decide, a subscription begins this much early, so that the delay of a question cannot cost a message: ms. */
 const earlyMs = 250;
-/** How long an estimated start waits for the answer of a sender that seems to live. If it has failed, others notice that earlier: ms. */
-const startMs = 10_000;
+/** How long a subscription waits for a process that it knows only from other members. After a partition, they may meet it first: ms. */
+export const startMs = 10_000;
 /** By how much the times of publication can differ that members of several zones know of a message: ms. */
 const transitMs = 1000;
 
@@ -168,6 +169,18 @@ export class Starts {
     this.#parts.deliver(from, now);
   }
 
+  /** Whether a sender may still name an earlier start. A sender that this node has failed, or does not know, may only be cut off. */
+  awaitsAnswer({ name, latest }: Sender): boolean {
+    if (this.#context.isAlive(name)) return this.#parts.announcements.owesAnswer(name);
+    const maySkip = latest?.certainty === "estimated" && latest.start.index > 0;
+    return maySkip && (!this.#context.hasLeft(name) || this.isUnmet(latest));
+  }
+
+  /** Whether a log belongs to a later process than this node has met. The sender's entry in the member list then says nothing about it. */
+  isUnmet({ sender, generation }: SenderLog): boolean {
+    return generation > (this.#context.directory?.generationOf(sender) ?? generation);
+  }
+
   /** A known sender, or a member that had published nothing when it answered the announcement. */
   #find(name: string, now: number): Sender | undefined {
     const known = this.#parts.senders.get(name);
@@ -286,10 +299,23 @@ export class Starts {
       );
   }
 
-  /** The log of a process that a member mentions. Only the sender is believed that a process follows the last one that it has shown. */
+  /**
+   * The log of a process that a member mentions. A higher generation than the sender has shown may belong to an old process, if a clock
+   * was set back. Its start therefore stays open, unless the sender itself mentions it.
+   */
   #logOf(sender: Sender, generation: number, from: string, now: number, past?: LogPlace): SenderLog | undefined {
     const shown = this.#context.directory?.generationOf(sender.name) || Number.POSITIVE_INFINITY;
     return sender.log(generation, now, past, from !== sender.name && generation > shown);
+  }
+
+  /**
+   * The log for the records up to `last`. A process with records after its estimated start is no old one, so its generation decides: if it
+   * has started after the subscription, all its messages are due. The estimate shows only where a later subscription began.
+   */
+  #widen(sender: Sender, log: SenderLog, last: number, now: number): SenderLog {
+    const isCurrent = log.certainty === "estimated" && last > log.start.index;
+    if (!isCurrent || sender.eraOf(log.generation) !== "after") return log;
+    return sender.propose(log.generation, beginning, "exact", now) ?? log;
   }
 
   /** A start that other members name must not be after this time: ms. */
@@ -401,7 +427,7 @@ export class Starts {
     } else if (log.certainty === "open" && archived.marks && archived.isWitness(since, start))
       sender.propose(generation, { index: start.last, seq: start.seq }, "open", now);
     const decided = sender.find(generation);
-    return decided?.certainty === "open" ? undefined : decided;
+    return decided && decided.certainty !== "open" ? this.#widen(sender, decided, archived.last, now) : undefined;
   }
 
   // Offers
@@ -427,7 +453,8 @@ export class Starts {
     const sender = known ?? this.obtain(name, now);
     // The log of a past process counts as held, so that comparisons end. A bridge keeps its messages for other zones.
     const past = zones.isBridge ? beginning : last > 0 ? { index: last, seq } : undefined;
-    const log = this.#logOf(sender, generation, from, now, past);
+    const mentioned = this.#logOf(sender, generation, from, now, past);
+    const log = mentioned && this.#widen(sender, mentioned, last, now);
     // The sender's clock was set back: it learns from this that it needs a higher generation.
     if (from === name && sender.latest && sender.latest !== log)
       reports.send(from, [sender.latest.position], { reply: false });

@@ -14,6 +14,7 @@ import { Subscription } from "./subscription.ts";
 /** A program that has subscribed 500 ms ago, and before that in an earlier process, where it read nothing of `a`. */
 function setUp() {
   const dead = new Set<string>();
+  const left = new Set<string>();
   const received: string[] = [];
   const reported: unknown[] = [];
   const lacking: number[] = [];
@@ -23,7 +24,7 @@ function setUp() {
     rng: new Rng(1),
     retention: { maxMessages: 99, maxBytes: 1e6, maxAgeMs: 1e6 },
     isListed: () => false,
-    hasLeft: () => false,
+    hasLeft: (name: string) => left.has(name),
     onMissed: () => {},
     isMember: () => true,
     revisionOf: () => 2,
@@ -60,7 +61,7 @@ function setUp() {
   subscription.starts.onReady(0);
   const greeted = (now: number) =>
     handshakes.take(context.isAlive, now).map(({ name, all }) => (all ? `${name} all` : name));
-  return { subscription, senders, subscribers, handshakes, dead, received, reported, lacking, greeted };
+  return { subscription, senders, subscribers, handshakes, dead, left, received, reported, lacking, greeted };
 }
 
 const position = (sender: string, first: number, last: number, generation = 1): Position => {
@@ -176,7 +177,7 @@ test("a sender whose clock was set back learns of its latest process, and nothin
   expect(subscription.onData("a", data("a", 1), 0)).toBe(false);
 });
 
-test("messages of a sender wait ten seconds for its own answer, unless it has failed", () => {
+test("messages of a sender wait ten seconds for its own answer, unless it has left", () => {
   const begin = () => {
     const all = setUp();
     const { subscription, handshakes } = all;
@@ -197,6 +198,9 @@ test("messages of a sender wait ten seconds for its own answer, unless it has fa
   const failed = begin();
   failed.dead.add("c");
   failed.subscription.deliver("c", 1);
+  expect([failed.received, failed.subscription.nextDeadline]).toEqual([[], 10_000]);
+  failed.left.add("c");
+  failed.subscription.deliver("c", 2);
   expect(failed.received).toEqual(["c3 -0"]);
   const answered = begin();
   answered.subscription.starts.onHandshake("c", answer(500, position("c", 3, 2)), 5);

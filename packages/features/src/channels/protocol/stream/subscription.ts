@@ -5,6 +5,7 @@
 import type { Announcements } from "../common/announcements.ts";
 import type { Reports } from "../common/reports.ts";
 import { transitMs } from "../common/retransmitter.ts";
+import type { Sender } from "../common/sender.ts";
 import { type LogPlace, type SenderLog, unknownSeq } from "../common/sender-log.ts";
 import type { Senders } from "../common/senders.ts";
 import type { Subscribers } from "../common/subscribers.ts";
@@ -18,7 +19,7 @@ import {
 import type { Zones } from "../common/zones.ts";
 import type { Data, Position } from "../peers/messages.ts";
 import type { SendWindow } from "./send-window.ts";
-import { type Offer, Starts } from "./starts.ts";
+import { type Offer, Starts, startMs } from "./starts.ts";
 
 /** Time after which records that no member seems to hold count as lost: ms. */
 export const gapMs = 3000;
@@ -266,10 +267,7 @@ export class Subscription {
     // Otherwise the retention explains the gap, and the other members have dropped the records too.
     const mayBeKept = last - first + 1 < maxMessages || fitsRetention;
     const hasOthers = () => this.#parts.subscribers.living.some((name) => name !== log.sender);
-    const isOver = sender.goneAt !== undefined || log !== sender.latest || this.#context.hasLeft(log.sender);
-    const isReplaced = log.generation < (this.#context.directory?.generationOf(log.sender) ?? 0);
-    const mayReturn = !sender.isFar && !isOver && !isReplaced && droppedMs < maxAgeMs;
-    const patientMs = mayBeKept && mayReturn && log.sender !== this.#context.name ? Math.max(gapMs, maxAgeMs) : gapMs;
+    const patientMs = mayBeKept && droppedMs < maxAgeMs ? this.#returnMs(from, sender, log) : gapMs;
     const waitMs = isItsProcess ? (mayBeKept && hasOthers() ? gapMs : 0) : patientMs;
     // The log of an older member can begin in the middle of a message.
     const isDoubtful = !isItsProcess && from !== this.#context.name && isOlder(from, this.#context);
@@ -291,14 +289,24 @@ export class Subscription {
     this.deliver(log.sender, now);
   }
 
+  /** How long a gap in a member's offer waits for the process that has published the records: ms. */
+  #returnMs(from: string, sender: Sender, log: SenderLog): number {
+    const { name, directory, retention, hasLeft } = this.#context;
+    const isReplaced = log !== sender.latest || log.generation < (directory?.generationOf(sender.name) ?? 0);
+    if (isReplaced || sender.isFar || sender.name === name) return gapMs;
+    if (sender.goneAt === undefined && !hasLeft(sender.name)) return Math.max(gapMs, retention.maxAgeMs);
+    const isHandedOver = from === name;
+    return this.starts.isUnmet(log) && !isHandedOver ? startMs : gapMs;
+  }
+
   /** Delivers the messages of a sender whose turn it is. */
   deliver(name: string, now: number): void {
     const sender = this.#senders.get(name);
     if (!sender) return;
     const context = this.#context;
-    const { announcements, sendWindow, zones } = this.#parts;
+    const { sendWindow, zones } = this.#parts;
     const { start } = sender;
-    if (start.is === "provisional" && now < start.until && announcements.owesAnswer(name) && context.isAlive(name)) {
+    if (start.is === "provisional" && now < start.until && this.starts.awaitsAnswer(sender)) {
       this.#releaseAt = Math.min(this.#releaseAt, start.until);
       return;
     }
