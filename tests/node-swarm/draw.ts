@@ -6,6 +6,7 @@ import { Dice } from "./dice.ts";
 import { AGED_SEEDS, drawAgedHistory } from "./draw-aged.ts";
 import { drawFirmwareHistory, FIRMWARE_SEEDS } from "./draw-firmware.ts";
 import { drawNewcomerHistory, drawOwnerHistory, NEWCOMER_SEEDS, OWNER_SEEDS } from "./draw-owners.ts";
+import { drawReunionHistory, REUNION_SEEDS } from "./draw-reunions.ts";
 import { type DeviceSpec, type Ending, type History, type NodeSpec, RESET, type Scope, type Step } from "./history.ts";
 
 /** Every seed that this number divides has guests, and measures memory. */
@@ -23,6 +24,7 @@ type Kind = () => { readonly now: readonly Step[]; readonly later?: readonly Ste
 
 export function drawHistory(seed: number): History {
   if (seed > FIRMWARE_SEEDS) return drawFirmwareHistory(seed);
+  if (seed > REUNION_SEEDS) return drawReunionHistory(seed);
   if (seed > NEWCOMER_SEEDS) return drawNewcomerHistory(seed);
   if (seed > OWNER_SEEDS) return drawOwnerHistory(seed);
   if (seed > AGED_SEEDS) return drawAgedHistory(seed);

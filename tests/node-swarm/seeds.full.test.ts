@@ -2,10 +2,12 @@
 import { AGED_SEEDS } from "./draw-aged.ts";
 import { FIRMWARE_SEEDS } from "./draw-firmware.ts";
 import { NEWCOMER_SEEDS, OWNER_SEEDS } from "./draw-owners.ts";
+import { REUNION_SEEDS } from "./draw-reunions.ts";
 import { testSeeds } from "./seed-tests.ts";
 
 testSeeds(41, 120);
 testSeeds(AGED_SEEDS + 13, AGED_SEEDS + 80);
 testSeeds(OWNER_SEEDS + 13, OWNER_SEEDS + 120);
 testSeeds(NEWCOMER_SEEDS + 7, NEWCOMER_SEEDS + 30);
+testSeeds(REUNION_SEEDS + 11, REUNION_SEEDS + 60);
 testSeeds(FIRMWARE_SEEDS + 5, FIRMWARE_SEEDS + 80);

@@ -6,6 +6,8 @@ import { type Call, has, type Scope } from "../history.ts";
 import { brokenInvariants, channelsOf } from "./channel-states.ts";
 
 const NEVER = Number.POSITIVE_INFINITY;
+/** After a fault of this length, the members may not meet again within the time limit of `publish`. */
+const CUT_OFF_MS = 20_000;
 
 interface Message extends Publication {
   readonly sender: Process;
@@ -230,9 +232,20 @@ export class ChannelChecker implements Checker {
     };
     this.#messages.push(message);
     const publishing = sender.api.channel("news", { scope }).publish(message.value);
-    void this.#run.call(sender, `channel.publish ${message.name}`, publishing).then((result) => {
+    this.#checkTimeout(message, publishing);
+    void this.#run.call(sender, `channel.publish ${message.name}`, publishing, ["TIMED_OUT"]).then((result) => {
       message.settledAt = Math.min(message.settledAt, this.#stamp());
       message.isResolved = result !== undefined;
+    });
+  }
+
+  /** A call may time out only if its node is cut off for long. A lone node needs more than the call's 30 s to fail all its peers. */
+  #checkTimeout({ name, sender, calledAt }: Message, publishing: Promise<unknown>): void {
+    const run = this.#run;
+    const isAlone = !run.nodes.some((other) => other !== sender && run.reaches(sender, other, true));
+    publishing.catch((error) => {
+      const isExcused = isAlone && run.disturbedAt > calledAt + CUT_OFF_MS;
+      if (error.code === "TIMED_OUT" && !isExcused) run.report("calls: channel.publish rejects", `${name}: ${error}`);
     });
   }
 
