@@ -41,7 +41,8 @@ export const limitedTables: ReadonlyMap<string, number> = new Map([
   ["TokenBucket.#taken", 16], // the peers of one second, in a pool of up to 16 nodes
   ["Vivaldi.#shown.vec", 8], // dimensions; a copy that exists only at times
   ["ZoneReport.#failures", 16], // maxFailures
-  ["ZoneTable.#zones[].summaries[].failures", 16],
+  ["ZoneTable.#zones[].summaries[].summary.failures", 16],
+  ["ZoneTable.#zones[].departed.summary.failures", 16],
 ]);
 
 /**

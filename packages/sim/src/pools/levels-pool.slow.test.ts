@@ -126,13 +126,18 @@ test("zones of one member each are connected, and combine an aggregate", () => {
   const run = new Run({ zones: 4, members: 1 });
   for (const { zone, node, levels } of run.pool.members()) {
     runIn(run.pool.world, node, AggregatesExtension, (aggregates, now) => aggregates.open("load", () => zone, now));
-    levels!.addAggregate("load", "all", (now) => node.machine.scope.get(AggregatesExtension).estimate("load", now));
+    levels!.addAggregate("load", {
+      scope: "all",
+      epochMs: 50_000,
+      openedAt: 0,
+      estimate: (now) => node.machine.scope.get(AggregatesExtension).estimate("load", now),
+    });
   }
   run.send("hello", 3, 0);
   run.pool.world.run(20_000);
   expect(run.got("hello")).toEqual([4, 4]);
-  const load = { name: "load", count: 4, mean: 1.5, variance: 1.25, min: 0, max: 3 };
-  for (const { levels } of run.pool.members()) expect(levels!.estimate("load")).toEqual(load);
+  const load = { name: "load", count: 4, mean: 1.5, variance: expect.closeTo(1.25, 12), min: 0, max: 3 };
+  for (const { levels } of run.pool.members()) expect(levels!.estimate("load")).toMatchObject(load);
 });
 
 test("a burst of events reaches the other zone completely", () => {

@@ -12,7 +12,7 @@ interface AggregateView {
   readonly name: string;
   /** This agent's value. */
   readonly value: number;
-  /** Undefined before the first result. */
+  /** Undefined while there is no recent result. */
   readonly reading: AggregateReading | undefined;
 }
 

@@ -31,7 +31,7 @@ export interface AggregateOptions {
 
 /** The present estimate of an aggregate. A snapshot of plain data. */
 export interface AggregateReading {
-  /** Time since the members took the values of this estimate: ms. */
+  /** Time since the members took the values of this estimate: ms. Over several zones, the age of the oldest values. */
   readonly age: number;
   /** Number of the epoch that gave this estimate. */
   readonly epoch: number;
@@ -61,7 +61,7 @@ export interface AggregateReading {
 export interface Aggregate extends Disposable {
   /** The aggregate's name. */
   readonly name: string;
-  /** The latest estimate; undefined before the first result. After `close` it stays the same. */
+  /** The latest estimate; undefined before the first result, and after two epochs without one. After `close` it stays the same. */
   read(): AggregateReading | undefined;
   /** Stops this node's participation. */
   close(): void;

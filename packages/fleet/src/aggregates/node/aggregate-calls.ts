@@ -35,22 +35,32 @@ export class AggregateCalls {
   }
 
   reading(name: string): AggregateReading | undefined {
-    const estimate = this.#machine.estimate(name, this.#host.platform.scheduler.time.now());
+    const now = this.#now();
+    const estimate = this.#machine.estimate(name, now);
     const reading = estimate && readingFor(estimate);
-    return this.#wide.has(name) ? wideReading(reading, this.#levels.estimate(name)) : reading;
+    return this.#wide.has(name) ? wideReading(reading, this.#levels.estimate(name), now) : reading;
   }
 
   /** `source` never throws and returns a finite number or undefined. An aggregate must not be opened twice. */
   openAggregate(name: string, source: () => number | undefined, { scope, ...terms }: AggregateTerms): void {
     this.#host.scope.run(AggregatesExtension, (machine, now) => machine.open(name, source, now, terms));
     if (scope === "zone") return;
-    this.#levels.addAggregate(name, scope, (now) => this.#machine.estimate(name, now));
+    this.#levels.addAggregate(name, {
+      scope,
+      epochMs: terms.roundMs * terms.epochRounds,
+      openedAt: this.#now(),
+      estimate: (now) => this.#machine.estimate(name, now),
+    });
     this.#wide.add(name);
   }
 
   closeAggregate(name: string): void {
     if (this.#wide.delete(name)) this.#levels.removeAggregate(name);
     this.#machine.close(name);
+  }
+
+  #now(): number {
+    return this.#host.platform.scheduler.time.now();
   }
 
   get #machine(): AggregatesExtension {

@@ -38,17 +38,21 @@ export function readingFor(estimate: AggregateEstimate): AggregateReading {
 
 /**
  * The reading of an aggregate over several zones.
- * @param own reading of the own zone
- * @param all of these zones. Undefined before the first report about them
+ * @param own reading of this node's zone. Its age and errors stand for zones whose bridges state none
+ * @param all value of all zones in the scope. Undefined before the first notice with it
  */
 export function wideReading(
   own: AggregateReading | undefined,
   all: AggregateSummary | undefined,
+  now: number,
 ): AggregateReading | undefined {
   if (!own || !all) return undefined;
-  const { count, mean, min, max, variance } = all;
+  const { count, mean, min, max, variance, quality } = all;
   const unknown = { p01: NaN, p05: NaN, p25: NaN, p50: NaN, p75: NaN, p95: NaN, p99: NaN };
-  return { ...own, count, sum: count * mean, mean, min, max, variance, quantiles: unknown };
+  const reading = { ...own, count, sum: count * mean, mean, min, max, variance, quantiles: unknown };
+  if (!quality) return reading;
+  const { takenAt, meanError, countError } = quality;
+  return { ...reading, age: Math.max(own.age, now - takenAt), meanError, countError };
 }
 
 /**

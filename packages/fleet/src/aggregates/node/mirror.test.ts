@@ -29,6 +29,9 @@ test("readings are sent once a second while an aggregate is open", () => {
   main.apply(mirror.take(5000));
   expect([main.reading("load")?.mean, mirror.isDue(5999), mirror.isDue(6000)]).toEqual([3, false, true]);
   expect(main.reading("load")!.age).toBeGreaterThanOrEqual(99.99);
+  // The reading has expired in the worker.
+  main.apply([]);
+  expect(main.reading("load")).toBeUndefined();
   const late = mirror.take(6000);
   main.closeAggregate("load");
   main.apply(late);

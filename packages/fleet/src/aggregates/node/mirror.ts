@@ -44,7 +44,7 @@ export function collect(aggregates: AggregatePort): Collector<Timed[]> {
 
 export function copy(link: Link): (AggregatePort & Copy<readonly Timed[]>) | undefined {
   if (!link.settings.isExtended) return undefined;
-  const open = new Map<string, { readonly timer: NodeJS.Timeout; latest?: Timed }>();
+  const open = new Map<string, { readonly timer: NodeJS.Timeout; latest?: Timed | undefined }>();
   const tell = (...message: Message) => link.tell(message);
   return {
     requireOpen: () => link.node.requireOpen(),
@@ -70,7 +70,8 @@ export function copy(link: Link): (AggregatePort & Copy<readonly Timed[]>) | und
       tell("close", name);
     },
     apply(readings) {
-      for (const latest of readings) Object.assign(open.get(latest.name) ?? {}, { latest });
+      const byName = new Map(readings.map((timed) => [timed.name, timed]));
+      for (const [name, aggregate] of open) aggregate.latest = byName.get(name);
     },
   };
 }

@@ -120,10 +120,16 @@ test("a reading has all numbers of the estimate", () => {
   expect(readingFor({ ...estimate, quantile: () => undefined }).quantiles.p50).toBeNaN();
   // Over several zones, the sums are of all zones, and quantiles are not known.
   const all = { count: 100, mean: 2, min: 0, max: 20, variance: 8 };
-  const wide = wideReading(reading, all as Parameters<typeof wideReading>[1]);
+  const wide = wideReading(reading, all as Parameters<typeof wideReading>[1], 0);
   expect(wide).toMatchObject({ ...all, sum: 200, age: 7, epoch: 3, ...errors });
   expect(Object.values(wide!.quantiles)).toEqual(Array(7).fill(Number.NaN));
-  expect([wideReading(undefined, all as never), wideReading(reading, undefined)]).toEqual([undefined, undefined]);
+  expect([wideReading(undefined, all as never, 0), wideReading(reading, undefined, 0)]).toEqual([undefined, undefined]);
+  const quality = { takenAt: 100, meanError: 0.4, countError: 0.5 };
+  expect(wideReading(reading, { ...all, name: "load", quality }, 900)).toMatchObject({
+    age: 800,
+    meanError: 0.4,
+    countError: 0.5,
+  });
 });
 
 test("only a finite number of the program's function counts", () => {

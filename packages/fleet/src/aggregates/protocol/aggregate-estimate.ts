@@ -1,12 +1,7 @@
 /** Computes the estimate of an aggregate from a node's partial aggregate, and the error of the estimate. */
 import type { AggregateEstimate } from "./aggregate-config.ts";
-import {
-  countOf,
-  countOfExtrema,
-  type PartialAggregate,
-  type PartialAggregateMessage,
-  varianceOf,
-} from "./partial-aggregate.ts";
+import { countOf, countOfExtrema, type PartialAggregateMessage, varianceOf } from "./partial-aggregate.ts";
+import { Sketch } from "./sketch.ts";
 
 export interface Outcome {
   /** When the epoch began: ms. */
@@ -27,12 +22,15 @@ export interface EstimateInputs {
   readonly gaps: GapMeter | undefined;
 }
 
-export function outcomeOf(share: PartialAggregate, { at, gone, members, gaps, ...rest }: EstimateInputs): Outcome {
+export function outcomeOf(
+  share: PartialAggregateMessage,
+  { at, gone, members, gaps, ...rest }: EstimateInputs,
+): Outcome {
   const averaged = countOf(share);
   // Early in an epoch, or after a forged message, the value can be arbitrary. Limit it to twice the known members.
   const count = Math.min(2 * members, Math.max(1, averaged ?? countOfExtrema(share.smallest)));
   const mean = share.first;
-  const sketch = share.sketch();
+  const sketch = share.buckets.keys.length > 0 ? Sketch.of(share.buckets) : undefined;
   const spread = averaged === undefined ? 1 / Math.sqrt(share.smallest.length - 2) : (gaps?.countError ?? 0);
   const { min, max } = share;
   const variance = varianceOf(share);

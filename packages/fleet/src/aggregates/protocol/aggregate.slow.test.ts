@@ -90,7 +90,7 @@ describe("epochs", () => {
     net.runTo(2, 1);
     // The values date from the epoch's start, and so does the count.
     const finished = net.estimates().filter((x) => x.finished);
-    expect(finished).toHaveLength(30);
+    expect(finished).toHaveLength(40);
     for (const x of finished) expect([x.mean, Math.round(x.count)]).toEqual([1, 30]);
     net.runTo(2, 30);
     for (let i = 0; i < 5; i++) net.kill();
@@ -106,7 +106,8 @@ describe("epochs", () => {
     net.runTo(1, 25);
     const id = net.join();
     net.runTo(1, 45);
-    expect(net.at(id).estimate("load", net.now)).toBeUndefined();
+    expect(net.at(id).epochOf("load")).toBeUndefined();
+    expect(net.at(id).estimate("load", net.now)).toMatchObject({ epoch: 1, mean: 2, count: expect.closeTo(20, 1) });
     net.runTo(2, 20);
     expect(net.at(id).estimate("load", net.now)).toMatchObject({ epoch: 2 });
     expect(net.at(id).estimate("load", net.now)!.count).toBeCloseTo(21, 1);
@@ -157,7 +158,7 @@ describe("epochs", () => {
     net.runTo(2, 1);
     net.run(30);
     const found = net.estimates();
-    expect(found).toHaveLength(14);
+    expect(found).toHaveLength(20);
     expect(
       worst(
         found.map((x) => x.count),

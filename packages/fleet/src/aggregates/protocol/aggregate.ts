@@ -12,7 +12,7 @@
  *
  * Epochs let the result follow changes. After a fixed number of rounds all members start again from their current values,
  * and a message of a higher epoch moves its receiver to that epoch. A member that joins during an epoch waits for the next
- * one and has no estimate until then.
+ * one, and so does a member without a value. A waiting member reads its estimate from the requests that it declines.
  *
  *     waiting -- a higher epoch is announced, or the current one should be over --> taking part -- its end --> taking part
  *        ^---- the announced epoch is well under way: too late to take part ----'
@@ -86,6 +86,8 @@ const joinShare = 0.2;
  * zones would change them by less than the error of the result.
  */
 const mixingExchanges = 20;
+/** Greatest age of an estimate, in epochs: the result of an epoch serves until the end of the next one. */
+const recentEpochs = 2;
 
 export class Aggregate {
   readonly name: string;
@@ -117,6 +119,8 @@ export class Aggregate {
   #nextRoundAt: number;
   /** Undefined while waiting for an epoch. */
   #share: PartialAggregate | undefined;
+  /** While waiting: the partial aggregate in the latest request of a peer. */
+  #overheard: PartialAggregateMessage | undefined;
   #exchanges = 0;
   #gone = 0;
   #gaps = new GapMeter();
@@ -200,12 +204,22 @@ export class Aggregate {
 
   /**
    * The best available estimate: of the current epoch once it is accurate enough, otherwise of the last one. Undefined
-   * before the first.
+   * if there is no recent one.
    */
   estimate(now: number): AggregateEstimate | undefined {
-    const present = this.present(now);
-    const ready = present && Math.max(present.meanError, present.countError) <= this.settings.readyError;
-    return ready || !this.#last ? present : { ...this.#last.estimate, ageMs: now - this.#last.at };
+    const known = this.#share ?? this.#overheard;
+    const present = known && this.#ifRecent(this.#outcome(known, false), now);
+    const isReady = present && Math.max(present.meanError, present.countError) <= this.settings.readyError;
+    return isReady || !this.#last ? present : (this.#ifRecent(this.#last, now) ?? present);
+  }
+
+  #ifRecent({ at, estimate }: Outcome, now: number): AggregateEstimate | undefined {
+    const ageMs = now - at;
+    return ageMs <= recentEpochs * this.#epochMs ? { ...estimate, ageMs } : undefined;
+  }
+
+  get #epochMs(): number {
+    return this.settings.epochRounds * this.settings.roundMs;
   }
 
   /** Estimate of the current epoch. Undefined while waiting for one. */
@@ -213,8 +227,8 @@ export class Aggregate {
     return this.#share && { ...this.#outcome(this.#share, false).estimate, ageMs: now - this.#epochAt };
   }
 
-  #outcome(share: PartialAggregate, finished: boolean): Outcome {
-    const alone = this.#peers.count() === 0 && this.#exchanges === 0;
+  #outcome(share: PartialAggregateMessage, finished: boolean): Outcome {
+    const alone = this.takesPart && this.#peers.count() === 0 && this.#exchanges === 0;
     return outcomeOf(share, {
       epoch: this.#epoch,
       at: this.#epochAt,
@@ -228,8 +242,8 @@ export class Aggregate {
 
   #begin(epoch: number, ageMs: number, now: number): void {
     // An epoch that was cut short gives a poor estimate. The previous one is older but better.
-    if (this.#share && now - this.#epochAt >= (this.settings.epochRounds * this.settings.roundMs) / 2)
-      this.#last = this.#outcome(this.#share, true);
+    const known = this.#share ?? this.#overheard;
+    if (known && now - this.#epochAt >= this.#epochMs / 2) this.#last = this.#outcome(known, true);
     this.#enter(epoch, ageMs, now);
     const value = this.#source();
     const { least, greatest } = this.settings;
@@ -244,8 +258,9 @@ export class Aggregate {
   #enter(epoch: number, ageMs: number, now: number): void {
     this.#epoch = epoch;
     this.#epochAt = now - ageMs;
-    this.#epochEndsAt = this.#epochAt + this.settings.epochRounds * this.settings.roundMs;
+    this.#epochEndsAt = this.#epochAt + this.#epochMs;
     this.#share = undefined;
+    this.#overheard = undefined;
     this.#exchanges = 0;
     this.#gone = 0;
     this.#members = this.#peers.count() + 1;
@@ -283,7 +298,7 @@ export class Aggregate {
 
   /** Moves to another epoch, and takes part if it has only just begun. */
   #follow(epoch: number, ageMs: number, now: number): void {
-    const lengthMs = this.settings.epochRounds * this.settings.roundMs;
+    const lengthMs = this.#epochMs;
     if (ageMs <= joinShare * lengthMs) {
       this.#begin(epoch, ageMs, now);
       return;
@@ -326,6 +341,7 @@ export class Aggregate {
   #onAsk(from: string, epoch: number, exchange: number, share: PartialAggregateMessage, now: number): void {
     if (epoch < this.#epoch || !this.#share) {
       this.#sendMessage(from, epoch < this.#epoch ? "ahead" : "busy", exchange, now);
+      if (epoch === this.#epoch) this.#overhear(share);
       return;
     }
     if (!isPlausible(share, this.settings)) {
@@ -349,6 +365,20 @@ export class Aggregate {
     const bytes = encodeAggregateMessage({ type: "answer", ...head, share: difference });
     if (!this.#answers.add(from, exchange, bytes)) this.stats.forgotten++;
     this.#send({ to: from, bytes });
+  }
+
+  /** All partial aggregates of an epoch converge to the result, so the differences between requests show their error. */
+  #overhear(share: PartialAggregateMessage): void {
+    if (!isPlausible(share, this.settings) || share.smallest.length < this.settings.extrema) {
+      this.stats.implausible++;
+      return;
+    }
+    if (this.#overheard) {
+      this.#gaps.before(this.#overheard);
+      this.#gaps.after(share);
+    }
+    this.#members = Math.max(this.#members, this.#peers.count() + 1);
+    this.#overheard = share;
   }
 
   #onAnswer(from: string, { type, exchange, share }: AggregateMessage): void {

@@ -66,10 +66,6 @@ export class PartialAggregate implements PartialAggregateMessage {
     return this.#sketch ?? noBuckets;
   }
 
-  sketch(): Sketch | undefined {
-    return this.#sketch?.copy();
-  }
-
   /**
    * Averages with another member. Moves this one half way, and returns the difference that the other must `take`
    * exactly once.

@@ -66,7 +66,7 @@ function sketchOf(list: readonly number[], maxBuckets?: number): Sketch {
 }
 
 function merged(a: Sketch, b: Sketch): Sketch {
-  const sum = a.copy();
+  const sum = Sketch.of(a);
   sum.merge(b);
   return sum;
 }

@@ -110,12 +110,9 @@ export class Sketch implements Buckets {
     return middleOf(last, this.level);
   }
 
-  copy(): Sketch {
-    const copy = new Sketch(this.maxBuckets);
-    copy.level = this.level;
-    copy.keys = this.keys;
-    copy.weights = this.weights;
-    return copy;
+  /** A sketch with these buckets, which later changes of their owner do not affect. */
+  static of({ level, keys, weights }: Buckets): Sketch {
+    return Object.assign(new Sketch(), { level, keys, weights });
   }
 
   /** Brings both sketches to the coarser of the two levels. */

@@ -59,6 +59,7 @@ function bridgeOf(name = own, bridges = 3, region?: string): Bridge {
       return state.hasAggregates;
     },
     summary: () => summary,
+    timingOf: () => undefined,
   } as unknown as ZoneReport;
   const onNotice = () => void log.push(`${now} own notice`);
   const informedAt = () => state.informedAt;

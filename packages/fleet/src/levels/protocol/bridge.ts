@@ -2,14 +2,15 @@
  * Work of a bridge besides relaying events. The first bridge of a zone replicates the summary of the zone in the upper pool, and sends
  * notices about all zones to the members of its own. The other bridges take over when it fails.
  */
-import { equalBytes } from "@hearsay/core";
 import { StateExtension } from "@hearsay/features/state/protocol/extension";
 import { Capability } from "@hearsay/mesh/capabilities";
-import type { WideScope } from "@hearsay/mesh/scope-names";
+import type { ExtendedSerf } from "@hearsay/mesh/extended-serf";
+import { type WideScope, zoneOf } from "@hearsay/mesh/scope-names";
 import type { Tags } from "@hearsay/serf";
-import { decodeNotice, encodeNotice, encodeSummary, type Notice } from "./messages.ts";
+import { decodeNotice, encodeNotice, encodeSummary, type Notice, shifted, type ZoneSummary } from "./messages.ts";
 import { rankOf } from "./ranking.ts";
 import { type LevelsHost, type PoolEvent, runIn } from "./types.ts";
+import { ZoneAggregates } from "./zone-aggregates.ts";
 import { aggregateMs, type ZoneReport } from "./zone-report.ts";
 import { type OtherZone, ZoneTable } from "./zone-table.ts";
 
@@ -55,12 +56,18 @@ interface BridgeOptions {
 export class Bridge {
   readonly #options: BridgeOptions;
   readonly #table = new ZoneTable();
+  readonly #aggregates: ZoneAggregates;
   #settledAt = Number.POSITIVE_INFINITY;
   /** Since when this bridge sees no other member above: ms. */
   #aloneSince = Number.POSITIVE_INFINITY;
   #reviewAt = Number.POSITIVE_INFINITY;
   #reviewedAt = Number.NEGATIVE_INFINITY;
-  #summary: Uint8Array | undefined;
+  /** The content of the latest summary, as JSON. */
+  #summary: string | undefined;
+  /** The time to which the ages in this bridge's replicated summary refer: ms. Infinity if the summary has no aggregates. */
+  #agesWrittenAt = Number.POSITIVE_INFINITY;
+  /** From when the summary is written again for a new bridge, which cannot know how long ago the ages were written: ms. */
+  #renewAt = Number.POSITIVE_INFINITY;
   /** The content of the latest notice, as JSON. */
   #notice: string | undefined;
   /** The urgent part of the latest notice. */
@@ -74,6 +81,7 @@ export class Bridge {
 
   constructor(options: BridgeOptions) {
     this.#options = options;
+    this.#aggregates = new ZoneAggregates(options.report);
   }
 
   /** Living bridges of this zone in the upper pool. */
@@ -120,17 +128,20 @@ export class Bridge {
       case "member-update": {
         const { name, endpoint, status, tags } = event.member;
         this.#table.setBridge(name, endpoint, status, now, regionIn(tags));
+        this.#onBridgeChanged(name, now);
         // A member that returns has replicated its summary before.
         const summary = this.#options.host.upper?.scope.get(StateExtension).replica.getOf(name, summaryKey);
-        if (status === "alive" && summary) this.#table.setSummary(name, summary);
+        if (status === "alive" && summary) this.#table.setSummary(name, summary, now);
         break;
       }
       case "member-reap":
         this.#table.removeBridge(event.member.name, now);
         break;
       case "node-change":
-        if (event.key !== summaryKey || event.after === null) return true;
-        if (!this.#table.setSummary(event.owner, event.after)) return false;
+        if (event.key !== summaryKey) return true;
+        // A restart deletes the summary, also if it is too quick for a failure.
+        if (event.after === null) this.#onBridgeChanged(event.owner, now);
+        else if (!this.#table.setSummary(event.owner, event.after, now)) return false;
         break;
       default:
         return true;
@@ -145,7 +156,9 @@ export class Bridge {
     this.#reviewAt = now < this.#settledAt ? this.#settledAt : Number.POSITIVE_INFINITY;
     this.#reviewedAt = now;
     this.#table.handleTimeout(now);
+    this.#aggregates.update(this.#table.reachable(), now);
     const { upper } = this.#options.host;
+    if (upper && now >= this.#renewAt) this.#publish(upper, this.#options.report.summary(now), now);
     const isOpen = upper !== undefined && now >= this.#settledAt;
     const silentUntil = isOpen ? this.#silentUntil(now) : now;
     if (silentUntil > now) this.#reviewAt = silentUntil;
@@ -158,13 +171,27 @@ export class Bridge {
       this.#noticeAt = Number.POSITIVE_INFINITY;
       return;
     }
-    const summary = this.#options.report.summary(now);
-    const bytes = encodeSummary(summary);
-    if (this.#summary === undefined || !equalBytes(this.#summary, bytes)) {
-      this.#summary = bytes;
-      runIn(this.#options.host, upper, (scope, at) => scope.get(StateExtension).replica.set(summaryKey, bytes, at));
-    }
-    this.#inform(this.#table.notice(this.#options, summary), upper.serf.stats().eventTime, now);
+    const { zone, region, report } = this.#options;
+    const summary = report.summary(now);
+    if (JSON.stringify(summary) !== this.#summary) this.#publish(upper, summary, now);
+    this.#aggregates.take({ zone, region, summary }, now);
+    const content = { ...this.#table.notice(this.#options, summary), ...this.#aggregates.combined(region, now) };
+    this.#inform(content, upper.serf.stats().eventTime, now);
+  }
+
+  #publish(upper: ExtendedSerf, summary: ZoneSummary, now: number): void {
+    const hasAges = summary.aggregates.length + summary.regional.length > 0;
+    this.#summary = JSON.stringify(summary);
+    this.#agesWrittenAt = hasAges ? now : Number.POSITIVE_INFINITY;
+    this.#renewAt = Number.POSITIVE_INFINITY;
+    const bytes = encodeSummary(shifted(summary, -now));
+    runIn(this.#options.host, upper, (scope, at) => scope.get(StateExtension).replica.set(summaryKey, bytes, at));
+  }
+
+  #onBridgeChanged(name: string, now: number): void {
+    const zone = zoneOf(name);
+    if (zone !== undefined) this.#aggregates.onBridgeChanged(zone, now);
+    this.#renewAt = this.#agesWrittenAt + aggregateMs;
   }
 
   nextDeadline(): number {
@@ -212,13 +239,14 @@ export class Bridge {
     // In large zones less often: each notice is a packet to every member.
     const waitMs = Math.max(urgent === this.#urgent ? calmMs : urgentMs, receivers.length);
     this.#noticeAt = this.#noticedAt + (isChanged ? waitMs : this.#repeatMs);
+    const encode = () => encodeNotice(shifted({ ...content, eventTime }, -now), lower.scope.maxBytes);
     if (now >= this.#noticeAt) {
       this.#repeatMs = isChanged ? firstRepeatMs : Math.min(2 * this.#repeatMs, lastRepeatMs);
       this.#noticedAt = now;
       this.#noticeAt = now + this.#repeatMs;
       this.#notice = text;
       this.#urgent = urgent;
-      const message = encodeNotice({ ...content, eventTime }, lower.scope.maxBytes);
+      const message = encode();
       this.#send(receivers, message);
       // As the others get it: without what did not fit.
       const sent = decodeNotice(message)!;
@@ -228,11 +256,11 @@ export class Bridge {
         if (unsent > 0) this.#options.onUnsentAggregates(unsent);
       }
       // Also a repetition: the notice of another bridge may have replaced this one meanwhile.
-      this.#options.onNotice(sent);
+      this.#options.onNotice(shifted(sent, now));
     } else if (this.#newcomers.size > 0) {
       const alive = new Set(receivers);
       const newcomers = [...this.#newcomers].filter((name) => alive.has(name));
-      this.#send(newcomers, encodeNotice({ ...content, eventTime }, lower.scope.maxBytes));
+      this.#send(newcomers, encode());
     }
     this.#newcomers.clear();
     this.#newcomersAt = Number.POSITIVE_INFINITY;

@@ -285,10 +285,10 @@ test("an aggregate over the region has the value of the region", () => {
   const levels = levelsOf();
   const regional = [{ ...notice.aggregates[0]!, mean: 7 }];
   levels.onLowerEvent(message("a", encodeNotice({ ...notice, regional }, 1200)), 0);
-  levels.addAggregate("load", "region", () => undefined);
+  levels.addAggregate("load", { scope: "region", epochMs: 50_000, openedAt: 0, estimate: () => undefined });
   expect(levels.estimate("load")?.mean).toBe(7);
   levels.removeAggregate("load");
-  levels.addAggregate("load", "all", () => undefined);
+  levels.addAggregate("load", { scope: "all", epochMs: 50_000, openedAt: 0, estimate: () => undefined });
   expect(levels.estimate("load")?.mean).toBe(2);
 });
 

@@ -28,13 +28,13 @@ import { BridgeRole } from "./bridge-role.ts";
 import { type Direction, EventRelay } from "./event-relay.ts";
 import { LevelsPort } from "./extension.ts";
 import { Links } from "./links.ts";
-import { type AggregateSummary, decodeNotice, messageKind, type Notice } from "./messages.ts";
+import { type AggregateSummary, decodeNotice, messageKind, type Notice, shifted } from "./messages.ts";
 import { checkPlaceName } from "./place-name.ts";
 import { rankOf, scoreOf, senderKeyOf } from "./ranking.ts";
 import { RemoteQueries } from "./remote-queries.ts";
 import { RemoteView } from "./remote-view.ts";
 import { type LevelsDropReason, type LevelsHost, type LevelsOptions, type PoolEvent, runIn } from "./types.ts";
-import { type Estimator, ZoneReport } from "./zone-report.ts";
+import { type WideAggregate, ZoneReport } from "./zone-report.ts";
 import type { OtherZone } from "./zone-table.ts";
 
 /** An event that arrived shortly before the latest notice may not have been relayed when all bridges failed: ms. */
@@ -210,8 +210,8 @@ export class Levels {
    * Combines an aggregate that is open in this zone with its estimates in the scope's other zones. Every member should do so, because only
    * members that did can report it to other zones.
    */
-  addAggregate(name: string, scope: WideScope, estimate: Estimator): void {
-    this.#report.addAggregate(name, scope, estimate);
+  addAggregate(name: string, aggregate: WideAggregate): void {
+    this.#report.addAggregate(name, aggregate);
   }
 
   removeAggregate(name: string): void {
@@ -417,7 +417,7 @@ export class Levels {
     }
     this.#informer = from;
     this.#informedAt = now;
-    this.#view.take(notice);
+    this.#view.take(shifted(notice, now));
     const { region } = notice;
     if (region !== this.region) this.#host.onEvent({ type: "other-region", bridge: from, region });
     this.scope("all")?.onNotice(upperName(from, this.zone), now);

@@ -8,7 +8,8 @@ const failures = Array.from({ length: 16 }, (_, i) => ({
   wallMs: 1e12 + i,
   hasReturned: i % 2 > 0,
 }));
-const aggregates = [{ name: "load", count: 3, mean: 0.5, variance: 0.25, min: -1, max: 1 }];
+const load = { name: "load", count: 3, mean: 0.5, variance: 0.25, min: -1, max: 1 };
+const aggregates = [load, { ...load, quality: { takenAt: -40_000, meanError: 0.0123, countError: 1 } }];
 const notice: Notice = {
   zones: 300,
   members: 100_000,

@@ -45,7 +45,20 @@ export interface AggregateSummary {
   readonly variance: number;
   readonly min: number;
   readonly max: number;
+  /** Bridges up to 0.6.0 state none. */
+  readonly quality?: AggregateQuality | undefined;
 }
+
+/** The age and the errors of an aggregate. */
+export interface AggregateQuality {
+  /** When the members took the oldest values: ms of this node's clock. In a message, 0 is the time of sending: see `shifted`. */
+  readonly takenAt: number;
+  /** Relative errors, as in a reading: 0 … 1. */
+  readonly meanError: number;
+  readonly countError: number;
+}
+
+export type AggregateLists = Pick<ZoneSummary, "aggregates" | "regional">;
 
 export interface ZoneSummary {
   /** Number of living members. */
@@ -104,6 +117,8 @@ export const maxSizes = 32;
 export const maxLost = 32;
 export const maxRegions = 16;
 const maxNameLength = 255;
+/** An error travels as a whole number of these steps, so that a usual error takes one byte. */
+const errorSteps = 10_000;
 
 const name = field.checked(field.text, (text) => text !== "" && text.length <= maxNameLength);
 const nameOrEmpty = field.checked(field.text, (text) => text.length <= maxNameLength);
@@ -118,6 +133,12 @@ const failureTable = field.struct<RemoteFailure>({
   wallMs: field.u53,
   hasReturned: field.bool,
 });
+const relativeError: field.Field<number> = (reader) => reader.uint(errorSteps) / errorSteps;
+const qualityTable = field.struct<AggregateQuality>({
+  takenAt: (reader) => -field.u53(reader),
+  meanError: relativeError,
+  countError: relativeError,
+});
 const aggregateTable = field.struct<AggregateSummary>({
   name,
   count: atLeastZero,
@@ -125,6 +146,7 @@ const aggregateTable = field.struct<AggregateSummary>({
   variance: atLeastZero,
   min: finite,
   max: finite,
+  quality: (reader) => (reader.tryNil() ? undefined : qualityTable(reader)),
 });
 const contactTable = field.struct<Endpoint>({ address: name, port: field.u16 });
 const sizeTable = field.struct<ZoneSize>({ zone: name, members: field.u32, region: regionOrNone });
@@ -148,6 +170,13 @@ const noticeTable = field.struct<Notice>({
   regions: field.firstOf(regionTable, maxRegions),
   regional: field.firstOf(aggregateTable, maxAggregates),
 });
+
+/** Converts the times of a summary or notice between clocks. A sender shifts them by `-now`, and a receiver by `now`. */
+export function shifted<T extends AggregateLists>(message: T, ms: number): T {
+  const shift = ({ quality, ...value }: AggregateSummary) =>
+    quality ? { ...value, quality: { ...quality, takenAt: quality.takenAt + ms } } : value;
+  return { ...message, aggregates: message.aggregates.map(shift), regional: message.regional.map(shift) };
+}
 
 export function encodeSummary({ members, failures, aggregates, regional }: ZoneSummary): Uint8Array {
   const hasRegional = regional.length > 0;
@@ -183,6 +212,8 @@ export function encodeNotice(notice: Notice, maxBytes: number): Uint8Array {
     else if (failures.length > 4) failures = half(failures);
     else if (lost.length > 4) lost = half(lost);
     else if (regions.length > 4) regions = half(regions);
+    else if (regional.some(({ quality }) => quality)) regional = regional.map(withoutQuality);
+    else if (aggregates.some(({ quality }) => quality)) aggregates = aggregates.map(withoutQuality);
     else if (aggregates.length > 0) aggregates = half(aggregates);
     else if (regional.length > 0) regional = half(regional);
     else if (failures.length > 0) failures = half(failures);
@@ -217,6 +248,10 @@ function encodeWhole(notice: Notice): Uint8Array {
   return writer.finish();
 }
 
+function withoutQuality(value: AggregateSummary): AggregateSummary {
+  return { ...value, quality: undefined };
+}
+
 function half<T>(list: readonly T[]): readonly T[] {
   return list.slice(0, list.length >> 1);
 }
@@ -236,9 +271,14 @@ function writeFailure(writer: Writer, { zone, name, incarnation, wallMs, hasRetu
   if (hasReturned) writer.bool(true);
 }
 
-function writeAggregate(writer: Writer, { name, count, mean, variance, min, max }: AggregateSummary): void {
-  writer.array(6).text(name);
+function writeAggregate(writer: Writer, { name, count, mean, variance, min, max, quality }: AggregateSummary): void {
+  writer.array(quality ? 7 : 6).text(name);
   writer.float(count).float(mean).float(variance).float(min).float(max);
+  if (!quality) return;
+  const ageMs = Math.min(Number.MAX_SAFE_INTEGER, Math.max(0, Math.round(-quality.takenAt)));
+  // Huge values in a faulty summary can make an error NaN.
+  const steps = (error: number) => (error < 1 ? Math.round(error * errorSteps) : errorSteps);
+  writer.array(3).uint(ageMs).uint(steps(quality.meanError)).uint(steps(quality.countError));
 }
 
 function writeSize(writer: Writer, { zone, members, region }: ZoneSize): void {

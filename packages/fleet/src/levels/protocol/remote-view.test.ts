@@ -84,7 +84,7 @@ test("a lost zone has not returned when the bridges forget it", () => {
   const events = () => take(table.notice({ zone: "eu", region: undefined }, own)).filter((event) => event !== "zones");
   const start = (now: number) => {
     table.setBridge("a.us", endpoint, "alive", now);
-    table.setSummary("a.us", encodeSummary(own));
+    table.setSummary("a.us", encodeSummary(own), 0);
   };
   start(0);
   events();

@@ -13,7 +13,7 @@ const machine = {
 } as unknown as ExtendedSerf;
 const estimateOf = (name: string) => () => estimates.get(name) as AggregateEstimate | undefined;
 const member = (name: string, incarnation = 1) => ({ name, incarnation }) as SerfMember;
-const accurate = { epoch: 1, finished: false, meanError: 0, countError: 0 };
+const accurate = { epoch: 1, finished: false, ageMs: 2000, meanError: 0, countError: 0 };
 const value = { ...accurate, count: 100, mean: 10, variance: 1, min: 0, max: 20 };
 
 test("a summary has the latest 16 failures, and says which members have returned", () => {
@@ -37,14 +37,22 @@ test("a summary has the latest 16 failures, and says which members have returned
 test("an aggregate is read every five seconds, and reported when it has changed by half a percent", () => {
   const report = new ZoneReport(machine, "eu");
   expect(report.hasAggregates).toBe(false);
-  report.addAggregate("load", "all", estimateOf("load"));
+  report.addAggregate("load", { scope: "all", epochMs: 50_000, openedAt: 0, estimate: estimateOf("load") });
   expect([report.hasAggregates, report.summary(0).aggregates]).toEqual([true, []]);
   let now = 0;
   const meanAfter = (changes: Partial<AggregateEstimate>, ms = 5000) => {
     estimates.set("load", { ...value, ...changes });
     return report.summary((now += ms)).aggregates[0]!;
   };
-  expect(meanAfter({})).toEqual({ name: "load", count: 100, mean: 10, variance: 1, min: 0, max: 20 });
+  expect(meanAfter({})).toEqual({
+    name: "load",
+    count: 100,
+    mean: 10,
+    variance: 1,
+    min: 0,
+    max: 20,
+    quality: { takenAt: 3000, meanError: 0, countError: 0 },
+  });
   expect([meanAfter({ mean: 99 }, 4999).mean, meanAfter({ mean: 10.04 }, 1).mean]).toEqual([10, 10]);
   expect(meanAfter({ mean: 10.06 }).mean).toBe(10.06);
   expect([meanAfter({ mean: 10.06, count: 100.4 }).count, meanAfter({ mean: 10.06, count: 102 }).count]).toEqual([
@@ -59,13 +67,14 @@ test("an aggregate is read every five seconds, and reported when it has changed 
   expect(meanAfter({ epoch: 3, mean: 0.062, variance: 100, finished: true }).mean).toBe(0.062);
   estimates.clear();
   expect(report.summary(now + 9000).aggregates[0]!.mean).toBe(0.062);
+  expect(report.summary(now + 98_001).aggregates).toEqual([]);
   report.removeAggregate("load");
   expect([report.hasAggregates, report.summary(now + 9000).aggregates]).toEqual([false, []]);
 });
 
 test("an estimate is not reported while its error is above 5 %, unless its epoch has ended", () => {
   const report = new ZoneReport(machine, "eu");
-  report.addAggregate("load", "all", estimateOf("load"));
+  report.addAggregate("load", { scope: "all", epochMs: 50_000, openedAt: 0, estimate: estimateOf("load") });
   let now = 0;
   const meanOf = (changes: Partial<AggregateEstimate>) => {
     estimates.set("load", { ...value, ...changes });
@@ -81,13 +90,18 @@ test("at most eight aggregates for all zones, and eight for the region", () => {
   const report = new ZoneReport(machine, "eu");
   for (let i = 0; i < 20; i++) {
     estimates.set(`a${i}`, value);
-    report.addAggregate(`a${i}`, i % 2 === 0 ? "all" : "region", estimateOf(`a${i}`));
+    report.addAggregate(`a${i}`, {
+      scope: i % 2 === 0 ? "all" : "region",
+      epochMs: 50_000,
+      openedAt: 0,
+      estimate: estimateOf(`a${i}`),
+    });
   }
   const { aggregates, regional } = report.summary(0);
   const names = (start: number) => Array.from({ length: 8 }, (_, i) => `a${start + 2 * i}`);
   expect([aggregates, regional].map((list) => list.map(({ name }) => name))).toEqual([names(0), names(1)]);
   expect([report.isRegional("a1"), report.isRegional("a0")]).toEqual([true, false]);
   report.removeAggregate("a1");
-  report.addAggregate("a1", "all", estimateOf("a1"));
+  report.addAggregate("a1", { scope: "all", epochMs: 50_000, openedAt: 0, estimate: estimateOf("a1") });
   expect(report.isRegional("a1")).toBe(false);
 });

@@ -3,7 +3,15 @@
 import type { ExtendedSerf } from "@hearsay/mesh/extended-serf";
 import type { WideScope } from "@hearsay/mesh/scope-names";
 import type { SerfMember } from "@hearsay/serf";
-import { type AggregateSummary, maxAggregates, maxFailures, type RemoteFailure, type ZoneSummary } from "./messages.ts";
+import { scaleOf } from "./combine-aggregates.ts";
+import {
+  type AggregateQuality,
+  type AggregateSummary,
+  maxAggregates,
+  maxFailures,
+  type RemoteFailure,
+  type ZoneSummary,
+} from "./messages.ts";
 
 /** A smaller change of an estimate within an epoch is not reported: relative to the value, or to the standard deviation. */
 const leastChange = 0.005;
@@ -12,22 +20,37 @@ const leastChange = 0.005;
  * arbitrary, and each change of it would go to all zones.
  */
 const mostError = 0.05;
+/** Greatest age of a reported value while there is no better one, in epochs. */
+const keptEpochs = 2;
 /** How often a value is read: ms. */
 export const aggregateMs = 5000;
 
-/** Reads the present estimate of an aggregate in this zone. */
-export type Estimator = (
-  now: number,
-) =>
-  | (Omit<AggregateSummary, "name"> &
-      Readonly<{ epoch: number; finished: boolean; meanError: number; countError: number }>)
-  | undefined;
+/** The estimate of an aggregate in this zone. */
+interface ZoneEstimate extends Omit<AggregateSummary, "name" | "quality"> {
+  readonly epoch: number;
+  readonly finished: boolean;
+  readonly ageMs: number;
+  readonly meanError: number;
+  readonly countError: number;
+}
+
+interface AggregateTiming {
+  readonly epochMs: number;
+  /** When this node opened the aggregate: ms. */
+  readonly openedAt: number;
+}
+
+/** An aggregate over several zones that this node has open. */
+export interface WideAggregate extends AggregateTiming {
+  readonly scope: WideScope;
+  readonly estimate: (now: number) => ZoneEstimate | undefined;
+}
 
 interface ReportedAggregate {
   readonly epoch: number;
   readonly finished: boolean;
   readonly readAt: number;
-  readonly summary: AggregateSummary;
+  readonly summary: AggregateSummary & { readonly quality: AggregateQuality };
 }
 
 export class ZoneReport {
@@ -36,7 +59,7 @@ export class ZoneReport {
   /** Latest first. */
   #failures: readonly RemoteFailure[] = [];
   /** The aggregates over other zones by name. */
-  readonly #aggregates = new Map<string, { scope: WideScope; estimate: Estimator; reported?: ReportedAggregate }>();
+  readonly #aggregates = new Map<string, WideAggregate & { reported?: ReportedAggregate }>();
 
   constructor(machine: ExtendedSerf, zone: string) {
     this.#machine = machine;
@@ -62,8 +85,13 @@ export class ZoneReport {
     return this.#aggregates.get(aggregate)?.scope === "region";
   }
 
-  addAggregate(name: string, scope: WideScope, estimate: Estimator): void {
-    this.#aggregates.set(name, { scope, estimate });
+  /** Undefined if this node does not have the aggregate open. */
+  timingOf(name: string): AggregateTiming | undefined {
+    return this.#aggregates.get(name);
+  }
+
+  addAggregate(name: string, aggregate: WideAggregate): void {
+    this.#aggregates.set(name, { ...aggregate });
   }
 
   removeAggregate(name: string): void {
@@ -85,10 +113,12 @@ export class ZoneReport {
     const before = aggregate.reported;
     if (before !== undefined && now < before.readAt + aggregateMs) return before.summary;
     const estimate = aggregate.estimate(now);
-    if (estimate === undefined) return before?.summary;
-    const { epoch, finished, meanError, countError, count, mean, variance, min, max } = estimate;
-    if (!finished && Math.max(meanError, countError) > mostError) return before?.summary;
-    const summary = { name, count, mean, variance, min, max };
+    if (estimate === undefined || isRough(estimate)) {
+      const isRecent = before !== undefined && now - before.summary.quality.takenAt <= keptEpochs * aggregate.epochMs;
+      return isRecent ? before.summary : undefined;
+    }
+    const { epoch, finished, ageMs, meanError, countError, count, mean, variance, min, max } = estimate;
+    const summary = { name, count, mean, variance, min, max, quality: { takenAt: now - ageMs, meanError, countError } };
     if (before?.epoch === epoch && before.finished === finished && isNear(before.summary, summary))
       return before.summary;
     aggregate.reported = { epoch, finished, readAt: now, summary };
@@ -96,7 +126,11 @@ export class ZoneReport {
   }
 }
 
+function isRough({ finished, meanError, countError }: ZoneEstimate): boolean {
+  return !finished && Math.max(meanError, countError) > mostError;
+}
+
 function isNear(a: AggregateSummary, b: AggregateSummary): boolean {
-  const scale = Math.max(Math.abs(b.mean), Math.sqrt(b.variance));
+  const scale = scaleOf(b);
   return Math.abs(a.count - b.count) <= leastChange * b.count && Math.abs(a.mean - b.mean) <= leastChange * scale;
 }

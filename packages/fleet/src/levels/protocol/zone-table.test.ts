@@ -13,7 +13,7 @@ const summary = (members: number, aggregates: AggregateSummary[] = []) =>
 function twoBridges(): ZoneTable {
   const table = new ZoneTable();
   for (const name of ["x.b", "y.b"]) table.setBridge(name, endpoint, "alive", 0);
-  table.setSummary("x.b", summary(7));
+  table.setSummary("x.b", summary(7), 0);
   return table;
 }
 
@@ -38,27 +38,25 @@ test("a zone that was shut down is not lost, even if one of its bridges had fail
   expect(table.notice(place, own)).toMatchObject({ zones: 1, lost: [] });
 });
 
-test("aggregates of several zones become one", () => {
-  const values = (name: string, count: number, mean: number) => ({
-    name,
-    count,
-    mean,
-    variance: 1,
-    min: mean,
-    max: mean,
-  });
+test("a zone keeps its size between the leave of its first bridge and the summary of the next", () => {
   const table = twoBridges();
-  table.setSummary("x.b", summary(7, [values("load", 1, 6), values("there", 1, 0)]));
-  const { aggregates } = table.notice(place, { ...own, aggregates: [values("load", 3, 2)] });
-  expect(aggregates).toEqual([
-    { name: "load", count: 4, mean: 3, variance: 4, min: 2, max: 6 },
-    { name: "there", count: 1, mean: 0, variance: 1, min: 0, max: 0 },
-  ]);
+  table.setBridge("x.b", endpoint, "left", 0);
+  expect(table.notice(place, own).members).toBe(12);
+  table.setSummary("y.b", summary(6), 0);
+  expect(table.notice(place, own).members).toBe(11);
+});
+
+test("the ages in a summary count from its first arrival", () => {
+  const table = twoBridges();
+  const quality = { takenAt: -400, meanError: 0.25, countError: 1 };
+  const bytes = summary(7, [{ name: "load", count: 1, mean: 1, variance: 0, min: 1, max: 1, quality }]);
+  for (const now of [1000, 9000]) table.setSummary("x.b", bytes, now);
+  expect(table.reachable()[0]!.summary!.aggregates[0]!.quality).toEqual({ ...quality, takenAt: 600 });
 });
 
 test("malformed summaries and names without a zone are refused", () => {
   const table = twoBridges();
-  expect(table.setSummary("x.b", Uint8Array.of(0xff))).toBe(false);
+  expect(table.setSummary("x.b", Uint8Array.of(0xff), 0)).toBe(false);
   table.setBridge("nozone", endpoint, "alive", 0);
   expect([table.notice(place, own).zones, table.notice(place, own).contacts]).toEqual([2, [endpoint]]);
 });
@@ -67,10 +65,11 @@ test("the regions of zones, the own one first, and their bridges", () => {
   const table = twoBridges();
   table.setBridge("x.c", endpoint, "alive", 0, "eu");
   table.setBridge("x.d", endpoint, "alive", 0, "asia");
-  for (const bridge of ["x.c", "x.d"]) table.setSummary(bridge, summary(10));
+  for (const bridge of ["x.c", "x.d"]) table.setSummary(bridge, summary(10), 0);
   expect(table.firstOfOthers("a")).toHaveLength(3);
   expect(table.firstOfOthers("a", "eu")).toEqual(["x.c"]);
-  const { regions, sizes } = table.notice({ zone: "a", region: "eu" }, own);
+  const { region, regions, sizes } = table.notice({ zone: "a", region: "eu" }, own);
+  expect(region).toBe("eu");
   expect(regions).toEqual([
     { region: "eu", zones: 2, members: 15 },
     { region: "asia", zones: 1, members: 10 },
@@ -87,7 +86,7 @@ test("a notice has the latest 16 failures of all other zones, and one address in
     for (const [j, name] of ["x", "y"].entries())
       table.setBridge(`${name}.z${i}`, { address: `10.0.${i}.${j}`, port: 1 }, j === 0 ? "failed" : "alive", 0);
     const failures = [0, 1, 2].map((j) => failure(`n${i}`, 100 * j + i));
-    table.setSummary(`y.z${i}`, encodeSummary({ ...own, failures }));
+    table.setSummary(`y.z${i}`, encodeSummary({ ...own, failures }), 0);
   }
   const notice = table.notice({ zone: "z0", region: undefined }, { ...own, failures: [failure("own", 999)] });
   const times = notice.failures.map(({ wallMs }) => wallMs);
@@ -104,7 +103,7 @@ test("a notice has the latest 16 failures of all other zones, and one address in
 
 test("the summary of a living bridge counts, also after the first one was removed", () => {
   const table = twoBridges();
-  table.setSummary("y.b", summary(9));
+  table.setSummary("y.b", summary(9), 0);
   const members = () => table.notice(place, own).members - own.members;
   const before = members();
   const [first, second] = before === 7 ? ["x.b", "y.b"] : ["y.b", "x.b"];
@@ -117,23 +116,6 @@ test("the summary of a living bridge counts, also after the first one was remove
   table.removeBridge(second!, 0);
   table.removeBridge("unknown.z", 0);
   expect(table.notice(place, own).zones).toBe(1);
-});
-
-test("aggregates over a region are those of its zones", () => {
-  const load = { name: "load", count: 1, mean: 1, variance: 0, min: 1, max: 1 };
-  const table = new ZoneTable();
-  for (const [zone, region] of [
-    ["b", "eu"],
-    ["c", "us"],
-    ["d", undefined],
-  ] as const) {
-    table.setBridge(`x.${zone}`, endpoint, "alive", 0, region);
-    table.setSummary(`x.${zone}`, encodeSummary({ ...own, regional: [load] }));
-  }
-  const countIn = (region?: string) =>
-    table.notice({ zone: "a", region }, { ...own, regional: [load] }).regional.map(({ count }) => count);
-  expect([countIn("eu"), countIn("asia"), countIn()]).toEqual([[2], [1], [1]]);
-  expect(table.notice({ zone: "a", region: "eu" }, own).region).toBe("eu");
 });
 
 test("a zone whose only known bridge has failed before this node came is not lost at once", () => {

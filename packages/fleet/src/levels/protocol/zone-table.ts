@@ -1,8 +1,8 @@
 /** All zones as a bridge sees them: the bridges of each zone in the upper pool, and the summaries that they replicate. */
-import type { Endpoint } from "@hearsay/core";
+import { type Endpoint, equalBytes } from "@hearsay/core";
 import { zoneOf } from "@hearsay/mesh/scope-names";
 import {
-  type AggregateSummary,
+  type AggregateLists,
   decodeSummary,
   maxFailures,
   maxRegions,
@@ -10,6 +10,7 @@ import {
   type Notice,
   type RegionSize,
   type RemoteFailure,
+  shifted,
   type ZoneSize,
   type ZoneSummary,
 } from "./messages.ts";
@@ -19,7 +20,7 @@ import { scoreOf } from "./ranking.ts";
  * How long a zone may have no living bridge before it counts as lost: ms. If all bridges of a zone fail at once, new ones replace
  * them within this time.
  */
-const lostMs = 15_000;
+export const replacementMs = 15_000;
 
 interface Bridge {
   readonly endpoint: Endpoint;
@@ -38,9 +39,21 @@ export interface OtherZone {
   readonly bridges: readonly string[];
 }
 
+/** A zone that is not lost. */
+export interface ReachableZone extends Place {
+  readonly summary: ZoneSummary | undefined;
+}
+
+interface ReceivedSummary {
+  readonly bytes: Uint8Array;
+  readonly summary: ZoneSummary;
+}
+
 interface ZoneEntry {
   readonly bridges: Map<string, Bridge>;
-  readonly summaries: Map<string, ZoneSummary>;
+  readonly summaries: Map<string, ReceivedSummary>;
+  /** The summary of a bridge that has left. It counts until another bridge has written one. */
+  departed?: ReceivedSummary | undefined;
   /** Since when no bridge is alive: ms. */
   deadSince: number;
   isLost: boolean;
@@ -75,24 +88,31 @@ export class ZoneTable {
     const entry = zone === undefined ? undefined : this.#zones.get(zone);
     if (entry === undefined) return;
     entry.bridges.delete(name);
+    entry.departed = entry.summaries.get(name) ?? entry.departed;
     entry.summaries.delete(name);
     if (entry.bridges.size === 0) this.#zones.delete(zone!);
     else this.#review(entry, now);
   }
 
   /** Sets the summary that a bridge replicates. Returns false if it is malformed. */
-  setSummary(bridge: string, bytes: Uint8Array): boolean {
+  setSummary(bridge: string, bytes: Uint8Array, now: number): boolean {
     const zone = zoneOf(bridge);
     const entry = zone === undefined ? undefined : this.#zones.get(zone);
     // The exchange of replicated data can be faster than the news of the member. Its next summary is taken.
     if (entry === undefined) return true;
     const summary = decodeSummary(bytes);
     if (summary === undefined) return false;
-    entry.summaries.set(bridge, {
-      ...summary,
-      failures: summary.failures.map((failure) => ({ ...failure, zone: zone! })),
-    });
+    const failures = summary.failures.map((failure) => ({ ...failure, zone: zone! }));
+    // A summary that is read a second time has not become younger.
+    const known = [entry.summaries.get(bridge), entry.departed].find((one) => one && equalBytes(one.bytes, bytes));
+    entry.summaries.set(bridge, known ?? { bytes, summary: shifted({ ...summary, failures }, now) });
     return true;
+  }
+
+  reachable(): readonly ReachableZone[] {
+    return [...this.#zones].flatMap(([zone, entry]) =>
+      entry.isLost ? [] : [{ zone, region: regionOf(entry), summary: summaryOf(entry) }],
+    );
   }
 
   /** Living bridges of a zone. */
@@ -130,27 +150,28 @@ export class ZoneTable {
 
   /** Marks zones as lost whose bridges have been dead for long enough. */
   handleTimeout(now: number): void {
-    for (const entry of this.#zones.values()) if (now >= entry.deadSince + lostMs) entry.isLost = true;
+    for (const entry of this.#zones.values()) if (now >= entry.deadSince + replacementMs) entry.isLost = true;
   }
 
   nextDeadline(): number {
     let deadline = Number.POSITIVE_INFINITY;
     for (const { deadSince, isLost } of this.#zones.values())
-      if (!isLost) deadline = Math.min(deadline, deadSince + lostMs);
+      if (!isLost) deadline = Math.min(deadline, deadSince + replacementMs);
     return deadline;
   }
 
   /**
-   * Combines all summaries for the members of one zone.
+   * Combines the sizes and failures of all summaries for the members of one zone.
    * @param own that zone
    * @param summary its current summary
    */
-  notice({ zone: own, region: ownRegion }: Place, summary: ZoneSummary): Omit<Notice, "eventTime"> {
+  notice(
+    { zone: own, region: ownRegion }: Place,
+    summary: ZoneSummary,
+  ): Omit<Notice, "eventTime" | keyof AggregateLists> {
     const lost: string[] = [];
     const sizes: ZoneSize[] = [{ zone: own, members: summary.members, region: ownRegion }];
     const failures: RemoteFailure[] = [];
-    const summaries = [summary];
-    const regional = [...summary.regional];
     const contacts: Endpoint[] = [];
     for (const [zone, entry] of this.#zones) {
       if (zone === own) continue;
@@ -163,8 +184,6 @@ export class ZoneTable {
       if (first !== undefined) contacts.push(entry.bridges.get(first)!.endpoint);
       if (theirs === undefined) continue;
       const region = regionOf(entry);
-      summaries.push(theirs);
-      if (region !== undefined && region === ownRegion) regional.push(...theirs.regional);
       sizes.push({ zone, members: theirs.members, region });
       failures.push(...theirs.failures);
     }
@@ -179,11 +198,9 @@ export class ZoneTable {
       contacts: contacts.slice(0, 5),
       lost: lost.sort(),
       failures: failures.slice(0, maxFailures),
-      aggregates: combine(summaries.flatMap(({ aggregates }) => aggregates)),
       sizes: sizes.slice(0, maxSizes),
       region: ownRegion,
       regions: regionsOf(sizes, ownRegion).slice(0, maxRegions),
-      regional: combine(regional),
     };
   }
 
@@ -218,40 +235,16 @@ function regionsOf(sizes: readonly ZoneSize[], own: string | undefined): RegionS
   return [...regions.values()].sort((a, b) => rank(a) - rank(b) || (a.region < b.region ? -1 : 1));
 }
 
-/** The summary of the first living bridge in the order of the zone that has one; without living bridges, of any. */
+/** The summary of the zone's first living bridge that has one; otherwise of a failed bridge, or of a bridge that has left. */
 function summaryOf(entry: ZoneEntry): ZoneSummary | undefined {
-  let best: ZoneSummary | undefined;
+  let best = entry.departed;
   let bestScore = -1;
-  for (const [name, summary] of entry.summaries) {
+  for (const [name, received] of entry.summaries) {
     const score = scoreOf(name, 0) + (entry.bridges.get(name)?.isAlive ? 2 ** 32 : 0);
     if (score > bestScore) {
-      best = summary;
+      best = received;
       bestScore = score;
     }
   }
-  return best;
-}
-
-/** Combines the aggregates of the same name. */
-function combine(all: readonly AggregateSummary[]): AggregateSummary[] {
-  const combined = new Map<string, AggregateSummary>();
-  for (const next of all) {
-    const before = combined.get(next.name);
-    combined.set(next.name, before && before.count + next.count > 0 ? merge(before, next) : (before ?? next));
-  }
-  return [...combined.values()].sort((a, b) => (a.name < b.name ? -1 : 1));
-}
-
-function merge(a: AggregateSummary, b: AggregateSummary): AggregateSummary {
-  const count = a.count + b.count;
-  const share = b.count / count;
-  const between = share * (1 - share) * (b.mean - a.mean) ** 2;
-  return {
-    name: a.name,
-    count,
-    mean: a.mean + share * (b.mean - a.mean),
-    variance: a.variance + share * (b.variance - a.variance) + between,
-    min: Math.min(a.min, b.min),
-    max: Math.max(a.max, b.max),
-  };
+  return best?.summary;
 }
