@@ -1,0 +1,4 @@
+import { it } from "vitest";
+import { deployAndCrash } from "./aggregate-story.ts";
+
+it("no zone silently drops out of an aggregate in a deploy and a crash", () => deployAndCrash(2, 100));
