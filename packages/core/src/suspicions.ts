@@ -50,8 +50,8 @@ export class Suspicions {
     // not exist. If confirmations cannot shorten the timeout, none are counted or gossiped.
     const wanted = suspicionMaxTimeoutMult > 1 ? confirmationsWanted(suspicionMult, s.members.aliveCount) : 0;
     const suspicion = new Suspicion(claim.node, claim.from, wanted, minMs, minMs * suspicionMaxTimeoutMult, s.now);
-    if (origin.kind === "local") suspicion.witness(origin.hostAccepts);
-    else if (s.isProtected(claim.node)) suspicion.checksLeft += checksBeforeDeath;
+    if (s.options.hasLossyLinks || s.isProtected(claim.node)) suspicion.checksLeft += checksBeforeDeath;
+    if (origin.kind === "local") this.#witness(suspicion, origin.hostAccepts);
     s.counters.suspicions++;
     this.#running.set(claim.node, suspicion);
     this.#setTimer(claim.node, suspicion);
@@ -62,7 +62,7 @@ export class Suspicions {
   /** Counts a further suspector, and gossips its claim. Returns false if the claim does not shorten the timeout. */
   confirm(suspicion: Suspicion, claim: Accusation, origin: ClaimOrigin): boolean {
     const { config, now } = this.#s;
-    if (origin.kind === "local") suspicion.witness(origin.hostAccepts);
+    if (origin.kind === "local") this.#witness(suspicion, origin.hostAccepts);
     const { deadline } = suspicion;
     if (!suspicion.confirm(claim.from)) return false;
     suspicion.waived = this.#dependsOnLateMember(suspicion) ? 1 : 0;
@@ -105,6 +105,12 @@ export class Suspicions {
     this.#s.timers.clear(TimerKind.verification, name);
   }
 
+  /** On reliable links, this node's own failed probe replaces the further pings. */
+  #witness(suspicion: Suspicion, hostAccepts: boolean | undefined): void {
+    suspicion.witness(hostAccepts);
+    if (!this.#s.options.hasLossyLinks) suspicion.checksLeft = suspicion.isChecked ? 0 : 1;
+  }
+
   /** A pool of four needs the confirmation of every member, and a late member must not hide a lost machine. */
   #dependsOnLateMember({ wanted, silence }: Suspicion): boolean {
     const { config, members } = this.#s;
@@ -124,6 +130,8 @@ export class Suspicions {
     const renewed = suspicion.renewed(now);
     this.#running.set(name, renewed);
     this.#setTimer(name, renewed);
+    // The member may have refuted in gossip that was lost, and does not refute the same suspicion twice.
+    if (options.hasLossyLinks) this.tellOverStream(name);
   }
 
   /** Finds out whether the suspect's host accepts connections. A node that can get the verdict from a witness opens none. */

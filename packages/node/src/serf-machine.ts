@@ -1,5 +1,6 @@
 /** Creates the protocol machine of a pool from the node's settings and features, and the engine that runs it. */
 
+import type { SwimOptions } from "@hearsay/core";
 import { ExtendedSerf } from "@hearsay/mesh/extended-serf";
 import type { MeshEvent } from "@hearsay/mesh/types";
 import type { SerfConfig } from "@hearsay/serf";
@@ -37,12 +38,16 @@ export interface Parts {
   readonly saved: ReadonlyMap<string, unknown>;
 }
 
-export function makeMachine({ settings, features, binding, platform, keyring, recorder, saved }: Parts): PoolMachine {
+export function makeMachine(
+  { settings, features, binding, platform, keyring, recorder, saved }: Parts,
+  links: Pick<SwimOptions, "hasLossyLinks"> = {},
+): PoolMachine {
   const rng = platform.newRng();
   const { time } = platform.scheduler;
   const context = { features, platform, rng, isEncrypted: isEncrypted(settings, keyring) };
   const write = (path: string, keys: readonly Uint8Array[]) => writeKeyringFile(path, keys, platform.disk);
   const options = {
+    ...links,
     name: settings.name,
     addr: binding.addr,
     port: binding.port,

@@ -3,7 +3,8 @@
  * with levels, where each zone has a pool of its own. A member of a flat pool sends `1 - 1/zones` of its packets to other zones. With
  * the tag, all members of a zone together send a fixed number of them (`core/src/peer-choice.ts`).
  */
-import { copiesPerZone, exchangesPerZone, probesPerZone, profiles } from "@hearsay/core";
+import { copiesPerZone, exchangesPerZone, probesPerZone } from "@hearsay/core";
+import { bridgeConfig } from "@hearsay/fleet/levels/protocol/bridge-config";
 import { type Bandwidth, bandwidth } from "./bandwidth.ts";
 import { detection } from "./detection.ts";
 import type { Figure, FigureGroup } from "./figure.ts";
@@ -71,7 +72,7 @@ export function regionsPlan(inputs: PlanInputs): RegionsPlan {
 
 /** The pool of the bridges, with levels. */
 function upperPool(inputs: PlanInputs): PlanInputs {
-  return { ...inputs, nodes: bridgesPerZone * inputs.zones, churnPerSecond: 0, config: profiles.wan };
+  return { ...inputs, nodes: bridgesPerZone * inputs.zones, churnPerSecond: 0, config: bridgeConfig(inputs.config) };
 }
 
 /**

@@ -5,15 +5,15 @@
 import { addressText, type Endpoint, lanConfig, type Member, Rng, type SwimConfig } from "@hearsay/core";
 import { encodeOwners } from "@hearsay/features/state/protocol/codec/encode";
 import { StateExtension } from "@hearsay/features/state/protocol/extension";
+import { bridgeConfig, bridgeLinks } from "@hearsay/fleet/levels/protocol/bridge-config";
 import { Levels } from "@hearsay/fleet/levels/protocol/levels";
 import { rankOf, senderKeyOf } from "@hearsay/fleet/levels/protocol/ranking";
 import type { LevelsEvent, LevelsOptions, UpperRequest } from "@hearsay/fleet/levels/protocol/types";
 import type { SerfOptions, SerfUserEvent, Tags } from "@hearsay/serf";
 import { NodeEndpoint } from "../world/node-endpoint.ts";
 import { World, type WorldOptions } from "../world/world.ts";
-import { type ExtendedNode, extendedMachines } from "./extended-pool.ts";
-import type { ExtendedEvent, ExtensionSettings, HearsayMachine } from "./hearsay-machine.ts";
-import { announcedTags } from "./hearsay-machine.ts";
+import { type ExtendedNode, machineOptions } from "./extended-pool.ts";
+import { announcedTags, type ExtendedEvent, type ExtensionSettings, HearsayMachine } from "./hearsay-machine.ts";
 import { KnownMembers } from "./known-members.ts";
 import { addressOf, type Layer, memberPort } from "./pool.ts";
 import { serfLayer } from "./serf-pool.ts";
@@ -32,8 +32,10 @@ export interface LevelsPoolOptions extends WorldOptions {
   readonly zones: number;
   /** Members of each zone. */
   readonly members: number;
-  /** Default: the LAN profile, for all pools. */
+  /** Settings of the zones' pools. Default: the LAN profile. */
   readonly config?: Partial<SwimConfig>;
+  /** Other settings for the bridges of a zone, to compare them. Default: the settings of real bridges. */
+  readonly bridgesOf?: (zone: number) => Partial<Pick<SerfOptions, "config" | "hasLossyLinks">>;
   readonly levels?: Partial<Pick<LevelsOptions, "bridges">>;
   /** Settings of replicated state. Default: `stateDefaults`. */
   readonly state?: ExtensionSettings["state"];
@@ -91,20 +93,26 @@ export class LevelsPool {
     this.world = new World(options);
     this.config = { ...lanConfig, ...options.config };
     this.#rng = new Rng(options.seed).fork("machines");
-    const make = extendedMachines();
+    const optionsOf = machineOptions();
     const settings: Partial<ExtensionSettings> = {
       hasLevels: true,
       ...(options.state ? { state: options.state } : {}),
     };
     const layer = (isSerf: (name: string) => boolean) =>
       serfLayer(
-        (given: SerfOptions) => make(given, isSerf(given.name) ? undefined : settings),
+        (given: SerfOptions) => new HearsayMachine(optionsOf(given, isSerf(given.name) ? undefined : settings)),
         {},
         (name: string, tags: Tags) => (isSerf(name) ? tags : announcedTags(tags, settings)),
       );
     const places = Array.from({ length: options.zones }, (_, zone) => zone);
     this.#layers = places.map((zone) => layer((name) => this.#isSerf(zone, Number(name.slice(name.indexOf("-") + 1)))));
-    this.#upperLayer = layer(() => false);
+    // Bridges have all extensions of real ones.
+    const whole = { ...settings, isWhole: true };
+    this.#upperLayer = serfLayer(
+      (given: SerfOptions) => new HearsayMachine({ ...optionsOf(given, whole), flapDamping: {} }),
+      {},
+      (_name: string, tags: Tags) => announcedTags(tags, whole),
+    );
     this.#seen = [...places, options.zones].map(() => new Map());
     this.world.onEvent = (node, event, now) => this.#onEvent(node, event, now);
     this.zones = places.map((zone) => this.#converge(zone));
@@ -266,9 +274,15 @@ export class LevelsPool {
     this.#schedule(member);
   }
 
-  #upperOptions({ node }: LevelsMember, { name, tags }: UpperRequest): SerfOptions {
-    // Without regions, a tag for the few bridges of each zone changes nothing that is measured here.
-    return this.#machineOptions(this.#options.zones, name, node.index, upperPort, tags.region ? tags : {});
+  #upperOptions({ node, zone }: LevelsMember, { name, tags }: UpperRequest): SerfOptions {
+    return {
+      ...this.#machineOptions(this.#options.zones, name, node.index, upperPort, tags),
+      config: bridgeConfig(this.config),
+      ...bridgeLinks,
+      ...this.#options.bridgesOf?.(zone),
+      // Coordinates are a large part of the bytes between zones.
+      coordinates: true,
+    };
   }
 
   #openUpper(member: LevelsMember, request: UpperRequest): void {

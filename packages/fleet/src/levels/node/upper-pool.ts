@@ -3,7 +3,7 @@
  * zones. It exists only while the node is a bridge. Its encryption keys are those of the node.
  */
 
-import { formatEndpoint, wanConfig } from "@hearsay/core";
+import { formatEndpoint } from "@hearsay/core";
 import type { WithDetectors } from "@hearsay/features/detectors/node/detector-tables";
 import { identityFeature, type SavedIdentity } from "@hearsay/features/identity/node/feature";
 import type { WithIdentity } from "@hearsay/features/identity/node/identity-options";
@@ -18,6 +18,7 @@ import type { Engine } from "@hearsay/node/engine/engine";
 import type { Host } from "@hearsay/node/feature";
 import type { Binding } from "@hearsay/node/network/binding";
 import { makeEngine, makeMachine, type PoolMachine } from "@hearsay/node/serf-machine";
+import { bridgeConfig, bridgeLinks } from "../protocol/bridge-config.ts";
 import type { UpperRequest } from "../protocol/types.ts";
 import type { ZoneOverview } from "./levels-api.ts";
 import { bridgeLabel } from "./levels-options.ts";
@@ -66,7 +67,7 @@ export class UpperPool {
     const { features, platform, keyring } = options.host;
     const saved = new Map([[identityFeature.name, identity]]);
     const parts = { settings, features, binding, platform, logger, keyring, saved };
-    const machine = makeMachine(parts);
+    const machine = makeMachine(parts, bridgeLinks);
     const keyringLog = new KeyringLog(machine, settings.signedClaims, (keyring?.size ?? 0) > 0, logger);
     this.machine = machine;
     this.#binding = binding;
@@ -141,7 +142,7 @@ function upperSettings({ host: { settings }, request }: UpperPoolOptions): Level
     lazySeeds: false,
     readyAlone: false,
     takenPort: undefined,
-    config: { ...wanConfig, reconnectTimeoutMs: settings.config.reconnectTimeoutMs },
+    config: bridgeConfig(settings.config),
     snapshotPath: undefined,
     signedClaims: settings.signedClaims && identityAbove(settings.signedClaims),
     detector: "swim",
