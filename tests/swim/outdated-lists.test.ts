@@ -26,7 +26,7 @@ test.each(["runs", "stops"])(
     solo.stall(clock === "runs" ? 60_000 : 0);
     expect(exchange(solo, [entryOf(2)])).toEqual(["me"]);
     // That list may have waited in the kernel during the suspension.
-    solo.advance(500);
+    solo.advance(600);
     expect(exchange(solo, [entryOf(2)])).toEqual(["me"]);
     const { seqNo } = solo.sentOf(MessageType.ping).find(({ node }) => node === "n3")!;
     solo.receive({ type: MessageType.ack, seqNo, payload: null });
@@ -51,4 +51,15 @@ test.each([
   expect(solo.swim.member("n2")?.state).toBe(state);
   // A process whose leave was forged must be able to refute it.
   expect(solo.sentOf(MessageType.suspect)).toHaveLength(state ? 0 : 1);
+});
+
+test.each([0, 2000])("a claim that is read %i ms after a pause, behind a further stall, is not gossiped", (stallMs) => {
+  const solo = new Solo();
+  exchange(solo, [2, 3].map(entryOf));
+  solo.stall(60_000);
+  solo.stall(stallMs);
+  solo.meet(4);
+  solo.advance(1000);
+  expect(solo.sentOf(MessageType.alive).map(({ node }) => node)).not.toContain("n4");
+  expect(exchange(solo)).toEqual(["me"]);
 });

@@ -68,8 +68,12 @@ export class Absence {
 
   /** Whether this node has just woken, and has had no time to verify its members. */
   get isWaking(): boolean {
+    const { config, lateness, now } = this.#s;
     this.review();
-    return this.#s.now < this.#wakingUntil;
+    if (now < this.#wakingUntil) return true;
+    if (this.#state === "present" || this.#unverified.size === 0) return false;
+    // A process that swaps, or that runs its program's overdue timers first, reads the old input later.
+    return lateness.hasUnread || lateness.longestSince(now - config.probeTimeoutMs) > 0;
   }
 
   /** An alive message has changed a member's entry. Returns whether the message is recent, so that this node may gossip it. */
