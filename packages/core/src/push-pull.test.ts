@@ -1,5 +1,6 @@
 /** A late node starts fewer exchanges of member lists than a node that is on time. */
 import { expect, test } from "vitest";
+import type { Absence } from "./absence.ts";
 import type { Exchanges } from "./exchanges.ts";
 import { Lateness, lanConfig } from "./index.ts";
 import { PushPuller } from "./push-pull.ts";
@@ -13,7 +14,8 @@ function nodeAmong(length: number) {
   const timers = new Map<TimerKind, unknown>();
   const members = { length, all: () => [] };
   const shared = { now: 0, config: lanConfig, lateness: new Lateness(), options: {}, members, timers };
-  const puller = new PushPuller(shared as unknown as Shared, { pushPull() {} } as unknown as Exchanges);
+  const absence = { onHeard() {} } as Absence;
+  const puller = new PushPuller(shared as unknown as Shared, { pushPull() {} } as unknown as Exchanges, absence);
   return { shared, puller };
 }
 
