@@ -24,6 +24,8 @@ export interface ClaimGuard {
   isProtected(name: string): boolean;
   /** Whether only proven alive messages about this name are accepted. No limit then applies to their incarnation. Default: no name. */
   needsProof?(name: string): boolean;
+  /** Whether the guard is still admitting the members of a fetched list. Another list would only repeat them. */
+  readonly isCatchingUp?: boolean;
   /** An ack says that a member is alive, but may come from a relay alone, or from another process at its address. */
   onDoubt?(member: Member): void;
   /** Whether suspect and dead messages by this member are believed. Default: all are. */

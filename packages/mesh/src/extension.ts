@@ -46,6 +46,17 @@ export type SerfHooks = Pick<
   | "onProcessDoubt"
 >;
 
+/** The members that a node has heard of, and lists only after a proof. */
+export interface PendingMembers {
+  readonly count: number;
+  /** When a proof last arrived while other members were queued for their question: ms. */
+  readonly progressAt: number;
+  /** Awaits the members that are pending now. Later ones are not awaited, so that churn does not prolong the wait. */
+  awaitAll(): void;
+  /** Whether an awaited member has neither answered nor used up its time. */
+  readonly isAwaiting: boolean;
+}
+
 /** A scope calls each method of its extensions in the order of their list. */
 export interface Extension {
   /** First bytes of the messages for `onMessage`, and of those for `onRequest`. */
@@ -123,6 +134,8 @@ export interface Extension {
   readonly attestor?: Attestor;
   /** Whether members have been announced that this extension has not admitted yet. */
   readonly holdsBackMembers?: boolean;
+  /** Set if this extension keeps members out of the list until they have answered. */
+  readonly pendingMembers?: PendingMembers | undefined;
   /** The capabilities to announce with these tags. After a change, call `ZoneScope.announce`. */
   letters?(tags: Tags): string;
   /** If two extensions return the same hook, the first one counts. */

@@ -9,6 +9,7 @@
  * spreads like a rumour.
  *
  * The wait lasts while data arrives. Without progress the node becomes ready, but continues to fetch, and tells no peer that it is ready.
+ * A node that lists members only after a proof also waits for these proofs (`MemberWait`).
  *
  *     0xe4 0       question: is the receiver ready? Only sent to members of revision 2; older ones count as ready
  *     0xe4 1 | 2   answer: no | yes
@@ -20,7 +21,7 @@ import { type Endpoint, type Rng, readinessMessageType } from "@hearsay/core";
 import type { SerfEvent } from "@hearsay/serf";
 import { revisionOf } from "./capabilities.ts";
 import type { CapablePeer } from "./capable-peers.ts";
-import type { Extension, HeldData } from "./extension.ts";
+import type { Extension, HeldData, PendingMembers } from "./extension.ts";
 import type { Extensions } from "./extensions.ts";
 import { busyAllowanceMs, TransferProgress } from "./transfer-progress.ts";
 
@@ -93,6 +94,8 @@ export class FirstSync implements Extension {
   #catchesUpUntil = Number.NEGATIVE_INFINITY;
   /** Whether this node hurries to get the data of all members. */
   #surveys = true;
+  /** Set while this node has the data, but does not list all members yet. */
+  #memberWait: MemberWait | undefined;
 
   constructor(scope: Extensions) {
     this.#scope = scope;
@@ -127,11 +130,11 @@ export class FirstSync implements Extension {
       const answer = this.#answerFor(peer);
       if (kind === Readiness.question || (answer === Readiness.yesAndEmpty && now >= this.#catchesUpUntil))
         this.#send(peer, answer);
-    } else if (this.#joinProgress && peer.alive) {
+    } else if (this.#joinProgress && !this.#memberWait && peer.alive) {
       if (kind === Readiness.noAndEmpty && peer.name === this.#askedAgain) this.#askedAgain = undefined;
       if (kind === Readiness.noAndEmpty) this.#noteFetched(peer.name, now);
       else if (kind !== Readiness.yesAndEmpty) this.#offer(peer, kind === Readiness.yes, now);
-      else if (!this.#source?.isReady) this.#end();
+      else if (!this.#source?.isReady) this.#onFetched(peer.name);
     }
     return true;
   }
@@ -156,19 +159,27 @@ export class FirstSync implements Extension {
   }
 
   nextDeadline(): number {
-    return this.#askAt;
+    return this.#memberWait?.deadline ?? this.#askAt;
   }
 
   /** Ends the wait if it is over, and sends the requests that are due. */
   review(now: number): void {
     this.#newMembers = 0;
     const progress = this.#scope.isRunning ? this.#joinProgress?.() : undefined;
-    if (progress === undefined) return;
+    if (this.#memberWait?.isOver(now)) this.#end();
+    else if (progress !== undefined && !this.#memberWait) this.#fetch(progress, now);
+  }
+
+  #fetch(progress: JoinProgress, now: number): void {
     // A member that is asked for a proof has replicated state, also if its proof never arrives. The wait for the proof can end before
     // the join does.
     this.#hadPeers ||= this.#hasUnproven;
     if (progress === "unjoined" && this.#since === undefined) return;
-    if (this.#advance(progress, now)) this.#end();
+    if (this.#advance(progress, now)) this.#onFetched(this.#source?.name);
+  }
+
+  get #pendingMembers(): PendingMembers | undefined {
+    return this.#scope.extensions.find(({ pendingMembers }) => pendingMembers)?.pendingMembers;
   }
 
   get #hasUnproven(): boolean {
@@ -211,7 +222,8 @@ export class FirstSync implements Extension {
     const hasAll = living.length > 0 && others.length === 0 && this.#source === undefined;
     if (isSettled && hasAll && now >= this.#since + allStartingMs) return true;
     const busyMs = lateness.allowanceMs(now);
-    const limitAt = Math.max(progressAt, this.#fetchedAt) + firstSyncLimitMs + busyRounds * busyMs;
+    const provenAt = this.#pendingMembers?.progressAt ?? progressAt;
+    const limitAt = Math.max(progressAt, this.#fetchedAt, provenAt) + firstSyncLimitMs + busyRounds * busyMs;
     if (!this.#isOverdue && now >= limitAt) {
       if (!this.#hadPeers) return true;
       this.#isOverdue = true;
@@ -277,7 +289,7 @@ export class FirstSync implements Extension {
     const { name } = peer;
     if (name === this.#askedAgain) {
       this.#askedAgain = undefined;
-      if (isReady) return void this.#end();
+      if (isReady) return void this.#onFetched(name);
     }
     if (isReady ? this.#source?.isReady : this.#source !== undefined || this.#fetched.has(name)) return;
     this.#source = { name, isReady, chosenAt: now };
@@ -309,16 +321,74 @@ export class FirstSync implements Extension {
     for (const data of this.#data) data.fetchFrom(undefined);
   }
 
+  /** @param readyMember the member whose data this node has. Undefined: no member is ready */
+  #onFetched(readyMember: string | undefined): void {
+    const scope = this.#scope;
+    const pending = this.#pendingMembers;
+    this.#dropSource();
+    if (pending && readyMember !== undefined && !this.#isOverdue) {
+      const isSmall = scope.serf.swim.aliveCount + pending.count <= scope.maxSmallPool;
+      const hasList = isSmall && this.#joinProgress?.() === "settled";
+      const pullFrom = hasList ? undefined : scope.peers.find(readyMember)?.endpoint;
+      this.#memberWait = new MemberWait(scope, pending, firstSyncLimitMs, pullFrom);
+      if (!this.#memberWait.isOver(scope.now)) return;
+    }
+    this.#end();
+  }
+
   #end(): void {
+    this.#memberWait = undefined;
     this.#joinProgress = undefined;
     this.#isOverdue = false;
     this.#askAt = Number.POSITIVE_INFINITY;
-    this.#dropSource();
     this.#fetched.clear();
     this.#scope.emit({ type: "first-sync", isComplete: true });
   }
 
   #send(to: CapablePeer, kind: number): void {
     this.#scope.send(to.endpoint, Uint8Array.of(readinessMessageType, kind));
+  }
+}
+
+/**
+ * The last step of the first synchronisation, for a node that lists a member only after a proof: it waits for the proofs of its pool.
+ * With a part of the list, the node would name wrong owners.
+ *
+ * In a large pool the seed may still wait for proofs itself, so the node first pulls the list of a member that is ready.
+ */
+class MemberWait {
+  readonly #scope: Extensions;
+  readonly #pending: PendingMembers;
+  readonly #limitMs: number;
+  readonly #since: number;
+  #hasList = false;
+
+  /**
+   * @param limitMs the longest wait without progress
+   * @param readyMember the member whose list to pull. Undefined: this node has the whole list already
+   */
+  constructor(scope: Extensions, pending: PendingMembers, limitMs: number, readyMember: Endpoint | undefined) {
+    this.#scope = scope;
+    this.#pending = pending;
+    this.#limitMs = limitMs;
+    this.#since = scope.now;
+    // The question is a pull. If it fails, the seed's list has to do.
+    if (readyMember) scope.serf.swim.askForOwnEntry(readyMember, scope.now, () => this.#onList());
+    else this.#onList();
+  }
+
+  /** The end of the wait, unless more proofs arrive. A pause of this process does not count. */
+  get deadline(): number {
+    const progressAt = Math.max(this.#since, this.#pending.progressAt);
+    return progressAt + this.#limitMs + this.#scope.lateness.longestSince(progressAt);
+  }
+
+  isOver(now: number): boolean {
+    return (this.#hasList && !this.#pending.isAwaiting) || now >= this.deadline;
+  }
+
+  #onList(): void {
+    this.#hasList = true;
+    this.#pending.awaitAll();
   }
 }

@@ -26,7 +26,7 @@ export interface HealthFacts {
   readonly failure?: string | undefined;
   /** Why no seed has let the node into its pool yet. Undefined: it has joined, is the first member, or has no seeds. */
   readonly joinProblem?: string | undefined;
-  /** The node waits for the shared keys and counters of its pool. */
+  /** The node waits for the members, shared keys and counters of its pool. */
   readonly isSyncing?: boolean;
   /** How late the node is, if its lateness lasts. */
   readonly latenessMs?: number | undefined;
@@ -91,7 +91,7 @@ function blockingReasons({ failure, isLeaving, isUnhealthy, joinProblem }: Healt
 }
 
 function syncReasons({ isSyncing }: HealthFacts): HealthReason[] {
-  const message = "the node waits for the shared keys and counters of its pool";
+  const message = "the node waits for the members, shared keys and counters of its pool";
   return isSyncing ? [{ code: "syncing", severity: "not-ready", message }] : [];
 }
 

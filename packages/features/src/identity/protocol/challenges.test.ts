@@ -1,5 +1,6 @@
 /** When a member is asked to prove itself, where, and what ends the questions. */
-import { beforeEach, expect, test } from "vitest";
+import { Rng } from "@hearsay/core";
+import { beforeEach, describe, expect, test } from "vitest";
 import { Challenges } from "./challenges.ts";
 
 const at = (n: number) => ({ address: `10.0.0.${n}`, port: 7946 });
@@ -86,4 +87,79 @@ test("at most 1000 members are asked for the first time in a second", () => {
   for (let i = 0; i < 1500; i++) challenges.start(`${i}`, at(1), alive(1), 0, undefined, 0);
   challenges.handleTimeout(0);
   expect(log).toHaveLength(1000);
+});
+
+describe("the members of a fetched list", () => {
+  /** Fetches a list, and runs until no member is awaited. Answers take 20 ms. */
+  function prove(size: number, answers: (member: number) => boolean) {
+    const proven = new Set<string>();
+    const asked: string[] = [];
+    const queue = new Challenges(
+      () => Uint8Array.of(1),
+      (_to, name) => asked.push(name),
+      () => {},
+    );
+    for (let i = 0; i < size; i++) queue.enqueue(`${i}`, at(1), alive(1), 0);
+    queue.awaitAll();
+    let questions = 0;
+    for (; queue.isAwaiting && now < 60_000; now += 20) {
+      for (const name of asked.splice(0).filter((name) => answers(Number(name)))) {
+        queue.onAnswered(name, now);
+        proven.add(name);
+      }
+      queue.handleTimeout(now);
+      questions += asked.length;
+    }
+    return { proven: proven.size, questions };
+  }
+
+  function fetch(size: number): void {
+    for (let i = 0; i < size; i++) challenges.enqueue(`${i}`, at(1), alive(1), now);
+  }
+
+  test("are each asked once, 1,000 in a second", () => {
+    expect(prove(10_000, () => true)).toEqual({ proven: 10_000, questions: 10_000 });
+    expect(now).toBeGreaterThan(9000);
+    expect(now).toBeLessThan(10_000);
+  });
+
+  test("are asked again after losses", () => {
+    const rng = new Rng(1);
+    expect(prove(10_000, () => rng.float() > 0.2).proven).toBeGreaterThan(9900);
+    expect(now).toBeLessThan(13_000);
+  });
+
+  test("are all asked, also behind a silent quarter", () => {
+    expect(prove(10_000, (member) => member >= 2500).proven).toBe(7500);
+    expect(now).toBeLessThan(7500 + 2.5 * 5000);
+  });
+
+  test("are awaited for 3 s, or until they are refused; later members are not", () => {
+    fetch(1);
+    challenges.awaitAll();
+    run(2999);
+    challenges.enqueue("later", at(1), alive(1), now);
+    expect(challenges.isAwaiting).toBe(true);
+    run(3000);
+    expect(challenges.isAwaiting).toBe(false);
+    challenges.awaitAll();
+    expect(challenges.isAwaiting).toBe(true);
+    challenges.onRefused("later");
+    expect(challenges.isAwaiting).toBe(false);
+  });
+
+  test("are queued up to a limit, and asked 128 at a time", () => {
+    fetch(100_001);
+    run(249);
+    expect([challenges.count, log.length]).toEqual([100_000, 128]);
+  });
+
+  test("leave places to the claims of peers, which cannot replace a queued address", () => {
+    fetch(5000);
+    for (const end of [1000, 2000, 3000, 4000]) run(end);
+    expect(nonces).toBe(1024);
+    challenges.start("4999", at(2), alive(1), 0, "x", now);
+    run(now);
+    expect(log.slice(-2)).toEqual(["4000 4999 10.0.0.1 1", "4000 4999 10.0.0.2 1"]);
+  });
 });

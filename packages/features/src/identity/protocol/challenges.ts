@@ -3,8 +3,12 @@
  * nonce of the question, so that an old claim proves nothing. No clock is compared for that.
  *
  * A claim may name a false address. Its subject then gets no question, so each further address in a claim gets one, too.
+ *
+ * A list that this node has fetched may name more members than the limits allow at once. These members wait in a queue, which
+ * advances as answers arrive. The queue uses the same limits as the questions that peers cause, and leaves them half.
  */
 import { type Endpoint, Lateness } from "@hearsay/core";
+import type { PendingMembers } from "@hearsay/mesh/extension";
 import { TokenBucket } from "@hearsay/serf";
 import type { ClaimAge } from "./signed-claim.ts";
 
@@ -23,6 +27,12 @@ const maxOpen = 2048;
 const maxAddresses = 4;
 /** Limit for first questions, which any peer can cause: messages per second, and at once. */
 const perSecond = 1000;
+/** Most members in the queue: the default of `maxMembers`. Later exchanges repeat the others. */
+const maxQueued = 100_000;
+/** The queue pauses while this many answers are on their way. They fit into Linux's default receive buffer. */
+const maxInFlight = 128;
+/** Interval at which the queue advances: ms. */
+const queueIntervalMs = 20;
 
 interface Challenge {
   /** Address of the sender of the claim. Undefined if this node has asked for it. */
@@ -39,8 +49,13 @@ interface Challenge {
   nextAt: number;
 }
 
-export class Challenges {
+export class Challenges implements PendingMembers {
   readonly #open = new Map<string, Challenge>();
+  /** Members without an open challenge, the oldest first. */
+  readonly #queue = new Map<string, { readonly to: Endpoint; readonly wanted: Challenge["wanted"] }>();
+  /** A member is awaited until it answers, or until its last question is due. */
+  #awaited = new Set<string>();
+  #progressAt = Number.NEGATIVE_INFINITY;
   readonly #lateness: Lateness;
   readonly #newNonce: () => Uint8Array;
   readonly #ask: (to: Endpoint, name: string, nonce: Uint8Array) => void;
@@ -64,6 +79,39 @@ export class Challenges {
     this.#onSilent = onSilent;
   }
 
+  get count(): number {
+    return this.#open.size + this.#queue.size;
+  }
+
+  get progressAt(): number {
+    return this.#progressAt;
+  }
+
+  get isAwaiting(): boolean {
+    return this.#awaited.size > 0;
+  }
+
+  /** Whether members wait in the queue, and the members before them answer. */
+  isAdvancing(now: number): boolean {
+    return this.#queue.size > 0 && now - this.#progressAt < giveUpAfterMs;
+  }
+
+  awaitAll(): void {
+    this.#awaited = new Set(this.#queue.keys());
+    for (const [name, { asked, isRefused }] of this.#open)
+      if (!isRefused && asked <= repeatAfterMs.length) this.#awaited.add(name);
+  }
+
+  /** Asks a member of a list that this node has fetched, when the member's turn has come. */
+  enqueue(name: string, to: Endpoint, wanted: Challenge["wanted"], now: number): void {
+    const queued = this.#queue.get(name);
+    if (this.#open.has(name) || (queued && !isSame(queued.to, to))) this.start(name, to, wanted, 0, undefined, now);
+    else if (!queued && this.#queue.size < maxQueued) {
+      this.#queue.set(name, { to, wanted });
+      this.#nextAt = Math.min(this.#nextAt, now);
+    }
+  }
+
   /**
    * Asks a member, unless its proof arrives within `delayMs`.
    * @param wanted the claim that lacks a proof
@@ -77,7 +125,7 @@ export class Challenges {
     source: string | undefined,
     now: number,
   ): void {
-    const known = this.#open.get(name);
+    let known = this.#open.get(name);
     if (known === undefined) {
       const count = this.#bySource.get(source) ?? 0;
       const free = maxOpen - this.#open.size;
@@ -85,11 +133,14 @@ export class Challenges {
       this.#bySource.set(source, count + 1);
       const nextAt = now + delayMs;
       this.#nextAt = Math.min(this.#nextAt, nextAt);
-      this.#open.set(name, { source, nonce: this.#newNonce(), to: [to], wanted, startedAt: nextAt, asked: 0, nextAt });
-      return;
+      const first = this.#queue.get(name) ?? { to, wanted };
+      const nonce = this.#newNonce();
+      known = { source, nonce, to: [first.to], wanted: first.wanted, startedAt: nextAt, asked: 0, nextAt };
+      this.#queue.delete(name);
+      this.#open.set(name, known);
     }
     if (wanted.incarnation > known.wanted.incarnation) known.wanted = wanted;
-    if (known.to.some(({ address, port }) => address === to.address && port === to.port)) return;
+    if (known.to.some((endpoint) => isSame(endpoint, to))) return;
     known.to.push(to);
     if (known.to.length > maxAddresses) known.to.shift();
     if (known.asked > 0 && this.#budget.takeFor(source, now)) this.#ask(to, name, known.nonce);
@@ -114,10 +165,19 @@ export class Challenges {
   onRefused(name: string): void {
     const known = this.#open.get(name);
     if (known) known.isRefused = true;
+    this.#awaited.delete(name);
+  }
+
+  /** The member has answered with a proof. */
+  onAnswered(name: string, now: number): void {
+    if (this.#queue.size > 0 && this.#open.get(name)?.source === undefined) this.#progressAt = now;
+    this.drop(name);
   }
 
   /** Ends a challenge. */
   drop(name: string): void {
+    this.#queue.delete(name);
+    this.#awaited.delete(name);
     const known = this.#open.get(name);
     if (known === undefined) return;
     const { source } = known;
@@ -133,6 +193,9 @@ export class Challenges {
 
   handleTimeout(now: number): void {
     if (now < this.#nextAt) return;
+    if (this.#queue.size > 0) this.#advanceQueue(now);
+    // A busy node reads the answers to its own questions late, and repeated questions would add to its load.
+    const busyMs = Math.min(this.#lateness.allowanceMs(now), pausedMs);
     for (const [name, challenge] of this.#open) {
       if (now < challenge.nextAt) continue;
       // An answer may be unread after a pause, so the questions begin anew.
@@ -150,10 +213,29 @@ export class Challenges {
       for (const endpoint of to)
         if (challenge.asked > 0 || this.#budget.takeFor(source, now)) this.#ask(endpoint, name, nonce);
       challenge.nextAt = startedAt + (repeatAfterMs[challenge.asked] ?? giveUpAfterMs);
+      if (source === undefined) challenge.nextAt += busyMs;
       challenge.asked++;
+      if (challenge.asked > repeatAfterMs.length && !this.#lateness.hasUnread) this.#awaited.delete(name);
     }
-    let next = Number.POSITIVE_INFINITY;
+    let next = this.#queue.size > 0 ? now + queueIntervalMs : Number.POSITIVE_INFINITY;
     for (const { nextAt } of this.#open.values()) if (nextAt < next) next = nextAt;
     this.#nextAt = next;
   }
+
+  #advanceQueue(now: number): void {
+    // A repeated question counts as lost, so that silent members do not stall the queue, unless its answer may be unread.
+    let inFlight = 0;
+    for (const { source, asked } of this.#open.values())
+      if (source === undefined && (asked <= 1 || this.#lateness.hasUnread)) inFlight++;
+    const places = maxOpen / 2 - (this.#bySource.get(undefined) ?? 0);
+    let room = Math.min(maxInFlight - inFlight, places, this.#budget.available(now) - perSecond / 2);
+    for (const [name, { to, wanted }] of this.#queue) {
+      if (room-- < 1) break;
+      this.start(name, to, wanted, 0, undefined, now);
+    }
+  }
+}
+
+function isSame(a: Endpoint, b: Endpoint): boolean {
+  return a.address === b.address && a.port === b.port;
 }

@@ -25,6 +25,7 @@ import {
   RateLimiter,
 } from "@hearsay/core";
 import { Capability, revisionOf } from "@hearsay/mesh/capabilities";
+import type { PendingMembers } from "@hearsay/mesh/extension";
 import { publicKeyIn } from "@hearsay/mesh/key-tag";
 import { pickSome, RapidGossip } from "@hearsay/mesh/rapid-gossip";
 import type { RefusalReason } from "@hearsay/mesh/types";
@@ -95,6 +96,11 @@ export class SignedClaims extends KnownKeys implements ClaimGuard {
   /** Whether members have been asked for a proof and have not answered yet. */
   get hasChallenges(): boolean {
     return this.#challenges.nextDeadline() !== Number.POSITIVE_INFINITY;
+  }
+
+  /** Undefined in the mode `observe`, which lists members without a proof. */
+  get pendingMembers(): PendingMembers | undefined {
+    return this.settings.mode === "enforce" ? this.#challenges : undefined;
   }
 
   /** The revocations that this node knows. */
@@ -180,6 +186,10 @@ export class SignedClaims extends KnownKeys implements ClaimGuard {
 
   needsProof(name: string): boolean {
     return this.settings.mode === "enforce" && !this.trust.isUnsigned(name);
+  }
+
+  get isCatchingUp(): boolean {
+    return this.settings.mode === "enforce" && this.#challenges.isAdvancing(this.now);
   }
 
   onDoubt({ name, endpoint, incarnation }: Member): void {
@@ -276,6 +286,7 @@ export class SignedClaims extends KnownKeys implements ClaimGuard {
     const key = publicKeyIn(meta);
     if (key === undefined) this.#refuse(name, meta, to, "no-key");
     else if (this.trust.isRevoked(key)) this.#refuse(name, meta, to, "revoked");
+    else if (this.source === undefined) this.#challenges.enqueue(name, to, wanted, this.now);
     else this.#challenge(name, to, wanted, 0);
   }
 
@@ -329,7 +340,7 @@ export class SignedClaims extends KnownKeys implements ClaimGuard {
       this.#refuse(name, claim.meta, { address: addressText(claim.addr), port: claim.port }, refusal);
       return;
     }
-    this.#challenges.drop(name);
+    this.#challenges.onAnswered(name, this.now);
     const latest = this.latest.get(name);
     // A newer claim has overtaken the answer.
     if (latest?.start === claim.start && compareAge(claim, latest) < 0) return;
