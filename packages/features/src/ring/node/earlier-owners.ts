@@ -9,7 +9,7 @@ import { Absences } from "./absences.ts";
 import { type HandOverHost, type Holder, LIMIT_MS, type RingView } from "./hand-over-contract.ts";
 import { type Answer, accountRevision, type Question, type Standing } from "./hand-over-messages.ts";
 import { Holders } from "./holders.ts";
-import { Inquiry } from "./inquiries.ts";
+import { ask, Inquiry } from "./inquiries.ts";
 import { type Meeting, NOTICE_MS, type Outcome, Peer } from "./peer.ts";
 
 /** Most peers that are asked at once. */
@@ -76,8 +76,8 @@ export class EarlierOwners {
   #lostAs: string[] = [];
   /** Until then an unknown peer counts as a member of the other side of a partition. */
   #meetsUntil = 0;
-  /** The holders that a departed peer has listed, and this node lacked. With signed claims, a frozen holder cannot become a member. */
-  #rumoured: { readonly holders: Answer["holders"]; readonly until: number } | undefined;
+  /** The holders that a peer has listed, and this node lacked. With signed claims, a frozen holder cannot become a member. */
+  #rumoured: { readonly from: string; readonly holders: Answer["holders"]; readonly until: number } | undefined;
   #phase: Phase = "entering";
   #beganAt = 0;
   /** Derived from `#peers` when a key is checked. */
@@ -178,8 +178,8 @@ export class EarlierOwners {
 
   #remove(peer: Peer): void {
     const { name, term, outcome } = peer;
-    const holders = this.#inquiries.get(peer)?.answer?.holders ?? [];
-    if (this.#lacksAny(holders)) this.#rumoured = { holders, until: this.#now() + LIMIT_MS };
+    const answer = this.#inquiries.get(peer)?.answer;
+    if (answer) this.#noteRumour(name, answer.holders);
     this.#peers.delete(name);
     // After `forceLeave` a dead member has the status "left", or is not listed.
     const isDead = (this.#host.node.member(name)?.state ?? "dead") === "dead";
@@ -218,6 +218,19 @@ export class EarlierOwners {
     }
     open.push(...peers.filter((peer) => this.#mustConfirm(peer)));
     for (const peer of open) if (this.#inquiries.size < WIDTH && !this.#inquiries.has(peer)) void this.#ask(peer);
+  }
+
+  /** Asks one peer for its holders during a long join. The peer may leave as soon as this node is ready, and then answers no more. */
+  async askForHolders(): Promise<void> {
+    const [name] = this.#peers.keys();
+    if (name === undefined) return;
+    const answer = await ask(this.#host, this.#asker.question(name), NOTICE_MS);
+    if (answer && !this.isSettled) this.#noteRumour(name, answer.holders);
+  }
+
+  #noteRumour(from: string, holders: Answer["holders"]): void {
+    if (this.#lacksAny(holders)) this.#rumoured = { from, holders, until: this.#now() + LIMIT_MS };
+    else if (this.#rumoured?.from === from) this.#rumoured = undefined;
   }
 
   #awaitsRumoured(): boolean {
@@ -382,6 +395,7 @@ export class EarlierOwners {
     peer.confirm(isBehind ? "provisional" : "lasting", this.#now());
     if (standing) this.#followReturn(peer, standing);
     if (standing && this.#phase === "entering") this.#noteFailedEarlier(standing);
+    if (this.#rumoured?.from === peer.name) this.#noteRumour(peer.name, answer.holders);
     if (isSeen) peer.seenAt ??= this.#now();
     if (isSeen || this.isSettled) peer.hear();
     this.#accept(peer, answer);

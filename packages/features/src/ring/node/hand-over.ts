@@ -287,6 +287,7 @@ export class KeyHandOver {
     } else if (!this.#belongs) this.#releaseAll("exit");
     else if (!isConfirmable) this.#beginTerm("lost");
     else if (entered.length > 0) this.#releases.add("join", entered);
+    if (entry === "joining" && this.#entry === "overdue") void this.#earlier.askForHolders();
     this.#supervisor.reviewSoon();
   }
 
