@@ -5,6 +5,9 @@ import { flagOf } from "./plan-flags.ts";
 
 /** Columns to use when the output is not a terminal. */
 export const DEFAULT_COLUMNS = 120;
+/** The largest pools that have run on real sockets (`bench/README.md`): of real nodes, and of played members around one real node. */
+const LARGEST_RUN = { real: 2000, played: 10_000 } as const;
+const LABEL_COLUMNS = 10;
 
 export function planText(plan: Plan, profile: string, columns = DEFAULT_COLUMNS): string {
   const notes = new Notes();
@@ -14,7 +17,7 @@ export function planText(plan: Plan, profile: string, columns = DEFAULT_COLUMNS)
   const formulaWidth = columns - titleWidth - valueWidth - 11;
   // In a narrow terminal the formulas are printed with their sources.
   const inline = formulaWidth >= 30;
-  const lines = [heading(plan.inputs, profile)];
+  const lines = [heading(plan.inputs, profile), ...answerLines(plan, columns)];
   for (const { title, figures: members } of plan.groups) {
     lines.push("", title);
     for (const figure of members) {
@@ -43,6 +46,38 @@ function heading(inputs: PlanInputs, profile: string): string {
   ];
   if (inputs.churnPerSecond > 0) parts.push(`${value(60 * inputs.churnPerSecond, "count")} changes a minute`);
   return parts.join(", ");
+}
+
+/** The summary at the top of a plan. */
+function answerLines(plan: Plan, columns: number): string[] {
+  const { bandwidth, memory, convergence, detection, groups } = plan;
+  const allKnowMs = (group: string) => groups.find(({ key }) => key === group)?.figures[0]?.value;
+  const crash = duration(allKnowMs("processCrash")!);
+  const loss = duration(allKnowMs("hostLoss") ?? detection.everyone.medianMs);
+  const answers = {
+    Fits: fitText(plan),
+    Cost: `A member sends ${bytes(bandwidth.totalBytesPerSecond)}/s before compression, and needs ${bytes(memory.perNodeBytes)} of heap.`,
+    News:
+      convergence.everyoneMs === null
+        ? "Most broadcasts miss some members."
+        : `A broadcast reaches all members in ${duration(convergence.everyoneMs)}.`,
+    Verdict: `All members know of a crashed process after ${crash}, and of a lost machine after ${loss}.`,
+    Tested: `${grouped(LARGEST_RUN.real)} real members have run together, and one real member among ${grouped(LARGEST_RUN.played)} played ones.`,
+  };
+  return Object.entries(answers).flatMap(([label, text]) =>
+    wrap(text, columns - LABEL_COLUMNS).map((line, i) => (i === 0 ? `${label}:` : "").padEnd(LABEL_COLUMNS) + line),
+  );
+}
+
+function fitText({ breaks, inputs }: Plan): string {
+  if (breaks?.nodes === inputs.nodes) {
+    const { title, setting, beyond } = breaks.limit;
+    return `No. The pool exceeds a limit: ${title} (${flagOf(setting)}). Beyond it, ${beyond}.`;
+  }
+  if (inputs.nodes > LARGEST_RUN.played) return "Unknown. The formulas reach no limit, but this size has never run.";
+  if (inputs.nodes > LARGEST_RUN.real)
+    return "Probably. The pool reaches no limit, but this size has run only with played members.";
+  return "Yes. The pool reaches no limit of membership or gossip.";
 }
 
 function limitLines(limits: readonly Limit[], notes: Notes, columns: number): string[] {

@@ -40,13 +40,24 @@ test("a plan as text", async () => {
     "5,000 members, lan profile, 0.5 ms one way, 2 % loss, names of 12 bytes, 200 bytes of meta, 5 changes a minute",
   );
   expect(out).toMatch(/^ {2}probes +\d+ B\/s {2}\(ping \+ ack/m);
-  expect(out).toMatch(/^ {2}push\/pull +10\.2 kB\/s {2}2 x list/m);
+  expect(out).toMatch(/^ {2}push\/pull +11\.6 kB\/s {2}2 x list/m);
   expect(out).toMatch(/^ {2}all members, median +\d+ ms {2}n u = ln 2 {2}\[\d+\]$/m);
-  expect(out).toMatch(/^First to break as the pool grows: .*\(-loss\)/m);
+  expect(out).toMatch(/^First to break as the pool grows: .*\(-nodes\)/m);
   // The values of a group must be right-aligned.
   const ends = lines.filter((line) => / {2}\[4\]$/.test(line)).map((line) => line.search(/ {2}(2 x|interval|n[ /])/));
   expect(new Set(ends).size).toBe(1);
   for (const line of lines) expect(line.length).toBeLessThanOrEqual(120);
+});
+
+test.each([
+  ["-nodes=2000", "Yes"],
+  ["-nodes=10000", "Probably"],
+  ["-nodes=10001", "Unknown"],
+  ["-nodes=100 -budget=100", "No"],
+])("the plan of %s begins with the answer %s", async (flags, answer) => {
+  const [summary] = (await cli(...flags.split(" "))).out.split("\n\n");
+  expect(summary!.match(/^\w+(?=:)/gm)).toEqual(["Fits", "Cost", "News", "Verdict", "Tested"]);
+  expect(summary).toContain(`Fits:     ${answer}.`);
 });
 
 /** If a difference is intended, `npm test -- commands/plan -u` writes the new ones. */

@@ -84,13 +84,13 @@ function probeTraffic(inputs: PlanInputs, sizes: Sizes): { bytes: number; stream
   const relayed = asked * arrives;
   const acked = relayed * arrives ** 2;
   const nacked = config.nacks ? relayed - acked : 0;
-  const streams = (config.streamPings ? indirect : 0) * (sizes.ping + sizes.ack);
+  const streams = (config.streamPings ? indirect : 0) * (sizes.ping + sizes.bareAck);
   const bytes =
     sizes.ping +
     arrives * sizes.ack +
     asked * sizes.indirectPing +
     relayed * (sizes.ping + arrives * sizes.ack) +
-    acked * sizes.ack +
+    acked * sizes.bareAck +
     nacked * sizes.nack +
     streams;
   const packets = 1 + arrives + asked + relayed * (1 + arrives) + acked + nacked;

@@ -8,7 +8,7 @@ import { broadcastLifeMs, spreadOf, transmitLimit } from "./transmissions.ts";
 export interface Convergence {
   /** Time until half of the members have a broadcast. */
   readonly halfMs: number | null;
-  /** Time until 99 % have the broadcast. */
+  /** Median time until 99 % have the broadcast. In a pool of fewer than 100, these are all members. */
   readonly ninetyNineMs: number | null;
   /** Time after which all members have it in half of all broadcasts. */
   readonly everyoneMs: number | null;

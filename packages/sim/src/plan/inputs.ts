@@ -4,6 +4,7 @@
  */
 import { type ProfileName, profiles, type SwimConfig, swimSettings } from "@hearsay/core";
 import { hostGraceRange } from "@hearsay/features/detectors/protocol/crash/host-watch";
+import { defaultMaxSmallPool } from "@hearsay/mesh/types";
 import { limits } from "@hearsay/wire";
 
 /** The size, settings and network of the pool to plan. */
@@ -24,7 +25,7 @@ export interface PlanInputs {
   readonly zoneLatencyMs: number;
   /** Bytes of a member's name in UTF-8: 1 … 255. */
   readonly nameBytes: number;
-  /** Bytes of meta (Serf: encoded tags) of each member: 0 … 512. */
+  /** Bytes of each member's own encoded tags: 0 … 512. The plan adds the reserved tag. */
   readonly metaBytes: number;
   /** Payload of a user broadcast: bytes, at least 4. */
   readonly broadcastBytes: number;
@@ -94,6 +95,10 @@ export function planInputs(
 /** Median one-way delay of the slowest links: ms. */
 export function longestLatencyMs({ zones, latencyMs, zoneLatencyMs }: PlanInputs): number {
   return zones > 1 ? Math.max(latencyMs, zoneLatencyMs) : latencyMs;
+}
+
+export function isLargePool({ nodes }: PlanInputs): boolean {
+  return nodes > defaultMaxSmallPool;
 }
 
 const neededMs: readonly (keyof SwimConfig)[] = ["probeIntervalMs", "gossipIntervalMs"];

@@ -10,7 +10,7 @@ import { delayQuantileMs } from "./chance.ts";
 import { churn } from "./churn.ts";
 import { convergence } from "./convergence.ts";
 import { papers } from "./figure.ts";
-import { longestLatencyMs, type PlanInputs } from "./inputs.ts";
+import { isLargePool, longestLatencyMs, type PlanInputs } from "./inputs.ts";
 import { mistakes } from "./mistakes.ts";
 import { sizesOf } from "./sizes.ts";
 import { carriersPerSecond, transmitLimit } from "./transmissions.ts";
@@ -40,10 +40,10 @@ export interface Limit {
 }
 
 /**
- * Time to process and answer a push/pull: ms for each member in it. Measured with one machine in its process and 10,000
- * members: 30 ms for decoding, merging and answering, with Node 20 on one core of an AMD EPYC.
+ * Time to process and answer a push/pull: ms for each MB of the uncompressed list. Measured with one whole node among 10,000 played
+ * members: a turn of about 300 ms for 2.2 MB, with Node.js 20 on a shared core of an AMD EPYC.
  */
-const mergeMsPerMember = 0.003;
+const mergeMsPerMB = 140;
 /** Share of the probe timeout from which a pause counts as a stall (`swim.ts`). */
 const stallShare = 0.5;
 /**
@@ -116,7 +116,9 @@ export function limitsOf(inputs: PlanInputs): Limit[] {
     used: carried.offeredUpdatesPerSecond,
     available: carried.capacityUpdatesPerSecond,
     unit: "per second",
-    beyond: "queues grow without end, news arrives late or never",
+    beyond: isLargePool(inputs)
+      ? "the queues of random gossip grow without end (Hearsay nodes need it mainly for suspicions, and carry more)"
+      : "queues grow without end, news arrives late or never",
     formula: "updates/s x transmissions <= packets/s x updates in a packet",
     source: "core/src/broadcast-queue.ts",
   });
@@ -183,11 +185,11 @@ export function limitsOf(inputs: PlanInputs): Limit[] {
       key: "push-pull-pause",
       title: "the pause that a push/pull makes",
       setting: "nodes",
-      used: nodes * mergeMsPerMember,
+      used: (sizes.pushPull / 1e6) * mergeMsPerMB,
       available: stallShare * config.probeTimeoutMs,
       unit: "ms",
-      beyond: "merging a list counts as standing still, and probes end without a verdict",
-      formula: "n x 3 us (measured) <= 0.5 x probe timeout",
+      beyond: "each push/pull stalls the event loop, and the probe of that moment ends without a verdict",
+      formula: `list x ${mergeMsPerMB} ms/MB (measured) <= 0.5 x probe timeout`,
       source: "sim/src/plan/limits.ts; core/src/swim.ts onStall",
     });
     add({

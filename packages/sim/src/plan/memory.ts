@@ -1,24 +1,20 @@
 /**
- * Memory that the member list takes in one process. The constants are measured: `memory.full.test.ts` lets one machine learn
- * pools of two sizes from an encoded push/pull, gossip until its queues are empty, and collect garbage, and then compares
- * the memory in use (heap and array buffers). It fails when a constant is off by more than a fifth.
+ * Heap and array buffers of a node with default options and without data. The constants are measured with Node.js 20 on Linux, after
+ * garbage collections. The tests in `tests/planner` repeat these measurements.
  */
 import type { FigureGroup } from "./figure.ts";
 import type { PlanInputs } from "./inputs.ts";
 
-/**
- * A member with its address and endpoint, its place in the probing order, and its entry in the index by name: bytes. Node
- * 20 on Linux.
- */
-const bytesPerMember = 500;
-/** Overhead of the separate array for metadata: bytes. */
-const metaHeadBytes = 190;
-/** The machine and its driver without members: bytes. This includes buffers that all nodes of a process share. */
-const bytesPerMachine = 50_000;
+/** A member's records in SWIM, Serf and the extensions, with its reserved tag: bytes. */
+const bytesPerMember = 1450;
+/** Memory for each byte of a member's own tags. */
+const bytesPerMetaByte = 1.5;
+/** A node without members: bytes. */
+const bytesPerNode = 180_000;
 
 /** Bytes for each known member. */
 export function memberBytes({ nameBytes, metaBytes }: Pick<PlanInputs, "nameBytes" | "metaBytes">): number {
-  return bytesPerMember + nameBytes + (metaBytes > 0 ? metaHeadBytes + metaBytes : 0);
+  return bytesPerMember + nameBytes + bytesPerMetaByte * metaBytes;
 }
 
 export interface Memory {
@@ -30,21 +26,21 @@ export interface Memory {
 
 export function memory(inputs: PlanInputs): Memory {
   const perMemberBytes = memberBytes(inputs);
-  return { perMemberBytes, perNodeBytes: bytesPerMachine + inputs.nodes * perMemberBytes };
+  return { perMemberBytes, perNodeBytes: bytesPerNode + inputs.nodes * perMemberBytes };
 }
 
 export function memoryGroup(m: Memory): FigureGroup {
-  const source = "measured: sim/src/plan/memory.full.test.ts";
+  const source = "measured: tests/planner";
   return {
     key: "memory",
-    title: "Memory in use by one member (Node.js itself takes some 58 MB more)",
+    title: "Heap in use by one member (resident memory is some 60 MB, plus several times this heap)",
     figures: [
       {
         key: "perMemberBytes",
         title: "for each member it knows",
         value: m.perMemberBytes,
         unit: "bytes",
-        formula: "500 + name + (190 + meta, if any)",
+        formula: `${bytesPerMember} + name + ${bytesPerMetaByte} x meta`,
         source,
       },
       {
@@ -52,7 +48,7 @@ export function memoryGroup(m: Memory): FigureGroup {
         title: "for the whole pool",
         value: m.perNodeBytes,
         unit: "bytes",
-        formula: "50 kB + n x the same",
+        formula: `${bytesPerNode / 1000} kB + n x the same`,
         source,
       },
     ],

@@ -7,8 +7,8 @@ import { plan } from "./plan.ts";
 describe("known values", () => {
   test("a pool of 100 at rest", () => {
     const { bandwidth, memory, detection, convergence } = plan(planInputs(100, { nameBytes: 9 }));
-    // As in the simulator and on real sockets: 79 and 22 bytes, each once per second.
-    expect(bandwidth.atRestBytesPerSecond).toBe(101);
+    // As in the simulator and on real sockets: 79 and 164 bytes, each once per second.
+    expect(bandwidth.atRestBytesPerSecond).toBe(243);
     expect(bandwidth.packetsPerSecond).toBe(2);
     expect(bandwidth.gossipBytesPerSecond).toBe(0);
     // ceil(log2 100 - 5) + 1 = 3 times half a minute.
@@ -18,7 +18,7 @@ describe("known values", () => {
     expect(detection.suspicionMinMs).toBe(8000);
     expect(detection.suspicionMaxMs).toBe(48_000);
     expect(detection.firstSuspicion.medianMs).toBeCloseTo(1693, 0);
-    expect(memory.perNodeBytes).toBe(50_000 + 100 * 509);
+    expect(memory.perNodeBytes).toBe(180_000 + 100 * 1459);
   });
 
   test("metadata adds to push/pull and memory, not to traffic at rest", () => {
@@ -27,7 +27,7 @@ describe("known values", () => {
     expect(laden.bandwidth.atRestBytesPerSecond).toBe(bare.bandwidth.atRestBytesPerSecond);
     // Two more bytes for the length of data above 31 bytes.
     expect(laden.bandwidth.pushPullExchangeBytes - bare.bandwidth.pushPullExchangeBytes).toBe(2 * 1000 * 202);
-    expect(laden.memory.perMemberBytes - bare.memory.perMemberBytes).toBe(390);
+    expect(laden.memory.perMemberBytes - bare.memory.perMemberBytes).toBe(300);
     expect(laden.churn.capacityUpdatesPerSecond).toBeLessThan(bare.churn.capacityUpdatesPerSecond);
   });
 

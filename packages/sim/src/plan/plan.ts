@@ -4,11 +4,11 @@ import { type Churn, churn, churnGroup } from "./churn.ts";
 import { type Convergence, convergence, convergenceGroup } from "./convergence.ts";
 import { type Detection, detection, detectionGroup, hostLossGroup, processCrashGroup } from "./detection.ts";
 import type { FigureGroup } from "./figure.ts";
-import type { PlanInputs } from "./inputs.ts";
+import { isLargePool, type PlanInputs } from "./inputs.ts";
 import { breakingPoint, type Limit, limitsOf } from "./limits.ts";
 import { type Memory, memory, memoryGroup } from "./memory.ts";
 import { type Mistakes, mistakes, mistakesGroup } from "./mistakes.ts";
-import { isLargePool, largePoolGroup, wholeNodesGroup } from "./whole-nodes.ts";
+import { largePoolGroup, wholeNodesGroup } from "./whole-nodes.ts";
 import { type RegionsPlan, regionsGroup, regionsPlan, type ZonesPlan, zonesGroup, zonesPlan } from "./zones.ts";
 
 /** The result of `plan`: predictions for a pool. */
@@ -89,7 +89,9 @@ export function plan(inputs: PlanInputs): Plan {
 
 function notes(inputs: PlanInputs): string[] {
   const list = [
-    "Bytes are payload, without compression, label and encryption; IP and UDP add 28 bytes to each packet.",
+    "Figures are those of a node with default options, and without keys, counters, channels or rings.",
+    "Bytes are payload, without label and encryption; IP and UDP add 28 bytes to each packet.",
+    "Push/pulls count in full. Compression, which is on by default, saves up to about two thirds.",
     "Times hold for members that answer at once: a pause of a process adds to them.",
   ];
   if (inputs.loss > 0) {

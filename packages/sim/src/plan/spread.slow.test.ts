@@ -63,3 +63,10 @@ describe("the curve", () => {
     expect(both.meanEveryoneMs()).toBeLessThan(news.meanEveryoneMs());
   });
 });
+
+test.each([2, 5, 10, 50, 99, 100, 1000])("of %i members, half have an update first, then 99 %%, then all", (n) => {
+  const news = spread({ ...lan, n });
+  expect(news.shareMs(0.5)!).toBeLessThanOrEqual(news.shareMs(0.99)!);
+  if (n < 100) expect(news.shareMs(0.99)).toBe(news.everyoneMs(0.5));
+  else expect(news.shareMs(0.99)!).toBeLessThan(news.everyoneMs(0.5)!);
+});

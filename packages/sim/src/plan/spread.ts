@@ -41,10 +41,11 @@ export class Spread {
     return this.without[at]!;
   }
 
-  /** Time until this share of all members has the update: ms; null if never. */
+  /** Median time until this share of all members has the update: ms; null if never. */
   shareMs(share: number): number | null {
-    const wanted = (1 - share) * (this.others + 1);
-    return this.#first((left) => left <= wanted + 1e-9);
+    const mayLack = Math.floor((1 - share) * (this.others + 1) + 1e-9);
+    // The number of members without the update is Poisson distributed. At a mean of about k + ln 2, it is at most k in half of all cases.
+    return this.#first((left) => left <= mayLack + Math.LN2);
   }
 
   /** Time until all members have it with this probability: ms; null when gossip alone does not achieve this. */

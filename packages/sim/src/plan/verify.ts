@@ -1,6 +1,7 @@
 /**
  * Compares a plan with the simulator: runs the planned pool, and reports predictions next to measurements. It is an
  * experiment like the others, so it shows its progress and can be stopped; rows appear as soon as they are measured.
+ * The members are bare SWIM machines, so that 10,000 fit into one process. Their messages have the sizes of a whole node's.
  *
  *   a window of rest       bandwidth, packets, push/pulls
  *   some broadcasts        half, 99 %, all members; packets and bytes
@@ -19,6 +20,7 @@ import { type Convergence, convergence } from "./convergence.ts";
 import { detection } from "./detection.ts";
 import { latencySigma, type PlanInputs } from "./inputs.ts";
 import { mistakes } from "./mistakes.ts";
+import { payloadsOf } from "./payloads.ts";
 import { BroadcastTrial, CrashTrial } from "./trials.ts";
 
 /** Largest pool for `verification`. Each of n member lists takes 17 bytes per member, so 10,000 members take 1.7 GB. */
@@ -115,7 +117,8 @@ class Verification {
   }
 
   #makePool(): SwimPool {
-    const { nodes, config, loss, latencyMs, metaBytes, nameBytes } = this.#inputs;
+    const { nodes, config, loss, latencyMs, nameBytes } = this.#inputs;
+    const { meta, ack, userState } = payloadsOf(this.#inputs);
     const sampleMs = this.#sampleMs;
     const intervalOf = (index: number): Partial<SwimConfig> =>
       sampleMs === undefined ? {} : { pushPullIntervalMs: index < sampled ? sampleMs : 0 };
@@ -124,10 +127,16 @@ class Verification {
       fidelity: "objects",
       size: nodes,
       config,
-      metaBytes,
+      metaBytes: meta.length,
       nameOf: (index) => String(index).padStart(nameBytes, "n"),
       network: { loss, latency: { kind: "lognormal", medianMs: latencyMs, sigma: latencySigma } },
-      machine: (options, index) => ({ ...options, config: { ...options.config, ...intervalOf(index) } }),
+      machine: (options, index) => ({
+        ...options,
+        processId: index,
+        ackPayload: () => ack,
+        localState: () => userState,
+        config: { ...options.config, ...intervalOf(index) },
+      }),
     });
   }
 
@@ -370,9 +379,6 @@ class Verification {
       notes.push(
         `The ${crashes} crashes happen at once and share gossip rounds: the last member learns of it up to an interval later than of a single crash, which is predicted.`,
       );
-    }
-    if (this.#inputs.loss > 0) {
-      notes.push();
     }
     if (this.#sampleMs !== undefined) {
       notes.push(

@@ -1,4 +1,4 @@
-/** Traffic in which whole Hearsay nodes differ from memberlist's protocol, which the other files of the planner describe. */
+/** Traffic that Hearsay nodes add to Serf's protocol. The totals of `bandwidth.ts` include the process ids and the digests. */
 import { namedVersionBytes, versionBytes } from "@hearsay/core";
 import { digestBytes } from "@hearsay/features/broadcast-tree/protocol/list-digests";
 import { lossIntervals } from "@hearsay/features/broadcast-tree/protocol/member-news";
@@ -8,12 +8,8 @@ import { sampleSize } from "@hearsay/features/processes/protocol/confirmed-leave
 import { defaultMaxSmallPool } from "@hearsay/mesh/types";
 import type { Bandwidth } from "./bandwidth.ts";
 import type { Figure, FigureGroup } from "./figure.ts";
-import type { PlanInputs } from "./inputs.ts";
+import { isLargePool, type PlanInputs } from "./inputs.ts";
 import { transmitLimit } from "./transmissions.ts";
-
-export function isLargePool({ nodes }: PlanInputs): boolean {
-  return nodes > defaultMaxSmallPool;
-}
 
 export function wholeNodesGroup(inputs: PlanInputs, { pushPullEveryMs }: Bandwidth): FigureGroup {
   const { nodes, nameBytes } = inputs;
@@ -31,7 +27,7 @@ export function wholeNodesGroup(inputs: PlanInputs, { pushPullEveryMs }: Bandwid
     },
     {
       key: "listIdBytesPerSecond",
-      title: "ids in push/pulls, one member",
+      title: "ids, part of push/pull above",
       value: (2 * nodes * idBytes * 1000) / pushPullEveryMs,
       unit: "bytes/s",
       formula: `2 x n x ${idBytes} bytes/(interval x scale)`,
@@ -67,7 +63,7 @@ export function largePoolGroup(inputs: PlanInputs): FigureGroup {
   const figures: Figure[] = [
     {
       key: "digestBytesPerSecond",
-      title: "digests in acks, one member",
+      title: "digests, part of probes above",
       value: (digestBytes * 1000) / config.probeIntervalMs,
       unit: "bytes/s",
       formula: `${digestBytes} bytes/T`,

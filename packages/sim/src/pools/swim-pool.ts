@@ -1,5 +1,5 @@
 /** A simulated pool of `Swim` machines, as in raw memberlist pools. Most experiments, and all large ones, use it. */
-import { emptyBytes, type MemberView, Swim, type SwimEvent, type SwimOptions } from "@hearsay/core";
+import { emptyBytes, type MemberView, Swim, type SwimEvent, type SwimOptions, withProcessId } from "@hearsay/core";
 import type { SimNode } from "../world/sim-node.ts";
 import { type Layer, Pool, type PoolSettings } from "./pool.ts";
 
@@ -21,7 +21,7 @@ export function swimLayer(meta = emptyBytes, evidencePerMember = 64): Layer<Swim
     optionsOf: (options) => ({ meta, evidencePerMember, ...options }),
     make: (options) => new Swim(options),
     detectorOf: (machine) => machine,
-    announcementOf: (options) => ({ meta: options.meta ?? meta, vsn: versions }),
+    announcementOf: (options) => ({ meta: options.meta ?? meta, vsn: withProcessId(versions, options.processId) }),
   };
 }
 

@@ -1,0 +1,43 @@
+/** The planner's traffic and memory, compared with whole nodes in virtual time. */
+import { setImmediate } from "node:timers/promises";
+import { plan, planInputs } from "@hearsay/sim";
+import type { ExtendedPool } from "@hearsay/sim/pools/extended-pool";
+import { expect, test } from "vitest";
+import { createTestPool } from "../../packages/hearsay/src/test-pool/test-pool.ts";
+import { memoryInUse } from "./memory-in-use.ts";
+
+/** Frequent push/pulls keep the run short. */
+const config = { pushPullIntervalMs: 5000 };
+const seconds = 30;
+
+/** The traffic of one member at rest in bytes/s, and the memory of this process while the pool runs. */
+async function measure(size: number, compression: boolean) {
+  const nodes = Array.from({ length: size }, (_, i) => ({ name: String(i).padStart(12, "n"), config, compression }));
+  await using pool = await createTestPool({ nodes });
+  const { world } = pool as unknown as ExtendedPool;
+  const rate = (key: "bytesSent" | "streamBytesSent") =>
+    world.nodes.reduce((sum, { traffic }) => sum + traffic[key], 0) / size / seconds;
+  await pool.advance("25s");
+  const [udp, tcp] = [rate("bytesSent"), rate("streamBytesSent")];
+  await pool.advance(seconds * 1000);
+  return { udp: rate("bytesSent") - udp, tcp: rate("streamBytesSent") - tcp, memoryBytes: memoryInUse() };
+}
+
+const deviation = (measured: number, planned: number) => Math.abs(measured / planned - 1);
+
+test("compression shortens only the push/pulls", async () => {
+  const { bandwidth } = plan(planInputs(10, { config }));
+  const { udp, tcp } = await measure(10, true);
+  expect(deviation(udp, bandwidth.atRestBytesPerSecond)).toBeLessThan(0.03);
+  expect(tcp).toBeLessThan(bandwidth.pushPullBytesPerSecond);
+});
+
+test.each([10, 100])("%i whole nodes have the planned traffic and memory", async (size) => {
+  const { bandwidth, memory } = plan(planInputs(size, { config }));
+  const { udp, tcp, memoryBytes } = await measure(size, false);
+  await setImmediate();
+  const freedBytes = memoryBytes - memoryInUse();
+  expect(deviation(udp, bandwidth.atRestBytesPerSecond)).toBeLessThan(0.03);
+  expect(deviation(tcp, bandwidth.pushPullBytesPerSecond)).toBeLessThan(0.1);
+  expect(deviation(freedBytes / size, memory.perNodeBytes)).toBeLessThan(0.25);
+});
