@@ -77,7 +77,7 @@ describe.concurrent("the commands of", () => {
     const [gateway, device, command, rollOut, rollBack] = blocksOf("fleets/sleeping-devices.md").map(local);
     const files = {
       "device-firmware": command!,
-      "install-image": '#!/bin/sh\ncp "$1" flash\n',
+      "install-image": '#!/bin/sh\ncp "$1" flash\necho "$HEARSAY_VERSION" > device-firmware-version\n',
       "image-1.0.bin": "old",
       "image-2.0.bin": "new",
       "device-firmware-version": "1.0\n",

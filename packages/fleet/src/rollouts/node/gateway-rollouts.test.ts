@@ -7,6 +7,7 @@ import { turns } from "../../../../node/src/testing/fake-machine.ts";
 import { recordingLogger } from "../../../../node/src/testing/recording-logger.ts";
 import type { GatewayCount } from "../protocol/device-count.ts";
 import { decodeDeviceOrder, encodeDeviceReport } from "../protocol/device-messages.ts";
+import { compacted } from "../protocol/installations.ts";
 import type { Report } from "../protocol/member.ts";
 import { GatewayRollouts } from "./gateway-rollouts.ts";
 import { changeRollout, startRollout } from "./operator.ts";
@@ -187,7 +188,15 @@ async function inFirstStage() {
     }
     return decodeDeviceOrder((await answer)!)!.version;
   };
-  return { ...made, announce, plan };
+  /** The number of open installations in the pool's records, after some counts. */
+  const openLater = async () => {
+    for (let i = 0; i < 4; i++) {
+      time.advance(5000);
+      await turns();
+    }
+    return compacted(own.installations("app", plan)).flatMap(({ open }) => open).length;
+  };
+  return { ...made, announce, openLater, plan };
 }
 
 test("a canary waits while its installation cannot be recorded, with one warning", async () => {
@@ -217,4 +226,38 @@ test("a record of the gateway's earlier process still counts if it arrives after
     stage: { pending: 2 },
     unaccounted: { pending: 1 },
   });
+});
+
+test("a refusal after a failed write leaves no open installation", async () => {
+  const { announce, openLater, pool } = await inFirstStage();
+  pool.failure = new Error("full");
+  expect(await announce("d1")).toBeUndefined();
+  pool.failure = undefined;
+  expect(await openLater()).toBe(0);
+});
+
+test("a pause during the wait leaves only the installation of a device that has begun", async () => {
+  const { announce, openLater, own } = await inFirstStage();
+  expect(await announce("d1")).toBe("2");
+  expect(await announce("d2", () => changeRollout(operatorOf(own), "app", "pause", undefined))).toBeUndefined();
+  expect(await announce("d1")).toBeUndefined();
+  expect(await openLater()).toBe(1);
+});
+
+test("installations that may have succeeded at an older gateway do not count after its upgrade", async () => {
+  const { announce, counts, openLater, own, plan, pool, state } = await inFirstStage();
+  await announce("d1");
+  await announce("d2");
+  await own.writeInstallations("app", plan, { gateway: "gone", open: [7], closed: [], periodMs: 60_000, successes: 0 });
+  expect(await openLater()).toBe(3);
+  const count = counts.at(-1)!.count!;
+  const { unaccounted: _, ...rollout } = count.rollouts.app!.rollout!;
+  const older = pool.join("other");
+  await older.reportDevices({ ...count, rollouts: { app: { ...count.rollouts.app!, rollout } } });
+  state.gateways = ["gw", "other"];
+  state.isMoved = (device) => device === "d2";
+  await openLater();
+  await older.reportDevices(undefined);
+  expect(await openLater()).toBe(1);
+  expect(counts.at(-1)!.count!.rollouts.app!.rollout!.unaccounted).toMatchObject({ pending: 0, lost: 0 });
 });

@@ -116,8 +116,10 @@ export class GatewayRollouts {
     // The roll-out may have changed meanwhile.
     const known = this.#isClosed ? undefined : this.#rollout(message.name);
     const order = this.#orderFor(device, message.name, message.report, known);
+    const mustWait = known !== undefined && !isRecorded && protectsOthers(known);
+    log.answer(device, order.isNew && !mustWait);
     if (!known || !order.isNew) return encodeAnswer(message, order, known);
-    if (!isRecorded && protectsOthers(known)) return encodeAnswer(message, withoutVersion(known), known);
+    if (mustWait) return encodeAnswer(message, withoutVersion(known), known);
     this.#note(device, message, known.plan);
     return encodeAnswer(message, order, known);
   }
@@ -250,7 +252,8 @@ export class GatewayRollouts {
     for (const [name, known] of rollouts) {
       const log = this.#logs.get(name);
       const unaccounted = log?.count() ?? { pending: 0, lost: 0, gateways: [] };
-      logged.set(name, { ...known, unaccounted, isFull: log?.isFull === true && protectsOthers(known) });
+      const isFull = log?.isFull === true && protectsOthers(known);
+      logged.set(name, { ...known, unaccounted, isFull, isBlocked: isFull && log?.isBlocked === true });
     }
     const count = this.#reports.count(logged, longest, now);
     this.#publish({ ...count, ...(operators && { operators }) });

@@ -36,6 +36,8 @@ export class InstallationLog {
   readonly #context: InstallationLogContext;
   readonly #ledger: Ledger;
   readonly #lifetime = new AbortController();
+  /** Devices whose installation is open only for an announcement that has no answer yet. */
+  readonly #unanswered = new Set<string>();
   #stored: readonly InstallationRecord[] = [];
   #readAt = Number.NEGATIVE_INFINITY;
   /** Earliest time of the next write. The first write waits for the record of this gateway's earlier process. */
@@ -56,16 +58,20 @@ export class InstallationLog {
     return this.#ledger.isFull;
   }
 
+  get isBlocked(): boolean {
+    return this.#ledger.isBlocked(this.#context.time.now());
+  }
+
   /** Whether the device has an open installation. */
   has(device: string): boolean {
     this.#readIfDue();
     return this.#ledger.idsOf(device).length > 0;
   }
 
-  /** Records an announced installation. Resolves to false if the record is full or cannot be written. */
+  /** Records an announced installation. Resolves to false if the record is full or cannot be written. `answer` must follow. */
   async begin(device: string, periodMs: number): Promise<boolean> {
     const { time } = this.#context;
-    this.#readIfDue();
+    if (!this.has(device)) this.#unanswered.add(device);
     const isRecorded = this.#ledger.idsOf(device).some((id) => this.#stored.some(({ open }) => open.includes(id)));
     if (!this.#ledger.open(device, "announced", expectedPeriod(periodMs), time.now())) return false;
     const written = this.#write();
@@ -73,7 +79,16 @@ export class InstallationLog {
     if (isRecorded) return true;
     if (!(await written)) return false;
     await pause(time, SPREAD_MS, this.#lifetime.signal);
-    return true;
+    // The refusal of a repeated announcement may have withdrawn the installation.
+    return this.has(device);
+  }
+
+  /** Takes in the answer to an announcement. A refusal withdraws the installation, unless the device may have begun earlier. */
+  answer(device: string, mayBegin: boolean): void {
+    const isFirst = this.#unanswered.delete(device);
+    if (mayBegin || !isFirst || !this.has(device)) return;
+    this.#ledger.withdraw(device);
+    void this.#write();
   }
 
   /** Takes in a report that announces no installation. */
@@ -82,8 +97,11 @@ export class InstallationLog {
     const hasTarget = targetOf(report) === this.plan.version;
     const isUnproven = hasTried(this.plan, report) && report.health !== "healthy";
     if (!isOpen && !isUnproven) return;
+    if (hasTarget) this.#unanswered.delete(device);
+    const progress = report.health === "unhealthy" ? "unhealthy" : "tried";
     if (hasTarget && report.health === "healthy") this.#ledger.succeed(device);
-    else this.#ledger.open(device, hasTarget ? "tried" : "untried", expectedPeriod(periodMs), this.#context.time.now());
+    else
+      this.#ledger.open(device, hasTarget ? progress : "untried", expectedPeriod(periodMs), this.#context.time.now());
     void this.#write();
   }
 
@@ -93,22 +111,21 @@ export class InstallationLog {
     this.#read();
     if (this.#isChanged(this.#ledger.record)) void this.#write();
     const counting = records.gateways().filter(({ isReachable, count }) => isReachable && count.rollouts[this.#name]);
-    // An older gateway closes no installation, so an open one says nothing about its device.
-    if (counting.some(({ count }) => isOlderGateway(count.rollouts[this.#name]!))) {
-      this.#ledger.restartWaits(time.now());
-      return { pending: 0, lost: 0, gateways: [self] };
-    }
-    const names = [...new Set([self, ...counting.map(({ name }) => name)])];
+    const recording = counting.filter(({ count }) => !isOlderGateway(count.rollouts[this.#name]!));
+    const names = [...new Set([self, ...recording.map(({ name }) => name)])];
     const former = this.#stored.map(({ gateway }) => gateway).filter((gateway) => !names.includes(gateway));
     const inherited = new Set(former.filter((gateway) => rendezvous(gateway, names)[0] === self));
     // A gateway that has just started may have outdated copies.
     if (counting.some(({ name, count }) => name === self && count.devices > 0 && !count.isLearning))
       this.#compact(inherited);
-    return this.#ledger.unaccounted(
-      (gateway) => gateway === self || inherited.has(gateway),
-      (device) => reports.has(device),
-      time.now(),
-    );
+    const answersFor = (gateway: string) => gateway === self || inherited.has(gateway);
+    const isRemembered = (device: string) => reports.has(device);
+    if (recording.length < counting.length) {
+      // These devices may have reported their success to an older gateway, which closes no installation.
+      this.#ledger.closeUnaccounted(answersFor, isRemembered);
+      void this.#write();
+    }
+    return this.#ledger.unaccounted(answersFor, isRemembered, time.now());
   }
 
   close(): void {
@@ -162,7 +179,8 @@ export class InstallationLog {
     try {
       this.#read();
       const { record } = this.#ledger;
-      if (this.#isChanged(record)) await records.writeInstallations(this.#name, this.plan, record);
+      if (!this.#isChanged(record)) return true;
+      await records.writeInstallations(this.#name, this.plan, record);
       this.#hasWarned = false;
       return true;
     } catch (error) {

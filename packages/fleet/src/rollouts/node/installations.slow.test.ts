@@ -138,3 +138,27 @@ test("losses that the plan allows roll nothing back while a new gateway learns i
   await untilEnd();
   expect(status().phase).toBe("complete");
 });
+
+test.each([
+  ["lost", powerOff],
+  ["unhealthy", () => Promise.reject(new Error("the image is too large"))],
+])("%s devices that fill the record end a stage that would tolerate more of them", async (_, install) => {
+  const { fleet, reached, records, status } = await rollOut(
+    { devices: 600 },
+    { stages: [0.9, 1], healthy: 0.5 },
+    install,
+  );
+  await fleet.until(() => status().phase !== "running", 15 * minute);
+  expect(status()).toMatchObject({ phase: "back", stage: 1, reason: expect.stringContaining("cannot begin") });
+  expect(reached().length).toBe(capacityOf(records.maxValueBytes));
+});
+
+test.each([
+  ["bricked", "back", powerOff],
+  ["healthy", "running", () => {}],
+])("%s canaries, while the gate's aggregate has no reading: %s", async (_, phase, install) => {
+  const options = { stages: [0.2, 1], aggregate: { name: "errors", most: 1 } };
+  const { fleet, reached, status } = await rollOut({}, options, install);
+  await fleet.run(10 * minute);
+  expect([status().phase, reached().length]).toEqual([phase, 2]);
+});

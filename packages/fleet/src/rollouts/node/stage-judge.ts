@@ -83,11 +83,13 @@ export class StageJudge {
     const count = withMembers(mayMislead ? withUnheard(deviceStage, this.#stageSize) : deviceStage);
     const { aggregate } = plan.gate;
     const mean = aggregate && this.#context.meanOf(aggregate.name);
-    // Members with a value in the aggregate decide for the others.
-    if (aggregate && mean === undefined && marks.stage >= 0) return;
+    const lacksMean = aggregate !== undefined && mean === undefined && marks.stage >= 0;
     const isExceeded = aggregate !== undefined && Number(mean) > aggregate.most;
     const isFirst = marks.stage < 0 && judge(plan.gate, count) === "small";
-    const observed = isFirst ? "widen" : gate.watch.observe(count, now, isExceeded);
+    // Devices that cannot begin count against the stage, which would otherwise wait for ever.
+    const blocked = devices.reduce((sum, { rollout }) => sum + (rollout?.isBlocked ? rollout.stage.pending : 0), 0);
+    const withBlocked = { ...count, pending: count.pending - blocked, unhealthy: count.unhealthy + blocked };
+    const observed = isFirst ? "widen" : gate.watch.observe(withBlocked, now, isExceeded, lacksMean);
     const hasVanished = devices.length > 0 && insideOf(deviceStage) === 0 && this.#mayHaveBricked(plan, devices);
     const settled = hasVanished ? "fail" : observed;
     const isIncomplete = () => isLearning || !this.#countsAllInstallations(plan, devices);
@@ -100,11 +102,13 @@ export class StageJudge {
     if (verdict === "wait" || now - gate.since < TURN_MS * this.#turn(stage, new Set(judges))) return;
     const failed = count.unhealthy + count.lost;
     const subjects = devices.length === 0 ? "members" : participants.length === 0 ? "devices" : "members and devices";
+    const andBlocked =
+      blocked > 0 ? `, and ${blocked} cannot begin: the failures fill their gateway's limit of open installations` : "";
     const reason = hasVanished
       ? `the devices in stage ${marks.stage + 1} have not reported since they began to install it`
       : isExceeded
         ? `the mean of ${aggregate.name} was ${Number(mean).toPrecision(3)} in stage ${marks.stage + 1}`
-        : `${failed} of ${failed + count.healthy + count.pending} ${subjects} in stage ${marks.stage + 1} are unhealthy`;
+        : `${failed} of ${failed + count.healthy + count.pending} ${subjects} in stage ${marks.stage + 1} are unhealthy${andBlocked}`;
     if (verdict === "fail")
       void records.noteCauses(this.#name, plan, withStuck(allFindings(records, this.#name, plan, marks), stuck));
     this.#act(verdict, plan, marks, participants, devices, reason).catch((error: unknown) => {

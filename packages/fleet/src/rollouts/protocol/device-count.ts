@@ -37,6 +37,8 @@ export interface RolloutCount {
   readonly unaccounted?: Unaccounted;
   /** Devices wait, because the gateway's record of installations is full. */
   readonly isFull?: boolean;
+  /** Failed installations fill that record, so the pending devices cannot begin. */
+  readonly isBlocked?: boolean;
 }
 
 /** Devices that have begun to install, and whose reports no gateway has any more: see `installations.ts`. */

@@ -46,7 +46,7 @@ interface Device {
 }
 
 /** A roll-out as the gateway knows it. */
-export interface KnownRollout extends Pick<RolloutCount, "unaccounted" | "isFull"> {
+export interface KnownRollout extends Pick<RolloutCount, "unaccounted" | "isFull" | "isBlocked"> {
   readonly plan: Plan;
   readonly marks: Marks;
 }
@@ -195,7 +195,7 @@ function countOf(participants: readonly Participant[], known: KnownRollout | und
     problems,
   };
   if (!known) return { ...count, positions: [] };
-  const { plan, marks, unaccounted, isFull } = known;
+  const { plan, marks, unaccounted, isFull, isBlocked } = known;
   const { id } = plan;
   const { cutoff } = marks;
   const stage = countStage(plan, cutoff, participants);
@@ -221,6 +221,7 @@ function countOf(participants: readonly Participant[], known: KnownRollout | und
       ...(phaseOf(marks) === "back" && { isBack: true }),
       ...(unaccounted && { unaccounted }),
       ...(isFull && { isFull }),
+      ...(isBlocked && { isBlocked }),
     },
     positions,
     findings,

@@ -53,12 +53,14 @@ export class GateWatch {
   /**
    * @param now monotonic ms of this node: no clocks are compared
    * @param isExceeded whether the aggregate of the gate is too high
+   * @param lacksMean whether that aggregate has no reading. The stage can then fail, but neither pass nor widen.
    */
-  observe(count: StageCount, now: number, isExceeded = false): Verdict {
+  observe(count: StageCount, now: number, isExceeded = false, lacksMean = false): Verdict {
     const gapMs = now - (this.#seenAt ?? now);
     const passedMs = gapMs > this.#longestGapMs ? 0 : gapMs;
     this.#seenAt = now;
-    const state = judge(this.#gate, count, isExceeded);
+    const judged = judge(this.#gate, count, isExceeded);
+    const state = lacksMean && judged !== "bad" ? undefined : judged;
     const isSame = state === this.#last;
     this.#last = state;
     this.#goodMs = state === "good" && isSame ? this.#goodMs + passedMs : 0;

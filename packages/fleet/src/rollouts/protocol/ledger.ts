@@ -16,13 +16,14 @@ interface Installation {
   readonly gateway: string;
   readonly periodMs: number;
   /** The device's last report to this process, or when this process learnt of the installation. */
-  heardAt: number;
+  readonly heardAt: number;
+  readonly isUnhealthy?: boolean;
   /** The device's name, if its last report to this process shows the installation. */
   readonly device?: string | undefined;
 }
 
 /** The report of a device that has not succeeded yet. `untried`: the report shows no attempt, but may be older than the announcement. */
-export type Progress = "announced" | "tried" | "untried";
+export type Progress = "announced" | "tried" | "unhealthy" | "untried";
 
 export class Ledger {
   readonly #self: string;
@@ -50,10 +51,17 @@ export class Ledger {
     return this.#own.size >= this.#capacity;
   }
 
+  /** Whether unhealthy and lost devices fill the record, so that no place may ever become free. */
+  isBlocked(now: number): boolean {
+    const hasFailed = ({ isUnhealthy, heardAt, periodMs }: Installation) =>
+      isUnhealthy || isAway(now - heardAt, periodMs);
+    return [...this.#own].filter((id) => hasFailed(this.#get(id))).length >= this.#capacity;
+  }
+
   /** This gateway's record. To be read after `merge`. */
   get record(): InstallationRecord {
     const open = [...this.#own].slice(0, this.#capacity);
-    const periodMs = Math.max(0, ...open.map((id) => this.#open.get(deviceOf(id))!.get(id)!.periodMs));
+    const periodMs = Math.max(0, ...open.map((id) => this.#get(id).periodMs));
     return { gateway: this.#self, open, closed: this.#tombstones, periodMs, successes: this.#successes };
   }
 
@@ -70,7 +78,13 @@ export class Ledger {
     const keepsId = own !== undefined && ids.length === 1 && progress !== "announced";
     if (!keepsId) this.#close(ids);
     const id = keepsId ? own : installationId(deviceHash(this.#rolloutId, device), this.#attempt++);
-    this.#add(id, { gateway: this.#self, periodMs, heardAt: now, device: progress === "untried" ? undefined : device });
+    this.#add(id, {
+      gateway: this.#self,
+      periodMs,
+      heardAt: now,
+      isUnhealthy: progress === "unhealthy",
+      device: progress === "untried" ? undefined : device,
+    });
     return true;
   }
 
@@ -79,6 +93,11 @@ export class Ledger {
     const ids = this.idsOf(device);
     this.#close(ids);
     if (ids.length > 0) this.#successes++;
+  }
+
+  /** Closes the installation that this gateway has opened for a device that does not begin. */
+  withdraw(device: string): void {
+    this.#close(this.idsOf(device).filter((id) => this.#own.has(id)));
   }
 
   /** Takes in the pool's records, also the one of this gateway's earlier process. Returns the devices that now report to other gateways. */
@@ -108,9 +127,12 @@ export class Ledger {
     return moved;
   }
 
-  /** Gives each device three more wake-ups to report. */
-  restartWaits(now: number): void {
-    for (const installations of this.#open.values()) for (const one of installations.values()) one.heardAt = now;
+  /** Closes the installations that `unaccounted` would count. */
+  closeUnaccounted(answersFor: (gateway: string) => boolean, isRemembered: (device: string) => boolean): void {
+    for (const installations of this.#open.values()) {
+      for (const [id, { gateway, device }] of installations)
+        if (answersFor(gateway) && (device === undefined || !isRemembered(device))) this.#close([id]);
+    }
   }
 
   /**
@@ -132,6 +154,10 @@ export class Ledger {
       count[counted.every(({ heardAt, periodMs }) => isAway(now - heardAt, periodMs)) ? "lost" : "pending"]++;
     }
     return { ...count, gateways: [...gateways].sort() };
+  }
+
+  #get(id: number): Installation {
+    return this.#open.get(deviceOf(id))!.get(id)!;
   }
 
   #add(id: number, installation: Installation): void {
