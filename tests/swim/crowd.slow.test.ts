@@ -1,6 +1,7 @@
 /** The short form of `bench/crowd.mjs`, whose played members use the build in `dist`. It counts the members that a node reads, not time. */
 import { EventEmitter } from "node:events";
 import { MessageChannel, type Worker } from "node:worker_threads";
+import { Swim } from "@hearsay/core";
 import type { WorkerStart } from "@hearsay/node/isolate/protocol";
 import { WorkerHost } from "@hearsay/node/isolate/worker-host";
 import { WorkerPort } from "@hearsay/node/isolate/worker-port";
@@ -19,8 +20,9 @@ import { MemberViews } from "../../packages/serf/src/member-views.ts";
 import { needsLoopbackAddresses } from "../needs.ts";
 
 const SIZE = 200;
-const FEW = 10;
-const MAX_ATTEMPTS = 20;
+/** Gossip and probes read some members during each attempt, and more on a busy machine. */
+const FEW = SIZE / 10;
+const ATTEMPTS = 31;
 const patience = { timeout: 10_000, interval: 5 };
 
 /** A node with `isolate` whose worker runs in this thread, so that the spies see both sides. */
@@ -41,8 +43,16 @@ function createMirroredNode(options: NodeOptions): Promise<HearsayNode> {
 
 /** Returns a function that counts the members that were decoded, copied or listed since its last call. */
 function countReads(): () => number {
-  const single = [vi.spyOn(MemberViews.prototype, "of"), vi.spyOn(WorkerPort.prototype, "member")];
-  const lists = [vi.spyOn(WorkerPort.prototype, "members"), vi.spyOn(LivingMembers.prototype, "members")];
+  const single = [
+    vi.spyOn(MemberViews.prototype, "of"),
+    vi.spyOn(WorkerPort.prototype, "member"),
+    vi.spyOn(LivingMembers.prototype, "member"),
+  ];
+  const lists = [
+    vi.spyOn(WorkerPort.prototype, "members"),
+    vi.spyOn(LivingMembers.prototype, "members"),
+    vi.spyOn(Swim.prototype, "members"),
+  ];
   onTestFinished(() => void vi.restoreAllMocks());
   return () => {
     const read = [...single, ...lists].flatMap(({ mock }) => mock.results.flatMap(({ value }) => value ?? []));
@@ -78,13 +88,14 @@ for (const [kind, create] of Object.entries({ plain: createNode, isolate: create
     const reads = countReads();
     for (const change of [() => crowd.join(), () => crowd.leave(), () => crowd.fail(1)]) {
       // The start of the job and the probes of the rate limit visit all members, at times of their own.
-      let count = SIZE;
-      for (let attempt = 0; attempt < MAX_ATTEMPTS && count > FEW; attempt++) {
+      const counts: number[] = [];
+      for (let attempt = 0; attempt < ATTEMPTS; attempt++) {
         await change();
         await useAll();
-        count = reads();
+        counts.push(reads());
       }
-      expect(count, String(change)).toBeLessThanOrEqual(FEW);
+      const median = counts.toSorted((a, b) => a - b)[Math.floor(ATTEMPTS / 2)];
+      expect(median, `${change}: ${counts}`).toBeLessThanOrEqual(FEW);
     }
     node.members();
     expect(reads()).toBeGreaterThan(SIZE);
