@@ -53,6 +53,8 @@ export interface PendingMembers {
   readonly progressAt: number;
   /** Awaits the members that are pending now. Later ones are not awaited, so that churn does not prolong the wait. */
   awaitAll(): void;
+  /** Forgets which members are awaited. Their questions go on. */
+  stopAwaiting(): void;
   /** Whether an awaited member has neither answered nor used up its time. */
   readonly isAwaiting: boolean;
 }

@@ -1,8 +1,9 @@
-/** When a node without living members ends its wait for the data. Whole nodes are in `hearsay/src/test-pool/ready.slow.test.ts`. */
+/** When a node ends its wait for the data and the members. Whole nodes are in `hearsay/src/test-pool/ready.slow.test.ts`. */
 import { Lateness, Rng } from "@hearsay/core";
 import { expect, test } from "vitest";
+import type { PendingMembers } from "./extension.ts";
 import type { Extensions } from "./extensions.ts";
-import { FirstSync, firstSyncLimitMs, type JoinProgress } from "./first-sync.ts";
+import { FirstSync, firstSyncLimitMs, type JoinProgress, MemberWait } from "./first-sync.ts";
 
 /** Runs a node whose join ends after 8 s. Returns when and how its wait ends. */
 function endOfWait(before: JoinProgress, awaitsProof: (now: number) => boolean) {
@@ -65,3 +66,52 @@ test.each([
     expect(sent).toBe(answers);
   },
 );
+
+function waitForMembers({ failedPulls = 0, lacksProofs = false }) {
+  const pulls: number[] = [];
+  const events: string[] = [];
+  const askForOwnEntry = (_to: unknown, now: number, done: (own: null | undefined) => void) => {
+    pulls.push(now);
+    done(pulls.length > failedPulls ? null : undefined);
+  };
+  const scope = {
+    now: 0,
+    isRunning: true,
+    lateness: new Lateness(),
+    serf: { swim: { askForOwnEntry } },
+    emit: ({ type }: { type: string }) => events.push(type),
+  };
+  const pending: PendingMembers = {
+    count: 0,
+    progressAt: 0,
+    isAwaiting: lacksProofs,
+    awaitAll() {},
+    stopAwaiting() {},
+  };
+  const wait = new MemberWait(scope as unknown as Extensions, pending, firstSyncLimitMs, {
+    address: "10.0.0.1",
+    port: 7946,
+  });
+  while (!wait.advance(scope.now)) scope.now = wait.nextDeadline();
+  return { pulls, events, endedAt: scope.now };
+}
+
+test("a failed pull is repeated, and the wait lasts until the list arrives", () => {
+  expect(waitForMembers({ failedPulls: 2 })).toEqual({ pulls: [0, 200, 600], events: [], endedAt: 600 });
+});
+
+test("a wait that ends without the list is reported", () => {
+  expect(waitForMembers({ failedPulls: Number.POSITIVE_INFINITY })).toEqual({
+    pulls: [0, 200, 600, 1400, 3000, 6200],
+    events: ["members-missing"],
+    endedAt: firstSyncLimitMs,
+  });
+});
+
+test("a wait that ends while members are awaited is reported", () => {
+  expect(waitForMembers({ lacksProofs: true })).toEqual({
+    pulls: [0],
+    events: ["members-missing"],
+    endedAt: firstSyncLimitMs,
+  });
+});

@@ -159,14 +159,14 @@ export class FirstSync implements Extension {
   }
 
   nextDeadline(): number {
-    return this.#memberWait?.deadline ?? this.#askAt;
+    return this.#memberWait?.nextDeadline() ?? this.#askAt;
   }
 
   /** Ends the wait if it is over, and sends the requests that are due. */
   review(now: number): void {
     this.#newMembers = 0;
     const progress = this.#scope.isRunning ? this.#joinProgress?.() : undefined;
-    if (this.#memberWait?.isOver(now)) this.#end();
+    if (this.#memberWait?.advance(now)) this.#end();
     else if (progress !== undefined && !this.#memberWait) this.#fetch(progress, now);
   }
 
@@ -331,7 +331,7 @@ export class FirstSync implements Extension {
       const hasList = isSmall && this.#joinProgress?.() === "settled";
       const pullFrom = hasList ? undefined : scope.peers.find(readyMember)?.endpoint;
       this.#memberWait = new MemberWait(scope, pending, firstSyncLimitMs, pullFrom);
-      if (!this.#memberWait.isOver(scope.now)) return;
+      if (!this.#memberWait.advance(scope.now)) return;
     }
     this.#end();
   }
@@ -356,12 +356,15 @@ export class FirstSync implements Extension {
  *
  * In a large pool the seed may still wait for proofs itself, so the node first pulls the list of a member that is ready.
  */
-class MemberWait {
+export class MemberWait {
   readonly #scope: Extensions;
   readonly #pending: PendingMembers;
   readonly #limitMs: number;
   readonly #since: number;
   #hasList = false;
+  #retry: { readonly from: Endpoint; readonly at: number } | undefined;
+  /** Doubles with each failed pull, because the member may be busy with other joiners. */
+  #retryMs = retryMs;
 
   /**
    * @param limitMs the longest wait without progress
@@ -372,19 +375,41 @@ class MemberWait {
     this.#pending = pending;
     this.#limitMs = limitMs;
     this.#since = scope.now;
-    // The question is a pull. If it fails, the seed's list has to do.
-    if (readyMember) scope.serf.swim.askForOwnEntry(readyMember, scope.now, () => this.#onList());
+    if (readyMember) this.#pull(readyMember);
     else this.#onList();
   }
 
+  nextDeadline(): number {
+    return Math.min(this.#limitAt, this.#retry?.at ?? Number.POSITIVE_INFINITY);
+  }
+
+  /** Repeats a failed pull when it is due. Returns whether the wait has ended. */
+  advance(now: number): boolean {
+    if (this.#retry && now >= this.#retry.at) this.#pull(this.#retry.from);
+    if (this.#hasList && !this.#pending.isAwaiting) return true;
+    if (now < this.#limitAt) return false;
+    this.#pending.stopAwaiting();
+    if (this.#scope.isRunning) this.#scope.emit({ type: "members-missing" });
+    return true;
+  }
+
   /** The end of the wait, unless more proofs arrive. A pause of this process does not count. */
-  get deadline(): number {
+  get #limitAt(): number {
     const progressAt = Math.max(this.#since, this.#pending.progressAt);
     return progressAt + this.#limitMs + this.#scope.lateness.longestSince(progressAt);
   }
 
-  isOver(now: number): boolean {
-    return (this.#hasList && !this.#pending.isAwaiting) || now >= this.deadline;
+  #pull(from: Endpoint): void {
+    const scope = this.#scope;
+    this.#retry = undefined;
+    if (!scope.isRunning) return;
+    // The reply to this question is the member's whole list.
+    scope.serf.swim.askForOwnEntry(from, scope.now, (own) => {
+      if (own === undefined) {
+        this.#retry = { from, at: scope.now + this.#retryMs };
+        this.#retryMs *= 2;
+      } else this.#onList();
+    });
   }
 
   #onList(): void {

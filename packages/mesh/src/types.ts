@@ -61,6 +61,8 @@ export type MeshEvent =
   | { readonly type: "events-unsent" }
   /** The wait of `FirstSync.begin` is over. Not complete: it has made no progress, and a second event follows when the data has arrived. */
   | { readonly type: "first-sync"; readonly isComplete: boolean }
+  /** The wait of `MemberWait` has timed out, so this node may list only a part of its pool. */
+  | { readonly type: "members-missing" }
   /** A peer says that it refuses this node. `by` is not authenticated. */
   | { readonly type: "refused"; readonly by: string; readonly reason: RefusalReason }
   /** None of the members that were asked lists this node. Without a cause: that is no longer so. */

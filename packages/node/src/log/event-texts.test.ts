@@ -65,6 +65,7 @@ const conditions: readonly object[] = [
   { type: "clock-refused", name: "web-1", endpoint: member("web-1").endpoint, aheadMs: 120_000 },
   { type: "clock-slow", name: "web-1", behindMs: 40_000 },
   { type: "first-sync", isComplete: false },
+  { type: "members-missing" },
   evidence({ type: "ping-unanswered", seqNo: 1, elapsedMs: 1, sendError: "no route to host" }),
   evidence({ type: "ping-unanswered", seqNo: 1, elapsedMs: 1 }),
   { type: "member-join", member: member("web-1") },

@@ -104,6 +104,14 @@ export const identityTables: FeatureTables = {
         );
         break;
       }
+      case "members-missing":
+        conditions.warn(
+          "members-missing",
+          "",
+          {},
+          "stopped waiting for the members of the pool: their list or their proofs have not arrived, so this node may name wrong owners; check UDP and TCP to the other members",
+        );
+        break;
       case "claim-unproven": {
         const { name, reason } = event;
         logger?.warn({ event: "claim-unproven", member: name, reason }, `${name}: ${unprovenTexts[reason]}`);

@@ -134,6 +134,27 @@ describe("the members of a fetched list", () => {
     expect(now).toBeLessThan(7500 + 2.5 * 5000);
   });
 
+  test.each([
+    { share: "none", answers: () => false },
+    { share: "one in 500", answers: (member: number) => member % 500 === 0 },
+  ])("get a bounded number of questions if $share of them answers", ({ answers }) => {
+    expect(prove(10_000, answers).questions).toBeLessThan(4 * 3100);
+  });
+
+  test("stay awaited if the queue is dropped, and the next list gets as many questions", () => {
+    const askedOfList = () => {
+      nonces = 0;
+      fetch(5000);
+      challenges.awaitAll();
+      while (challenges.count > 0) run(now + 1000);
+      return nonces;
+    };
+    expect(askedOfList()).toBe(askedOfList());
+    expect(challenges.isAwaiting).toBe(true);
+    challenges.stopAwaiting();
+    expect(challenges.isAwaiting).toBe(false);
+  });
+
   test("are awaited for 3 s, or until they are refused; later members are not", () => {
     fetch(1);
     challenges.awaitAll();

@@ -29,6 +29,8 @@ const maxAddresses = 4;
 const perSecond = 1000;
 /** Most members in the queue: the default of `maxMembers`. Later exchanges repeat the others. */
 const maxQueued = 100_000;
+/** The queue is dropped when its silent members outnumber its proven ones by this many, so that invented names cause few questions. */
+const maxSilentExcess = maxOpen;
 /** The queue pauses while this many answers are on their way. They fit into Linux's default receive buffer. */
 const maxInFlight = 128;
 /** Interval at which the queue advances: ms. */
@@ -53,7 +55,9 @@ export class Challenges implements PendingMembers {
   readonly #open = new Map<string, Challenge>();
   /** Members without an open challenge, the oldest first. */
   readonly #queue = new Map<string, { readonly to: Endpoint; readonly wanted: Challenge["wanted"] }>();
-  /** A member is awaited until it answers, or until its last question is due. */
+  /** Silent members minus proven members, since the queue was last empty. */
+  #silentExcess = 0;
+  /** A member is awaited until it answers, or until its last question is due. The members of a dropped queue stay awaited. */
   #awaited = new Set<string>();
   #progressAt = Number.NEGATIVE_INFINITY;
   readonly #lateness: Lateness;
@@ -102,8 +106,13 @@ export class Challenges implements PendingMembers {
       if (!isRefused && asked <= repeatAfterMs.length) this.#awaited.add(name);
   }
 
+  stopAwaiting(): void {
+    this.#awaited.clear();
+  }
+
   /** Asks a member of a list that this node has fetched, when the member's turn has come. */
   enqueue(name: string, to: Endpoint, wanted: Challenge["wanted"], now: number): void {
+    if (this.#queue.size === 0) this.#silentExcess = 0;
     const queued = this.#queue.get(name);
     if (this.#open.has(name) || (queued && !isSame(queued.to, to))) this.start(name, to, wanted, 0, undefined, now);
     else if (!queued && this.#queue.size < maxQueued) {
@@ -170,7 +179,10 @@ export class Challenges implements PendingMembers {
 
   /** The member has answered with a proof. */
   onAnswered(name: string, now: number): void {
-    if (this.#queue.size > 0 && this.#open.get(name)?.source === undefined) this.#progressAt = now;
+    if (this.#queue.size > 0 && this.#open.get(name)?.source === undefined) {
+      this.#progressAt = now;
+      this.#silentExcess--;
+    }
     this.drop(name);
   }
 
@@ -207,6 +219,7 @@ export class Challenges implements PendingMembers {
           continue;
         }
         this.drop(name);
+        if (source === undefined && ++this.#silentExcess >= maxSilentExcess) this.#queue.clear();
         this.#onSilent(name, challenge.isRefused === true);
         continue;
       }
