@@ -45,6 +45,8 @@ interface StartParts {
   readonly zones: Zones;
   /** Messages of a sender that were held back may be due. */
   deliver(sender: string, now: number): void;
+  /** The same for all senders, but after the present input, which may still correct a start. */
+  deliverSoon(now: number): void;
 }
 
 /**
@@ -187,6 +189,7 @@ export class Starts {
     const answer = known?.named ? undefined : this.#parts.announcements.answerOf(name);
     if (!answer) return known;
     const sender = known ?? this.#parts.senders.obtain(name);
+    if (sender.start.is === "provisional") this.#parts.deliverSoon(now);
     this.#onOwnStart(sender, answer, beginning, "exact", now);
     return sender;
   }

@@ -51,7 +51,13 @@ export class Subscription {
     this.#context = context;
     this.#senders = parts.senders;
     this.#parts = parts;
-    this.starts = new Starts(channel, context, { ...parts, deliver: (name, now) => this.deliver(name, now) });
+    this.starts = new Starts(channel, context, {
+      ...parts,
+      deliver: (name, now) => this.deliver(name, now),
+      deliverSoon: (now) => {
+        this.#releaseAt = now;
+      },
+    });
   }
 
   /** Whether this node receives messages. */
