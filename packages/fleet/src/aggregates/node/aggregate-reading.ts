@@ -38,7 +38,7 @@ export function readingFor(estimate: AggregateEstimate): AggregateReading {
 
 /**
  * The reading of an aggregate over several zones.
- * @param own reading of this node's zone. Its age and errors stand for zones whose bridges state none
+ * @param own reading of this node's zone. Its age and errors stand in if the notice states none
  * @param all value of all zones in the scope. Undefined before the first notice with it
  */
 export function wideReading(

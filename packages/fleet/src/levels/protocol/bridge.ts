@@ -156,7 +156,7 @@ export class Bridge {
     this.#reviewAt = now < this.#settledAt ? this.#settledAt : Number.POSITIVE_INFINITY;
     this.#reviewedAt = now;
     this.#table.handleTimeout(now);
-    this.#aggregates.update(this.#table.reachable(), now);
+    this.#aggregates.update(this.#table.reachable(), now, this.#table.lost());
     const { upper } = this.#options.host;
     if (upper && now >= this.#renewAt) this.#publish(upper, this.#options.report.summary(now), now);
     const isOpen = upper !== undefined && now >= this.#settledAt;

@@ -1,9 +1,12 @@
 /** Combines the values that several zones have for one aggregate, with their ages and errors. */
 import type { AggregateSummary } from "./messages.ts";
 
+/** Assumed errors of a value that states none: the accuracy from which a bridge reports an estimate. */
+export const unknownErrors = { meanError: 0.05, countError: 0.05 } as const;
+
 /**
  * The result is as old as its oldest part. Each part adds to the errors in proportion to its count.
- * If no part states an age, the result has the age 0.
+ * A part that states no errors counts like the largest part that does. If no part does, the result states only missing zones.
  * @param parts at least one
  * @param missingMembers members of the zones whose values are unknown
  */
@@ -13,8 +16,10 @@ export function combineAggregates(parts: readonly AggregateSummary[], missingMem
   let takenAt = Number.POSITIVE_INFINITY;
   let meanShift = 0;
   let countError = 0;
-  for (const { quality, ...part } of parts) {
-    if (!quality) continue;
+  const largest = parts.toSorted((a, b) => b.count - a.count).find(({ quality }) => quality);
+  if (!largest && missingMembers === 0) return whole;
+  const assumed = largest?.quality ?? { takenAt, ...unknownErrors };
+  for (const { quality = assumed, ...part } of parts) {
     const weight = part.count / count;
     takenAt = Math.min(takenAt, quality.takenAt);
     countError += weight * quality.countError;

@@ -108,3 +108,16 @@ test("the lists of a notice have limits", () => {
     5, 32, 16, 8, 32, 16, 8,
   ]);
 });
+
+test.each([{ takenAt: -200_000 }, { meanError: 0.25 }, { countError: 0.25 }])(
+  "a full notice never hides %o",
+  (flaw) => {
+    const usual = { ...load, quality: { takenAt: -40_000, meanError: 0, countError: 0 } };
+    const flawed = { ...load, quality: { ...usual.quality, ...flaw } };
+    const full = { ...regional, aggregates: [flawed, usual], regional: [flawed, usual] };
+    const read = Array.from({ length: 120 }, (_, i) => decodeNotice(encodeNotice(full, 5 * i))!);
+    const lists = read.flatMap((one) => [one.aggregates, one.regional]).filter(({ length }) => length > 0);
+    for (const [first] of lists) expect(first).toEqual(flawed);
+    expect(lists).toContainEqual([flawed, load]);
+  },
+);

@@ -119,6 +119,9 @@ export const maxRegions = 16;
 const maxNameLength = 255;
 /** An error travels as a whole number of these steps, so that a usual error takes one byte. */
 const errorSteps = 10_000;
+/** The greatest age (two default epochs) and error that a full notice may omit. */
+const usualAgeMs = 100_000;
+const usualError = 0.01;
 
 const name = field.checked(field.text, (text) => text !== "" && text.length <= maxNameLength);
 const nameOrEmpty = field.checked(field.text, (text) => text.length <= maxNameLength);
@@ -212,8 +215,8 @@ export function encodeNotice(notice: Notice, maxBytes: number): Uint8Array {
     else if (failures.length > 4) failures = half(failures);
     else if (lost.length > 4) lost = half(lost);
     else if (regions.length > 4) regions = half(regions);
-    else if (regional.some(({ quality }) => quality)) regional = regional.map(withoutQuality);
-    else if (aggregates.some(({ quality }) => quality)) aggregates = aggregates.map(withoutQuality);
+    else if (regional.some(hasUsualQuality)) regional = regional.map(withoutUsualQuality);
+    else if (aggregates.some(hasUsualQuality)) aggregates = aggregates.map(withoutUsualQuality);
     else if (aggregates.length > 0) aggregates = half(aggregates);
     else if (regional.length > 0) regional = half(regional);
     else if (failures.length > 0) failures = half(failures);
@@ -248,8 +251,14 @@ function encodeWhole(notice: Notice): Uint8Array {
   return writer.finish();
 }
 
-function withoutQuality(value: AggregateSummary): AggregateSummary {
-  return { ...value, quality: undefined };
+/** Whether the age and errors of the receiver's own zone can stand in for those of the value. */
+function hasUsualQuality({ quality }: AggregateSummary): boolean {
+  if (!quality) return false;
+  return -quality.takenAt <= usualAgeMs && Math.max(quality.meanError, quality.countError) <= usualError;
+}
+
+function withoutUsualQuality(value: AggregateSummary): AggregateSummary {
+  return hasUsualQuality(value) ? { ...value, quality: undefined } : value;
 }
 
 function half<T>(list: readonly T[]): readonly T[] {

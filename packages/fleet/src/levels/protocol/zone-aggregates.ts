@@ -5,7 +5,7 @@
  * zone's summary lacks is *expected*: the zone's last value stands in, and without a recent value the zone's members count as an error
  * of the result. At other times, such a zone takes no part in the aggregate.
  */
-import { combineAggregates } from "./combine-aggregates.ts";
+import { combineAggregates, unknownErrors } from "./combine-aggregates.ts";
 import type { AggregateLists, AggregateSummary } from "./messages.ts";
 import type { ZoneReport } from "./zone-report.ts";
 import { type ReachableZone, replacementMs } from "./zone-table.ts";
@@ -39,12 +39,15 @@ export class ZoneAggregates {
     if (known) known.changedAt = now;
   }
 
-  /** Takes the present summaries of all zones. A zone without bridges stays while other members may replace them. */
-  update(reachable: readonly ReachableZone[], now: number): void {
+  /** Takes the present summaries of all zones. A zone whose bridges have left stays while any aggregate is expected of it. */
+  update(reachable: readonly ReachableZone[], now: number, lost: readonly string[] = []): void {
     for (const zone of reachable) this.take(zone, now);
     const names = new Set(reachable.map(({ zone }) => zone));
-    for (const [name, { changedAt }] of this.#zones)
-      if (!names.has(name) && now >= changedAt + replacementMs) this.#zones.delete(name);
+    for (const [name, zone] of this.#zones) {
+      if (names.has(name) || now < zone.changedAt + replacementMs) continue;
+      if (lost.includes(name) || !this.#isAnyExpected(zone, now)) this.#zones.delete(name);
+      else this.take({ zone: name, region: zone.region, summary: undefined }, now);
+    }
   }
 
   /** Takes the present summary of one zone. */
@@ -79,7 +82,7 @@ export class ZoneAggregates {
       const present = values.get(last.name);
       if (present && (present.quality?.takenAt ?? now) >= oldestAt) continue;
       // The values of bridges that state no age are about one epoch old.
-      const quality = last.quality ?? { takenAt: now - timing.epochMs, meanError: 0, countError: 0 };
+      const quality = last.quality ?? { takenAt: now - timing.epochMs, ...unknownErrors };
       if (quality.takenAt >= oldestAt) values.set(last.name, { ...last, quality });
     }
     return [...values.values()];
@@ -90,6 +93,12 @@ export class ZoneAggregates {
     const timing = this.#report.timingOf(name);
     if (!timing) return false;
     return now < Math.max(changedAt, timing.openedAt) + learningEpochs * timing.epochMs + replacementMs;
+  }
+
+  #isAnyExpected(zone: Zone, now: number): boolean {
+    return [...this.#zones.values()].some(({ aggregates, regional }) =>
+      [...aggregates, ...regional].some(({ name }) => this.#isExpected(zone, name, now)),
+    );
   }
 
   #combine(zones: readonly Zone[], list: keyof AggregateLists, now: number): AggregateSummary[] {

@@ -115,6 +115,10 @@ export class ZoneTable {
     );
   }
 
+  lost(): readonly string[] {
+    return [...this.#zones].flatMap(([zone, { isLost }]) => (isLost ? [zone] : []));
+  }
+
   /** Living bridges of a zone. */
   bridges(zone: string): readonly string[] {
     return livingOf(this.#zones.get(zone));
