@@ -161,3 +161,21 @@ test("a publisher offers the chunks that it has sent least often", () => {
   addChunk(lacking, 1);
   expect(offered()).toEqual([0b101]);
 });
+
+test.each([
+  ["devices give up one slot", new FixedSlots(20), 1],
+  ["members keep their slots", undefined, 0],
+])("when maxUploads has stalled for 5 s, %s", async (_, slots, reclaimed) => {
+  const { ask, time } = stand({ maxUploads: 2 }, {}, slots);
+  const admittedAfter = async (ms: number) => {
+    time.advance(ms);
+    const replies = Array.from({ length: 5 }, () => ask({ chunk: 1 }, true));
+    await turns();
+    return replies.filter(({ text }) => text.startsWith("ok"));
+  };
+  const rounds = [await admittedAfter(0), await admittedAfter(4999), await admittedAfter(1)];
+  expect(rounds.map(({ length }) => length)).toEqual([2, 0, reclaimed]);
+  for (const { delivered } of rounds.flat()) delivered();
+  await turns();
+  expect(await admittedAfter(0)).toHaveLength(2);
+});

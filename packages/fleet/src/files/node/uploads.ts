@@ -12,6 +12,8 @@ import type { StoredFile } from "./stored-file.ts";
 
 /** Longest wait of a request. Otherwise the reply is `busy`, and the member asks again: ms. */
 const maxWaitMs = 500;
+/** Time without a new upload, after which a device may have vanished with its slot of `maxUploads`: ms. */
+const stalledMs = 5000;
 
 const nothing: Uint8Array = new Uint8Array(0);
 
@@ -35,7 +37,10 @@ export type SendReply = (head: Uint8Array | undefined, data: Uint8Array) => Prom
 
 interface OpenUpload {
   readonly buffer: Uint8Array;
-  freeSlot(now: number): void;
+  /** Whether another upload may take the slot: see `#reclaimSlot`. */
+  readonly isReclaimable: boolean;
+  /** Undefined once the slot is reclaimed. */
+  freeSlot: ((now: number) => void) | undefined;
   /** See `StoredFile.keepOpen`. */
   release(): Promise<void>;
 }
@@ -49,6 +54,7 @@ export class Uploads {
   readonly #open = new Map<Uint8Array, OpenUpload>();
   /** Buffers of ended uploads. A new one for each chunk would cost more in page faults and garbage collection than its hash. */
   readonly #spare: WeakRef<Uint8Array>[] = [];
+  #lastBegunAt = 0;
 
   constructor(network: FileNetwork, { maxUploads, uploadRate }: FileSettings) {
     this.#network = network;
@@ -72,9 +78,23 @@ export class Uploads {
     const upload = this.#open.get(body);
     if (upload === undefined) return;
     this.#open.delete(body);
-    upload.freeSlot(this.#network.time.now());
+    upload.freeSlot?.(this.#network.time.now());
     if (isFree === true) this.#spare.push(new WeakRef(upload.buffer));
     await upload.release();
+  }
+
+  /**
+   * Frees the slot of the oldest upload to a device, if all slots are stalled. The stream of a vanished device stays open until its deadline.
+   * One slot at a time, because the cause may also be a thin link.
+   */
+  #reclaimSlot(bytes: number, now: number): void {
+    if (now - this.#lastBegunAt < stalledMs || this.#slots.waitMs(bytes, now) === 0) return;
+    for (const upload of this.#open.values()) {
+      if (!upload.isReclaimable || !upload.freeSlot) continue;
+      upload.freeSlot(now);
+      upload.freeSlot = undefined;
+      return;
+    }
   }
 
   async #replyTo(from: string, body: Uint8Array, files: UploadFiles): Promise<ChunkReply | undefined> {
@@ -95,13 +115,21 @@ export class Uploads {
     if (waitMs > maxWaitMs) return reply("busy", nothing, waitMs);
     const length = chunkLength(file.manifest, chunk);
     const slots = this.#hasMaxUploads ? this.#slots : (files.slots ?? this.#slots);
+    this.#reclaimSlot(length, time.now());
     const busyMs = slots.waitMs(length, time.now());
     if (busyMs > 0) return reply("busy", nothing, busyMs);
     if (!files.grant(file, chunk)) return reply("missing");
     this.#pacer.take(length, time.now());
     const spare = this.#spare.pop()?.deref();
     const buffer = spare && spare.length >= length ? spare : Buffer.allocUnsafe(length);
-    this.#open.set(body, { buffer, freeSlot: slots.take(length, time.now() + waitMs), release: file.keepOpen() });
+    this.#lastBegunAt = time.now();
+    const isReclaimable = this.#hasMaxUploads && files.slots !== undefined;
+    this.#open.set(body, {
+      buffer,
+      isReclaimable,
+      freeSlot: slots.take(length, time.now() + waitMs),
+      release: file.keepOpen(),
+    });
     if (waitMs > 0) await new Promise<void>((resolve) => time.setTimer(resolve, Math.ceil(waitMs)));
     if (!hasChunk(file.have, chunk)) return reply("missing");
     const data = await file.chunk(chunk, buffer);
