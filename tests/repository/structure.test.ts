@@ -160,7 +160,7 @@ describe("names of features", () => {
     ],
     [
       /^features\/state\/node\/reserved-keys\.ts/,
-      /^(rollout|file prefix)/,
+      /^(device|rollout|file prefix)/,
       "the table of reserved keys, which a node hides even if it lacks their feature",
     ],
     [/^mesh\/(extension|connection-table|connections\/link)\.ts/, /^process id/, "a connection belongs to one process"],

@@ -129,7 +129,7 @@ export interface KeyUsage {
   readonly keys: Readonly<Record<string, number>>;
   /** How long the node has counted its present clients: ms. */
   readonly countedMs: number;
-  /** Longest time between two requests of a counted client: ms. */
+  /** Longest time between two requests of a client, also of a client that the node still waits for: ms. */
   readonly longestPeriodMs: number;
 }
 

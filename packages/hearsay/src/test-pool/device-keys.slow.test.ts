@@ -100,3 +100,16 @@ test.each([
   pool.partition([0, 1, 2]);
   expect((await pool.until(requester.fetchFile("image"), "5m")).state).toBe("complete");
 });
+
+test.each([1, 7])("a device that wakes every %i days is awaited after its gateway's restart", async (days) => {
+  const { pool, step, warnings } = await site([fresh, old]);
+  await pool.addDevice({ ...schedule, keys: [old], periodMs: days * 86_400_000 });
+  await step("install", fresh);
+  for (const gateway of [0, 1]) pool.crash(gateway);
+  for (const gateway of [0, 1]) await pool.restart(gateway);
+  await pool.advance("1m");
+  await step("install", fresh);
+  await step("use", fresh);
+  await step("remove", old);
+  expect(warnings()).toEqual([expect.stringContaining("is learning")]);
+});

@@ -6,9 +6,11 @@ export const filePrefix = "\0file/";
 export const rolloutPrefix = "\0rollout/";
 /** Before the name of a scheduled job. */
 export const jobPrefix = "\0job/";
+/** Before the records that gateways share about their devices. */
+export const devicePrefix = "\0device/";
 
 /** The first one is before the name of a deleted counter. */
-const prefixes = ["\0counter/", filePrefix, rolloutPrefix, jobPrefix];
+const prefixes = ["\0counter/", filePrefix, rolloutPrefix, jobPrefix, devicePrefix];
 
 /** The prefix that makes a shared key a reserved one. Undefined for other keys. */
 export function reservedPrefixOf(key: string): string | undefined {

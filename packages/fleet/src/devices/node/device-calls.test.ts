@@ -18,7 +18,7 @@ test("the requests of devices reach one gateway until the node is closed, which 
   });
   vi.spyOn(DeviceGateway.prototype, "close").mockImplementation(() => void closed++);
   const platform = { scheduler: new Scheduler(new FakeTime()), newRng: () => ({ uint32: () => 1 }) };
-  const calls = new DeviceCalls({ machine: { name: "a" }, platform, state: {}, logger: undefined } as never);
+  const calls = new DeviceCalls({ machine: { name: "a" }, platform, state: {}, keys: {}, logger: undefined } as never);
   const request = (id: number) => calls.onEvent({ type: "device-request", id } as DeviceRequestEvent);
   request(1);
   request(2);

@@ -11,7 +11,7 @@ import type { Platform } from "@hearsay/node/platform/platform";
 import type { CommandRunner } from "@hearsay/node/serf-calls";
 import { crc32 } from "@hearsay/wire";
 import type { FileCalls } from "../../files/node/file-calls.ts";
-import type { DeviceKeys } from "../protocol/device-keys.ts";
+import { type DeviceKeys, expectedPeriodMs } from "../protocol/device-keys.ts";
 import { DeviceTable } from "../protocol/device-table.ts";
 import type { DeviceRequestEvent } from "../protocol/extension.ts";
 import {
@@ -25,6 +25,7 @@ import { DeviceUploads, filesReply } from "./device-uploads.ts";
 import type { GatewayDuty, MakeGatewayDuty } from "./duties.ts";
 import { homeGateway } from "./home-gateway.ts";
 import { SharedNames } from "./shared-names.ts";
+import { longestSharedPeriodMs, sharePeriod } from "./shared-periods.ts";
 
 export interface GatewayContext {
   readonly machine: ExtendedSerf;
@@ -60,6 +61,7 @@ export class DeviceGateway {
     this.#rng = new Rng(context.platform.newRng().uint32());
     this.#table = new DeviceTable(this.#rng);
     this.#conditions = new ConditionLog(context.logger, () => this.#now);
+    context.keys.sharedPeriodMs = () => longestSharedPeriodMs(context.state);
     this.#duty = makeDuty?.(() => this.#gateways());
   }
 
@@ -136,6 +138,8 @@ export class DeviceGateway {
     else this.#duty?.onGuest(name);
     if (isHome) keys.note(name, key, schedule.periodMs, this.#now);
     else keys.forget(name);
+    // After an error, such as a full map, the next check-in tries again.
+    if (key) sharePeriod(this.#context.state, expectedPeriodMs(schedule.periodMs)).catch(() => {});
     while (named.length < gatewaysNamed && others.length > 0) {
       named.push(others.splice(this.#rng.below(others.length), 1)[0]!);
     }

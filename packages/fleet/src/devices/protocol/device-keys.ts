@@ -6,9 +6,9 @@ import { maxScheduleMs } from "./schedule.ts";
 
 const maxDevices = 100_000;
 /** Check-ins that a device can miss until the gateway forgets the device. */
-const forgottenAfter = 10;
+export const forgottenAfter = 10;
 /** Shorter periods count as this long, because a busy device can be late by some seconds: ms. */
-const shortestPeriodMs = 20_000;
+export const shortestPeriodMs = 20_000;
 /** Assumed period of a device whose program decides when it wakes up: ms. */
 const dayMs = 86_400_000;
 
@@ -19,7 +19,14 @@ interface CheckIn {
   readonly periodMs: number;
 }
 
+/** The time within which a device is expected to check in again. */
+export function expectedPeriodMs(announcedPeriodMs: number): number {
+  return announcedPeriodMs === maxScheduleMs ? dayMs : Math.max(announcedPeriodMs, shortestPeriodMs);
+}
+
 export class DeviceKeys {
+  /** The longest period that any gateway has recorded in the pool. Set when the gateway's code is loaded. */
+  sharedPeriodMs: () => number = () => 0;
   /** By the device's name, the oldest first. */
   readonly #checkIns = new Map<string, CheckIn>();
   /** The table has all devices that have checked in since this time. */
@@ -33,7 +40,7 @@ export class DeviceKeys {
       const [evicted] = this.#checkIns.values();
       if (!isGone(evicted!, now)) this.learnAgain(now);
     }
-    const periodMs = announcedPeriodMs === maxScheduleMs ? dayMs : Math.max(announcedPeriodMs, shortestPeriodMs);
+    const periodMs = expectedPeriodMs(announcedPeriodMs);
     setNewest(this.#checkIns, device, { key, at: now, periodMs }, maxDevices);
   }
 
@@ -50,7 +57,7 @@ export class DeviceKeys {
   /** Counts the devices by key, and forgets the devices that have gone. */
   usage(now: number): KeyUsage {
     const counts = new Map<Uint8Array, number>();
-    let longestPeriodMs = 0;
+    let longestPeriodMs = this.sharedPeriodMs();
     for (const [device, checkIn] of this.#checkIns) {
       if (isGone(checkIn, now)) {
         this.forget(device);
