@@ -66,7 +66,7 @@ function sketchOf(list: readonly number[], maxBuckets?: number): Sketch {
 }
 
 function merged(a: Sketch, b: Sketch): Sketch {
-  const sum = Sketch.of(a);
+  const sum = Sketch.of(a, a.maxBuckets);
   sum.merge(b);
   return sum;
 }

@@ -111,8 +111,8 @@ export class Sketch implements Buckets {
   }
 
   /** A sketch with these buckets, which later changes of their owner do not affect. */
-  static of({ level, keys, weights }: Buckets): Sketch {
-    return Object.assign(new Sketch(), { level, keys, weights });
+  static of({ level, keys, weights }: Buckets, maxBuckets?: number): Sketch {
+    return Object.assign(new Sketch(maxBuckets), { level, keys, weights });
   }
 
   /** Brings both sketches to the coarser of the two levels. */
