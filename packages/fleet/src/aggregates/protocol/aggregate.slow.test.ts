@@ -89,9 +89,11 @@ describe("epochs", () => {
     for (let i = 0; i < 10; i++) net.join();
     net.runTo(2, 1);
     // The values date from the epoch's start, and so does the count.
-    const finished = net.estimates().filter((x) => x.finished);
-    expect(finished).toHaveLength(40);
-    for (const x of finished) expect([x.mean, Math.round(x.count)]).toEqual([1, 30]);
+    const estimates = net.estimates();
+    expect(estimates).toHaveLength(40);
+    // The ten waiting members end the epoch a little later.
+    expect(estimates.slice(0, 30).filter((x) => x.finished)).toHaveLength(30);
+    for (const x of estimates) expect([x.mean, Math.round(x.count)]).toEqual([1, 30]);
     net.runTo(2, 30);
     for (let i = 0; i < 5; i++) net.kill();
     net.runTo(3, 1);
