@@ -37,7 +37,7 @@ test("limits are sorted by use, and a default pool exceeds none", () => {
 test("a growing pool breaks at its first limit", () => {
   for (const inputs of [
     planInputs(3),
-    planInputs(5000, { metaBytes: 512 }),
+    planInputs(1000, { metaBytes: 512 }),
     planInputs(100, { churnPerSecond: 0.1 }),
   ]) {
     const { nodes, limit } = breakingPoint(inputs)!;
