@@ -1,4 +1,4 @@
-/** Bridges of 0.6.0 beside those of this version, which probe more often and state the ages and errors of aggregates. */
+/** Bridges of 0.6.0 beside bridges of this version, which probe more often and state the ages and errors of aggregates. */
 import { createNode, type HearsayNode } from "hearsay";
 import { expect, it, onTestFinished } from "vitest";
 import { releasedLibrary, sixthRelease } from "../../scripts/released.mjs";

@@ -1,4 +1,4 @@
-/** Devices and gateways of 0.6.0 with those of the checkout: a roll-out in the middle of a key rotation. */
+/** Devices and gateways of 0.6.0 and of this version together: a roll-out in the middle of a key rotation. */
 import { describe, expect, it } from "vitest";
 import { released, sixthRelease } from "../../scripts/released.mjs";
 import { patient } from "../harness.ts";

@@ -9,7 +9,7 @@ const stepMs = 100;
 const bytesPerStep = (mbit: number) => 125 * mbit * stepMs;
 const links = (count: number, mbit: number) => new Array<number>(count).fill(mbit);
 
-/** Each device wants two chunks at a time. `run` simulates two minutes; its rate is that of the second minute. */
+/** Each device wants two chunks at a time. `run` simulates two minutes, and measures the rate in the second minute. */
 function fleet(linksMbit: readonly number[], chunkBytes = 256 * 1024) {
   const window = new UploadWindow();
   const devices = linksMbit.map((mbit, i) => ({ mbit, slots: window.slotsFor(`d${i}`, 60_000), asksAt: 0, open: 0 }));

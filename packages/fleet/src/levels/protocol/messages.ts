@@ -251,7 +251,7 @@ function encodeWhole(notice: Notice): Uint8Array {
   return writer.finish();
 }
 
-/** Whether the age and errors of the receiver's own zone can stand in for those of the value. */
+/** Whether the age and errors of the receiver's own zone can replace the value's age and errors. */
 function hasUsualQuality({ quality }: AggregateSummary): boolean {
   if (!quality) return false;
   return -quality.takenAt <= usualAgeMs && Math.max(quality.meanError, quality.countError) <= usualError;
