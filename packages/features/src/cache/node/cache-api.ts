@@ -35,17 +35,17 @@ export interface Cache<V = unknown> {
   /**
    * Stores a copy of the value at the key's owner. `undefined` deletes the key. So does a call that had to wait, if the key may have
    * changed meanwhile.
-   * @throws NodeError BAD_VALUE, VALUE_TOO_LARGE. TIMED_OUT: the write may have happened
+   * @throws NodeError BAD_VALUE, VALUE_TOO_LARGE. TIMED_OUT: the write may have happened, and continues as a `delete`
    */
   set(key: string, value: V, options?: CacheSetOptions): Promise<void>;
   /**
    * Resolves to whether the owner had a value.
-   * @throws NodeError TIMED_OUT: the value may still be there
+   * @throws NodeError TIMED_OUT: the value may still be there, and the node keeps trying
    */
   delete(key: string): Promise<boolean>;
   /**
    * Drops the entries of all members.
-   * @throws NodeError TIMED_OUT: some entries may still be there
+   * @throws NodeError TIMED_OUT: some entries may still be there, and the node keeps trying
    */
   clear(): Promise<void>;
   /**

@@ -56,6 +56,9 @@ export class Loads {
     const begunBefore = this.#begun;
     /** The loads that this call has waited for, by their leases if they have one. */
     const awaited = new Set<number | Running | undefined>();
+    const { time } = this.#host.node.scheduler;
+    // An overdue lease keeps its number when it passes on, so `awaited` does not count each of its loads.
+    const waitsUntil = time.now() + MAX_WAITS * MAX_LOAD_MS;
     let outwaited: Running | undefined;
     for (let attempt = 0; ; attempt++) {
       throwIfAborted(call.signal, "fetch");
@@ -68,7 +71,8 @@ export class Loads {
       if (cached !== undefined) return cached;
       if (outcome === "granted") return this.#begin(call, lease);
       const running = this.#running.get(call.key);
-      const isLeased = outcome === "loading" && (awaited.has(lease) || awaited.size < MAX_WAITS);
+      const mayWait = awaited.has(lease) ? time.now() < waitsUntil : awaited.size < MAX_WAITS;
+      const isLeased = outcome === "loading" && mayWait;
       // A load that began before this call may precede a write, unless the owner still has its lease.
       const isFresh = running && (isLeased ? running.lease === lease : running.number > begunBefore);
       if (isFresh) {
@@ -79,9 +83,7 @@ export class Loads {
       else if (running && awaited.size < MAX_WAITS && running !== outwaited) {
         // The calls that arrive during this load share the next one.
         awaited.add(running.lease ?? running);
-        running.ended ??= within(this.#host.node.scheduler.time, LEASE_MS, running.shared, () => undefined).catch(
-          () => {},
-        );
+        running.ended ??= within(time, LEASE_MS, running.shared, () => undefined).catch(() => {});
         await running.ended;
         outwaited = running;
         continue;

@@ -29,7 +29,10 @@ export interface Operation {
   /** `claim` is a `get` that takes the lease on a miss. `fill` ends a lease, with or without a value. */
   readonly verb: (typeof verbs)[number];
   readonly key: string;
-  /** For `set` a version of the owner's table, for `renew` and `fill` the lease. */
+  /**
+   * For `set` a version of the owner's table, for `renew` and `fill` the lease. For a late `delete`, the age in ms below which a value
+   * is spared; owners up to 0.6.0 spare none.
+   */
   readonly token?: number;
   readonly ttl?: number;
   readonly value?: string | undefined;
@@ -59,11 +62,11 @@ export type Message =
   | readonly ["run", operations: readonly Operation[]]
   /** `sentAt`: a lower bound, by the callee's monotonic clock. */
   | readonly ["move", entries: readonly MovedEntry[], sentAt: number]
-  /** `view`: a digest of the ring's members. */
-  | readonly ["clear", rows: readonly [], prefix: string, view: string];
+  /** `view`: a digest of the ring's members. `sparedMs`: as the token of a late `delete`. */
+  | readonly ["clear", rows: readonly [], prefix: string, view: string, sparedMs?: number];
 
 /** Sends a message to a member's part of the same cache. */
-export type Send = (to: string, message: Message, timeoutMs: number) => Promise<Results>;
+export type Send = (to: string, message: Message, timeoutMs: number, signal?: AbortSignal) => Promise<Results>;
 
 /** Whether a request has failed because the member has left or restarted, so that the ring changes soon. */
 export const isDeparture = (error: unknown): boolean =>
@@ -137,10 +140,10 @@ function readResult([outcome, token = 0, value]: Row, figure: unknown): Result {
 /** @throws NodeError BAD_VALUE */
 export function readMessage(bytes: unknown): Message {
   const message = unpack(bytes, IN_REQUEST);
-  const [kind, rows, first, second] = message;
+  const [kind, rows, first, second, third = 0] = message;
   if (kind === "run") return [kind, rows.map(readOperation)];
   if (kind === "move") check(rows.every(isMoved) && isNumber(first));
-  else check(kind === "clear" && isKey(first) && isKey(second));
+  else check(kind === "clear" && isKey(first) && isKey(second) && isNumber(third));
   return message as unknown as Message;
 }
 

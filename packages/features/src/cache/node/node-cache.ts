@@ -57,7 +57,7 @@ export class NodeCache implements Cache {
     this.#host = host;
     this.#shard = maxBytes > 0 ? new Shard(host, owners, name, maxBytes) : undefined;
     this.#router = new Router(host, owners, this.#shard);
-    this.#writes = new Writes(host, this.#router);
+    this.#writes = new Writes(host, owners, this.#router);
     this.#loads = new Loads(host, this.#router);
   }
 

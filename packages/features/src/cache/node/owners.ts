@@ -2,16 +2,19 @@
 
 import crypto from "node:crypto";
 import type { Member } from "@hearsay/node/api/api";
+import { onAbort } from "@hearsay/node/api/on-abort";
 import { readyAloneReason } from "@hearsay/node/engine/ready-alone";
 import { MemberIndex } from "@hearsay/node/members/member-index";
 import { findSorted } from "@hearsay/node/members/sorted-lists";
 import { Selection } from "@hearsay/node/selection";
 import { holdingTerm } from "../../ring/node/holders.ts";
 import type { NodeRing, RingHost } from "../../ring/node/node-ring.ts";
-import { packMessage, type Result, readResults, type Send } from "./messages.ts";
+import { packMessage, type Result, readResults, type Send, WRITE_MS } from "./messages.ts";
 
 /** From this revision on, the version of a table rises with time. */
 const CLOCK_REVISION = 7;
+/** A `set` names no older version, so that its value is provably later than a write that had rejected before: ms. */
+const VERSION_MS = WRITE_MS / 2;
 
 /** The living members that have a term, sorted by name. Immutable. */
 export type Terms = readonly Member[];
@@ -20,8 +23,10 @@ export class Owners {
   readonly ring: NodeRing;
   /** The name of the cache's requests. */
   readonly handler: string;
+  /** Fires when the node hands over its data, or has stopped. Ends the requests that no caller awaits, so that they delay no leave. */
+  readonly leaving: AbortSignal;
   readonly #host: RingHost;
-  readonly #versions = new Map<string, number>();
+  readonly #versions = new Map<string, { readonly version: number; readonly at: number }>();
   readonly #holders: Selection<Member>;
   /** Includes the terms of failed members. */
   readonly #listedTerms: MemberIndex<Member, string>;
@@ -34,6 +39,10 @@ export class Owners {
     this.#listedTerms = new MemberIndex(host.node, termOf, ["alive", "leaving", "failed"]);
     this.handler = `hearsay:cache:${this.ring.id}`;
     host.requests.binary.add(this.handler);
+    const leave = new AbortController();
+    this.leaving = leave.signal;
+    host.stop.add({ handOver: () => void leave.abort() });
+    onAbort(host.ended, () => leave.abort());
     this.ring.on("change", ({ removed }) => {
       for (const owner of removed) this.#versions.delete(owner);
     });
@@ -66,23 +75,29 @@ export class Owners {
     return hasChanged(owner) && before.some(({ name }) => hasChanged(name));
   }
 
-  /** The version in an owner's latest reply, or 0. */
-  versionOf(owner: string): number {
-    return this.#versions.get(owner) ?? 0;
+  /** The version in an owner's latest reply, or 0 without a recent one. */
+  versionOf(owner: string, now: number): number {
+    const known = this.#versions.get(owner);
+    if (!known) return 0;
+    return now < known.at + VERSION_MS || !this.hasClock(owner) ? known.version : 0;
   }
 
   hasClock(owner: string): boolean {
     return this.ring.revisionOf(owner) >= CLOCK_REVISION;
   }
 
-  readonly send: Send = async (to, message, timeoutMs) => {
-    const { handOvers, requests, decode } = this.#host;
+  readonly send: Send = async (to, message, timeoutMs, signal) => {
+    const { handOvers, requests, decode, node } = this.#host;
     const [kind, rows] = message;
     if (kind === "run" && handOvers.of(this.ring)?.isUninformed(to))
       return [0, rows.map((): Result => ({ outcome: "again" }))];
-    const reply = await requests.request(to, this.handler, packMessage(message), { timeoutMs });
+    const reply = await requests.request(to, this.handler, packMessage(message), {
+      timeoutMs,
+      ...(signal && { signal }),
+    });
     const [figure, results] = decode(() => readResults(reply, message));
-    if (kind !== "move" && this.ring.has(to)) this.#versions.set(to, figure);
+    if (kind !== "move" && this.ring.has(to))
+      this.#versions.set(to, { version: figure, at: node.scheduler.time.now() });
     return [figure, results];
   };
 }

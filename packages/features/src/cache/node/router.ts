@@ -5,6 +5,7 @@ import { onAbort } from "@hearsay/node/api/on-abort";
 import { pause } from "@hearsay/node/time/pause";
 import type { TimeSource } from "@hearsay/node/time/scheduler";
 import type { RingHost } from "../../ring/node/node-ring.ts";
+import type { Clearing } from "./clearing.ts";
 import { Lane, READ_MS } from "./lane.ts";
 import { type Operation, type Result, WRITE_MS } from "./messages.ts";
 import type { Owners, Terms } from "./owners.ts";
@@ -113,7 +114,7 @@ export class Router {
       }
       const isQuick = attempt === 0 && deadline - now >= READ_MS && (operation.value?.length ?? 0) <= QUICK_BYTES;
       const lane = this.#laneOf(isQuick ? this.#quick : this.#patient, owner, now);
-      const known = owner === name ? this.#shard!.table.version(now) : this.#owners.versionOf(owner);
+      const known = owner === name ? this.#shard!.table.version(now) : this.#owners.versionOf(owner, now);
       const sent = operation.verb === "set" ? fence.attempt(operation, attempt === 0 ? known : 0) : operation;
       const {
         outcome,
@@ -142,28 +143,15 @@ export class Router {
     throw this.timedOut(key, WRITE_MS);
   }
 
-  /**
-   * Drops the keys with a prefix. All members must confirm that in the same ring, because a change moves entries between them.
-   * @throws NodeError TIMED_OUT, LEFT, CLOSED
-   */
-  async clear(prefix: string): Promise<void> {
-    const deadline = this.#time.now() + WRITE_MS;
-    let view = "";
-    let waiting = new Set<string>();
+  /** @throws NodeError TIMED_OUT, LEFT, CLOSED */
+  async clear(clearing: Clearing, deadline: number): Promise<void> {
     this.#host.requests.requireOpen();
     for (let attempt = 0; this.#time.now() < deadline; await this.backOff(attempt++, deadline)) {
-      if (view !== this.#owners.view) [view, waiting] = [this.#owners.view, new Set(this.#owners.ring.names)];
-      if (waiting.size === 0 && this.#hasNoEntries) return;
-      if (waiting.size === 0 || this.#host.awaitsJoin()) continue;
-      const timeoutMs = Math.max(1, deadline - this.#time.now());
-      const ask = async (name: string) => {
-        const [, [result]] = await this.#owners.send(name, ["clear", [], prefix, view], timeoutMs);
-        if (result?.outcome === "hit") waiting.delete(name);
-      };
-      await Promise.allSettled(Array.from(waiting, ask));
-      if (waiting.size === 0) return;
+      if (this.#hasNoEntries) return;
+      if (this.#host.awaitsJoin()) continue;
+      if (await clearing.attempt(Math.max(1, deadline - this.#time.now()))) return;
     }
-    throw this.#unconfirmed([...waiting][0], WRITE_MS);
+    throw this.#unconfirmed(clearing.waiting()[0], WRITE_MS);
   }
 
   /** @throws NodeError LEFT, CLOSED */
@@ -196,6 +184,9 @@ export class Router {
   #unconfirmed(owner: string | undefined, ms: number): NodeError {
     const subject = owner === undefined ? "no owner has" : `member ${show(owner)} has not`;
     const problem = `${subject} confirmed a write to ${this.#owners.ring.label} within ${ms} ms`;
-    return new NodeError("TIMED_OUT", `${problem}; the write may have happened, and can be repeated`);
+    return new NodeError(
+      "TIMED_OUT",
+      `${problem}; the write may have happened, and continues as a delete while this node runs`,
+    );
   }
 }

@@ -20,6 +20,8 @@ import type { Owners } from "./owners.ts";
 import { byRecency, inSlices } from "./slices.ts";
 import { type Entry, Table } from "./table.ts";
 
+const isLateDelete = ({ verb, token = 0 }: Operation) => verb === "delete" && token > 0;
+
 export class Shard {
   readonly table: Table;
   readonly handOver: KeyHandOver;
@@ -54,7 +56,7 @@ export class Shard {
       const message = host.decode(() => readMessage(bytes));
       if (message[0] === "run") return packResults(this.#runAll(message[1]));
       if (message[0] === "move") return packResults(this.#adoptAll(from, message[1], message[2]));
-      return this.#clear(message[2], message[3]).then((isDone) =>
+      return this.#clear(message[2], message[3], message[4]).then((isDone) =>
         packResults(isDone ? [this.table.version(this.#now()), [{ outcome: "hit" }]] : [0, [{ outcome: "again" }]]),
       );
     });
@@ -67,6 +69,8 @@ export class Shard {
     // Outside a hand-over the table has only open keys, which saves the hash.
     const isOpen = (holdsShare && this.table.has(key)) || this.handOver.access(key) === "open";
     const isRead = verb === "get" || verb === "claim";
+    // After a pause, a read could reach the key before the next attempt of a late delete.
+    if (!isOpen && isLateDelete(operation) && this.table.has(key)) this.table.run(operation, now);
     if (!isOpen) return { outcome: isRead && this.handOver.isInDoubt ? "miss" : "again" };
     const { unconfirmedMs } = this.handOver;
     if (isRead && unconfirmedMs >= 0) return { outcome: unconfirmedMs < READ_MS ? "again" : "miss" };
@@ -116,14 +120,18 @@ export class Shard {
   }
 
   /** True if this member has held its whole share of the caller's ring meanwhile. No entry of that share was then in transit. */
-  async #clear(prefix: string, view: string): Promise<boolean> {
+  async #clear(prefix: string, view: string, sparedMs = 0): Promise<boolean> {
     if (!this.handOver.holdsShare || view !== this.#owners.view) return false;
     // Each change of the ring replaces this array.
     const { names } = this.handOver.ring;
-    this.handOver.noteWrite(this.#now());
-    if (prefix === "") this.table.clear(this.#now());
-    else this.table.fence(this.#now());
-    await inSlices(this.#host, this.table.list(), ({ key }) => key.startsWith(prefix) && this.table.take(key));
+    const { table } = this;
+    const now = this.#now();
+    this.handOver.noteWrite(now);
+    if (prefix === "" && sparedMs === 0) table.clear(now);
+    else table.fence(now);
+    await inSlices(this.#host, table.list(), ({ key }) => {
+      if (key.startsWith(prefix) && !table.isWrittenWithin(key, sparedMs, now)) table.take(key);
+    });
     return names === this.handOver.ring.names;
   }
 

@@ -33,13 +33,38 @@ test("fetch answers within 1.5 s after a stalled owner has granted a lease too l
   expect(await read(1, [key])).toEqual(["loaded"]);
 });
 
+test.each(Object.keys(faults))(
+  "one caller takes over and stores its result if the loading member %s",
+  async (fault) => {
+    const { pool, caches, all, read, keyAt } = await setUp({ nodes: 4 });
+    const [{ load, ends }, key] = [slowLoad(), keyAt(2)];
+    caches[0].fetch(key, load).catch(() => {});
+    await pool.until(() => ends.length === 1);
+    faults[fault]!(pool);
+    let loads = 0;
+    expect(await all(caches.slice(1).map((cache) => cache.fetch(key, () => ++loads)))).toEqual([1, 1, 1]);
+    expect(await read(1, [key])).toEqual([1]);
+  },
+);
+
+test("a lease that passes from one hung load to the next holds no caller for over two minutes", async () => {
+  const { pool, caches } = await setUp({ nodes: 4 });
+  const { load, ends } = slowLoad();
+  for (const cache of caches) cache.fetch("k", load).catch(() => {});
+  await pool.advance("110s");
+  expect(ends).toHaveLength(2);
+  await pool.advance("11s");
+  expect(ends).toHaveLength(4);
+});
+
 test("the result of a load that blocks its process for 2 s is stored", async () => {
   const { pool, caches, read, keyAt } = await setUp();
   const [{ load, ends }, key] = [slowLoad(), keyAt(2)];
   const blocking = caches[0].fetch(key, load);
   await pool.until(() => ends.length === 1);
   pool.pause(0, "2s");
-  expect(await pool.until(caches[1].fetch(key, () => "second"))).toBe("second");
+  caches[1].fetch(key, load).catch(() => {});
+  await pool.until(() => ends.length === 2, 1500);
   ends[0]!("first");
   await pool.until(blocking);
   await pool.advance("1s");

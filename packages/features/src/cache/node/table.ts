@@ -13,7 +13,7 @@ import { type MovedEntry, type Operation, type Result, WRITE_MS } from "./messag
 
 /** Time after which a lease ends unless it is renewed. */
 export const LEASE_MS = 3000;
-/** Time without a renewal after which other callers stop waiting for a lease. It exceeds the renewal interval of 0.5.0, a second. */
+/** Time without a renewal after which the next caller shares a lease. It exceeds the renewal interval of 0.5.0, a second. */
 const OVERDUE_MS = 1200;
 /** The heap that an entry takes beside its key and value. */
 const ENTRY_BYTES = 256;
@@ -29,7 +29,7 @@ export interface Entry {
   /** A lease, or a value. */
   readonly content: number | string;
   readonly version: number;
-  /** The version that its `set` has named. */
+  /** The version that its `set` has named, or the lease of its load. Undefined for an adopted entry. */
   readonly token: number | undefined;
   /** Its index in the unordered list of all entries. */
   index: number;
@@ -106,12 +106,16 @@ export class Table {
       if (verb === "get") return { outcome: "miss" };
       if (content !== undefined) {
         const renewedAt = entry!.expiresAt - LEASE_MS;
-        return now - renewedAt < OVERDUE_MS ? { outcome: "loading", token: content } : { outcome: "miss" };
+        if (now - renewedAt < OVERDUE_MS) return { outcome: "loading", token: content };
+        // No write has voided the lease, so either holder may fill it.
+        entry!.expiresAt = now + LEASE_MS;
+        return { outcome: "granted", token: content };
       }
       const lease = this.#tick(now);
       this.#store(key, lease, now + LEASE_MS, now);
       return { outcome: "granted", token: lease };
     }
+    if (verb === "delete" && this.isWrittenWithin(key, token, now)) return { outcome: "hit" };
     const changed = this.#versionOf(key, entry);
     if (verb === "set") {
       // A caller repeats a `set` whose reply was lost.
@@ -123,6 +127,16 @@ export class Table {
     else if (value !== undefined) this.#store(key, copyOf(value, "latin1"), now + ttl, now, token);
     else this.#delete(key, now);
     return { outcome: typeof content === "string" ? "hit" : "miss", token: verb === "set" ? this.#version : changed };
+  }
+
+  /**
+   * Whether the key's value provably comes from a `set` or load of the last `ms`. A late delete spares such a value.
+   * The entry's own version is no proof, because an old value can arrive late.
+   */
+  isWrittenWithin(key: string, ms: number, now: number): boolean {
+    const token = this.#entries.peek(key)?.token;
+    const version = this.version(now);
+    return token !== undefined && token > versionBefore(version, ms) && token <= version;
   }
 
   /** Stores an entry of an earlier owner, unless it would evict one that was used later. */

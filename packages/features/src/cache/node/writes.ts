@@ -3,7 +3,10 @@
 import type { Phase } from "@hearsay/node/stop";
 import { within } from "@hearsay/node/time/pause";
 import type { RingHost } from "../../ring/node/node-ring.ts";
+import { Clearing } from "./clearing.ts";
+import { LateDeletes } from "./late-deletes.ts";
 import { type Operation, WRITE_MS } from "./messages.ts";
+import type { Owners } from "./owners.ts";
 import type { Router, Write, Written } from "./router.ts";
 
 interface Turn {
@@ -15,21 +18,28 @@ interface Turn {
 
 export class Writes {
   readonly #host: RingHost;
+  readonly #owners: Owners;
   readonly #router: Router;
+  readonly #late: LateDeletes;
   /** The last turn of each key. */
   readonly #turns = new Map<string, Turn>();
   readonly #clears = new Set<Promise<void>>();
   /** The unfinished calls for which a leave has waited. */
   readonly #awaited = new Set<Promise<unknown>>();
 
-  constructor(host: RingHost, router: Router) {
+  constructor(host: RingHost, owners: Owners, router: Router) {
     this.#host = host;
+    this.#owners = owners;
     this.#router = router;
+    this.#late = new LateDeletes(host.node.scheduler.time, owners);
     host.stop.add({
       finish: (phase) => this.#await(phase),
       // The program's last handlers may have begun further writes.
       handOver: (phase) => this.#await(phase),
-      leftBehind: () => (this.#awaited.size > 0 ? `${this.#awaited.size} cache writes` : undefined),
+      leftBehind: () => {
+        const count = this.#awaited.size + this.#late.size;
+        return count > 0 ? `${count} cache writes` : undefined;
+      },
     });
   }
 
@@ -52,7 +62,10 @@ export class Writes {
     const turn: Turn = { write, hasBegun: !last, result };
     const forget = () => this.#turns.get(key) === turn && this.#turns.delete(key);
     this.#turns.set(key, turn);
-    result.then(forget, forget);
+    result.then(forget, () => {
+      forget();
+      this.#late.add(key, turn.write.beganAt);
+    });
     return result;
   }
 
@@ -67,7 +80,10 @@ export class Writes {
 
   /** @throws NodeError TIMED_OUT, LEFT, CLOSED */
   clear(prefix: string): Promise<void> {
-    const result = this.#router.clear(prefix);
+    const beganAt = this.#host.node.scheduler.time.now();
+    const clearing = new Clearing(this.#owners, prefix);
+    const result = this.#router.clear(clearing, beganAt + WRITE_MS);
+    result.catch(() => this.#late.addClear(clearing, beganAt));
     this.#clears.add(result);
     return result.finally(() => this.#clears.delete(result));
   }

@@ -1,7 +1,7 @@
 /** Helpers for the tests of the cache in the test pool. */
 import type { HearsayNode, NodeError } from "hearsay";
-import { type Cache, createCache } from "hearsay/cache";
-import { createTestPool } from "hearsay/testing";
+import { type Cache, type CacheOptions, createCache } from "hearsay/cache";
+import { createTestPool, type TestPoolOptions } from "hearsay/testing";
 import { onTestFinished } from "vitest";
 
 export const keysOf = (length: number) => Array.from({ length }, (_, i) => `key-${i}`);
@@ -16,10 +16,12 @@ export function slowLoad() {
   return { ends, load: () => new Promise((resolve) => ends.push(resolve)) };
 }
 
-export async function setUp({ nodes = 3, seed = 1, maxBytes = 64_000_000 } = {}) {
+type Setting = Partial<Pick<TestPoolOptions, "nodes" | "seed"> & Omit<CacheOptions, "name">>;
+
+export async function setUp({ nodes = 3, seed = 1, ...options }: Setting = {}) {
   const pool = await createTestPool({ nodes, seed });
   onTestFinished(() => pool.close());
-  const open = (node: HearsayNode) => createCache(node, { name: "test", maxBytes });
+  const open = (node: HearsayNode) => createCache(node, { name: "test", maxBytes: 64_000_000, ...options });
   const caches = pool.nodes.map(open) as [Cache, Cache, Cache, ...Cache[]];
   await pool.advance("3s");
   const all = (calls: Promise<unknown>[]) => pool.until(Promise.all(calls));

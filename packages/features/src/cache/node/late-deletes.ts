@@ -1,0 +1,135 @@
+/**
+ * Repeats rejected writes as deletes, until an owner confirms them. A silent owner can return with the old value, because its verdict
+ * may come late or never. After a verdict the next owner confirms, which outdates the failed owner's entries. All times are monotonic ms.
+ */
+
+import { pause } from "@hearsay/node/time/pause";
+import type { TimeSource } from "@hearsay/node/time/scheduler";
+import { Clearing } from "./clearing.ts";
+import { BATCH_BYTES, BATCH_ITEMS, type Operation, WRITE_MS } from "./messages.ts";
+import type { Owners } from "./owners.ts";
+import { PROMPT_MS } from "./set-fence.ts";
+import { sizeOf } from "./table.ts";
+
+/** Most bytes of the waiting keys and prefixes. Beyond this, one `clear` of their owners replaces them. */
+const MAX_BYTES = 4 * 1024 * 1024;
+/** The wait after an attempt without progress. */
+const RETRY_MS = 100;
+
+/** The start of the latest rejected write of each key. */
+type Backlog = Map<string, number>;
+
+const bytesOf = (key: string) => sizeOf({ key, content: "" });
+
+export class LateDeletes {
+  readonly #time: TimeSource;
+  readonly #owners: Owners;
+  /** By owner, so that a silent owner delays no other. Undefined: the ring was empty. */
+  readonly #backlogs = new Map<string | undefined, Backlog>();
+  /** By prefix. */
+  readonly #clears = new Map<string, { clearing: Clearing; beganAt: number }>();
+  #bytes = 0;
+
+  constructor(time: TimeSource, owners: Owners) {
+    this.#time = time;
+    this.#owners = owners;
+  }
+
+  get size(): number {
+    return [...this.#backlogs.values()].reduce((sum, { size }) => sum + size, this.#clears.size);
+  }
+
+  add(key: string, beganAt: number): void {
+    const owner = this.#owners.ring.ownerOf(key);
+    const backlog: Backlog = this.#backlogs.get(owner) ?? new Map();
+    if (!backlog.has(key)) this.#bytes += bytesOf(key);
+    backlog.set(key, Math.max(beganAt, backlog.get(key) ?? beganAt));
+    if (!this.#backlogs.has(owner)) {
+      this.#backlogs.set(owner, backlog);
+      void this.#deliver(owner, backlog);
+    }
+    this.#limitMemory();
+  }
+
+  addClear(clearing: Clearing, beganAt: number): void {
+    const { prefix } = clearing;
+    const earlier = this.#clears.get(prefix);
+    if (earlier) {
+      earlier.clearing = new Clearing(this.#owners, prefix, [...earlier.clearing.waiting(), ...clearing.waiting()]);
+      earlier.beganAt = Math.max(earlier.beganAt, beganAt);
+      return;
+    }
+    this.#clears.set(prefix, { clearing, beganAt });
+    this.#bytes += bytesOf(prefix);
+    void this.#deliverClear(prefix);
+    this.#limitMemory();
+  }
+
+  #limitMemory(): void {
+    if (this.#bytes <= MAX_BYTES) return;
+    const keys = [...this.#backlogs.values()].flatMap((backlog) => [...backlog.keys()]);
+    const ofKeys = keys.flatMap((key) => this.#owners.ring.ownerOf(key) ?? []);
+    const ofClears = [...this.#clears.values()].flatMap(({ clearing }) => clearing.waiting());
+    for (const backlog of this.#backlogs.values()) backlog.clear();
+    this.#clears.clear();
+    this.#bytes = 0;
+    this.addClear(new Clearing(this.#owners, "", [...ofKeys, ...ofClears]), this.#time.now());
+  }
+
+  async #deliver(owner: string | undefined, backlog: Backlog): Promise<void> {
+    const { leaving, ring } = this.#owners;
+    for (let hasProgress = false; backlog.size > 0; ) {
+      await pause(this.#time, hasProgress ? 1 : RETRY_MS, leaving);
+      if (leaving.aborted) return;
+      const batch = firstBatch(backlog);
+      const moved = batch.filter(([key]) => ring.ownerOf(key) !== owner);
+      const done = moved.length > 0 ? moved : await this.#send(owner, batch);
+      for (const [key, beganAt] of done) {
+        if (backlog.get(key) !== beganAt) continue;
+        backlog.delete(key);
+        this.#bytes -= bytesOf(key);
+      }
+      for (const [key, beganAt] of moved) this.add(key, beganAt);
+      hasProgress = done.length > 0;
+    }
+    this.#backlogs.delete(owner);
+  }
+
+  /** Resolves to the confirmed part of the batch. The request stays open, so a paused owner reads it as soon as it resumes. */
+  async #send(owner: string | undefined, batch: [string, number][]): Promise<[string, number][]> {
+    if (owner === undefined) return this.#owners.areNone ? batch : [];
+    const deletes = batch.map(([key, beganAt]): Operation => ({ verb: "delete", key, token: this.#sparedMs(beganAt) }));
+    return this.#owners.send(owner, ["run", deletes], WRITE_MS, this.#owners.leaving).then(
+      ([, results]) => batch.filter((_, i) => results[i]?.outcome === "hit" || results[i]?.outcome === "miss"),
+      () => [],
+    );
+  }
+
+  async #deliverClear(prefix: string): Promise<void> {
+    const { leaving } = this.#owners;
+    const late = this.#clears.get(prefix)!;
+    while (!leaving.aborted && this.#clears.get(prefix) === late) {
+      const { clearing, beganAt } = late;
+      const isDone = this.#owners.areNone || (await clearing.attempt(WRITE_MS, this.#sparedMs(beganAt), leaving));
+      if (isDone && this.#clears.get(prefix)?.clearing === clearing) {
+        this.#clears.delete(prefix);
+        this.#bytes -= bytesOf(prefix);
+      } else await pause(this.#time, RETRY_MS, leaving);
+    }
+  }
+
+  /** A prompt `set` can name a version from `PROMPT_MS` after its start. Time in transit only makes the owner spare less. */
+  #sparedMs(beganAt: number): number {
+    return Math.max(0, Math.floor(this.#time.now() - beganAt - PROMPT_MS));
+  }
+}
+
+function firstBatch(backlog: Backlog): [string, number][] {
+  const batch: [string, number][] = [];
+  let bytes = 0;
+  for (const [key, beganAt] of backlog) {
+    bytes += key.length;
+    if (batch.push([key, beganAt]) >= BATCH_ITEMS || bytes >= BATCH_BYTES) break;
+  }
+  return batch;
+}
