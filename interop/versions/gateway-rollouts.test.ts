@@ -2,16 +2,29 @@
 import { rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, it } from "vitest";
+import { homeGateway } from "../../packages/fleet/src/devices/node/home-gateway.ts";
 import { released, sixthRelease } from "../../scripts/released.mjs";
 import { type Agent, mendedMs, patient, waitFor } from "../harness.ts";
 import { reported, Site } from "../rollouts/rollout-site.ts";
 
-/** Starts a gateway, perhaps in the place of an earlier one. Without `checkout`, it runs the present version. */
-async function startGateway(site: Site, checkout: string | undefined, earlier?: Agent): Promise<Agent> {
-  await earlier?.kill();
-  const { name, address } = earlier ?? site.pool.place("gateway");
+type Place = Pick<Agent, "name" | "address">;
+
+/** Without `checkout`, the gateway runs the present version. */
+function startGateway(site: Site, checkout?: string, { name, address }: Place = site.pool.place("gateway")) {
   const flags = [patient, "-devices", `-files-dir=${join(site.folder, name)}`];
   return site.pool.hearsay({ name, address, join: site.desk, flags, ...(checkout && { checkout }) });
+}
+
+/**
+ * The place of a second gateway that takes no device from `home`. 0.6.0 counts a device as lost if it changes its gateway during the
+ * check of a new version.
+ */
+function placeWithoutDevices(site: Site, home: Agent): Place {
+  const place = site.pool.place("gateway");
+  for (let suffix = 0; ; suffix++) {
+    const name = `second-${suffix}`;
+    if (site.names.every((device) => homeGateway(device, [home.name, name]) === home.name)) return { ...place, name };
+  }
 }
 
 /** Starts a roll-out to one device of each version, and resolves when the canary is in the middle of its installation. */
@@ -39,6 +52,7 @@ describe.concurrent("with gateways of 0.6.0", () => {
     await using site = await Site.open();
     const first = await startGateway(site, old);
     const { finish } = await beginCanary(site, first, old);
+    await first.kill();
     const gateway = await startGateway(site, undefined, first);
     finish();
     await site.until(({ phase, warnings }) => phase === "complete" && warnings?.length === 0);
@@ -48,14 +62,19 @@ describe.concurrent("with gateways of 0.6.0", () => {
     await site.until((status) => reported(status).join() === "1,1", gateway);
   });
 
-  it("an installation that a new gateway has recorded can end while old and new gateways run", async () => {
+  it("an installation that a new gateway has recorded can end at an old gateway, while a new one has the record", async () => {
     const old = await released(sixthRelease);
     await using site = await Site.open();
-    const first = await startGateway(site, undefined);
+    const first = await startGateway(site, undefined, { ...site.pool.place("gateway"), name: "first" });
     const { finish } = await beginCanary(site, first, old);
-    await Promise.all([startGateway(site, old, first), startGateway(site, undefined)]);
+    await first.kill();
+    await Promise.all([
+      startGateway(site, old, first),
+      startGateway(site, undefined, placeWithoutDevices(site, first)),
+    ]);
     finish();
-    expect(await site.until(({ phase }) => phase !== "running")).toMatchObject({ phase: "complete" });
+    const status = await site.until(({ phase }) => phase !== "running");
+    expect(status.phase, JSON.stringify(status)).toBe("complete");
     expect(site.names.map((name) => site.read(name, "applied"))).toEqual(["2", "2"]);
   });
 
@@ -70,6 +89,7 @@ describe.concurrent("with gateways of 0.6.0", () => {
       await brick();
       // The leave hands the mark over to the desk.
       await first.leave();
+      await first.kill();
       await startGateway(site, after, first);
       expect(await site.until(({ phase }) => phase !== "running")).toMatchObject({
         phase: "back",
