@@ -162,3 +162,14 @@ test.each([
     expect([...failed]).toEqual([]);
   },
 );
+
+test("joiners do not know the pool's lag, and leave the verdict on a late member to older members", async () => {
+  const { pool, failed } = await start(20, 1);
+  await pool.advance("30s");
+  for (const index of pool.nodes.keys()) pool.pause(index, "12s");
+  await pool.advance("13s");
+  for (let count = 0; count < 5; count++) (await pool.add()).on("member-failed", ({ name }) => failed.add(name));
+  pool.pause(1, "17s");
+  await pool.advance("25s");
+  expect([...failed]).toEqual([]);
+});

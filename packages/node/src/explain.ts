@@ -37,7 +37,7 @@ export const waitTexts: Readonly<Record<Of<"waited">["cause"], string>> = {
   lag: "three lags, because the member may be busy",
   stall: "three times its own stall",
   unread: "its unread packets",
-  newcomer: "older members, because it is new in a lagging pool",
+  newcomer: "older members, because it is too new to know the pool's lag",
   rush: "the end of a rush of joins",
 };
 
