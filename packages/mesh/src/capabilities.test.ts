@@ -3,8 +3,8 @@ import { Capability, capabilityTag, revisionOf, withCapabilities } from "./capab
 
 test("letters have one order on the wire, whichever extension announces them", () => {
   const letters = Object.values(Capability).reverse().join("");
-  expect(withCapabilities({}, letters)).toEqual({ [capabilityTag]: "7scaiplbgueyrdwqkohtfvzxjn" });
-  expect(withCapabilities({ role: "web" }, "tcs")).toEqual({ role: "web", [capabilityTag]: "7sct" });
+  expect(withCapabilities({}, letters)).toEqual({ [capabilityTag]: "8scaiplbgueyrdwqkohtfvzxjn" });
+  expect(withCapabilities({ role: "web" }, "tcs")).toEqual({ role: "web", [capabilityTag]: "8sct" });
 });
 
 test.each([
