@@ -37,6 +37,8 @@ export const hostMessageType = 0xf3;
 export const dialBackMessageType = 0xf4;
 /** Frames between the Socket.IO servers of two members. */
 export const serverLinkMessageType = 0xf5;
+/** Tests of the TCP path between two members. */
+export const pathMessageType = 0xf6;
 /** The digest of a member list. No user message: it precedes the payload of an ack. */
 export const digestType = 0xfa;
 /** A seed refers a joiner to another member. No user message: it is the payload of an ack. */

@@ -20,7 +20,7 @@ export {
   suspicionMinMs,
   suspicionTotalMs,
 } from "./formulas.ts";
-export { Lateness } from "./lateness.ts";
+export { Lateness, minStallMs } from "./lateness.ts";
 export type {
   ConnectionMachine,
   ConnectionOutput,

@@ -587,6 +587,8 @@ export class ConnectionTable implements Connections, ConnectionMachine, Extensio
   }
 
   #lose(pair: Pair, cause: Disconnection): void {
+    const { now } = this.#scope;
+    const stalledMs = pair.silentAt === never ? 0 : now - pair.owedSince;
     if (pair.link && cause === "lost") this.counters.lost++;
     this.#dropLink(pair);
     this.counters.queuedBytes -= pair.queue.bytes;
@@ -595,7 +597,7 @@ export class ConnectionTable implements Connections, ConnectionMachine, Extensio
     pair.giveUpAt = never;
     pair.isCrowded = false;
     if (!this.#scope.isRunning) return;
-    for (const extension of this.#scope.extensions) extension.onDisconnect?.(pair.name, cause, this.#scope.now);
+    for (const extension of this.#scope.extensions) extension.onDisconnect?.(pair.name, cause, now, stalledMs);
   }
 
   #dropLink(pair: Pair): void {

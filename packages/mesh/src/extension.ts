@@ -104,8 +104,11 @@ export interface Extension {
   onFrame?(from: CapablePeer, body: Uint8Array, now: number): boolean;
   /** With `frameTypes`: a part of a batch or frame has arrived. Called at most five times a second for each peer. */
   onReceiving?(name: string): void;
-  /** Frames to and from this peer may have been lost, and the queued ones are dropped. Later frames use a new connection. */
-  onDisconnect?(name: string, cause: Disconnection, now: number): void;
+  /**
+   * Frames to and from this peer may have been lost, and the queued ones are dropped. Later frames use a new connection.
+   * @param stalledMs for how long the open connection has owed an answer
+   */
+  onDisconnect?(name: string, cause: Disconnection, now: number, stalledMs: number): void;
   /** With `frameTypes`: called before the frames of a turn are written, and when a full connection takes bytes again: the time to build frames. */
   onTurn?(now: number): void;
   /** Whether the connection to this peer must stay open although it is idle. */

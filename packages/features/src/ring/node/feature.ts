@@ -8,6 +8,7 @@ import { newer } from "@hearsay/node/log/drop-text";
 import { checkOwnedKey, checkWantedTags } from "@hearsay/node/options/call-checks";
 import { PATIENCE_MS } from "@hearsay/node/stop";
 import { pause } from "@hearsay/node/time/pause";
+import { callsForSurvey, type Survey, type SurveyEvent, Witnesses } from "../../dial-back/protocol/witnesses.ts";
 import { isThenable } from "../../requests/node/node-requests.ts";
 import { decodeValue } from "../../requests/node/value-codec.ts";
 import { DrainTag, hasDrained } from "../protocol/drain-tag.ts";
@@ -23,6 +24,7 @@ import {
   type RingHost,
 } from "./node-ring.ts";
 import type { RingApi } from "./ring-api.ts";
+import { StepOut, type SurveyCalls } from "./step-out.ts";
 
 /** Beyond this number of rings, a ring that only a caller has named is not kept. */
 const MAX_KEPT = 100;
@@ -38,9 +40,25 @@ const firstEntries = ({ isShell }: NodeSettings) => (isShell ? [idOf("[]"), shel
 
 const MALFORMED = "ring: malformed";
 
-function serviceOf({ scope }: Host): Service & RingCalls {
+type Calls = RingCalls & SurveyCalls;
+
+function serviceOf({ scope, post }: Host): Service & Calls {
   const drops: Record<string, number> = {};
+  const surveys = new Map<number, (survey: Survey) => void>();
+  let lastSurvey = 0;
   return {
+    survey: (names) =>
+      new Promise((resolve) => {
+        surveys.set(++lastSurvey, resolve);
+        scope.run(Witnesses, (witnesses, now) => witnesses.survey(lastSurvey, names, now));
+      }),
+    onEvent(event) {
+      if (callsForSurvey(event)) post("trouble", 0);
+      if (event.type !== "survey") return;
+      const { id, survey } = event as SurveyEvent;
+      surveys.get(id)?.(survey);
+      surveys.delete(id);
+    },
     async setDrainTag(value) {
       if (!scope.run(DrainTag, (tag) => tag.set(value))) throw noTagSpace();
     },
@@ -81,7 +99,7 @@ async function drainInLongLeave(host: RingHost, rings: ReadonlyMap<string, NodeR
   await Promise.allSettled(own.map(async ({ id }) => host.announce(id, id)));
 }
 
-export const ringFeature: Feature<Service & RingCalls, RingCalls> = {
+export const ringFeature: Feature<Service & Calls, Calls> = {
   name: "ring",
   extensions: (settings) => (settings.isExtended ? [(scope) => new DrainTag(scope, firstEntries(settings))] : []),
   dropTexts: { [MALFORMED]: newer("this message of a hand-over or a cache cannot be read") },
@@ -95,6 +113,7 @@ export const ringFeature: Feature<Service & RingCalls, RingCalls> = {
     const joinWait = joinWaitOf(api, ending.signal);
     const host: RingHost = { ...base, handOvers, namedRing, metrics: [], activities: new Set(), joinWait };
     const rings = new Map<string, NodeRing>();
+    const stepOut = new StepOut(host, calls, () => [...rings.values(), ...handOvers.rings]);
     const ringOf = (tags: unknown, isKept: boolean): NodeRing => {
       const entries = Object.entries(checkWantedTags(tags)).sort(([a], [b]) => (a < b ? -1 : 1));
       const text = JSON.stringify(entries);
@@ -131,8 +150,11 @@ export const ringFeature: Feature<Service & RingCalls, RingCalls> = {
       members: { ring: (tags = {}) => ringOf(tags, true) },
       onMemberChange() {
         for (const ring of rings.values()) ring.refresh();
+        stepOut.onMemberChange();
         handOvers.reviewSoon();
       },
+      onMessage: () => void stepOut.onTrouble(),
+      reasons: () => stepOut.reasons,
       metrics: () => host.metrics.flatMap((read) => read()),
       activity: () => (host.activities.size > 0 ? Array.from(host.activities, (read) => read()) : undefined),
       finish: () => void drainInLongLeave(host, rings),

@@ -52,6 +52,10 @@ export interface RingView extends Ring {
   readonly label: string;
   readonly names: readonly string[];
   readonly candidates: Candidates;
+  /** Whether this node stays out of the ring because the other owners do not reach it. */
+  readonly isSteppedOut: boolean;
+  /** @throws NodeError TAGS_TOO_LARGE */
+  setSteppedOut(isOut: boolean): void;
   refresh(): void;
   revisionOf(member: string): number;
   has(member: string): boolean;

@@ -62,6 +62,7 @@ export class KeyHandOver {
   #checkedAt: number;
   #entry: Entry = "joining";
   #wasOut = false;
+  #isSteppedOut = false;
   #hasExited = false;
   #exit: Promise<void> | undefined;
 
@@ -266,6 +267,7 @@ export class KeyHandOver {
   }
 
   get #belongs(): boolean {
+    if (this.ring.isSteppedOut) return false;
     return this.ring.name === undefined ? this.ring.has(this.#host.name) : this.#entry !== "overdue";
   }
 
@@ -275,7 +277,9 @@ export class KeyHandOver {
     this.ring.refresh();
     const entry = this.#entry;
     if (entry !== "joined") this.#entry = this.#nextEntry();
-    if (node.changes.version === this.#version && entry === this.#entry) return;
+    const { isSteppedOut } = this.ring;
+    if (node.changes.version === this.#version && entry === this.#entry && isSteppedOut === this.#isSteppedOut) return;
+    this.#isSteppedOut = isSteppedOut;
     this.#version = node.changes.version;
     const entered = diffSorted(this.#names, this.ring.names).added.filter((one) => one !== name);
     this.#names = this.ring.names;

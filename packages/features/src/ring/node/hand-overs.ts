@@ -46,6 +46,10 @@ export class KeyHandOvers implements Supervisor {
     host.ended.addEventListener("abort", () => host.node.scheduler.time.clearTimer(this.#timer));
   }
 
+  get rings(): RingView[] {
+    return Array.from(this.#open.values(), ({ ring }) => ring);
+  }
+
   of(ring: RingView): KeyHandOver | undefined {
     return this.#open.get(ring.id);
   }

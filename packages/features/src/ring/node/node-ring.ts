@@ -66,6 +66,8 @@ export class NodeRing extends SafeEmitter<RingEventMap> implements RingView {
   readonly #host: RingHost;
   readonly #tags: Tags;
   readonly #selection: Selection<Member>;
+  #isSteppedOut = false;
+  #hasDrained = false;
 
   constructor(host: RingHost, id: string, tags: Tags, name?: string) {
     super();
@@ -101,6 +103,18 @@ export class NodeRing extends SafeEmitter<RingEventMap> implements RingView {
     if (!isCandidate(member, this.#tags)) return false;
     if (this.name === undefined) return !hasDrained(member.reservedTags, this.id);
     return markOf(member.reservedTags, this.id)?.stage === Stage.owning;
+  }
+
+  get isSteppedOut(): boolean {
+    return this.#isSteppedOut;
+  }
+
+  /** To the other members, this looks like a drain and its end. In a named ring, the hand-over's mark announces the step. */
+  setSteppedOut(isOut: boolean): void {
+    if (this.name === undefined && !this.#hasDrained)
+      this.#host.announce(this.id, isOut ? this.id : undefined).catch(() => {});
+    this.#isSteppedOut = isOut;
+    this.#host.handOvers.reviewSoon();
   }
 
   get label(): string {
@@ -185,7 +199,9 @@ export class NodeRing extends SafeEmitter<RingEventMap> implements RingView {
   async drain(options?: RequestOptions): Promise<void> {
     const attempts = this.#attempts("ring.drain", options);
     const { node, name: own } = this.#host;
-    await this.#host.announce(this.id, this.id);
+    const announced = this.#host.announce(this.id, this.id);
+    this.#hasDrained = true;
+    await announced;
     this.refresh();
     const released = this.#host.handOvers.of(this)?.exit("exit");
     // A failure is thrown below, after the confirmations.

@@ -1,0 +1,126 @@
+/**
+ * Takes an unreachable node out of its rings, and back in. The node steps out of a ring if most of the ring's owners reach each other,
+ * but not this node. The node returns when half of the owners that answer reach it, or when no other owner is left.
+ */
+
+import { connectionRevision } from "@hearsay/mesh/connections/contract";
+import type { HealthReason } from "@hearsay/node/api/api";
+import { pause } from "@hearsay/node/time/pause";
+import type { Survey } from "../../dial-back/protocol/witnesses.ts";
+import type { HandOverHost, RingView } from "./hand-over-contract.ts";
+
+/** In a larger ring, the witnesses are a sample of the owners. */
+const MAX_WITNESSES = 32;
+/** So many witnesses of a sample prove a majority. An even split yields them in one of 100,000 samples. */
+const ENOUGH_WITNESSES = 28;
+/** Time between two surveys: ms. */
+const PAUSE_MS = 5000;
+
+export interface SurveyCalls {
+  survey(witnesses: readonly string[]): Promise<Survey>;
+}
+
+export class StepOut {
+  readonly #host: HandOverHost;
+  readonly #calls: SurveyCalls;
+  readonly #rings: () => Iterable<RingView>;
+  /** The rings that this node has stepped out of. */
+  readonly #out = new Set<RingView>();
+  #isSurveying = false;
+  #hasLackedSpace = false;
+
+  constructor(host: HandOverHost, calls: SurveyCalls, rings: () => Iterable<RingView>) {
+    this.#host = host;
+    this.#calls = calls;
+    this.#rings = rings;
+  }
+
+  get reasons(): HealthReason[] {
+    return this.#out.size === 0 ? [] : [{ code: "stepped-out", severity: "warning", message: this.#message }];
+  }
+
+  /** Members may not reach this node. Surveys go on while the node is out of a ring. */
+  async onTrouble(): Promise<void> {
+    if (this.#isSurveying) return;
+    this.#isSurveying = true;
+    do {
+      await this.#surveyAll();
+      await pause(this.#host.node.scheduler.time, PAUSE_MS, this.#host.ended);
+    } while (this.#out.size > 0 && !this.#isStopping);
+    this.#isSurveying = false;
+  }
+
+  /** An empty ring does not wait for the next survey. */
+  onMemberChange(): void {
+    for (const ring of this.#out) {
+      ring.refresh();
+      if (ring.names.length === 0) this.#return(ring);
+    }
+  }
+
+  /** Rings with the same owners share one survey. */
+  async #surveyAll(): Promise<void> {
+    const rings = new Set(this.#rings());
+    const surveys = new Map<string, Promise<Survey>>();
+    for (const ring of this.#out) if (!rings.has(ring)) this.#out.delete(ring);
+    const review = async (ring: RingView) => {
+      const witnesses = this.#witnessesOf(ring);
+      if (witnesses.length === 0) return this.#return(ring);
+      if (!ring.has(this.#host.name) && !this.#out.has(ring)) return;
+      const key = JSON.stringify(witnesses);
+      if (!surveys.has(key)) surveys.set(key, this.#calls.survey(witnesses));
+      this.#judge(ring, witnesses, await surveys.get(key)!);
+    };
+    // A survey rejects if the node stops.
+    await Promise.allSettled(Array.from(rings, review));
+  }
+
+  #witnessesOf(ring: RingView): string[] {
+    const own = this.#host.name;
+    const canServe = (name: string) => ring.revisionOf(name) >= connectionRevision;
+    ring.refresh();
+    const others = ring.candidates.rank(own, MAX_WITNESSES + 1).filter((name) => name !== own);
+    return others.slice(0, MAX_WITNESSES).filter(canServe);
+  }
+
+  #judge(ring: RingView, witnesses: readonly string[], { reaching, failing, united }: Survey): void {
+    ring.refresh();
+    // A witness that has left the ring meanwhile takes no keys.
+    const remaining = united - witnesses.filter((name) => !ring.has(name)).length;
+    if (remaining > ring.names.length / 2 || remaining >= ENOUGH_WITNESSES) this.#stepOut(ring);
+    else if (reaching > 0 && reaching >= failing) this.#return(ring);
+  }
+
+  #stepOut(ring: RingView): void {
+    if (this.#isStopping || this.#out.has(ring)) return;
+    try {
+      ring.setSteppedOut(true);
+    } catch (error) {
+      const problem = `the other owners of ${ring.label} do not reach this node, but the node cannot give up its keys`;
+      if (!this.#hasLackedSpace) this.#warn(`${problem}: ${(error as Error).message}`);
+      this.#hasLackedSpace = true;
+      return;
+    }
+    this.#out.add(ring);
+    if (this.#out.size === 1) this.#warn(this.#message);
+  }
+
+  #return(ring: RingView): void {
+    if (!this.#isStopping && this.#out.delete(ring)) ring.setSteppedOut(false);
+  }
+
+  #warn(message: string): void {
+    this.#host.warn("stepped-out", "HEARSAY_STEPPED_OUT", message);
+  }
+
+  get #message(): string {
+    const { name, node } = this.#host;
+    const problem = `${name} has given up its keys and jobs until the other owners reach it by TCP`;
+    return `${problem}; check its advertised address, and the firewalls, sidecars and MTU for port ${node.member(name)?.port}`;
+  }
+
+  /** A leave drains the rings, which a return must not undo. */
+  get #isStopping(): boolean {
+    return this.#host.ended.aborted || this.#host.stop.phases.finish.signal.aborted;
+  }
+}
