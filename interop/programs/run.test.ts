@@ -237,3 +237,12 @@ test.each([{ servers: {} }, { servers: [() => {}] }, { timeoutMs: "9s" }, { dela
     await expect(run(node, options as never)).rejects.toMatchObject({ code: "BAD_OPTION" });
   },
 );
+
+test("an isolated program is ready, unless the probe asks for connected=true", async () => {
+  const app = await start();
+  await expect.poll(() => app.probe("/readyz?connected=true")).toBe(200);
+  await app.peer.close();
+  await expect.poll(() => app.probe("/readyz?connected=true"), { timeout: 60_000 }).toBe(503);
+  const paths = ["/readyz", "/readyz?connected=false", "/livez?connected=true", "/readyz?connected=yes"];
+  expect(await Promise.all(paths.map(app.probe))).toEqual([200, 200, 200, 400]);
+});

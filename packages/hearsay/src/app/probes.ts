@@ -4,6 +4,7 @@ import { once } from "node:events";
 import { createServer } from "node:http";
 import type { BaseNode } from "@hearsay/node/api/api";
 import { NodeError, systemCode } from "@hearsay/node/api/errors";
+import { requireMembers } from "@hearsay/node/health";
 import { METRICS_CONTENT_TYPE, metricsText } from "@hearsay/node/metrics/text";
 import { checkBindRange } from "@hearsay/node/options/address-options";
 
@@ -14,11 +15,14 @@ import { checkBindRange } from "@hearsay/node/options/address-options";
 export async function serveProbes(node: BaseNode, address: string): Promise<void> {
   const { host, first, last } = checkBindRange("probes", address, 9464);
   const server = createServer((request, response) => {
-    const [path] = request.url!.split("?");
+    const [path, query] = request.url!.split("?");
     if (path === "/metrics")
       return response.writeHead(200, { "Content-Type": METRICS_CONTENT_TYPE }).end(metricsText(node.metrics()));
     if (path !== "/livez" && path !== "/readyz") return response.writeHead(404).end();
-    const { live, ready, reasons } = node.health();
+    const connected = (path === "/readyz" ? new URLSearchParams(query).get("connected") : null) ?? "false";
+    if (connected !== "true" && connected !== "false")
+      return response.writeHead(400, { "Content-Type": "text/plain" }).end("connected: want true or false\n");
+    const { live, ready, reasons } = connected === "true" ? requireMembers(node.health()) : node.health();
     response.writeHead((path === "/livez" ? live : ready) ? 200 : 503, { "Content-Type": "application/json" });
     return response.end(JSON.stringify({ live, ready, reasons: reasons.map(({ code }) => code) }));
   }).unref();
