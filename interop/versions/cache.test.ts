@@ -57,3 +57,13 @@ test.each(["old", "new"])("a cache works both ways beside 0.5.0, and outlasts th
   await nodes.find(({ name }) => name === leaving)!.leave({ timeoutMs: 20_000 });
   await expectAll("loaded", caches.slice(2));
 });
+
+test("a cache with the option majority serves beside an owner of 0.5.0, and reports that owner", async () => {
+  const load = createRequire(join(await released(fifthRelease), "packages/hearsay/package.json"));
+  await using old: HearsayNode = await load("hearsay").createNode({ name: "old", bind: "127.0.0.1:0" });
+  await using node = await createNode({ name: "new", bind: "127.0.0.1:0", seeds: [`127.0.0.1:${old.port}`] });
+  load("hearsay/cache").createCache(old, { name: "test", maxBytes: 1e6 });
+  const cache = createCache(node, { name: "test", maxBytes: 1e6, majority: true });
+  await expect.poll(() => node.health().reasons.map(({ code }) => code), { timeout: 60_000 }).toContain("cache-mixed");
+  for (const key of "abcdefgh") await expect.poll(() => cache.set(key, 1).then(() => cache.get(key))).toBe(1);
+});

@@ -42,20 +42,26 @@ export const cacheMetricSpecs: readonly MetricSpec<Caches>[] = [
 export function createCache<V = unknown>(node: RingApi, options: CacheOptions): Cache<V> {
   if (typeof node?.ring !== "function")
     throw optionError("node", node, "is no node; want the result of await createNode()");
-  checkNames("options", options, ["name", "maxBytes"]);
-  const { name, maxBytes } = options;
+  checkNames("options", options, ["name", "maxBytes", "majority"]);
+  const { name, maxBytes, majority = false } = options;
   if (typeof name !== "string" || name === "" || name.length > MAX_NAME_LENGTH)
     throw optionError("name", name, `is no name; want 1 to ${MAX_NAME_LENGTH} characters`);
   if (!Number.isSafeInteger(maxBytes) || maxBytes < 0)
     throw optionError("maxBytes", maxBytes, "is no size; want a whole number of bytes, or 0 to own no keys");
+  if (typeof majority !== "boolean") throw optionError("majority", majority, "is no boolean; want true or false");
   // The caches are kept at the node, so that two copies of the library share them.
   const host: RingHost & { caches?: Caches } = NodeRing.hostOf(node.ring());
   host.requests.requireOpen();
-  const cache = host.caches?.get(name) ?? new NodeCache(host, name, maxBytes);
+  const cache = host.caches?.get(name) ?? new NodeCache(host, { name, maxBytes, majority });
   if (cache.maxBytes !== maxBytes)
     throw optionError("maxBytes", maxBytes, `differs from the ${cache.maxBytes} of the open cache`);
+  if (cache.majority !== majority)
+    throw optionError("majority", majority, `differs from the open cache; want ${cache.majority}`);
   if (!host.caches) host.metrics.push(() => readMetrics(cacheMetricSpecs, host.caches!));
-  if (!host.caches?.has(name)) host.activities.add(() => cache.activity());
+  if (!host.caches?.has(name)) {
+    host.activities.add(() => cache.activity());
+    host.reasons.push(() => cache.reasons());
+  }
   host.caches = (host.caches ?? new Map()).set(name, cache);
   return cache as Cache as Cache<V>;
 }

@@ -41,7 +41,7 @@ export interface Operation {
 const outcomes = ["hit", "miss", "again", "silent", "conflict", "granted", "loading"] as const;
 
 export interface Result {
-  /** A write's `hit` says that the key had a value. `again`: the callee does not hold the key now. `silent`: no reply came. */
+  /** A write's `hit` says that the key had a value. `again`: the callee does not hold the key now. `silent`: no reply came, or the callee lacks a majority. */
   readonly outcome: (typeof outcomes)[number];
   /** For a `set` the table's version, for a `delete` the key's former version, for `granted` and `loading` the lease. */
   readonly token?: number;
@@ -59,7 +59,11 @@ export type Results = readonly [figure: number, results: readonly Result[]];
 export type MovedEntry = readonly [key: string, ttl: number, idleMs: number, lease: number, value?: string];
 
 export type Message =
-  | readonly ["run", operations: readonly Operation[]]
+  /**
+   * With `failed`, and no operations, a roll call. An owner without the option `majority` replies with no result. Otherwise `again`
+   * refuses the vote, `granted` agrees with `failed`, `conflict` does not, and the token is `Vote.limit`.
+   */
+  | readonly ["run", operations: readonly Operation[], failed?: readonly string[]]
   /** `sentAt`: a lower bound, by the callee's monotonic clock. */
   | readonly ["move", entries: readonly MovedEntry[], sentAt: number]
   /** `view`: a digest of the ring's members. `sparedMs`: as the token of a late `delete`. */
@@ -80,7 +84,7 @@ const resultRow = ({ outcome, token = 0, value }: Result): Row =>
   token === 0 && value === undefined ? [outcome] : [outcome, token, value];
 
 export const packMessage = (message: Message): Buffer =>
-  pack(message[0] === "run" ? ["run", message[1].map(operationRow)] : message, IN_REQUEST);
+  pack(message[0] === "run" ? ["run", message[1].map(operationRow), ...message.slice(2)] : message, IN_REQUEST);
 
 export const packResults = ([figure, results]: Results): Buffer => pack([figure, results.map(resultRow)], IN_REPLY);
 
@@ -141,8 +145,9 @@ function readResult([outcome, token = 0, value]: Row, figure: unknown): Result {
 export function readMessage(bytes: unknown): Message {
   const message = unpack(bytes, IN_REQUEST);
   const [kind, rows, first, second, third = 0] = message;
-  if (kind === "run") return [kind, rows.map(readOperation)];
-  if (kind === "move") check(rows.every(isMoved) && isNumber(first));
+  if (kind === "run" && first === undefined) return [kind, rows.map(readOperation)];
+  if (kind === "run") check(rows.length === 0 && Array.isArray(first) && first.every(isKey));
+  else if (kind === "move") check(rows.every(isMoved) && isNumber(first));
   else check(kind === "clear" && isKey(first) && isKey(second) && isNumber(third));
   return message as unknown as Message;
 }

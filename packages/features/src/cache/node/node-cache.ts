@@ -1,12 +1,13 @@
 /** The public calls of a cache: checks their arguments, and encodes values. */
 
+import type { HealthReason } from "@hearsay/node/api/api";
 import { abortable, NodeError, optionError, show } from "@hearsay/node/api/errors";
 import { warnOnce } from "@hearsay/node/log/process-warning";
 import { checkOwnedKey } from "@hearsay/node/options/call-checks";
 import { callOptions } from "@hearsay/node/options/call-options";
 import { LRUCache } from "lru-cache";
 import type { RingHost } from "../../ring/node/node-ring.ts";
-import type { Cache, CacheFetchOptions, CacheLoad, CacheSetOptions } from "./cache-api.ts";
+import type { Cache, CacheFetchOptions, CacheLoad, CacheOptions, CacheSetOptions } from "./cache-api.ts";
 import { READ_MS } from "./lane.ts";
 import { Loads } from "./loads.ts";
 import { FOREVER, MAX_KEY_LENGTH, MAX_VALUE_BYTES, type Operation } from "./messages.ts";
@@ -37,6 +38,7 @@ function checkTtl(ttl: unknown = FOREVER): number {
 export class NodeCache implements Cache {
   readonly name: string;
   readonly maxBytes: number;
+  readonly majority: boolean;
   readonly #host: RingHost;
   readonly #shard: Shard | undefined;
   readonly #router: Router;
@@ -50,12 +52,14 @@ export class NodeCache implements Cache {
     sizeCalculation: (content, key) => sizeOf({ key, content }),
   });
 
-  constructor(host: RingHost, name: string, maxBytes: number) {
+  constructor(host: RingHost, options: Required<CacheOptions>) {
+    const { name, maxBytes, majority } = options;
     const owners = new Owners(host, name);
     this.name = name;
     this.maxBytes = maxBytes;
+    this.majority = majority;
     this.#host = host;
-    this.#shard = maxBytes > 0 ? new Shard(host, owners, name, maxBytes) : undefined;
+    this.#shard = maxBytes > 0 ? new Shard(host, owners, options) : undefined;
     this.#router = new Router(host, owners, this.#shard);
     this.#writes = new Writes(host, owners, this.#router);
     this.#loads = new Loads(host, this.#router);
@@ -64,6 +68,10 @@ export class NodeCache implements Cache {
   numbers() {
     const { evictions = 0, bytes = 0 } = this.#shard?.table ?? {};
     return { ...this.#counts, evictions, bytes };
+  }
+
+  reasons(): HealthReason[] {
+    return this.#shard?.handOver.isOwning ? (this.#shard.majority?.reasons() ?? []) : [];
   }
 
   /** The cache's row in the dashboard. */

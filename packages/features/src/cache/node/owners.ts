@@ -89,7 +89,7 @@ export class Owners {
   readonly send: Send = async (to, message, timeoutMs, signal) => {
     const { handOvers, requests, decode, node } = this.#host;
     const [kind, rows] = message;
-    if (kind === "run" && handOvers.of(this.ring)?.isUninformed(to))
+    if (kind === "run" && rows.length > 0 && handOvers.of(this.ring)?.isUninformed(to))
       return [0, rows.map((): Result => ({ outcome: "again" }))];
     const reply = await requests.request(to, this.handler, packMessage(message), {
       timeoutMs,

@@ -183,7 +183,8 @@ export class Router {
 
   #unconfirmed(owner: string | undefined, ms: number): NodeError {
     const subject = owner === undefined ? "no owner has" : `member ${show(owner)} has not`;
-    const problem = `${subject} confirmed a write to ${this.#owners.ring.label} within ${ms} ms`;
+    const cause = this.#shard?.majority?.isLacking ? ", and this node reaches no majority of its owners" : "";
+    const problem = `${subject} confirmed a write to ${this.#owners.ring.label} within ${ms} ms${cause}`;
     return new NodeError(
       "TIMED_OUT",
       `${problem}; the write may have happened, and continues as a delete while this node runs`,

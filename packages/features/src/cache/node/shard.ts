@@ -5,7 +5,9 @@ import { onAbort } from "@hearsay/node/api/on-abort";
 import type { KeyHandOver } from "../../ring/node/hand-over.ts";
 import type { RingHost } from "../../ring/node/node-ring.ts";
 import type { RingRelease } from "../../ring/node/ring-api.ts";
+import type { CacheOptions } from "./cache-api.ts";
 import { READ_MS } from "./lane.ts";
+import { Majority } from "./majority.ts";
 import {
   BATCH_BYTES,
   type MovedEntry,
@@ -25,6 +27,8 @@ const isLateDelete = ({ verb, token = 0 }: Operation) => verb === "delete" && to
 export class Shard {
   readonly table: Table;
   readonly handOver: KeyHandOver;
+  /** Undefined without the option `majority`. */
+  readonly majority: Majority | undefined;
   readonly #owners: Owners;
   readonly #host: RingHost;
   #hasAdopted = false;
@@ -33,7 +37,7 @@ export class Shard {
   #moving: AbortController | undefined;
 
   /** @throws NodeError TAGS_TOO_LARGE, UNSUPPORTED, LEFT, CLOSED */
-  constructor(host: RingHost, owners: Owners, name: string, maxBytes: number) {
+  constructor(host: RingHost, owners: Owners, { name, maxBytes, majority }: CacheOptions) {
     const unique = crypto.hash("sha256", `${host.name} ${host.handOvers.newTerm()}`, "hex");
     this.#host = host;
     this.#owners = owners;
@@ -48,12 +52,15 @@ export class Shard {
         take: (changes) => this.table.adoptChanges(changes, this.#now()),
       },
     });
+    this.majority = majority ? new Majority(host, owners, this.#dropAll) : undefined;
     host.stop.add({ leftBehind: () => this.#leftBehind(name) });
     owners.ring.on("change", ({ removed }) => {
       if (removed.some((member) => member !== host.name)) this.table.fence(this.#now());
     });
     host.requests.handle(owners.handler, (bytes, { from }) => {
       const message = host.decode(() => readMessage(bytes));
+      if (message[0] === "run" && message[2] && this.majority)
+        return packResults([this.#figure(this.#now()), [this.majority.answer(from, message[2])]]);
       if (message[0] === "run") return packResults(this.#runAll(message[1]));
       if (message[0] === "move") return packResults(this.#adoptAll(from, message[1], message[2]));
       return this.#clear(message[2], message[3], message[4]).then((isDone) =>
@@ -69,12 +76,17 @@ export class Shard {
     // Outside a hand-over the table has only open keys, which saves the hash.
     const isOpen = (holdsShare && this.table.has(key)) || this.handOver.access(key) === "open";
     const isRead = verb === "get" || verb === "claim";
-    // After a pause, a read could reach the key before the next attempt of a late delete.
-    if (!isOpen && isLateDelete(operation) && this.table.has(key)) this.table.run(operation, now);
+    // After a pause, a read could reach the key before the next attempt of a late delete that is refused below.
+    if (isLateDelete(operation) && this.table.has(key)) this.table.run(operation, now);
     if (!isOpen) return { outcome: isRead && this.handOver.isInDoubt ? "miss" : "again" };
+    const refusal = isRead && this.majority?.refusalOfRead(key, now);
+    if (refusal) return refusal;
     const { unconfirmedMs } = this.handOver;
     if (isRead && unconfirmedMs >= 0) return { outcome: unconfirmedMs < READ_MS ? "again" : "miss" };
-    if (verb === "set" || verb === "delete") this.handOver.noteWrite(now);
+    if (verb === "set" || verb === "delete") {
+      if (this.majority?.permitsWrite(key, now) === false) return { outcome: "again" };
+      this.handOver.noteWrite(now);
+    }
     return this.table.run(operation, now);
   }
 
@@ -89,8 +101,12 @@ export class Shard {
       bytes += result.value?.length ?? 0;
       if (bytes >= BATCH_BYTES) break;
     }
-    // During a hand-over an earlier owner may still accept writes, which this table's version does not count.
-    return [holdsShare ? this.table.version(now) : 0, results];
+    return [this.#figure(now, holdsShare), results];
+  }
+
+  /** During a hand-over an earlier owner may still accept writes, which this table's version does not count. */
+  #figure(now: number, holdsShare = this.handOver.holdsShare): number {
+    return holdsShare ? this.table.version(now) : 0;
   }
 
   adopt(entry: MovedEntry, sentAt: number): void {
@@ -122,6 +138,7 @@ export class Shard {
   /** True if this member has held its whole share of the caller's ring meanwhile. No entry of that share was then in transit. */
   async #clear(prefix: string, view: string, sparedMs = 0): Promise<boolean> {
     if (!this.handOver.holdsShare || view !== this.#owners.view) return false;
+    if (this.majority?.permitsWrite(undefined, this.#now()) === false) return false;
     // Each change of the ring replaces this array.
     const { names } = this.handOver.ring;
     const { table } = this;
@@ -136,7 +153,8 @@ export class Shard {
   }
 
   async #release({ isReleased, reason, signal }: RingRelease): Promise<void> {
-    if (reason === "lost" || signal.aborted) return this.#dropAll();
+    // The receiver could not tell that entries from a minority may be stale.
+    if (reason === "lost" || signal.aborted || this.majority?.mayBeStale) return this.#dropAll();
     this.#moving = new AbortController();
     const entries = this.table.list();
     const ended = AbortSignal.any([signal, this.#moving.signal]);

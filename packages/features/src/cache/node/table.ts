@@ -11,7 +11,7 @@ import { LRUCache } from "lru-cache";
 import { type Changes, MAX_CHANGES } from "../../ring/node/hand-over-messages.ts";
 import { type MovedEntry, type Operation, type Result, WRITE_MS } from "./messages.ts";
 
-/** Time after which a lease ends unless it is renewed. */
+/** Time after which a lease ends unless it is renewed. It exceeds `OVERDUE_MS`, so that a load that blocks its process is still stored. */
 export const LEASE_MS = 3000;
 /** Time without a renewal after which the next caller shares a lease. It exceeds the renewal interval of 0.5.0, a second. */
 const OVERDUE_MS = 1200;

@@ -111,7 +111,7 @@ export const ringFeature: Feature<Service & Calls, Calls> = {
     const namedRing = (name: string): NodeRing => new NodeRing(host, idOf(JSON.stringify(name)), {}, name);
     const handOvers = new KeyHandOvers(base, namedRing);
     const joinWait = joinWaitOf(api, ending.signal);
-    const host: RingHost = { ...base, handOvers, namedRing, metrics: [], activities: new Set(), joinWait };
+    const host: RingHost = { ...base, handOvers, namedRing, metrics: [], reasons: [], activities: new Set(), joinWait };
     const rings = new Map<string, NodeRing>();
     const stepOut = new StepOut(host, calls, () => [...rings.values(), ...handOvers.rings]);
     const ringOf = (tags: unknown, isKept: boolean): NodeRing => {
@@ -154,7 +154,7 @@ export const ringFeature: Feature<Service & Calls, Calls> = {
         handOvers.reviewSoon();
       },
       onMessage: () => void stepOut.onTrouble(),
-      reasons: () => stepOut.reasons,
+      reasons: () => [...stepOut.reasons, ...host.reasons.flatMap((read) => read())],
       metrics: () => host.metrics.flatMap((read) => read()),
       activity: () => (host.activities.size > 0 ? Array.from(host.activities, (read) => read()) : undefined),
       finish: () => void drainInLongLeave(host, rings),

@@ -2,7 +2,7 @@
 
 import { revisionOf } from "@hearsay/mesh/capabilities";
 import { connectionRevision } from "@hearsay/mesh/connections/contract";
-import type { Member } from "@hearsay/node/api/api";
+import type { HealthReason, Member } from "@hearsay/node/api/api";
 import { abortable, NodeError, optionError, show, throwIfAborted } from "@hearsay/node/api/errors";
 import type { MetricFamily } from "@hearsay/node/api/metric-api";
 import { isCandidate } from "@hearsay/node/member-selector";
@@ -46,6 +46,8 @@ export interface RingHost extends HandOverHost {
   namedRing(name: string): NodeRing;
   /** Sources of further metrics of the node. */
   readonly metrics: (() => readonly MetricFamily[])[];
+  /** Sources of further reasons for `health()`. */
+  readonly reasons: (() => readonly HealthReason[])[];
   /** Sources of the node's activity, for the dashboards. Each returns one row of the table that `kind` names. */
   readonly activities: Set<() => { readonly kind: string }>;
   /** A signal that fires when the node has joined, serves alone, or has stopped. Undefined: the node does not wait for its join. */

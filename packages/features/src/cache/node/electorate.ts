@@ -1,0 +1,202 @@
+/**
+ * The votes behind the option `majority`, without I/O: which owners count, and until when their answers let this node serve.
+ * The cache's README explains the rules. All times are monotonic ms.
+ */
+
+import { Candidates } from "@hearsay/node/rendezvous";
+
+/**
+ * The lifetime of a vote, from the start of its roll call. Higher values bridge longer stalls of the voters, at the cost of a later
+ * take-over after a fast verdict. All versions must agree on it.
+ */
+const VOTE_MS = 2000;
+/** A voter that owes its vote for this time is out of reach, and reads no longer wait for it. */
+const SILENT_MS = 1000;
+
+/** The share of the voters that a node reaches, including itself. */
+export const Reach = { minority: -1, half: 0, majority: 1 } as const;
+
+export interface Vote {
+  /** Whether none of the caller's failed owners has a valid vote from the voter, or can get one. */
+  readonly agrees: boolean;
+  /** The highest `Reach` that the caller may assume. */
+  readonly limit: number;
+}
+
+export interface RollCall {
+  readonly failed: readonly string[];
+  onVote(vote: Vote): void;
+}
+
+interface Peer {
+  readonly hasFailed: boolean;
+  /** When the peer was first listed. Undefined once it is a voter. */
+  newSince: number | undefined;
+  /** The start of the latest roll call in which the peer has voted. */
+  votedAt: number;
+  /** The list of failed owners that the peer's latest vote agrees with. */
+  agreesWith?: readonly string[] | undefined;
+  owesSince?: number | undefined;
+  limit: number;
+}
+
+/** The start of the latest roll calls in which half, and a majority, have voted. */
+interface Tally {
+  readonly half: number;
+  readonly majority: number;
+}
+
+export class Electorate {
+  readonly #name: string;
+  readonly #peers = new Map<string, Peer>();
+  /** When this node last voted for a member. */
+  readonly #granted = new Map<string, number>();
+  /** The failed voters. Each change replaces the array, which voids the agreements. */
+  #failed: readonly string[] = [];
+  /** This node and the failed voters. Undefined: no voter has failed. */
+  #claimants: Candidates | undefined;
+  /** Derived from `#peers` on demand. */
+  #tallies: { readonly votes: Tally; readonly agreements: Tally } | undefined;
+
+  constructor(name: string) {
+    this.#name = name;
+  }
+
+  /** The number of voters, including this node. */
+  get size(): number {
+    return this.#voters().length + 1;
+  }
+
+  get hasFailedVoter(): boolean {
+    return this.#failed.length > 0;
+  }
+
+  /** Whether no change of the voters, and no vote, is outstanding. */
+  get isSettled(): boolean {
+    const isAwaited = (peer: Peer) => peer.newSince !== undefined || peer.owesSince !== undefined;
+    return !this.hasFailedVoter && this.limiter === undefined && ![...this.#peers.values()].some(isAwaited);
+  }
+
+  /** A voter that lacks a majority, and therefore cannot make this node a voter. */
+  get limiter(): string | undefined {
+    return this.#voters().find(([, { limit }]) => limit < Reach.majority)?.[0];
+  }
+
+  /** Records an owner that is alive, or has failed without proof of its end. */
+  list(name: string, hasFailed: boolean, now: number): void {
+    const known = this.#peers.get(name);
+    if (known?.hasFailed === hasFailed) return;
+    // A failed newcomer may be a voter on the other side, so it counts here, too.
+    const isVoter = hasFailed || (known !== undefined && known.newSince === undefined);
+    this.#peers.set(name, {
+      hasFailed,
+      newSince: isVoter ? undefined : now,
+      votedAt: -Infinity,
+      limit: Reach.majority,
+    });
+    this.#onChange(name);
+  }
+
+  remove(name: string): void {
+    this.#peers.delete(name);
+    this.#onChange(name);
+  }
+
+  /** Admits newcomers and drops failed voters, as far as a majority of the present voters has confirmed that. */
+  review(now: number): void {
+    const { votes } = this.#count();
+    const wasAlone = this.size === 1;
+    if (this.permits("majority", undefined, now)) for (const name of this.#failed) this.remove(name);
+    for (const [name, peer] of this.#peers) {
+      if (peer.newSince === undefined || votes.majority < peer.newSince) continue;
+      // An owner that returns with outdated voters would limit this node. A node that was alone may be the newcomer itself.
+      const isInMajority = peer.votedAt >= peer.newSince && peer.limit === Reach.majority;
+      if (!isInMajority && !wasAlone) continue;
+      peer.newSince = undefined;
+      this.#onChange(name);
+    }
+    for (const [name, at] of this.#granted) if (now >= at + VOTE_MS) this.#granted.delete(name);
+  }
+
+  /** Begins the roll call of a living owner. */
+  call(name: string, now: number): RollCall {
+    const peer = this.#peers.get(name)!;
+    const failed = this.#failed;
+    peer.owesSince ??= now;
+    const onVote = ({ agrees, limit }: Vote) => {
+      peer.votedAt = now;
+      peer.owesSince = undefined;
+      peer.agreesWith = agrees ? failed : undefined;
+      peer.limit = limit;
+      this.#tallies = undefined;
+    };
+    return { failed, onVote };
+  }
+
+  /** Votes for a member that this node lists as living. */
+  vote(caller: string, failed: readonly string[], now: number): Vote {
+    const peer = this.#peers.get(caller);
+    const isVoter = peer !== undefined && peer.newSince === undefined;
+    this.#granted.set(caller, now);
+    return { agrees: this.#agrees(failed, now), limit: isVoter ? Reach.majority : this.reach(now) };
+  }
+
+  /** Whether enough valid votes let this node serve a key, or without a key its whole share. */
+  permits(need: keyof Tally, key: string | undefined, now: number): boolean {
+    const { votes, agreements } = this.#count();
+    if (!this.isTakenOver(key)) return now < votes[need] + VOTE_MS;
+    return now < agreements[need] + VOTE_MS && this.#agrees(this.#failed, now);
+  }
+
+  /** Whether a failed voter would own this key of the node, or without a key any of them. */
+  isTakenOver(key: string | undefined): boolean {
+    return this.#claimants !== undefined && (key === undefined || this.#claimants.rank(key, 1)[0] !== this.#name);
+  }
+
+  /** The voters that have failed or are silent. */
+  missing(now: number): string[] {
+    const isMissing = ({ hasFailed, owesSince = now }: Peer) => hasFailed || now >= owesSince + SILENT_MS;
+    return this.#voters().flatMap(([name, peer]) => (isMissing(peer) ? name : []));
+  }
+
+  /** The `Reach` if all voters answer that are not missing. Unlike `permits`, it needs no recent roll call. */
+  reach(now: number): number {
+    return Math.sign(this.size - 2 * this.missing(now).length);
+  }
+
+  #agrees(failed: readonly string[], now: number): boolean {
+    const hasVote = (name: string) => now < (this.#granted.get(name) ?? -Infinity) + VOTE_MS;
+    return !failed.some((name) => hasVote(name) || this.#peers.get(name)?.hasFailed === false);
+  }
+
+  #voters(): [string, Peer][] {
+    return [...this.#peers].filter(([, { newSince }]) => newSince === undefined);
+  }
+
+  #onChange(name: string): void {
+    const hasFailed = this.#peers.get(name)?.hasFailed === true;
+    this.#tallies = undefined;
+    if (hasFailed === this.#failed.includes(name)) return;
+    this.#failed = hasFailed ? [...this.#failed, name] : this.#failed.filter((one) => one !== name);
+    this.#claimants = this.#failed.length > 0 ? new Candidates([this.#name, ...this.#failed]) : undefined;
+  }
+
+  #count() {
+    const agrees = ({ agreesWith }: Peer) => agreesWith === this.#failed;
+    this.#tallies ??= { votes: this.#tally(() => true), agreements: this.#tally(agrees) };
+    return this.#tallies;
+  }
+
+  #tally(counts: (peer: Peer) => boolean): Tally {
+    const limit = Math.min(...this.#voters().map(([, peer]) => peer.limit));
+    const ofPeers = this.#voters().map(([, peer]) => (counts(peer) ? peer.votedAt : -Infinity));
+    const latestFirst = Float64Array.of(Infinity, ...ofPeers)
+      .sort()
+      .reverse();
+    const half = latestFirst.length / 2;
+    return {
+      half: limit >= Reach.half ? latestFirst[Math.ceil(half) - 1]! : -Infinity,
+      majority: limit >= Reach.majority ? latestFirst[Math.floor(half)]! : -Infinity,
+    };
+  }
+}

@@ -1,0 +1,192 @@
+/** The option `majority` at an owner: calls the roll of the other owners, and refuses operations without their votes. All times are ms. */
+
+import type { HealthReason, Member } from "@hearsay/node/api/api";
+import { show } from "@hearsay/node/api/errors";
+import { MemberIndex } from "@hearsay/node/members/member-index";
+import { pause } from "@hearsay/node/time/pause";
+import type { TimeSource } from "@hearsay/node/time/scheduler";
+import { holdingTerm } from "../../ring/node/holders.ts";
+import type { RingHost } from "../../ring/node/node-ring.ts";
+import { Electorate, Reach } from "./electorate.ts";
+import { type Result, WRITE_MS } from "./messages.ts";
+import type { Owners } from "./owners.ts";
+
+/** Time between two roll calls of a cache in use. An idle cache calls the roll only after a change of its owners. */
+const RENEW_MS = 500;
+/** The same while operations wait for votes. */
+const RETRY_MS = 100;
+/** Most members that a health reason names. */
+const MAX_NAMED = 5;
+
+interface Listing {
+  readonly term: string;
+  readonly hasFailed: boolean;
+}
+
+/** Undefined: the member holds no keys, or has provably crashed. */
+function listingOf(member: Member, ring: string): Listing | undefined {
+  const term = holdingTerm(member, ring);
+  return term === undefined || member.cause ? undefined : { term, hasFailed: member.status === "failed" };
+}
+
+export class Majority {
+  readonly #host: RingHost;
+  readonly #time: TimeSource;
+  readonly #owners: Owners;
+  readonly #onOutdated: () => void;
+  readonly #listed: MemberIndex<Member, Listing>;
+  readonly #electorate: Electorate;
+  /** The owners with an open roll call. */
+  readonly #asked = new Set<string>();
+  readonly #withoutOption = new Set<string>();
+  #calledAt = Number.NEGATIVE_INFINITY;
+  #hasWarned = false;
+
+  /** @param onOutdated called if the other side may have confirmed writes that it will never report */
+  constructor(host: RingHost, owners: Owners, onOutdated: () => void) {
+    this.#host = host;
+    this.#time = host.node.scheduler.time;
+    this.#owners = owners;
+    this.#onOutdated = onOutdated;
+    this.#electorate = new Electorate(host.name);
+    const ofPeer = (member: Member) => (member.name === host.name ? undefined : listingOf(member, owners.ring.id));
+    this.#listed = new MemberIndex<Member, Listing>(host.node, ofPeer, ["alive", "leaving", "failed"]);
+    owners.ring.on("change", () => this.#follow());
+    void this.#watch();
+  }
+
+  /** Whether this node has evidence that it reaches no majority. */
+  get isLacking(): boolean {
+    this.#follow();
+    const electorate = this.#electorate;
+    return this.#lacksPool || electorate.limiter !== undefined || electorate.reach(this.#time.now()) < Reach.majority;
+  }
+
+  /** Whether failed owners may be confirming writes. Owners that are only silent may be busy. */
+  get mayBeStale(): boolean {
+    return this.isLacking && this.#electorate.hasFailedVoter;
+  }
+
+  /** Half of the votes suffice for a write, because the other half then serves no read. Without a key: for `clear`. */
+  permitsWrite(key: string | undefined, now: number): boolean {
+    return this.#permits("half", key, now);
+  }
+
+  /** Undefined: the read may run. */
+  refusalOfRead(key: string, now: number): Result | undefined {
+    if (this.#permits("majority", key, now)) return undefined;
+    return { outcome: this.isLacking || this.#electorate.isTakenOver(key) ? "silent" : "again" };
+  }
+
+  /** The answer to a peer's roll call: see `Message`. */
+  answer(from: string, failed: readonly string[]): Result {
+    this.#follow();
+    if (!this.#host.living.member(from)) return { outcome: "again" };
+    const { agrees, limit } = this.#electorate.vote(from, failed, this.#time.now());
+    return { outcome: agrees ? "granted" : "conflict", token: limit };
+  }
+
+  reasons(): HealthReason[] {
+    const reasons: HealthReason[] = [];
+    // The reason `joining` explains a missing pool.
+    if (this.isLacking && !this.#lacksPool)
+      reasons.push({ code: "cache-minority", severity: "warning", message: this.#describeLack() });
+    if (this.#withoutOption.size > 0)
+      reasons.push({ code: "cache-mixed", severity: "warning", message: this.#describeMix() });
+    return reasons;
+  }
+
+  /** A node whose seeds are silent is no first member. It may have restarted behind a partition. */
+  get #lacksPool(): boolean {
+    return this.#listed.values.size === 0 && this.#host.node.joinProblem !== undefined;
+  }
+
+  #permits(need: "half" | "majority", key: string | undefined, now: number): boolean {
+    this.#follow();
+    const isPermitted = !this.#lacksPool && this.#electorate.permits(need, key, now);
+    if (now >= this.#calledAt + (isPermitted ? RENEW_MS : RETRY_MS)) this.#callRoll();
+    return isPermitted;
+  }
+
+  #follow(): void {
+    if (this.#listed.isCurrent) return;
+    const now = this.#time.now();
+    const changes = this.#listed
+      .update()
+      .filter(({ before, after }) => before?.term !== after?.term || before?.hasFailed !== after?.hasFailed);
+    if (changes.length === 0) return;
+    const hasLostWitness = changes.some(({ before, after }) => before?.hasFailed && before.term !== after?.term);
+    if (hasLostWitness && this.#electorate.reach(now) < Reach.majority) this.#onOutdated();
+    for (const { name, after } of changes) {
+      this.#withoutOption.delete(name);
+      if (after) this.#electorate.list(name, after.hasFailed, now);
+      else this.#electorate.remove(name);
+    }
+    this.#electorate.review(now);
+    for (const { name } of changes) void this.#ask(name);
+    this.#calledAt = Number.NEGATIVE_INFINITY;
+  }
+
+  async #watch(): Promise<void> {
+    const { leaving } = this.#owners;
+    while (!leaving.aborted) {
+      this.#follow();
+      const now = this.#time.now();
+      this.#electorate.review(now);
+      if (!this.#electorate.isSettled && now >= this.#calledAt + RETRY_MS) this.#callRoll();
+      await pause(this.#time, RENEW_MS, leaving);
+    }
+  }
+
+  #callRoll(): void {
+    this.#calledAt = this.#time.now();
+    for (const name of this.#listed.values.keys()) void this.#ask(name);
+  }
+
+  async #ask(name: string): Promise<void> {
+    if (this.#listed.values.get(name)?.hasFailed !== false || this.#asked.has(name)) return;
+    const { send, leaving } = this.#owners;
+    const { failed, onVote } = this.#electorate.call(name, this.#time.now());
+    this.#asked.add(name);
+    const reply = await send(name, ["run", [], failed], WRITE_MS, leaving).catch(() => undefined);
+    this.#asked.delete(name);
+    if (!reply || !this.#listed.values.has(name)) return;
+    const [, [answer]] = reply;
+    if (!answer) {
+      // The owner is in reach, so the deploy that sets the option keeps its hits.
+      onVote({ agrees: true, limit: Reach.majority });
+      this.#noteMissingOption(name);
+    } else if (answer.outcome !== "again") onVote({ agrees: answer.outcome === "granted", limit: answer.token ?? 0 });
+  }
+
+  #noteMissingOption(name: string): void {
+    this.#withoutOption.add(name);
+    if (!this.#hasWarned) this.#host.warn("cache-mixed", "HEARSAY_CACHE_MIXED", this.#describeMix());
+    this.#hasWarned = true;
+  }
+
+  #describeMix(): string {
+    const [name] = this.#withoutOption;
+    return (
+      `member ${show(name)} owns keys of ${this.#owners.ring.label} without the option majority, ` +
+      "so a partition can undo a delete; set majority: true on every owner"
+    );
+  }
+
+  #describeLack(): string {
+    const { size, limiter } = this.#electorate;
+    const effect = `reads of ${this.#owners.ring.label} miss`;
+    if (limiter !== undefined)
+      return `${effect}, because member ${show(limiter)} reaches no majority of its owners; that member's health names the remedy`;
+    const missing = this.#electorate.missing(this.#time.now());
+    const names =
+      missing
+        .slice(0, MAX_NAMED)
+        .map((name) => show(name))
+        .join(", ") + (missing.length > MAX_NAMED ? ", …" : "");
+    return (
+      `${effect}, because this node cannot reach ${missing.length} of its ${size} owners (${names}); check the network, ` +
+      `or for each owner that has ended for good, run: hearsay shell -e 'node.forceLeave("NAME")'`
+    );
+  }
+}
