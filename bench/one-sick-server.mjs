@@ -3,7 +3,7 @@
  * What one sick server costs the users of three healthy ones. One web application runs with Hearsay and with Redis, side by side, and
  * goes through the faults of `one-sick-server/faults.mjs`. Needs Linux, root, `ip`, `nft`, `redis-server` and `npm run build`.
  *
- *   node bench/one-sick-server.mjs [--runs 3] [none stall freeze kill unplug replace redis]
+ *   node bench/one-sick-server.mjs [--runs 3] [none stall freeze relapse kill unplug cut replace redis]
  */
 import { parseArgs } from "node:util";
 import { run, runMain, SetupError } from "../scripts/bootstrap.mjs";
@@ -39,6 +39,7 @@ const tables = [
   {
     "Idle logins dropped, of 1,000": worst("lostEntries"),
     "Logouts undone": worst("logoutsUndone"),
+    "Logouts rejected": worst("logoutsRejected"),
     "Lost events": worst("lostEvents"),
     "Lost without a reconnection": worst("lostWhileConnected"),
     "Repeated events": worst("repeatedEvents"),

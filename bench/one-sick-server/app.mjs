@@ -59,8 +59,12 @@ app.post("/news/:id", ({ params }, response) => {
 });
 app.post("/logout", async (request, response) => {
   await callParent("deleteLogin", tokenOf(request));
-  await logins.delete(tokenOf(request));
-  response.sendStatus(200);
+  try {
+    await logins.delete(tokenOf(request));
+    response.sendStatus(200);
+  } catch {
+    response.sendStatus(503);
+  }
 });
 
 backend.schedule(1000, (tick) => callParent("runTick", tick));

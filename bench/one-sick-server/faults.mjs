@@ -13,7 +13,7 @@ const SHORT_MS = 2000;
 const LONG_MS = 15_000;
 
 /** The faults in which Hearsay may declare the sick server failed, and so lose its entries. */
-export const failures = ["freeze", "kill", "unplug"];
+export const failures = ["freeze", "relapse", "kill", "unplug", "cut"];
 
 /** @param {Server} server
  *  @param {number} ms */
@@ -29,6 +29,14 @@ export const faults = {
   none: { title: "None", run: async (_, sick) => sick },
   stall: { title: "Stalls, 2 s", run: (_, sick) => pause(sick, SHORT_MS) },
   freeze: { title: "Freezes, 15 s", run: (_, sick) => pause(sick, LONG_MS) },
+  relapse: {
+    title: "Stalls, 5 s, then freezes, 13 s",
+    async run(_, sick) {
+      await pause(sick, 5000);
+      await sleep(SHORT_MS);
+      return pause(sick, 13_000);
+    },
+  },
   kill: {
     title: "Killed",
     async run(site, { child, host }) {
@@ -43,6 +51,14 @@ export const faults = {
       await site.setCable(sick.host, "down");
       await sleep(LONG_MS);
       await site.setCable(sick.host, "up");
+      return sick;
+    },
+  },
+  cut: {
+    title: "Cut off with requests, 15 s",
+    async run(site, sick) {
+      site.servers.push(sick);
+      await site.cutOff(sick.host, LONG_MS);
       return sick;
     },
   },

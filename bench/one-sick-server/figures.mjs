@@ -48,6 +48,7 @@ export function figuresOf(history) {
     lostEntries: history.lostKeys.length,
     sickEntries: history.idleKeys.filter((key) => sickKeys.includes(key)).length,
     logoutsUndone: new Set(undone.map(({ token }) => token)).size,
+    logoutsRejected: requests.filter(({ kind, status }) => kind === "logout" && status === 503).length,
     lostEvents: lostEvents(history),
     lostWhileConnected: lostEvents({ ...history, sessions: sessions.filter(({ wasInterrupted }) => !wasInterrupted) }),
     repeatedEvents: sessions.reduce((sum, { heard }) => sum + heard.length - new Set(heard).size, 0),

@@ -99,7 +99,7 @@ export class Site {
   /** Gives a server requests once all servers share their state. @param {Server} server */
   async admit(server) {
     await this.#untilConnected([...this.servers, server]);
-    this.servers.push(server);
+    if (!this.servers.includes(server)) this.servers.push(server);
   }
 
   /** @param {Host} host
@@ -107,6 +107,20 @@ export class Site {
   async setCable({ address }, state) {
     const cable = `cable${address.split(".").at(-1)}`;
     await promisify(execFile)("ip", ["-n", this.#hub.namespace, "link", "set", cable, state]);
+  }
+
+  /** Cuts a host from the other servers and from Redis, but not from the users.
+   *  @param {Host} host
+   *  @param {number} ms */
+  async cutOff(host, ms) {
+    const nft = (/** @type {Host} */ { namespace }, /** @type {string} */ command) =>
+      promisify(execFile)("ip", ["netns", "exec", namespace, "nft", command]);
+    const drop = (/** @type {Host} */ from, /** @type {Host} */ to) =>
+      nft(to, `add rule inet cut input ip saddr ${from.address} drop`);
+    const hosts = this.#hosts.slice(0, HOSTS);
+    await Promise.all(hosts.flatMap((other) => (other === host ? [] : [drop(host, other), drop(other, host)])));
+    await sleep(ms);
+    await Promise.all(hosts.map((one) => nft(one, "flush chain inet cut input")));
   }
 
   /** @param {Child} child

@@ -1,5 +1,5 @@
 // @ts-check
-/** The application's shared parts with Hearsay: the first sample of each guide. */
+/** The application's shared parts with Hearsay: the first sample of each guide, and the cache's sample for logins. */
 import { createNode } from "hearsay";
 import { optionsFromEnv, run, schedule } from "hearsay/app";
 import { createCache } from "hearsay/cache";
@@ -12,7 +12,7 @@ const node = await createNode(optionsFromEnv());
 export const backend = {
   store: expressStore(node),
   adapter: createAdapter(node, { routing: "rooms" }),
-  logins: createCache(node, { name: "logins", maxBytes: 64 * 1024 * 1024 }),
+  logins: createCache(node, { name: "logins", maxBytes: 64 * 1024 * 1024, majority: true }),
   schedule: (everyMs, job) => schedule(node, "clean-up", { everyMs }, ({ time }) => job(time.getTime())),
   run: (io) => run(node, { servers: [io] }),
   isConnected: (servers) =>

@@ -1,4 +1,4 @@
-/** The short form of `bench/one-sick-server.mjs`: each fault once, with little traffic and without Redis. It asserts counts, not times. */
+/** The short form of `bench/one-sick-server.mjs`: each single fault once, with little traffic and without Redis. It asserts counts, not times. */
 import { describe, expect, test } from "vitest";
 import { failures } from "../../bench/one-sick-server/faults.mjs";
 import { figuresOf } from "../../bench/one-sick-server/figures.mjs";
@@ -12,7 +12,7 @@ async function measure(backend: string, plan: Pick<Plan, "fault" | "seconds" | "
   await using network = new Network(HOSTS);
   const { histories, log } = await runTrial(network, { ...plan, backends: [backend], perSecond: 40, warmUpMs: 2000 });
   const figures = figuresOf(histories[0]!);
-  return { figures, report: `${JSON.stringify(figures)}\n${log}` };
+  return { history: histories[0]!, figures, report: `${JSON.stringify(figures)}\n${log}` };
 }
 
 describe.skipIf(!canNetns)("one sick server of four", () => {
@@ -23,6 +23,14 @@ describe.skipIf(!canNetns)("one sick server of four", () => {
     if (failures.includes(fault)) expect(figures.lostEntries, report).toBeLessThanOrEqual(1.2 * figures.sickEntries);
     else expect(figures, report).toMatchObject({ lostEntries: 0, failedSickWrites: 0 });
     expect(fault === "kill" ? figures.unrecoveredOutsideFault : figures.unrecovered, report).toBe(0);
+  });
+
+  test("a server that is cut off, and still gets requests, accepts no ended login", async () => {
+    const { history, figures, report } = await measure(withHearsay, { fault: "cut", seconds: 0, graceMs: 0 });
+    const { requests, healthy, faultAt, backAt } = history;
+    const meanwhile = requests.filter(({ server, at }) => !healthy.includes(server) && at > faultAt && at < backAt);
+    expect(meanwhile.length, report).toBeGreaterThan(0);
+    expect(figures.logoutsUndone, report).toBe(0);
   });
 
   test("each figure shows a planted fault", async () => {
