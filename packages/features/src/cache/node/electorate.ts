@@ -9,7 +9,7 @@ import { Candidates } from "@hearsay/node/rendezvous";
  * The lifetime of a vote, from the start of its roll call. Higher values bridge longer stalls of the voters, at the cost of a later
  * take-over after a fast verdict. All versions must agree on it.
  */
-const VOTE_MS = 2000;
+export const VOTE_MS = 2000;
 /** A voter that owes its vote for this time is out of reach, and reads no longer wait for it. */
 const SILENT_MS = 1000;
 
@@ -36,6 +36,8 @@ interface Peer {
   votedAt: number;
   /** The list of failed owners that the peer's latest vote agrees with. */
   agreesWith?: readonly string[] | undefined;
+  /** Whether this node has voted for the peer since its join or return. */
+  wasGranted?: boolean;
   owesSince?: number | undefined;
   limit: number;
 }
@@ -133,12 +135,16 @@ export class Electorate {
     return { failed, onVote };
   }
 
-  /** Votes for a member that this node lists as living. */
-  vote(caller: string, failed: readonly string[], now: number): Vote {
+  /** Votes for a member that this node lists as living. Undefined: the vote is refused. */
+  vote(caller: string, failed: readonly string[], now: number): Vote | undefined {
     const peer = this.#peers.get(caller);
-    const isVoter = peer !== undefined && peer.newSince === undefined;
+    const agrees = this.#agrees(failed, now);
+    // The owners that a returning caller has not met again may still serve the caller's own keys.
+    if (!agrees && !peer?.wasGranted) return undefined;
+    if (peer) peer.wasGranted = true;
     this.#granted.set(caller, now);
-    return { agrees: this.#agrees(failed, now), limit: isVoter ? Reach.majority : this.reach(now) };
+    const isVoter = peer !== undefined && peer.newSince === undefined;
+    return { agrees, limit: isVoter ? Reach.majority : this.reach(now) };
   }
 
   /** Whether enough valid votes let this node serve a key, or without a key its whole share. */

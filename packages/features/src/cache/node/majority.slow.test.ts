@@ -81,6 +81,18 @@ test.each(["3s", "30s"])("a delete that was rejected %s into a cut removes its k
   expect([await read(0, ended), await read(2, kept)]).toEqual([[undefined], ["old"]]);
 });
 
+test("a returning owner confirms no delete while its substitute, now cut off, still reads", async () => {
+  const { pool, caches, all } = await logins(3);
+  pool.partition([0]);
+  await pool.advance("30s");
+  await all(keys.map((key) => caches[1].fetch(key, () => "old")));
+  pool.heal();
+  pool.partition([1]);
+  await pool.until(pool.nodes[0]!.join([`${pool.nodes[2]!.address}:${pool.nodes[2]!.port}`]));
+  const reads = keys.map((key) => codeOf(caches[0].delete(key).then(() => caches[1].get(key))));
+  expect(await all(reads)).not.toContain("old");
+});
+
 test.each(["leave", "crash"])("the last owner serves after the others %s", async (fate) => {
   const { pool, all, read, write, keyAt } = await logins(3);
   const key = keyAt(0);

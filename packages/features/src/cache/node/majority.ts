@@ -7,7 +7,7 @@ import { pause } from "@hearsay/node/time/pause";
 import type { TimeSource } from "@hearsay/node/time/scheduler";
 import { holdingTerm } from "../../ring/node/holders.ts";
 import type { RingHost } from "../../ring/node/node-ring.ts";
-import { Electorate, Reach } from "./electorate.ts";
+import { Electorate, Reach, VOTE_MS } from "./electorate.ts";
 import { type Result, WRITE_MS } from "./messages.ts";
 import type { Owners } from "./owners.ts";
 
@@ -67,9 +67,13 @@ export class Majority {
     return this.isLacking && this.#electorate.hasFailedVoter;
   }
 
-  /** Half of the votes suffice for a write, because the other half then serves no read. Without a key: for `clear`. */
-  permitsWrite(key: string | undefined, now: number): boolean {
-    return this.#permits("half", key, now);
+  /**
+   * Half of the votes suffice for a write, because the other half then serves no read.
+   * @param key undefined for `clear`
+   * @param unconfirmedMs see `KeyHandOver`. A silent peer that has missed this node's return reads its keys until the peer's votes expire
+   */
+  permitsWrite(key: string | undefined, unconfirmedMs: number, now: number): boolean {
+    return this.#permits("half", key, now) && (unconfirmedMs < 0 || unconfirmedMs >= VOTE_MS);
   }
 
   /** Undefined: the read may run. */
@@ -81,9 +85,8 @@ export class Majority {
   /** The answer to a peer's roll call: see `Message`. */
   answer(from: string, failed: readonly string[]): Result {
     this.#follow();
-    if (!this.#host.living.member(from)) return { outcome: "again" };
-    const { agrees, limit } = this.#electorate.vote(from, failed, this.#time.now());
-    return { outcome: agrees ? "granted" : "conflict", token: limit };
+    const vote = this.#host.living.member(from) && this.#electorate.vote(from, failed, this.#time.now());
+    return vote ? { outcome: vote.agrees ? "granted" : "conflict", token: vote.limit } : { outcome: "again" };
   }
 
   reasons(): HealthReason[] {
