@@ -7,7 +7,7 @@ import { turns } from "../../../../node/src/testing/fake-machine.ts";
 import { recordingLogger } from "../../../../node/src/testing/recording-logger.ts";
 import type { GatewayCount } from "../protocol/device-count.ts";
 import { decodeDeviceOrder, encodeDeviceReport } from "../protocol/device-messages.ts";
-import { compacted, deviceOf } from "../protocol/installations.ts";
+import { compacted } from "../protocol/installations.ts";
 import type { Report } from "../protocol/member.ts";
 import { GatewayRollouts } from "./gateway-rollouts.ts";
 import { changeRollout, startRollout } from "./operator.ts";
@@ -263,17 +263,18 @@ test("installations that may have succeeded at an older gateway do not count aft
 });
 
 test.each(["1", "2"])(
-  "a device that moves while it has version %s, and succeeds elsewhere, is not lost",
+  "a device that has reported version %s here and succeeds elsewhere is not lost",
   async (version) => {
     const { announce, counts, openLater, own, plan, report, time } = await inFirstStage();
     await announce("d1");
-    await announce("d2");
-    const [id] = own.installations("app", plan)[0]!.open;
     void report("d1", { version, target: "2", health: "applying", rollout: plan.id });
-    await openLater();
-    const closed = own.installations("app", plan)[0]!.open.filter((one) => deviceOf(one) === deviceOf(id!));
+    expect(await openLater()).toBe(1);
+    const closed = own.installations("app", plan)[0]!.open;
     await own.writeInstallations("app", plan, { gateway: "other", open: [], closed, periodMs: 0, successes: 1 });
-    time.advance(5000);
+    for (let wakeUps = 0; wakeUps < 5; wakeUps++) {
+      void report("d2", { version: "1", health: "healthy" });
+      time.advance(60_000);
+    }
     expect(counts.at(-1)!.count!.rollouts.app!.rollout!.stage).toMatchObject({ pending: 1, lost: 0 });
   },
 );
