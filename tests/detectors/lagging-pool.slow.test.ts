@@ -163,13 +163,28 @@ test.each([
   },
 );
 
-test("joiners do not know the pool's lag, and leave the verdict on a late member to older members", async () => {
-  const { pool, failed } = await start(20, 1);
-  await pool.advance("30s");
-  for (const index of pool.nodes.keys()) pool.pause(index, "12s");
-  await pool.advance("13s");
-  for (let count = 0; count < 5; count++) (await pool.add()).on("member-failed", ({ name }) => failed.add(name));
-  pool.pause(1, "17s");
-  await pool.advance("25s");
-  expect([...failed]).toEqual([]);
+test.each(["new", "restarted"])(
+  "%s members, which do not know the lag, fail no member of a late quarter",
+  async (kind) => {
+    const { pool, failed } = await start(20, 1);
+    await pool.advance("30s");
+    for (const index of pool.nodes.keys()) pool.pause(index, "12s");
+    await pool.advance("13s");
+    for (let index = 10; index < 15; index++) {
+      const joiner = await (kind === "new" ? pool.add() : pool.restart(index));
+      joiner.on("member-failed", ({ name }) => failed.add(name));
+    }
+    for (const index of [1, 2, 3, 4, 5]) pool.pause(index, "17s");
+    await pool.advance("25s");
+    expect([...failed]).toEqual([]);
+  },
+);
+
+test("after a deploy has replaced all members, one frozen member is failed within 15 s", async () => {
+  const { pool } = await start(2, 1);
+  for (let count = 0; count < 24; count++) await pool.add();
+  await pool.until(Promise.all(pool.nodes.slice(0, 2).map((node) => node.leave())));
+  pool.pause(2, "1m");
+  await pool.advance("15s");
+  expect(new Set(pool.nodes.slice(3).map((node) => node.member("node-2")!.status))).toEqual(new Set(["failed"]));
 });

@@ -53,6 +53,7 @@ export class Suspicions {
     if (s.options.hasLossyLinks || s.isProtected(claim.node)) suspicion.checksLeft += checksBeforeDeath;
     if (origin.kind === "local") this.#witness(suspicion, origin.hostAccepts);
     s.counters.suspicions++;
+    this.#patience.noteSuspect(claim.node);
     this.#running.set(claim.node, suspicion);
     this.#setTimer(claim.node, suspicion);
     this.#announce("suspected", claim, suspicion);
