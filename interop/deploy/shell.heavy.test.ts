@@ -74,9 +74,8 @@ describe("beside the application", needs("Linux", process.platform === "linux"),
     killed.child.kill("SIGKILL");
     interrupted.child.kill("SIGINT");
     for (let id = 0; id < ROUNDS; id++) {
-      const members = 'node.alive().filter(({ name }) => !name.startsWith("shell-")).length';
       const shell = evaluate(
-        `[${members}, await cache("reports").get("${id}"), await cache("reports").delete("${id}")]`,
+        `[node.alive().length, await cache("reports").get("${id}"), await cache("reports").delete("${id}")]`,
       );
       expect(await shell.ended).toEqual({ code: 0, out: `${JSON.stringify([3, reports[id], true])}\n`, err: "" });
       await expectReloaded(id);
@@ -107,12 +106,24 @@ describe("beside the application", needs("Linux", process.platform === "linux"),
     const { start, serve, evaluate } = await openSite(pool, false);
     const server = await serve(8081);
     const piped = start(SHELL);
-    piped.child.stdin.end('await node.counter("n").add(\n7)\nsetInterval(() => {}, 100)\n');
-    expect((await piped.ended).code).toBe(0);
-    for (const input of ['await Promise.reject(1)\nawait node.counter("n").add(1)', "node.members(", 'cache("typo")']) {
+    piped.child.stdin.write(`const amounts = [7, 100]
+      .filter((amount) => amount < 10)
+      for (const amount of amounts) await node.counter("n").add(amount)
+      setInterval(() => {}, 100);
+      [amounts, (await import("node:path")).sep, require("node:path").sep]
+      .exit
+      await node.counter("n").add(1)\n`);
+    expect(await piped.ended).toMatchObject({ code: 0, out: "[ [ 7 ], '/', '/' ]\n" });
+    const add = 'await node.counter("n").add(1)';
+    for (const [input, message] of [
+      [`await Promise.reject(new Error("rejected"))\n${add}`, "rejected"],
+      [`${add}\nnode.members(`, "The input ends within a statement"],
+      [`${add}\nconst = 1\n`, "Line 2: SyntaxError"],
+      ['cache("typo")', "No member has the cache"],
+    ] as const) {
       const failing = start(SHELL);
       failing.child.stdin.end(input);
-      expect((await failing.ended).code, input).toBe(1);
+      expect(await failing.ended).toEqual({ code: 1, out: "", err: expect.stringContaining(message) });
     }
     const values = await evaluate('[node.counter("n").value(), new Set([1]), await cache("reports").get("1")];').ended;
     // A test that runs in a container gets the warning of missing seeds.
@@ -123,7 +134,7 @@ describe("beside the application", needs("Linux", process.platform === "linux"),
     });
     const thrown = await evaluate("new Promise(() => setTimeout(() => missing))").ended;
     expect(thrown).toEqual({ code: 1, out: "", err: expect.stringMatching(/missing is not defined\n$/) });
-    await waitFor(() => server.output.out.match(/member-leave shell-/g)?.length === 6);
+    await waitFor(() => server.output.out.match(/member-leave shell-/g)?.length === 7);
   });
 
   test("in a terminal, Ctrl-C ends a loop, and Ctrl-D leaves", async () => {

@@ -1,4 +1,4 @@
-/** The node of `hearsay shell` takes no keys when it joins, and no data when a member leaves. */
+/** The node of `hearsay shell` takes no work and no keys when it joins, and no data when a member leaves. It is forgotten after its own leave. */
 import { shellKey } from "@hearsay/node/options/options";
 import { createTestPool } from "hearsay/testing";
 import { expect, test, vi } from "vitest";
@@ -47,4 +47,48 @@ test.each(["running", "killed"])("beside a %s shell, a member leaves as the last
   warn.mockClear();
   await pool.until(last.leave());
   expect(warn.mock.calls.map(([, text]) => text)).toEqual([expect.stringContaining("no other member that replicates")]);
+});
+
+test("alive() and the owners of keys omit a shell, on the members and in the shell", async () => {
+  await using pool = await createTestPool(2);
+  await pool.add(asShell);
+  await pool.advance("2s");
+  for (const node of pool.nodes) {
+    expect(node.member(asShell.name)?.status).toBe("alive");
+    for (const selected of [node.alive({}, { self: true }), node.owners("key", 3)])
+      expect(selected.map(({ name }) => name).sort()).toEqual(["node-0", "node-1"]);
+  }
+});
+
+test.each(["leave", "forced leave"])("after a %s, members forget a shell, and keep its writes", async (end) => {
+  await using pool = await createTestPool(3);
+  const shell = await pool.add(asShell);
+  await pool.until(Promise.all([shell.shared.set("key", 1), shell.counter("n").add(7)]));
+  await pool.advance("2s");
+  await pool.until(pool.nodes[2]!.leave());
+  if (end === "leave") await pool.until(shell.leave());
+  else {
+    pool.crash(3);
+    await pool.advance("30s");
+    await pool.until(pool.nodes[0]!.forceLeave(shell.name));
+  }
+  const staying = pool.nodes.slice(0, 2);
+  for (const time of ["15s", "3m"] as const) {
+    await pool.advance(time);
+    for (const node of staying) expect(node.members().map(({ name }) => name)).toEqual(["node-0", "node-1", "node-2"]);
+  }
+  const newcomer = await pool.add();
+  await pool.until(newcomer.ready());
+  for (const node of [...staying, newcomer])
+    expect([node.shared.get("key"), node.counter("n").value()]).toEqual([1, 7n]);
+});
+
+test("a member that has missed the leave of a shell does not bring the shell back", async () => {
+  await using pool = await createTestPool(3);
+  const shell = await pool.add(asShell);
+  await pool.advance("2s");
+  pool.pause(2, "40s");
+  await pool.until(shell.leave());
+  await pool.advance("3m");
+  expect(pool.nodes.slice(0, 3).map((node) => node.member(shell.name)?.status)).toEqual([]);
 });

@@ -30,6 +30,7 @@ import {
 } from "@hearsay/core";
 import {
   type CrossingEvent,
+  decodeTags,
   type EventOrigin,
   type JoinOptions,
   type KeyOperation,
@@ -88,6 +89,7 @@ export class ExtendedSerf<E = ExtensionEvent> implements Machine<MeshEvent | E> 
       ...options,
       ...hooks,
       referral: () => referrals?.next() ?? null,
+      isTransient: ({ meta }) => isShell(decodeTags(meta)),
       zone: scope.zone,
       lateness: scope.lateness,
       tags: all,

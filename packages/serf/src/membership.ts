@@ -27,8 +27,11 @@
 import type { MemberView, NameTable } from "@hearsay/core";
 import type { SerfConfig } from "./config.ts";
 import { LamportClock } from "./lamport.ts";
-import { SerfMembers, Status } from "./members.ts";
+import { type Gone, SerfMembers, Status } from "./members.ts";
 import { type IntentKind, RecentIntents } from "./recent-intents.ts";
+
+/** How long a transient member stays listed after its leave: ms. Meanwhile the leave spreads, and event handlers see it. */
+const transientTombstoneMs = 10_000;
 
 /** Effects of the rules outside this class; the Serf machine implements them. */
 interface MembershipListener {
@@ -49,6 +52,8 @@ interface MembershipListener {
   isProtected?(name: string): boolean;
   /** See `SerfOptions.leavesQuickly`. */
   readonly leavesQuickly?: ((member: MemberView) => boolean) | undefined;
+  /** See `SerfOptions.isTransient`. */
+  readonly isTransient?: ((member: MemberView) => boolean) | undefined;
 }
 
 export class Membership {
@@ -131,9 +136,7 @@ export class Membership {
     const needsNoIntent =
       view.state === "left" && (this.#isProtected(view.name) || this.#listener.leavesQuickly?.(view));
     if (status === Status.leaving || needsNoIntent) {
-      members.setGone(id, Status.left, { at: now, last: view }, now);
-      if (this.#prunes.get(id) === Number.POSITIVE_INFINITY) this.#prunes.set(id, now);
-      this.#listener.onUnwanted(view.name);
+      this.#setLeft(id, { at: now, last: view }, now);
       this.#listener.onMember("member-leave", id, view);
     } else if (status === Status.alive) {
       members.setGone(id, Status.failed, { at: now, last: view }, now);
@@ -247,6 +250,13 @@ export class Membership {
     }
   }
 
+  #setLeft(id: number, gone: Gone, now: number): void {
+    this.members.setGone(id, Status.left, gone, now);
+    if (this.#prunes.get(id) === Number.POSITIVE_INFINITY) this.#prunes.set(id, now);
+    else if (this.#listener.isTransient?.(gone.last)) this.#prunes.set(id, now + transientTombstoneMs);
+    this.#listener.onUnwanted(gone.last.name);
+  }
+
   #prune(id: number, now: number): void {
     if (this.members.status(id) !== Status.leaving) this.#erase(id);
     else if (!this.#prunes.has(id)) {
@@ -300,8 +310,7 @@ export class Membership {
     if (members.status(id) === Status.alive) {
       members.setPresent(id, Status.leaving, now);
     } else if (members.status(id) === Status.failed && gone) {
-      members.setGone(id, Status.left, gone, now);
-      this.#listener.onUnwanted(name);
+      this.#setLeft(id, gone, now);
       this.#listener.onMember("member-leave", id, undefined);
     }
     if (prune && name !== this.#self) this.#prune(id, now);

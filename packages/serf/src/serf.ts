@@ -123,6 +123,7 @@ export class Serf implements Machine<SerfEvent> {
       extensions = false,
       broadcast,
       leavesQuickly,
+      isTransient,
       names = new NameTable(),
       ...swimOptions
     } = options;
@@ -167,6 +168,7 @@ export class Serf implements Machine<SerfEvent> {
       },
       onAccused: () => this.#intents.broadcastJoin(this.#now),
       leavesQuickly,
+      isTransient,
       onUnwanted: (name) => this.swim.forget(name),
       ...(guard ? { isProtected: (name) => guard.isProtected(name) } : {}),
     });

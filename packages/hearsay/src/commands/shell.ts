@@ -10,7 +10,7 @@ import { Owners } from "@hearsay/features/cache/node/owners";
 import { NodeRing } from "@hearsay/features/ring/node/node-ring";
 import { checkSeeds } from "@hearsay/node/options/address-options";
 import { type EnvOptions, optionsFromEnv } from "../app/options-from-env.ts";
-import { printExpression, runRepl } from "./shell/evaluate.ts";
+import { printExpression, runPipedProgram, runRepl } from "./shell/evaluate.ts";
 import { JOIN_MS, type ShellNode, startBeside, untilJoined } from "./shell/join.ts";
 
 export async function run(call: Call, program: Program): Promise<number> {
@@ -65,8 +65,8 @@ function runCode(node: ShellNode, { flags, io }: Call): Promise<unknown> {
     const uncaught = new Promise((_, reject) => process.on("uncaughtException", reject));
     return Promise.race([printExpression(expression, io), uncaught]);
   }
-  if (process.stdin.isTTY)
-    io.out(`Joined as ${node.name}.\nTry node.members(), or await cache("NAME").get("KEY"). Ctrl-D leaves.\n`);
+  if (!process.stdin.isTTY) return runPipedProgram(io);
+  io.out(`Joined as ${node.name}.\nTry node.members(), or await cache("NAME").get("KEY"). Ctrl-D leaves.\n`);
   return runRepl();
 }
 

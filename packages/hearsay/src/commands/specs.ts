@@ -31,7 +31,8 @@ the project's folder, or with the application's HEARSAY_ variables. The code can
 
   hearsay shell -e 'node.members()'
   hearsay shell -e 'cache("users").delete("42")'
-  hearsay shell -e 'node.channel("news")'          prints each message, until Ctrl-C`,
+  hearsay shell -e 'node.channel("news")'          prints each message, until Ctrl-C
+  hearsay shell < cleanup.js                       runs the file as one program`,
   flags: [
     { name: "e", value: "EXPRESSION", help: "Print the awaited value of this expression as JSON, and end." },
     { name: "seeds", value: "LIST", repeatable: true, help: "Addresses of members. Default: HEARSAY_SEEDS." },

@@ -306,7 +306,7 @@ export interface BaseNode<Events extends Record<keyof Events, unknown[]> = BaseE
   /** The member of this name; undefined if it is unknown. */
   member(name: string): Member | undefined;
   /**
-   * Members that are alive and have all of these tags, in name order. Suspects and leaving members are left out, damped members
+   * Members that are alive and have all of these tags, in name order. Suspects, leaving members and shells are left out, damped members
    * unless all are damped, and this node unless `self` is true. The members have no `phi`. Fast enough to be called for every
    * request.
    * @example
@@ -315,7 +315,7 @@ export interface BaseNode<Events extends Record<keyof Events, unknown[]> = BaseE
   alive(tags?: Readonly<Record<string, string>>, options?: SelectOptions): Member[];
   /**
    * The member that owns `key` among those with all of these tags, by rendezvous hashing. Nodes that see the same members find
-   * the same owner. Suspects and this node are candidates. When a member joins or leaves, only its own keys move.
+   * the same owner. Suspects and this node are candidates, but shells are not. When a member joins or leaves, only its own keys move.
    * Undefined if no member has these tags.
    * @example
    * console.log(`${node.owner("user:42", { role: "web" })?.name} owns user:42`);

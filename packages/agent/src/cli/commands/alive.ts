@@ -18,6 +18,7 @@ export async function run(call: Call): Promise<number> {
       state: member.isSuspect ? "suspect" : "alive",
       stopping: member.isStopping,
       damped: member.isDamped,
+      reservedTags: member.tags,
     }));
     return serving(members, tags, self);
   });

@@ -1,4 +1,5 @@
 /** `hearsay owner KEY`: prints the member that owns a key, computed as in `node.owner`. */
+import { isShell } from "@hearsay/mesh/capabilities";
 import { rendezvous } from "@hearsay/node/rendezvous";
 import { hasTags } from "../client/member-choice.ts";
 import { withAgent } from "../client/rpc-connection.ts";
@@ -24,7 +25,7 @@ export async function run(call: Call): Promise<number> {
   const members = await withAgent(call, "Error retrieving members", (client) => client.members());
   const candidates = new Map(
     members
-      .filter((member) => PRESENT.includes(member.status) && hasTags(member, tags))
+      .filter((member) => PRESENT.includes(member.status) && !isShell(member.tags) && hasTags(member, tags))
       .map((member) => [member.name, member]),
   );
   if (candidates.size === 0) {

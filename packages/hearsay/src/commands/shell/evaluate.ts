@@ -1,9 +1,10 @@
-/** The two ways in which `hearsay shell` runs code: one expression with JSON output, and the REPL of Node.js. */
+/** The three ways in which `hearsay shell` runs code: one expression with JSON output, the REPL of Node.js, and a piped program. */
 
 import { once } from "node:events";
 import { createInterface } from "node:readline";
 import { PassThrough } from "node:stream";
 import { inspect } from "node:util";
+import { Script } from "node:vm";
 import type { Io } from "@hearsay/agent/cli/spec";
 
 /** Prints one line, or one for each item of an asynchronous iterable. */
@@ -22,32 +23,50 @@ function asJson(_key: string, value: unknown): unknown {
   return isIterable ? Array.from(value as Iterable<unknown>) : value;
 }
 
-/** Resolves at `.exit`, or at the end of the input. Piped input rejects at its first error. */
+/** Resolves at `.exit`, or at Ctrl-D. */
 export async function runRepl(): Promise<unknown> {
   const { start } = await import("node:repl");
-  if (process.stdin.isTTY) {
-    // With a listener, Ctrl-C in an endless loop would end the process instead of the loop.
-    process.removeAllListeners("SIGINT");
-    return once(start({ prompt: "hearsay> ", useGlobal: true, breakEvalOnSigint: true }), "exit");
+  // With a listener, Ctrl-C in an endless loop would end the process instead of the loop.
+  process.removeAllListeners("SIGINT");
+  return once(start({ prompt: "hearsay> ", useGlobal: true, breakEvalOnSigint: true }), "exit");
+}
+
+/** Runs the standard input, up to a line `.exit`, as one program. Prints the awaited value of its last expression. */
+export async function runPipedProgram(io: Io): Promise<void> {
+  let program = "";
+  for await (const line of createInterface({ input: process.stdin, crlfDelay: Number.POSITIVE_INFINITY })) {
+    if (/^\s*\.exit(;|\s|$)/.test(line)) break;
+    program += `${line}\n`;
   }
-  // The REPL would run piped lines concurrently, and exit during an `await`. Each line therefore waits for its prompt.
-  const input = new PassThrough();
-  let isUnfinished = false;
-  const writer = (result: unknown) => {
-    isUnfinished = false;
-    return inspect(result);
-  };
-  const server = start({ prompt: "", useGlobal: true, input, output: process.stdout, terminal: false, writer });
-  const feed = async () => {
-    for await (const line of createInterface({ input: process.stdin })) {
-      isUnfinished ||= line.trim() !== "";
-      await new Promise((prompted) => {
-        server.displayPrompt = prompted;
-        input.write(`${line}\n`);
-      });
-      if (server.lastError !== undefined) throw server.lastError;
-    }
-    if (isUnfinished) throw new Error("The input ends within a statement, which has not run");
-  };
-  return Promise.race([feed(), once(server, "exit")]);
+  program = program.replace(/^#!.*/, "");
+  checkSyntax(program);
+  io.out(`${inspect(await evaluateInRepl(program))}\n`);
+}
+
+/** Compiles the program without running it, because the syntax errors of the REPL have no line number. */
+function checkSyntax(program: string): void {
+  try {
+    new Script(`(async () => {${program}})`, { filename: "stdin" });
+  } catch (error) {
+    const line = Number(/^stdin:(\d+)/.exec((error as Error).stack ?? "")?.[1]);
+    const isAtEnd = line === program.split("\n").length;
+    const problem = isAtEnd ? "The input ends within a statement" : `Line ${line}: ${error}`;
+    throw new Error(`${problem}; no statement has run`);
+  }
+}
+
+/** The REPL's evaluator supplies top-level `await`, the last expression's value, `require` and the built-in modules. */
+async function evaluateInRepl(program: string): Promise<unknown> {
+  const { start } = await import("node:repl");
+  return new Promise((resolve, reject) => {
+    // The REPL passes an exception to its writer instead of the callback.
+    const writer = (exception: unknown) => {
+      reject(exception);
+      return "";
+    };
+    const server = start({ useGlobal: true, input: new PassThrough(), output: new PassThrough(), writer });
+    server.eval(program, server.context, "stdin", (error, value) =>
+      error === null ? Promise.resolve(value).then(resolve, reject) : reject(error),
+    );
+  });
 }

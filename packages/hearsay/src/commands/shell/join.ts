@@ -6,7 +6,6 @@ import { setTimeout as sleep } from "node:timers/promises";
 import type { Program } from "@hearsay/agent/agent/feature";
 import { formatEndpoint } from "@hearsay/core";
 import type { RingApi } from "@hearsay/features/ring/node/ring-api";
-import { isShell } from "@hearsay/mesh/capabilities";
 import type { BaseNode } from "@hearsay/node/api/api";
 import type { NodeError } from "@hearsay/node/api/errors";
 import { isLoopback } from "@hearsay/node/network/advertise";
@@ -51,7 +50,7 @@ export async function startBeside(application: EnvOptions, program: Program): Pr
 /** Resolves when the node has the data of a pool that consists of more than shells. */
 export async function untilJoined(node: ShellNode, seeds: readonly string[], timeout: AbortSignal): Promise<void> {
   for (;;) {
-    const hasMet = node.alive().some(({ reservedTags }) => !isShell(reservedTags));
+    const hasMet = node.alive().length > 0;
     const obstacle = node
       .health()
       .reasons.find(({ severity, code }) => severity !== "warning" || code === "not-synced");
