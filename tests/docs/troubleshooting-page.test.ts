@@ -11,7 +11,7 @@ const source = ["core", "mesh", "node", "agent", "features", "fleet"]
 const [, joinErrors, logLines] = page.split(/^## (?:Join errors|By log line)$/m).map(rowsOf);
 
 test("conditions", () => {
-  const inCode = [...source.matchAll(/[.#](?:warn|error)\(\s*(?:\{ condition: )?"([a-z-]+)",/g)].map(
+  const inCode = [...source.matchAll(/[.#](?:warn|error)\(\s*(?:\{ condition: )?"([a-z-]+)"(?:,| \})/g)].map(
     ([, condition]) => condition!,
   );
   expect(inCode.length).toBeGreaterThan(20);

@@ -1,7 +1,7 @@
 /** The result of an operation on the encryption keys, in the form that the API, the bridges and the RPC client share. */
 
 /**
- * Result of a key operation in the whole pool. The operation also resolves if members failed or did not answer: check `ok`
+ * Result of a key operation in the whole pool. The operation also resolves if members report an error or do not answer: check `ok`
  * before the next step.
  */
 export interface KeyResult {
@@ -19,6 +19,8 @@ export interface KeyResult {
   readonly messages: Readonly<Record<string, string>>;
   /** Members that were alive and have not answered, in name order. */
   readonly silent: readonly string[];
+  /** Members that had the status `failed` at the start, and so have missed the operation, in name order. They do not affect `ok`. Absent if there are none. */
+  readonly failed?: readonly string[];
   /** `list` only: number of members that have each key, by the key in base64. */
   readonly keys: Readonly<Record<string, number>>;
   /** `list` only: number of members that encrypt with each key, by the key in base64. */

@@ -3,6 +3,7 @@
  * to the protocol machine, and the machine's events to the callers that wait for them.
  */
 
+import { isShell } from "@hearsay/mesh/capabilities";
 import type { WideScope } from "@hearsay/mesh/scope-names";
 import type { MeshEvent } from "@hearsay/mesh/types";
 import {
@@ -216,6 +217,8 @@ export class SerfCalls {
   async #askForKeys(operation: KeyOperation, key: Uint8Array | undefined): Promise<KeyResult> {
     // The node may have closed while this operation waited for earlier ones.
     this.#commands.requireOpen();
+    // A killed shell never returns, so it needs no key.
+    const failed = this.#serf.serf.members(["failed"]).flatMap(({ name, tags }) => (isShell(tags) ? [] : name));
     const result = await new Promise<KeyOperationResult>((resolve, reject) => {
       withNodeErrors(() =>
         this.#commands.run((now) => {
@@ -226,7 +229,7 @@ export class SerfCalls {
     });
     const isCounted = operation === "list" || operation === "remove";
     const devices = isCounted ? countDevices(result, this.#serf.serf.members()) : undefined;
-    return { ...keyResult(result), ...(devices && { devices }) };
+    return { ...keyResult(result), ...(failed.length > 0 && { failed: failed.sort() }), ...(devices && { devices }) };
   }
 }
 

@@ -116,11 +116,13 @@ function missingIn(zones: readonly KeyResultOfZone[], key: string): string[] {
   return some.length === 0 ? [] : [some.map((of) => `${of.zone} ${of.keys[key] ?? 0}/${of.nodes}`).join(", ")];
 }
 
-/** Prints the messages of members, which are errors or remarks, then the members that have not answered. */
-function printMessages(io: Io, { messages, errors, silent }: KeyResult): void {
+/** Prints the messages of members, which are errors or remarks, then the members that have not answered, then the failed members. */
+function printMessages(io: Io, { messages, errors, silent, failed = [] }: KeyResult): void {
   const word = errors > 0 ? "failed:" : "note:";
   const said = Object.entries(sorted(messages)).map(([name, message]) => [word, name, message]);
-  io.err(table([...said, ...silent.map((name) => ["silent:", name, "no answer"])]));
+  const unanswered = silent.map((name) => ["silent:", name, "no answer"]);
+  const missed = failed.map((name) => ["missed:", name, "has failed; give it the pool's keys before it returns"]);
+  io.err(table([...said, ...unanswered, ...missed]));
 }
 
 function problem({ error, errors, nodes, responses, silent }: KeyResult): string {
@@ -148,6 +150,7 @@ function jsonResult(answer: Omit<KeyResult, "zones">): object {
     failures: answer.errors,
     messages: sorted(answer.messages),
     silent: answer.silent,
+    ...(answer.failed && { failed: answer.failed }),
     error: answer.error === "" ? null : answer.error,
   };
 }

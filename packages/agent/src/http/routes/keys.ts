@@ -21,6 +21,7 @@ const counts = {
   errors: integer("Number of answers that report a failure."),
   messages: described("Reasons of failures, and remarks, by member.", v.record(v.string(), v.string())),
   silent: described("Members that have not answered.", v.array(v.string())),
+  failed: v.optional(described("Failed members, which have missed the operation.", v.array(v.string()))),
 };
 const resultEntries = {
   ...counts,
@@ -67,8 +68,17 @@ function devicesJson({ keys, incomplete }: DeviceKeyCount) {
 }
 
 /** Without the keys. */
-function countsJson({ ok, error, nodes, responses, errors, messages, silent }: Omit<KeyResult, "zones">) {
-  return { ok, error, nodes, responses, errors, messages: { ...messages }, silent: [...silent] };
+function countsJson({ ok, error, nodes, responses, errors, messages, silent, failed }: Omit<KeyResult, "zones">) {
+  return {
+    ok,
+    error,
+    nodes,
+    responses,
+    errors,
+    messages: { ...messages },
+    silent: [...silent],
+    ...(failed && { failed: [...failed] }),
+  };
 }
 
 function fingerprintOf(key: Uint8Array): string {

@@ -151,17 +151,26 @@ function obstacleIn({ zone, result, problem }: Outcome, operation: KeyOperation,
 /** The sums over all zones, and the result of each. */
 function combined(own: string, outcomes: readonly Outcome[], devices: DeviceKeyCount | undefined): KeyResult {
   const zones = outcomes.map(({ zone, result, problem }) => {
-    const { devices: ofZone, ...counts } = result ?? nothing;
-    return { ...counts, ...(ofZone && { devices: ofZone }), zone, ok: problem === "", error: problem };
+    const { devices: ofZone, failed, ...counts } = result ?? nothing;
+    return {
+      ...counts,
+      ...(failed && { failed }),
+      ...(ofZone && { devices: ofZone }),
+      zone,
+      ok: problem === "",
+      error: problem,
+    };
   });
   const messages: Record<string, string> = {};
   const silent: string[] = [];
+  const failed: string[] = [];
   const keys: Record<string, number> = {};
   const primaryKeys: Record<string, number> = {};
   for (const { zone, ...result } of zones) {
     const named = (member: string) => (zone === own ? member : `${member}.${zone}`);
     for (const [member, text] of Object.entries(result.messages)) messages[named(member)] = text;
     silent.push(...result.silent.map(named));
+    failed.push(...(result.failed ?? []).map(named));
     add(keys, result.keys);
     add(primaryKeys, result.primaryKeys);
   }
@@ -174,6 +183,7 @@ function combined(own: string, outcomes: readonly Outcome[], devices: DeviceKeyC
     ...counts,
     messages,
     silent: silent.sort(),
+    ...(failed.length > 0 && { failed: failed.sort() }),
     keys,
     primaryKeys,
     ...(devices && { devices }),

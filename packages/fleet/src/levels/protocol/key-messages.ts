@@ -30,9 +30,11 @@ export interface ZoneKeyRequest {
 }
 
 /** Result of a key operation in one zone. */
-export interface ZoneKeyResult extends Omit<KeyResult, "ok" | "zones" | "devices"> {
+export interface ZoneKeyResult extends Omit<KeyResult, "ok" | "zones" | "devices" | "failed"> {
   /** Null: the zone has no gateway. Undefined: the result has passed a bridge of version 0.6.0 or older. */
   readonly devices?: DeviceKeyCount | null | undefined;
+  /** Undefined: no member has failed, or the result has passed such a bridge. */
+  readonly failed?: readonly string[] | undefined;
 }
 
 export interface ReachableZone {
@@ -84,6 +86,7 @@ const resultTable = field.struct<ZoneKeyResult>({
     read: field.nullable(field.struct({ keys: counts, incomplete: field.list(text, maxNamed) })),
     missing: undefined,
   },
+  failed: { read: field.list(text, maxNamed), missing: undefined },
 });
 const replyTable = field.struct({
   type: { read: field.oneOf(replyTypes), missing: undefined },
@@ -132,9 +135,10 @@ function start(): Writer {
 }
 
 function writeResult(writer: Writer, result: ZoneKeyResult): void {
-  const { error, nodes, responses, errors, messages, silent, keys, primaryKeys, devices } = result;
+  const { error, nodes, responses, errors, messages, silent, keys, primaryKeys, devices, failed } = result;
+  const newerFields = failed ? 2 : 1;
   writer
-    .array(devices === undefined ? 8 : 9)
+    .array(devices === undefined ? 8 : 8 + newerFields)
     .text(short(error))
     .uint(nodes)
     .uint(responses)
@@ -142,12 +146,18 @@ function writeResult(writer: Writer, result: ZoneKeyResult): void {
   const named = Object.entries(messages).slice(0, maxNamed);
   writer.map(named.length);
   for (const [name, message] of named) writer.text(name).text(short(message));
-  writer.array(Math.min(silent.length, maxNamed));
-  for (const name of silent.slice(0, maxNamed)) writer.text(name);
+  writeNames(writer, silent);
   writeCounts(writer, keys);
   writeCounts(writer, primaryKeys);
+  if (devices === undefined) return;
   if (devices) writeDevices(writer, devices);
-  else if (devices === null) writer.nil();
+  else writer.nil();
+  if (failed) writeNames(writer, failed);
+}
+
+function writeNames(writer: Writer, names: readonly string[]): void {
+  writer.array(Math.min(names.length, maxNamed));
+  for (const name of names.slice(0, maxNamed)) writer.text(name);
 }
 
 function writeDevices(writer: Writer, { keys, incomplete }: DeviceKeyCount): void {

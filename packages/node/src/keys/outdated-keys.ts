@@ -1,0 +1,18 @@
+/** Detects that a key rotation has outdated the option `keys`, with which a node without a keyring file would restart. */
+
+import type { Keyring } from "@hearsay/wire";
+
+export const outdatedKeysWarning =
+  "the pool's keys have changed, and this node has no keyring file: after a restart, its configured keys would lock it out; " +
+  "before the next restart, set HEARSAY_ENCRYPT_KEY (keys, -encrypt) to the pool's primary key";
+
+/**
+ * Two members can talk only if each has the other's primary key.
+ * @param configured the primary key first; empty with a keyring file
+ */
+export function areOutdated(configured: readonly Uint8Array[], current: Keyring | undefined): boolean {
+  const [ownPrimary] = configured;
+  const poolPrimary = current?.primary;
+  if (!ownPrimary || !poolPrimary) return false;
+  return !current.has(ownPrimary) || !configured.some((key) => Buffer.compare(key, poolPrimary) === 0);
+}
