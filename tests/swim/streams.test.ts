@@ -42,7 +42,7 @@ describe("a join that fails says why:", () => {
   it.each<[StreamFailure | undefined, string]>([
     [
       "closed",
-      "closed the connection without an answer: it is not a gossip port (the RPC's?), has another label, does not allow this node's address, or is too busy",
+      "closed the connection without an answer: it is not a gossip port (the RPC's?), has another label, does not allow this node's address, is too busy, or is a service mesh's sidecar without a member behind it",
     ],
     ["refused", "cannot be reached (connection refused)"],
     ["connect", "cannot be reached"],

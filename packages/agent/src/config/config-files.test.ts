@@ -84,7 +84,7 @@ describe("merging", () => {
       start_join: ["1.1.1.1"],
       retry_join: ["2.2.2.2"],
       leave_on_terminate: true,
-      Profile: "wan",
+      Profile: "WAN",
       retry_interval: "1m",
     });
     const b = put("b.json", {

@@ -48,7 +48,7 @@ const count: Read<number> = (where, value) => {
 
 const choice: Read<string> = (where, value, { key, choices = [] }) => {
   const word = text(where, value);
-  if (choices.includes(word)) return word;
+  if (choices.includes(word.toLowerCase())) return word.toLowerCase();
   const what = key.replace("_", " ");
   throw new ConfigError(`${where}: Unknown ${what}: ${word}. It must be ${enumeration(choices, "or")}`);
 };

@@ -165,7 +165,7 @@ test("why addresses could not be joined", async () => {
   expect([contacted, ...lines].join("\n")).toMatchInlineSnapshot(`
     "0
     10.0.0.1:0: "10.0.0.1:0" has port 0; want 1 … 65535
-    10.0.0.2:7946: 10.0.0.2:7946 closed the connection without an answer: it is not a gossip port (the RPC's?), has another label, does not allow this node's address, or is too busy
+    10.0.0.2:7946: 10.0.0.2:7946 closed the connection without an answer: it is not a gossip port (the RPC's?), has another label, does not allow this node's address, is too busy, or is a service mesh's sidecar without a member behind it
     10.77.0.1:7946: 10.77.0.1:7946 did not answer in time
     [::1: "[::1" has no closing bracket; want [address]:port
     a b: "a b" is neither an IP address nor a host name

@@ -102,6 +102,8 @@ export class SetupWarnings {
     if (cause === "silent") return "correct seeds, start a member there, or open its port for TCP and UDP";
     if (error.endsWith("(not-encrypted)"))
       return "this node has keys and the seed has none: give all members the same keys";
+    if (error.includes("closed the connection"))
+      return "give all members the same label and keys, check cidrsAllowed, and exclude the gossip port from sidecars";
     if (!error.endsWith("(decrypt-failed)")) return "give all members the same label and keys, and check cidrsAllowed";
     return this.#host.hasKey()
       ? "give all members the same keys"
