@@ -31,16 +31,14 @@ groups:
         annotations:
           summary: "{{ $labels.job }} cannot reach {{ $value }} other zones"
 
-      # The maximum, because a node that joins after a failure does not list the failed member.
-      # min_over_time ignores scripts that join briefly. Raw pools and releases up to 0.5.0 have no hearsay_members_replaced.
+      # Counts recent failures, because a failed member stays listed for a day, even after a successor has joined.
+      # For members that stay away, add the rule HearsayPoolTooSmall of docs/production/alerts.md.
       - alert: HearsayMemberFailed
-        expr: >-
-          max by (job) (hearsay_members{status="failed"})
-          - max by (job) (min_over_time(hearsay_members_replaced[2m]) or 0 * hearsay_members{status="failed"}) > 0
-        for: 10m
+        expr: max by (job) (increase(hearsay_member_events_total{event="failed"}[15m])) > 0
+        for: 1m
         labels: { severity: warning }
         annotations:
-          summary: "{{ $value }} members of {{ $labels.job }} have failed without a replacement"
+          summary: "A member of {{ $labels.job }} has failed in the last 15 minutes"
 
       - alert: HearsayNodeSlow
         expr: hearsay_health_score > 0

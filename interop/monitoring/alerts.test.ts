@@ -24,9 +24,10 @@ const CASES: Record<string, readonly Input[]> = {
   ],
   HearsayZoneLost: [['hearsay_zones{status="lost"}', "1x30", "0x30"]],
   HearsayMemberFailed: [
-    ['hearsay_members{status="failed"}', "1x30", "0x10 1x5 0x14"],
-    // This node joins after the failure.
-    ['hearsay_members{status="failed",node="b"}', "_x25 0x5", "_x25 0x5"],
+    ['hearsay_member_events_total{event="failed"}', "0x20 1x9", "0x10 1x19"],
+    // This node restarts, which resets its counter.
+    ['hearsay_member_events_total{event="failed",node="b"}', "4x25 0x4", "4x25 0x4"],
+    ['hearsay_member_events_total{event="leave"}', "0x30", "0+1x30"],
   ],
   HearsayNodeSlow: [["hearsay_health_score{}", "2x30", "0x25 1x4"]],
   HearsayProbesFailing: [
@@ -69,15 +70,6 @@ const CASES: Record<string, readonly Input[]> = {
   ],
 };
 
-/** The second failure is followed only by a short script, or has a successor that only the older node has recognised. */
-const REPLACEMENTS: readonly Input[] = [
-  ['hearsay_members{status="failed"}', "2x30", "2x30"],
-  ["hearsay_members_replaced{}", "1x24 2 1x4", "2x30"],
-  ['hearsay_members{status="failed",node="b"}', "0x30", "1x30"],
-  ['hearsay_members_replaced{node="b"}', "0x30", "0x30"],
-  ['hearsay_members{status="failed",node="older-release"}', "2x30", "2x30"],
-];
-
 /** Adds a healthy target, unless the case describes its own. */
 function withTarget(inputs: readonly Input[]): readonly Input[] {
   return inputs.some(([series]) => series === "up{}") ? inputs : [...inputs, ["up{}", "1x30", "1x30"]];
@@ -91,12 +83,28 @@ test("each rule has a case and a row in docs/production/alerts.md, and uses docu
   expect(metrics.filter((name) => !read("docs/production/metrics.md").includes(`| \`${name}\` |`))).toEqual([]);
 });
 
-test.skipIf(prometheus === undefined)("promtool test rules", async () => {
+/** The names of the alerts that must fire at a time, as a test of promtool. */
+function firingAt(time: string, alerts: readonly string[]) {
+  return {
+    expr: 'group by (alertname) (ALERTS{alertstate="firing"})',
+    eval_time: time,
+    exp_samples: alerts.map((alert) => ({ labels: `{alertname="${alert}"}`, value: 1 })),
+  };
+}
+
+async function testRules(tests: readonly object[], furtherRules = "groups: []"): Promise<void> {
   const folder = mkdtempSync(join(tmpdir(), "hearsay-alerts-"));
   onTestFinished(() => rmSync(folder, { recursive: true }));
-  const expr = 'group by (alertname) (ALERTS{alertstate="firing"})';
-  const cases = [...Object.entries(CASES), ["HearsayMemberFailed", REPLACEMENTS] as const];
-  const tests = cases.flatMap(([alert, inputs]) =>
+  writeFileSync(join(folder, "further.yaml"), furtherRules);
+  // YAML contains JSON.
+  const file = join(folder, "tests.json");
+  writeFileSync(file, JSON.stringify({ rule_files: [join(root, "deploy/alerts.yaml"), "further.yaml"], tests }));
+  const { stdout } = await promisify(execFile)(join(dirname(prometheus!), "promtool"), ["test", "rules", file]);
+  expect(stdout).toContain("SUCCESS");
+}
+
+test.skipIf(prometheus === undefined)("promtool test rules", async () => {
+  const tests = Object.entries(CASES).flatMap(([alert, inputs]) =>
     [true, false].map((isFaulty) => ({
       name: `${alert} ${isFaulty ? "fires" : "does not fire"}`,
       interval: "1m",
@@ -104,14 +112,41 @@ test.skipIf(prometheus === undefined)("promtool test rules", async () => {
         series: series.replace("{", '{job="hearsay",instance="a",'),
         values: isFaulty ? faulty : harmless,
       })),
-      promql_expr_test: [
-        { expr, eval_time: "30m", exp_samples: isFaulty ? [{ labels: `{alertname="${alert}"}`, value: 1 }] : [] },
-      ],
+      promql_expr_test: [firingAt("30m", isFaulty ? [alert] : [])],
     })),
   );
-  // YAML contains JSON.
-  const file = join(folder, "tests.json");
-  writeFileSync(file, JSON.stringify({ rule_files: [join(root, "deploy/alerts.yaml")], tests }));
-  const { stdout } = await promisify(execFile)(join(dirname(prometheus!), "promtool"), ["test", "rules", file]);
-  expect(stdout).toContain("SUCCESS");
+  await testRules(tests);
+});
+
+test.skipIf(prometheus === undefined)("the alert of a failure ends, and the page's rule watches the size", async () => {
+  const sizeRule = /```yaml\n( *groups:.*?)```/s.exec(read("docs/production/alerts.md"))![1]!;
+  /** A member fails in minute 5, and stays listed. A leave in minute 9 undoes its replacement. */
+  const afterFailure = (alive: string) =>
+    Object.entries({
+      "up{}": "1x60",
+      'hearsay_member_events_total{event="failed"}': "0x4 1x55",
+      'hearsay_members{status="failed"}': "0x4 1x55",
+      "hearsay_members_replaced{}": "0x5 1x2 0x51",
+      'hearsay_members{status="alive"}': alive,
+    }).map(([series, values]) => ({ series: series.replace("{", '{job="hearsay",'), values }));
+  const tests = [
+    {
+      name: "a forced deletion and a scale-down leave a complete Deployment",
+      input_series: afterFailure("4x4 3 4x2 3x51"),
+      promql_expr_test: [firingAt("6m", ["HearsayMemberFailed"]), firingAt("20m", []), firingAt("60m", [])],
+    },
+    {
+      name: "a member is missing until minute 50",
+      input_series: afterFailure("3x4 2x44 3x10"),
+      promql_expr_test: [
+        firingAt("14m", ["HearsayMemberFailed"]),
+        firingAt("49m", ["HearsayPoolTooSmall"]),
+        firingAt("50m", []),
+      ],
+    },
+  ];
+  await testRules(
+    tests.map((one) => ({ ...one, interval: "1m" })),
+    sizeRule,
+  );
 });
