@@ -1,4 +1,4 @@
-// Changes the key of an encrypted pool while it runs. One of the two nodes keeps its keys in a file.
+// Changes the key of an encrypted pool while it runs. Each node keeps its keys in a file, so that the change survives a restart.
 //
 //     npm run build && node examples/keys.mjs
 import { randomBytes } from "node:crypto";
@@ -8,14 +8,14 @@ import { join } from "node:path";
 import { createNode } from "hearsay";
 
 const folder = await mkdtemp(join(tmpdir(), "hearsay-keys-"));
-const file = join(folder, "keys.json");
+const [file, otherFile] = [join(folder, "one.json"), join(folder, "two.json")];
 const [old, fresh] = [randomBytes(32).toString("base64"), randomBytes(32).toString("base64")];
 const called = (key) => (key === old ? "old" : key === fresh ? "new" : "unknown");
 
-await writeFile(file, JSON.stringify([old]), { mode: 0o600 });
+for (const path of [file, otherFile]) await writeFile(path, JSON.stringify([old]), { mode: 0o600 });
 const common = { bind: "127.0.0.1:0", profile: "local" };
 const one = await createNode({ ...common, name: "one", keyringFile: file });
-const two = await createNode({ ...common, name: "two", keys: [old], seeds: [`127.0.0.1:${one.port}`] });
+const two = await createNode({ ...common, name: "two", keyringFile: otherFile, seeds: [`127.0.0.1:${one.port}`] });
 while (one.members().length < 2) await new Promise((resolve) => setTimeout(resolve, 20));
 
 // Check each result before the next step: a member without the new key would be cut off.

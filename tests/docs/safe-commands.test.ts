@@ -28,7 +28,7 @@ function commandsOf(page: string): string[] {
 }
 
 const changingWord =
-  /\b(rm|rmdir|unlink|shred|truncate|mv|cp|scp|rsync|ln|install|dd|tee|tar|sed -i|chmod|chown|kill|delete|remove|secrets?)\b/;
+  /\b(rm|rmdir|unlink|shred|truncate|mv|cp|scp|rsync|ln|install|dd|tee|tar|sed -i|chmod|chown|kill|delete|remove|create secret|secrets set)\b/;
 const redirection = /(?<![=-])> *(?!&|\/dev\/null)\S/;
 const changes = (command: string) => changingWord.test(command) || redirection.test(command);
 

@@ -83,12 +83,18 @@ test.each(["leave", "forced leave"])("after a %s, members forget a shell, and ke
     expect([node.shared.get("key"), node.counter("n").value()]).toEqual([1, 7n]);
 });
 
-test("a member that has missed the leave of a shell does not bring the shell back", async () => {
+test("a member behind a partition gets the writes of a forgotten shell, and does not bring the shell back", async () => {
   await using pool = await createTestPool(3);
+  const subscriptions = pool.nodes.map((node) => node.channel("news").subscribe());
   const shell = await pool.add(asShell);
-  await pool.advance("2s");
-  pool.pause(2, "40s");
+  await pool.advance("4s");
+  pool.partition([2]);
+  await pool.until(Promise.all([shell.channel("news").publish("kept"), shell.counter("n").add(7)]));
   await pool.until(shell.leave());
-  await pool.advance("3m");
-  expect(pool.nodes.slice(0, 3).map((node) => node.member(shell.name)?.status)).toEqual([]);
+  await pool.until(() => pool.nodes.slice(0, 2).every((node) => !node.member(shell.name)));
+  pool.heal();
+  expect((await pool.until(subscriptions[2]![Symbol.asyncIterator]().next())).value).toMatchObject({ value: "kept" });
+  await pool.advance("2m");
+  expect(pool.nodes[2]!.counter("n").value()).toBe(7n);
+  expect(pool.nodes[0]!.member(shell.name)).toBeUndefined();
 });

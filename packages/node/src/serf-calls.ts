@@ -30,7 +30,7 @@ import { type EventToSend, WaitingEvents } from "./waiting-events.ts";
 
 /** The functions of the protocol machine that this file uses. */
 export interface SerfVerbs {
-  readonly serf: { members(): readonly SerfMember[] };
+  readonly serf: { members(statuses?: readonly SerfMember["status"][]): readonly SerfMember[] };
   readonly hasUnsentUserEvents: boolean;
   userEvent(name: string, payload: Uint8Array | null, coalesce: boolean, now: number): number | undefined;
   query(command: QueryRequest, now: number): QueryTicket;

@@ -49,6 +49,16 @@ test("changes reach the agent, in Serf's words", async () => {
   expect(await installed()).toEqual({ [NEW]: 2 });
 });
 
+test("a failed member is named, and the change succeeds", async () => {
+  const result = { ...(await stand.node.keys.list()), failed: ["db-1"] };
+  for (const call of ["install", "list"] as const) vi.spyOn(stand.node.keys, call).mockResolvedValue(result);
+  expect(await stand.run(["keys", "-install", NEW])).toMatchObject({
+    code: 0,
+    err: "missed:  db-1  has failed; give it the pool's keys before it returns\n",
+  });
+  expect(JSON.parse((await stand.run(["keys", "-list", "-format=json"])).out).failed).toEqual(["db-1"]);
+});
+
 test.each([
   ["a line end", `${NEW}\n`],
   ["spaces", ` ${NEW} `],

@@ -203,6 +203,12 @@ describe("alive and owner", () => {
     expect(members.map(({ damped }: { damped?: boolean }) => damped)).toEqual([true, undefined]);
   });
 
+  test("alive and owner: without shells", async () => {
+    changeMembers(stand.node, { n4: { reservedTags: { hs: "7", "hs-drain": "shell" } } });
+    expect(names(await stand.ok("alive"))).toEqual(["n2", "n6"]);
+    expect(names(await stand.ok("owner", "a", "-count=9"))).not.toContain("n4");
+  });
+
   test("owner: as the library finds it", async () => {
     for (const key of ["user:42", "", "日本", "-5"]) {
       const expected = rendezvous(key, ["n1", "n4", "n5"], 3);

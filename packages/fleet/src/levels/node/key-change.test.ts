@@ -2,10 +2,10 @@
 
 import type { KeyResult } from "@hearsay/node/api/serf-api";
 import { expect, test } from "vitest";
-import type { ZoneKeyReply, ZoneKeyResult } from "../protocol/key-messages.ts";
+import { decodeZoneKeyReply, encodeZoneKeyReply, type ZoneKeyReply, type ZoneKeyResult } from "../protocol/key-messages.ts";
 import { changeKeysOfAll } from "./key-change.ts";
 
-type Counts = Omit<ZoneKeyResult, "devices">;
+type Counts = Omit<ZoneKeyResult, "devices" | "failed">;
 
 const key = Buffer.alloc(16, 1);
 const name = key.toString("base64");
@@ -101,4 +101,11 @@ test("the count of devices is incomplete behind an older bridge, and in a zone t
   const { devices } = await setUp({ as: { type: "result", result: counted }, us: undefined }).run("remove");
   const incomplete = ["sa: a bridge of version 0.6.0 or older reports no gateways", "us: no answer"];
   expect(devices).toEqual({ keys: { [name]: 5 }, incomplete });
+});
+
+test("the failed members of another zone cross the bridges, and do not stop the change", async () => {
+  const sent = encodeZoneKeyReply({ type: "result", result: { ...result(), devices: null, failed: ["c"] } });
+  const all = await setUp({ sa: decodeZoneKeyReply(sent) }).run("install");
+  expect(all).toMatchObject({ ok: true, failed: ["c.sa"] });
+  expect(all.zones!.map((zone) => zone.failed)).toEqual([undefined, undefined, ["c"], undefined]);
 });
