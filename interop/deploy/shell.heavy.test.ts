@@ -125,6 +125,9 @@ describe("beside the application", needs("Linux", process.platform === "linux"),
       failing.child.stdin.end(input);
       expect(await failing.ended).toEqual({ code: 1, out: "", err: expect.stringContaining(message) });
     }
+    const unawaited = start(SHELL);
+    unawaited.child.stdin.end("[1].forEach(async () => missing)");
+    expect(await unawaited.ended).toMatchObject({ code: 1, err: expect.stringContaining("missing is not defined") });
     const values = await evaluate('[node.counter("n").value(), new Set([1]), await cache("reports").get("1")];').ended;
     // A test that runs in a container gets the warning of missing seeds.
     expect(values).toEqual({
@@ -134,7 +137,7 @@ describe("beside the application", needs("Linux", process.platform === "linux"),
     });
     const thrown = await evaluate("new Promise(() => setTimeout(() => missing))").ended;
     expect(thrown).toEqual({ code: 1, out: "", err: expect.stringMatching(/missing is not defined\n$/) });
-    await waitFor(() => server.output.out.match(/member-leave shell-/g)?.length === 7);
+    await waitFor(() => server.output.out.match(/member-leave shell-/g)?.length === 8);
   });
 
   test("in a terminal, Ctrl-C ends a loop, and Ctrl-D leaves", async () => {

@@ -68,7 +68,7 @@ const rows: Record<string, Row> = {
   },
   "the seed has another label": {
     node: { options: { label: "staging" } },
-    warning: ["HEARSAY_SEED_MISMATCH", /the same label/],
+    warning: ["HEARSAY_SEED_MISMATCH", /the same label.*exclude the gossip port from sidecars/],
     health: joining,
   },
   "the advertised address is unreachable": {

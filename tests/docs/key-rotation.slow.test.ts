@@ -33,7 +33,12 @@ test("the three deploys and a fourth fail no request, lose no count, and cause n
   await using pool = await createTestPool({ nodes: Array(3).fill({ keys: [OLD], logger }) });
   const serving: HearsayNode[] = [];
   const serve = (node: HearsayNode) => {
-    node.handle("visit", () => node.counter("visits").add(1).then(() => "ok"));
+    node.handle("visit", () =>
+      node
+        .counter("visits")
+        .add(1)
+        .then(() => "ok"),
+    );
     serving.push(node);
   };
   pool.nodes.forEach(serve);

@@ -83,7 +83,7 @@ test.each(["leave", "forced leave"])("after a %s, members forget a shell, and ke
     expect([node.shared.get("key"), node.counter("n").value()]).toEqual([1, 7n]);
 });
 
-test("a member behind a partition gets the writes of a forgotten shell, and does not bring the shell back", async () => {
+test("a member behind a partition gets the writes of a forgotten shell, and forgets the shell too", async () => {
   await using pool = await createTestPool(3);
   const subscriptions = pool.nodes.map((node) => node.channel("news").subscribe());
   const shell = await pool.add(asShell);
@@ -97,4 +97,6 @@ test("a member behind a partition gets the writes of a forgotten shell, and does
   await pool.advance("2m");
   expect(pool.nodes[2]!.counter("n").value()).toBe(7n);
   expect(pool.nodes[0]!.member(shell.name)).toBeUndefined();
+  await pool.advance("14m");
+  expect(pool.nodes[2]!.member(shell.name)).toBeUndefined();
 });

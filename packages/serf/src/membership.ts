@@ -32,6 +32,8 @@ import { type IntentKind, RecentIntents } from "./recent-intents.ts";
 
 /** How long a transient member stays listed after its leave: ms. Meanwhile the leave spreads, and event handlers see it. */
 const transientTombstoneMs = 10_000;
+/** How long a transient member stays listed as failed: ms. If this node has only missed the leave, no peer remembers that leave. */
+const transientFailedMs = 15 * 60_000;
 
 /** Effects of the rules outside this class; the Serf machine implements them. */
 interface MembershipListener {
@@ -140,6 +142,7 @@ export class Membership {
       this.#listener.onMember("member-leave", id, view);
     } else if (status === Status.alive) {
       members.setGone(id, Status.failed, { at: now, last: view }, now);
+      if (this.#listener.isTransient?.(view)) this.#prunes.set(id, now + transientFailedMs);
       this.#listener.onMember("member-failed", id, view);
     }
   }

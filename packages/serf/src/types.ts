@@ -8,7 +8,7 @@ import type { Tags } from "./tags.ts";
 export interface SerfOptions extends Omit<SwimOptions, "meta" | "delegateVersions" | "localState" | "ackPayload"> {
   /** Whether a member's leave may overtake its intent, so that memberlist's state `left` alone makes it graceful. Default: none. */
   readonly leavesQuickly?: (member: MemberView) => boolean;
-  /** Whether a member never reuses its name, so that it is erased soon after its leave. Default: no member. */
+  /** Whether a member never reuses its name, so that it is erased soon after its leave or failure. Default: no member. */
   readonly isTransient?: (member: MemberView) => boolean;
   /** Tags of this node: at most 512 bytes encoded. Default none. */
   readonly tags?: Tags;

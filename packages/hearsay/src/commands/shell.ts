@@ -10,7 +10,7 @@ import { Owners } from "@hearsay/features/cache/node/owners";
 import { NodeRing } from "@hearsay/features/ring/node/node-ring";
 import { checkSeeds } from "@hearsay/node/options/address-options";
 import { type EnvOptions, optionsFromEnv } from "../app/options-from-env.ts";
-import { printExpression, runPipedProgram, runRepl } from "./shell/evaluate.ts";
+import { type OnError, printExpression, runPipedProgram, runRepl } from "./shell/evaluate.ts";
 import { JOIN_MS, type ShellNode, startBeside, untilJoined } from "./shell/join.ts";
 
 export async function run(call: Call, program: Program): Promise<number> {
@@ -21,16 +21,22 @@ export async function run(call: Call, program: Program): Promise<number> {
     // `untilJoined` reports a failed join.
     if (code !== "HEARSAY_NEVER_JOINED") io.err(`Warning: ${message}\n`);
   });
-  const exitCode = await visitPool(call, program).catch((error: unknown) => {
-    io.err(`${String(error).replace(/^(Node)?Error: /, "")}\n`);
+  // Work that the user's code has not awaited can still fail during the leave.
+  let firstError: string | undefined;
+  const onError = (error: unknown) => {
+    firstError ??= String(error).replace(/^(Node)?Error: /, "");
+  };
+  const exitCode = await visitPool(call, program, onError).catch((error: unknown) => {
+    onError(error);
     return 1;
   });
+  if (firstError !== undefined) io.err(`${firstError}\n`);
   await new Promise((flushed) => io.out("", flushed));
   // Timers and sockets of the user's code must not keep the process alive.
-  return process.exit(hasLostData ? 1 : exitCode);
+  return process.exit(hasLostData || firstError !== undefined ? 1 : exitCode);
 }
 
-async function visitPool(call: Call, program: Program): Promise<number> {
+async function visitPool(call: Call, program: Program, onError: OnError): Promise<number> {
   using signals = new Signals();
   const application = applicationOptions(call);
   const timeout = AbortSignal.timeout(JOIN_MS);
@@ -41,7 +47,7 @@ async function visitPool(call: Call, program: Program): Promise<number> {
   );
   try {
     const earlyEnd = await Promise.race([interrupted, untilJoined(node, application.seeds, timeout)]);
-    return earlyEnd ?? (await Promise.race([interrupted, outputClosed, runCode(node, call).then(() => 0)]));
+    return earlyEnd ?? (await Promise.race([interrupted, outputClosed, runCode(node, call, onError).then(() => 0)]));
   } finally {
     await node.leave();
   }
@@ -58,14 +64,16 @@ function applicationOptions({ flags, io }: Call): EnvOptions {
   return label === undefined ? options : { ...options, label };
 }
 
-function runCode(node: ShellNode, { flags, io }: Call): Promise<unknown> {
+function runCode(node: ShellNode, { flags, io }: Call, onError: OnError): Promise<unknown> {
   Object.assign(globalThis, { node, cache: (name: string) => openCache(node, name) });
   const expression = flags.text("e");
   if (expression !== undefined) {
-    const uncaught = new Promise((_, reject) => process.on("uncaughtException", reject));
+    const uncaught = new Promise((_, reject) =>
+      process.on("uncaughtException", reject).on("uncaughtException", onError),
+    );
     return Promise.race([printExpression(expression, io), uncaught]);
   }
-  if (!process.stdin.isTTY) return runPipedProgram(io);
+  if (!process.stdin.isTTY) return runPipedProgram(io, onError);
   io.out(`Joined as ${node.name}.\nTry node.members(), or await cache("NAME").get("KEY"). Ctrl-D leaves.\n`);
   return runRepl();
 }

@@ -54,7 +54,7 @@ test("a failed member is named, and the change succeeds", async () => {
   for (const call of ["install", "list"] as const) vi.spyOn(stand.node.keys, call).mockResolvedValue(result);
   expect(await stand.run(["keys", "-install", NEW])).toMatchObject({
     code: 0,
-    err: "missed:  db-1  has failed; give it the pool's keys before it returns\n",
+    err: "missed:  db-1  has failed, and needs the pool's current keys to return\n",
   });
   expect(JSON.parse((await stand.run(["keys", "-list", "-format=json"])).out).failed).toEqual(["db-1"]);
 });

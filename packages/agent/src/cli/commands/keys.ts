@@ -121,7 +121,7 @@ function printMessages(io: Io, { messages, errors, silent, failed = [] }: KeyRes
   const word = errors > 0 ? "failed:" : "note:";
   const said = Object.entries(sorted(messages)).map(([name, message]) => [word, name, message]);
   const unanswered = silent.map((name) => ["silent:", name, "no answer"]);
-  const missed = failed.map((name) => ["missed:", name, "has failed; give it the pool's keys before it returns"]);
+  const missed = failed.map((name) => ["missed:", name, "has failed, and needs the pool's current keys to return"]);
   io.err(table([...said, ...unanswered, ...missed]));
 }
 

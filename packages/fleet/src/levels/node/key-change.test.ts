@@ -2,7 +2,12 @@
 
 import type { KeyResult } from "@hearsay/node/api/serf-api";
 import { expect, test } from "vitest";
-import { decodeZoneKeyReply, encodeZoneKeyReply, type ZoneKeyReply, type ZoneKeyResult } from "../protocol/key-messages.ts";
+import {
+  decodeZoneKeyReply,
+  encodeZoneKeyReply,
+  type ZoneKeyReply,
+  type ZoneKeyResult,
+} from "../protocol/key-messages.ts";
 import { changeKeysOfAll } from "./key-change.ts";
 
 type Counts = Omit<ZoneKeyResult, "devices" | "failed">;

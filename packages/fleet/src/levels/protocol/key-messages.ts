@@ -33,7 +33,7 @@ export interface ZoneKeyRequest {
 export interface ZoneKeyResult extends Omit<KeyResult, "ok" | "zones" | "devices" | "failed"> {
   /** Null: the zone has no gateway. Undefined: the result has passed a bridge of version 0.6.0 or older. */
   readonly devices?: DeviceKeyCount | null | undefined;
-  /** Undefined: no member has failed, or the result has passed such a bridge. */
+  /** Undefined: no member has failed, or the result has passed a bridge of version 0.6.0 or older. */
   readonly failed?: readonly string[] | undefined;
 }
 

@@ -7,6 +7,9 @@ import { inspect } from "node:util";
 import { Script } from "node:vm";
 import type { Io } from "@hearsay/agent/cli/spec";
 
+/** Receives each uncaught error, also after the last statement has run. */
+export type OnError = (error: unknown) => void;
+
 /** Prints one line, or one for each item of an asynchronous iterable. */
 export async function printExpression(expression: string, io: Io): Promise<void> {
   const evaluate = new Function(`return (async () => (${expression.replace(/;\s*$/, "")}\n))()`);
@@ -32,7 +35,7 @@ export async function runRepl(): Promise<unknown> {
 }
 
 /** Runs the standard input, up to a line `.exit`, as one program. Prints the awaited value of its last expression. */
-export async function runPipedProgram(io: Io): Promise<void> {
+export async function runPipedProgram(io: Io, onError: OnError): Promise<void> {
   let program = "";
   for await (const line of createInterface({ input: process.stdin, crlfDelay: Number.POSITIVE_INFINITY })) {
     if (/^\s*\.exit(;|\s|$)/.test(line)) break;
@@ -40,7 +43,7 @@ export async function runPipedProgram(io: Io): Promise<void> {
   }
   program = program.replace(/^#!.*/, "");
   checkSyntax(program);
-  io.out(`${inspect(await evaluateInRepl(program))}\n`);
+  io.out(`${inspect(await evaluateInRepl(program, onError))}\n`);
 }
 
 /** Compiles the program without running it, because the syntax errors of the REPL have no line number. */
@@ -50,17 +53,20 @@ function checkSyntax(program: string): void {
   } catch (error) {
     const line = Number(/^stdin:(\d+)/.exec((error as Error).stack ?? "")?.[1]);
     const isAtEnd = line === program.split("\n").length;
-    const problem = isAtEnd ? "The input ends within a statement" : `Line ${line}: ${error}`;
+    const problem = isAtEnd
+      ? "The input ends within a statement, or has an unmatched bracket"
+      : `Line ${line}: ${error}`;
     throw new Error(`${problem}; no statement has run`);
   }
 }
 
 /** The REPL's evaluator supplies top-level `await`, the last expression's value, `require` and the built-in modules. */
-async function evaluateInRepl(program: string): Promise<unknown> {
+async function evaluateInRepl(program: string, onError: OnError): Promise<unknown> {
   const { start } = await import("node:repl");
   return new Promise((resolve, reject) => {
     // The REPL passes an exception to its writer instead of the callback.
     const writer = (exception: unknown) => {
+      onError(exception);
       reject(exception);
       return "";
     };
