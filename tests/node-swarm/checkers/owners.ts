@@ -1,11 +1,13 @@
 /** Runs the program of `tests/owner-model` on each node, and judges its records: hand-overs, the cache and scheduled jobs. */
+
+import { brokenInvariants } from "../../../packages/features/src/ring/protocol/testing/invariants.ts";
 import { type Disturbance, KEYS, type OwnerEvent, type OwnerFact } from "../../owner-model/facts.ts";
 import { OwnerProgram } from "../../owner-model/program.ts";
 import { AFTERMATH_MS, NEVER, Timeline } from "../../owner-model/timeline.ts";
 import { findingsOf } from "../../owner-model/verdict.ts";
 import type { Checker, Context, Process, Violation } from "../checker.ts";
 import type { Call, Step, Use } from "../history.ts";
-import { brokenInvariants, type HandOverStates, handOversOf } from "./hand-over-states.ts";
+import { type HandOverStates, handOversOf } from "./hand-over-states.ts";
 
 export class OwnerChecker implements Checker {
   readonly patienceMs = 120_000;

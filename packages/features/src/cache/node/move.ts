@@ -4,6 +4,7 @@ import { pause } from "@hearsay/node/time/pause";
 import type { TimeSource } from "@hearsay/node/time/scheduler";
 import type { KeyHandOver } from "../../ring/node/hand-over.ts";
 import type { RingHost } from "../../ring/node/node-ring.ts";
+import { awaitReceiver } from "../../ring/node/receiver.ts";
 import { BATCH_BYTES, BATCH_ITEMS, isDeparture, type MovedEntry, type Send } from "./messages.ts";
 import { inSlices } from "./slices.ts";
 import { type Entry, sizeOf } from "./table.ts";
@@ -79,12 +80,14 @@ export class Move {
   async deliver(entries: readonly Entry[]): Promise<void> {
     while (entries.length > 0 && this.#isTooEarly && this.#leftOf(this.#startMs) > 0)
       await pause(this.#time, RETRY_MS, this.#signal);
+    if (entries.length > 0) await awaitReceiver(this.#host, this.#handOver, () => this.#leftOf(MOVE_MS));
     const shares = new Map<string, Entry[]>();
     const now = this.#time.now();
     await inSlices(this.#host, entries, (entry) => {
       const owner = this.#handOver.ring.ownerOf(entry.key);
-      if (entry.expiresAt <= now) this.remaining--;
-      if (owner === undefined || entry.expiresAt <= now) return;
+      const isVoid = entry.expiresAt <= now || this.#handOver.isOutdated(entry.key);
+      if (isVoid) this.remaining--;
+      if (owner === undefined || isVoid) return;
       if (owner === this.#host.name) return this.#keep(entry, now);
       if (!shares.has(owner)) shares.set(owner, []);
       shares.get(owner)!.push(entry);
@@ -115,7 +118,8 @@ export class Move {
     let roundTripMs = Number.POSITIVE_INFINITY;
     while (stack.length > 0 && this.#areCurrent && this.#leftOf(MOVE_MS) > 0) {
       if (this.#handOver.ring.ownerOf(stack.at(-1)!.key) !== owner) return this.deliver(stack.reverse());
-      const batch = offset === undefined ? [] : takeBatch(stack, maxBytes);
+      const taken = offset === undefined ? [] : takeBatch(stack, maxBytes);
+      const batch = taken.filter(({ key }) => !this.#handOver.isOutdated(key));
       const now = this.#time.now();
       try {
         const entries = batch.map((entry) => movedOf(entry, now));

@@ -121,7 +121,8 @@ export class Shard {
     if (!this.#owners.hasClock(from)) this.table.fence(now);
     const results = entries.map((entry): Result => {
       const [key] = entry;
-      if (!handOver.expects(from, key, sentAt)) return { outcome: handOver.refuses(key) ? "miss" : "again" };
+      const decision = handOver.handleOffer(from, key, sentAt);
+      if (decision !== "adopt") return { outcome: decision === "refuse" ? "miss" : "again" };
       this.adopt(entry, Math.min(sentAt, now));
       return { outcome: "hit" };
     });

@@ -126,3 +126,20 @@ test.each([1, 2, 3, 4])(
     expect(await forAll((key) => cache!.get(key))).not.toContain("old");
   },
 );
+
+test("a member that is cut off briefly, and takes over no keys, outdates only its own share", async () => {
+  await using pool = await createTestPool({ nodes: Array(5).fill({ hostGraceMs: 500 }), seed: 1 });
+  const [cache, cutOff] = pool.nodes.map((node) => createCache(node, { name: "test", maxBytes: 1e6 }));
+  const forAll = (some: string[], call: (key: string) => Promise<unknown>) => pool.until(Promise.all(some.map(call)));
+  await pool.advance("10s");
+  const share = keys.filter((key) => pool.nodes[0]!.owner(key)!.name === "node-1");
+  pool.partition([1]);
+  await pool.until(() => pool.nodes[0]!.member("node-1")!.status === "failed");
+  await forAll(keys, (key) => cache!.set(key, "old"));
+  await forAll(share, (key) => cutOff!.delete(key));
+  pool.heal();
+  await pool.until(() => pool.nodes.every((node) => node.alive().length === 4), "2m");
+  await pool.advance("3s");
+  const expected = keys.map((key) => (share.includes(key) ? undefined : "old"));
+  expect(await forAll(keys, (key) => cache!.get(key))).toEqual(expected);
+});

@@ -8,7 +8,7 @@
 
 import { fnvText } from "@hearsay/core";
 import { LRUCache } from "lru-cache";
-import { type Changes, MAX_CHANGES } from "../../ring/node/hand-over-messages.ts";
+import { type Changes, MAX_CHANGES } from "../../ring/protocol/messages.ts";
 import { type MovedEntry, type Operation, type Result, WRITE_MS } from "./messages.ts";
 
 /** Time after which a lease ends unless it is renewed. It exceeds `OVERDUE_MS`, so that a load that blocks its process is still stored. */

@@ -6,20 +6,18 @@ import type { WarningCode } from "@hearsay/node/log/process-warning";
 import type { LivingMembers } from "@hearsay/node/members/living-members";
 import type { Candidates } from "@hearsay/node/rendezvous";
 import type { NodeRequests } from "../../requests/node/node-requests.ts";
-import type { Changes } from "./hand-over-messages.ts";
+import type { Cause } from "../protocol/contract.ts";
+import type { Changes } from "../protocol/messages.ts";
 import type { Ring, RingRelease } from "./ring-api.ts";
 
-/** The limit for running handlers, for a listener, and for a silent peer: ms. */
-export const LIMIT_MS = 10_000;
-
-/** Why keys are released: another member has entered the ring, this one exits it or leaves the pool, or a peer has taken over. */
-export type Cause = "join" | "exit" | "leave" | "lost";
+/** The time for which a release waits for running work by default: ms. */
+export const RUNNING_WORK_MS = 10_000;
 
 export interface Holder {
   release(release: RingRelease): unknown;
   /**
-   * A failed process is back, and its side may have confirmed a write. A holder with this method reports its own writes by
-   * `KeyHandOver.noteWrite`, and is not lost to a side without any.
+   * A failed process is back, and its side may have confirmed a write to a key of this node. A holder with this method reports
+   * its own writes by `KeyHandOver.noteWrite`, and is not lost to a side without any.
    */
   onOutdated?(): void;
   /** This process has stalled for so long that a peer may have taken over. */
@@ -28,7 +26,7 @@ export interface Holder {
   isUnprepared?(): boolean;
   /** Whether the running release has ended for this member, which then need not wait for the others. Must stay true. */
   isDoneWith?(member: string): boolean;
-  /** How long a release waits for running work: ms. Default `LIMIT_MS`. If set, work that overruns is no failure. */
+  /** How long a release waits for running work: ms. Default `RUNNING_WORK_MS`. If set, work that overruns is no failure. */
   readonly patienceMs?: Readonly<Record<Cause, number>>;
   /** Whether a leave releases in its phase `handOver` instead of `finish`. Such a holder always asks its peers at once. */
   readonly movesData?: boolean;

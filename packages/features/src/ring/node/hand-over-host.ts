@@ -7,8 +7,8 @@ import type { ApiHost } from "@hearsay/node/feature";
 import { LivingMembers } from "@hearsay/node/members/living-members";
 import { Selection } from "@hearsay/node/selection";
 import { requestsOf } from "../../requests/node/feature.ts";
+import { handOverRevision } from "../protocol/messages.ts";
 import type { HandOverHost } from "./hand-over-contract.ts";
-import { handOverRevision } from "./hand-over-messages.ts";
 
 export const noTagSpace = () =>
   new NodeError(

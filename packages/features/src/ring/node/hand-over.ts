@@ -1,69 +1,49 @@
-/** This node's part in the hand-overs of one ring: its terms, and the gate at which work for a key waits until the node holds the key. */
+/** The driver of a ring's hand-over machine in a node, and the gate at which work for a key waits until the node holds the key. */
 
+import { revisionOf } from "@hearsay/mesh/capabilities";
 import { onAbort } from "@hearsay/node/api/on-abort";
-import { diffSorted } from "@hearsay/node/members/sorted-lists";
-import { markText, Stage } from "../protocol/drain-tag.ts";
-import { EarlierOwners } from "./earlier-owners.ts";
+import { type Ask, FEW_MEMBERS, type HandOverEvent } from "../protocol/contract.ts";
+import { markText } from "../protocol/drain-tag.ts";
+import { type Access, HandOver } from "../protocol/hand-over.ts";
+import { FIRST_TIMEOUT_MS } from "../protocol/limits.ts";
+import { type Answer, accountRevision, handOverRevision, type Question, type Standing } from "../protocol/messages.ts";
 import type { HandOverHost, Holder, RingView } from "./hand-over-contract.ts";
-import { accountRevision, isPassing, type Question, type Standing, type State } from "./hand-over-messages.ts";
-import { ask } from "./inquiries.ts";
-import { NOTICE_MS } from "./peer.ts";
+import { ask } from "./hand-over-messages.ts";
+import { viewOf } from "./hand-over-view.ts";
+import { Holders } from "./holders.ts";
 import { Releases } from "./releases.ts";
-
-/** In a larger pool a member asks its peers only once it needs a key, because each question takes a connection. */
-const EAGER_MEMBERS = 32;
-/** Longest time for which the keys of a named ring wait for a newcomer's join: ms. Members that start together need a second. */
-const JOINING_MS = 2000;
-
-/**
- * Whether this node knows its pool.
- * - `joining`: the node is in the ring, but asks no peer, and so takes no key.
- * - `overdue`: the node also stays out of a named ring, so that the old owners serve again.
- * - `joined`: the node has synchronised, or its seeds are silent. This state is final.
- */
-type Entry = "joining" | "overdue" | "joined";
 
 /** The result of `KeyHandOver.run` for work that has not run. */
 export const notOwner = Symbol.for("hearsay.notOwner");
 
-/** The services that the hand-overs of a node share. */
+/** The services that the hand-overs of a node share. Times are monotonic ms. */
 export interface Supervisor {
   /** Calls `onPause` of all hand-overs if the process has paused. */
-  checkPause(): void;
+  checkPause(now: number): void;
   /** Calls `review` soon. */
   reviewSoon(): void;
+  reviewAt(time: number): void;
+  /** Sends this node's marks directly to a member. */
+  tell(member: string): void;
   newTerm(): string;
   remove(ring: string): void;
 }
 
+/** `HandOver` documents the members of the same name. */
 export class KeyHandOver {
   readonly ring: RingView;
   readonly holder: Holder;
+  /** Monotonic ms. */
+  readonly openedAt: number;
   readonly #host: HandOverHost;
   readonly #supervisor: Supervisor;
+  readonly #holders: Holders;
+  readonly #machine: HandOver;
   readonly #releases: Releases;
-  readonly #earlier: EarlierOwners;
   /** The waiting work of each key, in the order of arrival. The request limits bound it. */
   readonly #waiting = new Map<string, Set<(isOwner: boolean) => void>>();
-  /** The members that await a notice, with the state in this node's last answer to them. */
-  readonly #told = new Map<string, State>();
-  #stage: Stage = Stage.out;
-  #term: string;
   #mark: string | undefined;
   #announced: Promise<unknown> = Promise.resolve();
-  #version = Number.NaN;
-  #names: readonly string[];
-  #self = { incarnation: 0, tags: "" };
-  #hasServed = false;
-  /** The latest key that had to wait. */
-  #wanted: string | undefined;
-  /** Monotonic ms. A stall postpones this time, because the end of the join may be unread. */
-  #overdueAt: number;
-  #checkedAt: number;
-  #entry: Entry = "joining";
-  #wasOut = false;
-  #isSteppedOut = false;
-  #hasExited = false;
   #exit: Promise<void> | undefined;
 
   /** @throws NodeError TAGS_TOO_LARGE */
@@ -72,95 +52,67 @@ export class KeyHandOver {
     this.#supervisor = supervisor;
     this.ring = ring;
     this.holder = holder;
-    this.#releases = new Releases(host, ring, holder, () => supervisor.reviewSoon());
-    this.#earlier = new EarlierOwners(host, ring, {
-      holder,
-      needsAnswers: () => {
-        this.#follow();
-        return this.#needsAnswers;
-      },
-      question: (to) => this.#question(to),
-      onStanding: (from, standing) => this.#onStanding(from, standing),
-      onProgress: () => supervisor.reviewSoon(),
-    });
-    this.#checkedAt = host.node.scheduler.time.now();
-    this.#overdueAt = this.#checkedAt + JOINING_MS;
+    this.openedAt = host.node.scheduler.time.now();
+    this.#holders = new Holders(host.living, ring.id);
+    const settings = {
+      name: host.name,
+      ring: ring.id,
+      isNamed: ring.name !== undefined,
+      movesData: holder.movesData === true,
+      reportsWrites: holder.onOutdated !== undefined,
+      newTerm: () => supervisor.newTerm(),
+    };
     ring.refresh();
-    this.#names = ring.names;
-    this.#term = supervisor.newTerm();
-    // A member outside the ring has a mark, too, which reserves the space.
-    this.#announce(this.#belongs ? Stage.owning : Stage.out);
+    this.#machine = new HandOver(settings, viewOf(host, ring, this.#holders, holder), this.openedAt);
+    this.#releases = new Releases(host, ring, holder, this.#machine.releases, () => supervisor.reviewSoon());
+    this.#drain();
   }
 
-  /** Whether all keys that this node owns are open, and it holds no others. */
   get holdsShare(): boolean {
-    this.#follow();
-    return this.#stage === Stage.owning && !this.#releases.isBusy && !this.#earlier.mayHoldAny;
+    return this.#follow().holdsShare;
   }
 
-  /** False from this node's exit on, which the ring may show later. */
   get isOwning(): boolean {
-    return this.#stage === Stage.owning;
+    return this.#machine.isOwning;
   }
 
-  /** The named states, for checks of their invariants. */
-  get states() {
-    return { entry: this.#entry, hasServed: this.#hasServed, ...this.#earlier.states };
+  get states(): HandOver["states"] {
+    return this.#machine.states;
   }
 
-  /** Changes when this node has lost its keys. */
   get term(): string {
-    return this.#term;
+    return this.#machine.term;
   }
 
-  /** Whether a release with the reason `lost` may follow. */
   get isInDoubt(): boolean {
-    this.#follow();
-    return this.#earlier.isInDoubt;
+    return this.#follow().isInDoubt;
   }
 
-  /** See `EarlierOwners`. As of the last `access` or `holdsShare`. */
+  /** As of the last `access` or `holdsShare`. */
   get unconfirmedMs(): number {
-    return this.#earlier.unconfirmedMs;
+    return this.#machine.unconfirmedMs;
   }
 
-  /** Whether a member has returned from a failure, and may not know yet that it has lost its keys. */
   isUninformed(member: string): boolean {
-    this.#follow();
-    return this.#earlier.isUninformed(member);
+    return this.#follow().isUninformed(member);
+  }
+
+  /** Whether the running release must drop the state of this key, instead of passing it on. */
+  isOutdated(key: string): boolean {
+    return this.#machine.releases.isOutdated(key);
   }
 
   /** See `Holder.onOutdated`. */
   noteWrite(now: number): void {
-    this.#earlier.absences.onWrite(now);
+    this.#machine.noteWrite(now);
   }
 
-  access(key: string): "open" | "waiting" | "foreign" {
-    this.#follow();
-    if (this.#stage !== Stage.owning || this.ring.ownerOf(key) !== this.#host.name) return "foreign";
-    if (this.#releases.covers(key) || this.#earlier.mayHold(key)) {
-      if (!this.#needsAnswers) this.#supervisor.reviewSoon();
-      this.#wanted = key;
-      return "waiting";
-    }
-    this.#hasServed = true;
-    return "open";
+  access(key: string): Access {
+    return this.#input((machine) => machine.access(key));
   }
 
-  /**
-   * Whether the key is on its way to this node, and the member's state of it can be trusted.
-   * @param sentAt a lower bound of the time at which the member sent the state: monotonic ms
-   */
-  expects(from: string, key: string, sentAt: number): boolean {
-    const earlier = this.#earlier;
-    if (this.access(key) !== "waiting" || earlier.takesState !== "now" || !earlier.awaits(from)) return false;
-    // State for an earlier term can be stale, because its sender serves the key between the two terms.
-    return !this.#wasOut || earlier.isSettled || earlier.wasSeenBy(from, sentAt);
-  }
-
-  /** Whether a later attempt to bring the state of this key would be in vain. */
-  refuses(key: string): boolean {
-    return this.access(key) === "open" || this.#earlier.takesState === "no";
+  handleOffer(from: string, key: string, sentAt: number) {
+    return this.#input((machine) => machine.handleOffer(from, key, sentAt));
   }
 
   /** Runs work when this node holds the key. A release waits for the work. `signal` is read only if the work has to wait. */
@@ -186,10 +138,8 @@ export class KeyHandOver {
   readonly review = (): void => {
     const { budget } = this.#host.node.scheduler;
     if (this.#host.ended.aborted || !budget.admits(this.review)) return;
-    this.#follow();
-    if (this.#stage === Stage.releasing && !this.#releases.isBusy && !this.#hasExited) this.#announce(Stage.out);
-    if (this.#needsAnswers && this.#entry === "joined") this.#earlier.advance();
-    this.#sendNotices();
+    this.#input((machine) => machine.handleTimeout());
+    this.#supervisor.reviewAt(this.#machine.nextDeadline());
     for (const [key, queue] of this.#waiting)
       for (const end of queue) {
         const access = this.access(key);
@@ -199,25 +149,20 @@ export class KeyHandOver {
       }
   };
 
-  #sendNotices(): void {
-    for (const [member, state] of this.#told) {
-      if (this.#stateFor(member) !== state) void ask(this.#host, this.#question(member), NOTICE_MS);
-      else if (!this.#host.node.member(member)) this.#told.delete(member);
-    }
-  }
-
-  onPause(): void {
-    this.#earlier.begin("resuming");
+  onPause(ms: number, now: number): void {
+    this.#machine.handlePause(ms, now);
     this.holder.onPause?.();
   }
 
-  onQuestion({ from, standing }: Question) {
-    this.#onStanding(from, standing);
-    this.#earlier.onQuestion(from, standing);
-    const own = this.#standing(from);
-    if (isPassing(own.state) && this.#host.node.member(from)) this.#told.set(from, own.state);
-    else this.#told.delete(from);
-    return { standing: own, holders: this.#earlier.holders };
+  onQuestion(question: Question): Answer {
+    this.#takeNotes(question.standing);
+    const answer = this.#input((machine) => machine.handleQuestion(question));
+    return { ...answer, standing: this.#withNotes(question.from, answer.standing!) };
+  }
+
+  /** Asks a member outside the machine's inquiries. Resolves to undefined after any failure. */
+  ask(member: string, timeoutMs: number): Promise<Answer | undefined> {
+    return this.#send(this.#follow().question(member), timeoutMs);
   }
 
   /**
@@ -225,8 +170,8 @@ export class KeyHandOver {
    * @throws NodeError HANDLER_FAILED, TIMED_OUT, CLOSED
    */
   exit(cause: "exit" | "leave"): Promise<void> {
-    this.#hasExited = true;
-    if (this.#stage === Stage.owning) this.#releaseAll(cause);
+    this.#machine.exit(cause);
+    this.#drain();
     this.#exit ??= this.#finishExit();
     return this.#exit;
   }
@@ -244,91 +189,81 @@ export class KeyHandOver {
     const { stop } = this.#host;
     const [failure] = await Promise.all([this.#releases.ended, this.#announced]);
     // This process may end before the next owner asks.
-    const heir = this.holder.note && this.ring.ownerOf(this.holder.note.key);
-    if (heir !== undefined && !stop.isSilent(heir)) await ask(this.#host, this.#question(heir), stop.patienceMs);
-    this.#announce(Stage.out);
+    const next = this.holder.note && this.ring.ownerOf(this.holder.note.key);
+    if (next !== undefined && !stop.isSilent(next)) await this.ask(next, stop.patienceMs);
+    this.#input((machine) => machine.finishExit());
     if (failure) throw failure;
   }
 
-  get #needsAnswers(): boolean {
-    if (this.#stage !== Stage.owning) return false;
-    if (this.#hasServed || this.holder.movesData || this.#host.living.size <= EAGER_MEMBERS) return true;
-    return this.#wanted !== undefined && this.ring.ownerOf(this.#wanted) === this.#host.name;
+  /** Brings the machine up to date. A listener of the ring, or a new mark, can change the member list again. */
+  #follow(): HandOver {
+    const { changes, scheduler } = this.#host.node;
+    let version: number;
+    do {
+      version = changes.version;
+      this.ring.refresh();
+      if (version !== changes.version) continue;
+      const now = scheduler.time.now();
+      this.#supervisor.checkPause(now);
+      this.#holders.update();
+      this.#machine.follow(now);
+      this.#drain();
+    } while (version !== changes.version);
+    return this.#machine;
   }
 
-  #nextEntry(): Entry {
-    const { isSyncing, joinProblem, scheduler } = this.#host.node;
-    const isJoining = joinProblem === undefined ? isSyncing : this.#host.awaitsJoin();
-    if (!isJoining && !this.holder.isUnprepared?.()) return "joined";
-    const now = scheduler.time.now();
-    if (now - this.#checkedAt > NOTICE_MS) this.#overdueAt += now - this.#checkedAt;
-    this.#checkedAt = now;
-    return now < this.#overdueAt ? "joining" : "overdue";
+  #input<T>(call: (machine: HandOver) => T): T {
+    const result = call(this.#follow());
+    this.#drain();
+    return result;
   }
 
-  get #belongs(): boolean {
-    if (this.ring.isSteppedOut) return false;
-    return this.ring.name === undefined ? this.ring.has(this.#host.name) : this.#entry !== "overdue";
+  #drain(): void {
+    for (let event = this.#machine.pollEvent(); event; event = this.#machine.pollEvent()) this.#perform(event);
   }
 
-  #follow(): void {
-    const { node, name } = this.#host;
-    this.#supervisor.checkPause();
-    this.ring.refresh();
-    const entry = this.#entry;
-    if (entry !== "joined") this.#entry = this.#nextEntry();
-    const { isSteppedOut } = this.ring;
-    if (node.changes.version === this.#version && entry === this.#entry && isSteppedOut === this.#isSteppedOut) return;
-    this.#isSteppedOut = isSteppedOut;
-    this.#version = node.changes.version;
-    const entered = diffSorted(this.#names, this.ring.names).added.filter((one) => one !== name);
-    this.#names = this.ring.names;
-    if (entry !== "joined" && !this.#earlier.isInDoubt) this.#earlier.begin("entering");
-    this.#followIncarnation();
-    const isConfirmable = this.#earlier.follow();
-    if (this.#stage !== Stage.owning) {
-      if (this.#belongs && !this.#hasExited) this.#enter(entry);
-    } else if (!this.#belongs) this.#releaseAll("exit");
-    else if (!isConfirmable) this.#beginTerm("lost");
-    else if (entered.length > 0) this.#releases.add("join", entered);
-    if (entry === "joining" && this.#entry === "overdue") void this.#earlier.askForHolders();
-    this.#supervisor.reviewSoon();
+  #perform(event: HandOverEvent): unknown {
+    switch (event.type) {
+      case "ask":
+        return this.#inquire(event);
+      case "notice":
+        return this.#send(event.question, FIRST_TIMEOUT_MS);
+      case "mark":
+        return this.#replaceMark(markText(this.ring.id, event.mark));
+      case "tell":
+        return this.#supervisor.tell(event.member);
+      case "release":
+        return this.#releases.start(event.cause);
+      case "outdated":
+        return this.holder.onOutdated?.();
+      case "missed":
+        return this.holder.note?.onMissed();
+      case "progress":
+        return this.#supervisor.reviewSoon();
+    }
   }
 
-  /** Each new incarnation overrides a claim of this node's death. With the same tags, it has refuted a claim. */
-  #followIncarnation(): void {
-    const before = this.#self;
-    const { incarnation, tags, reservedTags } = this.#host.node.member(this.#host.name)!;
-    this.#self = { incarnation, tags: JSON.stringify([tags, reservedTags]) };
-    if (incarnation === before.incarnation) return;
-    if (this.#self.tags === before.tags && this.#earlier.isSettled) this.#earlier.askAgain();
-    else this.#earlier.voidConfirmations();
+  async #inquire(event: Ask): Promise<void> {
+    const answer = await this.#send(event.question, event.timeoutMs, event.via);
+    if (this.#host.ended.aborted) return;
+    if (answer?.standing) this.#takeNotes(answer.standing);
+    this.#input((machine) => machine.handleAnswer(event, answer));
   }
 
-  /** A newcomer that still returns state to the old owners keeps its term, and so keeps the rest of that state. */
-  #enter(from: Entry): void {
-    if (from === "overdue" && this.#releases.isBusy && !this.#earlier.isInDoubt) this.#announce(Stage.owning);
-    else this.#beginTerm("entry");
+  #send(question: Question, timeoutMs: number, via?: string): Promise<Answer | undefined> {
+    return ask(this.#host, { ...question, standing: this.#withNotes(question.to, question.standing) }, timeoutMs, via);
   }
 
-  #beginTerm(cause: "entry" | "lost"): void {
-    if (cause === "lost") this.#earlier.lose(this.#term);
-    else this.#wasOut = true;
-    this.#term = this.#supervisor.newTerm();
-    this.#earlier.begin(cause === "lost" ? "recovering" : "entering");
-    if (cause === "lost") this.#releases.add(cause);
-    this.#announce(Stage.owning);
+  /** Adds the fields of a standing that belong to the holder. */
+  #withNotes(to: string, { term, state, ...verdicts }: Standing): Standing {
+    const changes = this.ring.revisionOf(to) >= accountRevision ? this.holder.changes?.read() : undefined;
+    return { term, state, note: this.holder.note?.read(), changes, ...verdicts };
   }
 
-  #releaseAll(cause: "exit" | "leave"): void {
-    this.#releases.add(cause);
-    this.#announce(Stage.releasing);
-  }
-
-  #announce(stage: Stage): void {
-    this.#stage = stage;
-    this.#replaceMark(markText(this.ring.id, { stage, term: this.#term }));
-    this.#supervisor.reviewSoon();
+  #takeNotes({ note, changes }: Standing): void {
+    const { isSettled } = this.#follow();
+    if (note !== undefined) this.holder.note?.take(note);
+    if (changes && !isSettled) this.holder.changes?.take(changes);
   }
 
   #replaceMark(mark: string | undefined): void {
@@ -338,37 +273,14 @@ export class KeyHandOver {
       const text = `${this.ring.label} has no hand-over, so unsaved changes may be lost: ${message}`;
       if (code === "TAGS_TOO_LARGE") this.#host.warn("release-failed", "HEARSAY_RELEASE_FAILED", text);
     });
+    for (const member of this.audience) this.#supervisor.tell(member);
   }
 
-  #onStanding(from: string, standing: Standing): void {
-    this.#follow();
-    if (standing.note !== undefined) this.holder.note?.take(standing.note);
-    if (standing.changes && !this.#earlier.isSettled) this.holder.changes?.take(standing.changes);
-    if (this.#stage === Stage.owning && this.#earlier.hasTakenOver(from, standing, this.#term)) this.#beginTerm("lost");
-  }
-
-  #question(to: string): Question {
-    const digest = this.#earlier.holders.digest();
-    const standing = this.#standing(to);
-    // Any question with a new state serves as the notice.
-    if (standing.state !== this.#told.get(to)) this.#told.delete(to);
-    return { ring: this.ring.id, from: this.#host.name, to, digest, standing };
-  }
-
-  #standing(to: string): Standing {
-    return {
-      term: this.#term,
-      state: this.#stateFor(to),
-      note: this.holder.note?.read(),
-      changes: this.ring.revisionOf(to) >= accountRevision ? this.holder.changes?.read() : undefined,
-      ...this.#earlier.verdictOn(to),
-    };
-  }
-
-  #stateFor(member: string): State {
-    if (this.#releases.owes(member)) return "releasing";
-    if (this.#stage !== Stage.owning) return "out";
-    if (!this.ring.has(member)) return "unaware";
-    return this.#earlier.isSettled ? "settled" : "yielded";
+  /** The members that get a new mark directly, because their calls would wait for its gossip: a small pool, or else a small ring. */
+  get audience(): string[] {
+    const { living, name: own } = this.#host;
+    const names = living.size <= FEW_MEMBERS ? living.members().map(({ name }) => name) : this.ring.names;
+    const readsMarks = (name: string) => revisionOf(living.member(name)?.reservedTags ?? {}) >= handOverRevision;
+    return names.length <= FEW_MEMBERS ? names.filter((name) => name !== own && readsMarks(name)) : [];
   }
 }

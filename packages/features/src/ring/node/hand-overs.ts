@@ -4,24 +4,32 @@ import crypto from "node:crypto";
 import { Lateness } from "@hearsay/core";
 import { leftError, NodeError } from "@hearsay/node/api/errors";
 import { TERM_LENGTH } from "../protocol/drain-tag.ts";
+import { answerTo } from "../protocol/hand-over.ts";
+import { CHECK_MS } from "../protocol/limits.ts";
+import type { Answer, Question } from "../protocol/messages.ts";
 import { KeyHandOver, type Supervisor } from "./hand-over.ts";
 import type { HandOverHost, Holder, RingView } from "./hand-over-contract.ts";
-import { type Answer, checkQuestion, handOverHandler, type Question } from "./hand-over-messages.ts";
+import { checkQuestion, handOverHandler } from "./hand-over-messages.ts";
 import { Holders } from "./holders.ts";
 
-/** Time until the next review in calm, and after a change: ms. A review visits all members, so a large pool waits longer. */
-const CALM_MS = 250;
+/** Time until the next review after a change: ms. A large pool waits longer, so that one review serves more changes. */
 const SOON_MS = 2;
 const SOON_MS_PER_MEMBER = 0.1;
 /** A stall is a pause if it can outlast a suspicion, within these bounds: ms. In a process that is usually late, the upper one holds. */
 const MIN_PAUSE_MS = 1000;
 const MAX_PAUSE_MS = 2750;
+/** Most rings whose holders this node follows only as an arbiter. The tags of one member have space for about 50. */
+const MAX_ARBITRATED = 64;
 
 export class KeyHandOvers implements Supervisor {
   readonly #host: HandOverHost;
   readonly #namedRing: (name: string) => RingView;
   /** By the id of the ring. */
   readonly #open = new Map<string, KeyHandOver>();
+  /** The holders of rings that this node has not opened, by the id of the ring. An LRU cache. */
+  readonly #arbitrated = new Map<string, Holders>();
+  /** The members that are about to get this node's marks. */
+  readonly #untold = new Set<string>();
   /** Of the main thread. The machine's own measure may be in a worker, and learns of a pause only after the sockets were read. */
   readonly #lateness = new Lateness();
   readonly #pauseMs: number;
@@ -35,7 +43,7 @@ export class KeyHandOvers implements Supervisor {
     this.#host = host;
     this.#namedRing = namedRing;
     const { suspicionMult, probeIntervalMs } = host.settings.config;
-    this.#pauseMs = Math.max(MIN_PAUSE_MS, suspicionMult * probeIntervalMs - CALM_MS);
+    this.#pauseMs = Math.max(MIN_PAUSE_MS, suspicionMult * probeIntervalMs - CHECK_MS);
     host.requests.handlers.set(handOverHandler, (value, context) => {
       const question = host.decode(() => checkQuestion(value));
       if (question.to === host.name) return this.#answer(question);
@@ -86,17 +94,30 @@ export class KeyHandOvers implements Supervisor {
     return crypto.hash("sha256", unique, "base64url").slice(0, TERM_LENGTH);
   }
 
-  checkPause(): void {
-    const now = this.#host.node.scheduler.time.now();
+  checkPause(now: number): void {
     const lateMs = now - this.#dueAt;
     if (lateMs <= MAX_PAUSE_MS && !this.#lateness.isPause(this.#dueAt, now, this.#pauseMs)) return;
     this.#lateness.noteWakeUp(lateMs, now);
     this.#dueAt = now;
-    for (const handOver of this.#open.values()) handOver.onPause();
+    for (const handOver of this.#open.values()) handOver.onPause(lateMs, now);
   }
 
   reviewSoon(): void {
     this.#reviewWithin(this.#soonMs);
+  }
+
+  reviewAt(time: number): void {
+    if (time < this.#dueAt) this.#reviewWithin(Math.max(1, Math.ceil(time - this.#host.node.scheduler.time.now())));
+  }
+
+  /** The marks of all rings share one tag, so the changes of one task share one packet. */
+  tell(member: string): void {
+    if (this.#untold.has(member)) return;
+    this.#untold.add(member);
+    queueMicrotask(() => {
+      this.#untold.delete(member);
+      if (!this.#host.ended.aborted) this.#host.announceTo(member);
+    });
   }
 
   #reviewWithin(ms: number): void {
@@ -109,25 +130,27 @@ export class KeyHandOvers implements Supervisor {
 
   #review(): void {
     const now = this.#host.node.scheduler.time.now();
-    this.checkPause();
+    this.checkPause(now);
     this.#lateness.noteWakeUp(now - this.#dueAt, now);
     this.#dueAt = Number.POSITIVE_INFINITY;
     this.#soonMs = Math.floor(SOON_MS + SOON_MS_PER_MEMBER * this.#host.living.size);
-    this.#reviewWithin(CALM_MS);
+    this.#reviewWithin(CHECK_MS);
     for (const handOver of this.#open.values()) handOver.review();
   }
 
   #answer(question: Question): Answer {
     const { ring, from } = question;
-    const own = this.#open.get(ring)?.onQuestion(question);
-    const holders = own?.holders ?? new Holders(this.#host.living, ring);
-    if (!own) holders.update();
-    const asker = this.#host.node.member(from);
-    return {
-      isSeen: holders.terms.get(from) === question.standing.term && asker?.state === "alive",
-      incarnation: asker?.incarnation ?? 0,
-      holders: holders.digest() === question.digest ? [] : [...holders.terms],
-      standing: own?.standing,
-    };
+    const handOver = this.#open.get(ring);
+    if (handOver) return handOver.onQuestion(question);
+    return answerTo(question, this.#holdersOf(ring), this.#host.node.member(from));
+  }
+
+  #holdersOf(ring: string): Holders {
+    const holders = this.#arbitrated.get(ring) ?? new Holders(this.#host.living, ring);
+    this.#arbitrated.delete(ring);
+    this.#arbitrated.set(ring, holders);
+    if (this.#arbitrated.size > MAX_ARBITRATED) this.#arbitrated.delete(this.#arbitrated.keys().next().value!);
+    holders.update();
+    return holders;
   }
 }

@@ -2,7 +2,7 @@
 
 import crypto from "node:crypto";
 import type { Member } from "@hearsay/node/api/api";
-import { type Change, MemberIndex, type MemberSource } from "@hearsay/node/members/member-index";
+import { MemberIndex, type MemberSource } from "@hearsay/node/members/member-index";
 import { markOf, Stage } from "../protocol/drain-tag.ts";
 
 /** The term in which a member may hold keys of a ring. Undefined: the member holds none. */
@@ -33,10 +33,8 @@ export class Holders {
     return this.#digest;
   }
 
-  /** Catches up with the member list. Returns the terms that have changed. */
-  update(): Change<string>[] {
-    const changes = this.#index.update();
-    if (changes.length > 0) this.#digest = undefined;
-    return changes;
+  /** Catches up with the member list. */
+  update(): void {
+    if (this.#index.update().length > 0) this.#digest = undefined;
   }
 }

@@ -2,12 +2,16 @@
 import { type HearsayNode, metricsText } from "hearsay";
 import { schedule } from "hearsay/app";
 import { createCache } from "hearsay/cache";
+import { createTestPool } from "hearsay/testing";
 import { expect, test, vi } from "vitest";
 import { NodeRing } from "./node-ring.ts";
-import { documents, ids, poolWith } from "./testing/documents.ts";
+import { documents, ids, poolWith, sleep } from "./testing/documents.ts";
 
 const open = (node: HearsayNode) => createCache(node, { name: "users", maxBytes: 1 << 22 });
 const isSyncing = (node: HearsayNode) => node.health().reasons.some(({ code }) => code === "syncing");
+/** Delays only the end of the synchronisation, so that the node answers as usual. */
+const delaySync = (node: HearsayNode) =>
+  vi.spyOn(NodeRing.hostOf(node.ring()).node, "isSyncing", "get").mockReturnValue(true);
 
 async function warmPool(nodes: number, seed = 1) {
   const { pool } = await poolWith("release-failed", nodes, seed);
@@ -69,8 +73,7 @@ test("during a long synchronisation the old owners serve caches and jobs, and th
   pool.nodes.forEach(serve);
   await pool.advance("3s");
   const newcomer = await pool.add();
-  // Only the end of the synchronisation is delayed, so that the newcomer answers as usual.
-  const slow = vi.spyOn(NodeRing.hostOf(newcomer.ring()).node, "isSyncing", "get").mockReturnValue(true);
+  const slow = delaySync(newcomer);
   serve(newcomer);
   await pool.advance("4s");
   ran.clear();
@@ -122,7 +125,7 @@ test.each([1900, 2300, 2800, 3500, 6000])("a synchronisation of %i ms loses and 
   const { pool, cache, missing } = await warmPool(2);
   const newcomer = await pool.add();
   pool.setLink(2, { bytesPerSecond: 200 * ids.length });
-  const slow = vi.spyOn(NodeRing.hostOf(newcomer.ring()).node, "isSyncing", "get").mockReturnValue(true);
+  const slow = delaySync(newcomer);
   open(newcomer);
   await pool.advance(ms);
   slow.mockRestore();
@@ -175,4 +178,111 @@ test.each([2100, 2350])("the end of a release of %i ms is known at once, without
   expect(handled() - before).toBeLessThan(12);
   await editAll();
   expect(pool.now() - beganAt).toBeLessThan(saveMs + 100);
+});
+
+test.each([1, 2].flatMap((count) => [5, 1990, 2010, 3000].map((ms) => [count, ms] as const)))(
+  "the last %i owners leave %i ms into the synchronisation of their successors, and lose no entry",
+  async (count, ms) => {
+    const { pool, missing } = await warmPool(count);
+    const old = [...pool.nodes];
+    const newcomers = await Promise.all(old.map(() => pool.add()));
+    const delays = newcomers.map(delaySync);
+    const [cache] = newcomers.map(open);
+    await pool.advance(ms);
+    await pool.until(Promise.all(old.map((node) => node.leave())));
+    await pool.advance("3s");
+    for (const delay of delays) delay.mockRestore();
+    await pool.advance("1s");
+    expect(await missing(cache)).toEqual([]);
+  },
+);
+
+test.each([4, 34, 49, 54])(
+  "a busy member that leaves just after the caches start loses no entry: seed %i",
+  async (seed) => {
+    await using pool = await createTestPool({ nodes: [{ state: false }, { state: false }], seed });
+    const [leaving, staying] = [await pool.add(), await pool.add()];
+    for (const index of pool.nodes.keys()) pool.setTurn(index, 500);
+    const [writer, reader] = [open(leaving), open(staying)];
+    await pool.until(Promise.all(ids.map((id) => writer.set(id, id))));
+    await pool.until(leaving.leave());
+    pool.setTurn(3, 0);
+    await pool.until(staying.ready());
+    await pool.advance("3s");
+    expect(await pool.until(Promise.all(ids.map((id) => reader.get(id))))).toEqual(ids);
+  },
+);
+
+test.each(["join", "leave"])("reads wait for no round of gossip in a %s, and stay hits", async (change) => {
+  const { pool, cache } = await warmPool(4);
+  const changed = change === "join" ? pool.add().then(open) : pool.nodes[3]!.leave();
+  for (let step = 0; step < 20; step++) {
+    await pool.advance(20);
+    expect(await pool.until(Promise.all(ids.map((id) => cache.get(id))), 100)).not.toContain(undefined);
+  }
+  await pool.until<unknown>(changed);
+});
+
+test("a newcomer with a short join learns of a frozen holder, although the other holder leaves at once", async () => {
+  const more = { signedClaims: "enforce", identityFile: "/identity.json" } as const;
+  const { pool, servers, add, edit, editAll } = await documents({ nodes: 2, saveMs: 0, more });
+  const [replaced, frozen] = [servers[0]!.node, servers[1]!];
+  await editAll();
+  await pool.until(pool.nodes[2]!.leave());
+  pool.pause(1, "5s");
+  const { node, ring, open } = await add();
+  const delay = delaySync(node);
+  await pool.until(() => node.member(replaced.name) !== undefined);
+  await pool.advance(20);
+  await pool.until(replaced.leave({ timeoutMs: 500 }));
+  delay.mockReturnValue(false);
+  const hasTwoOwners = (id: string) => edit(id, 1, ring).then(() => frozen.open.has(id) && open.has(id));
+  expect(await pool.until(Promise.all(ids.map(hasTwoOwners)))).not.toContain(true);
+});
+
+test("a newcomer that has inherited the entries passes them on to a ready owner", async () => {
+  const { pool, missing } = await warmPool(1);
+  const [slow, ready] = [await pool.add(), await pool.add()];
+  delaySync(slow);
+  open(slow);
+  await pool.advance("3s");
+  await pool.until(pool.nodes[0]!.leave());
+  const cache = open(ready);
+  await pool.advance("2s");
+  expect(await missing(cache)).toEqual([]);
+});
+
+test.each([false, true])("a paused last owner awaits the join of a newcomer (has stalled: %s)", async (hasStalled) => {
+  const { pool, cache } = await warmPool(1);
+  const paused = pool.nodes[0]!;
+  if (hasStalled) pool.pause(0, "5s");
+  await pool.advance(5300);
+  pool.pause(0, "20s");
+  pool.partition([0]);
+  const newcomer = await pool.add();
+  await pool.advance("15s");
+  await pool.until(open(newcomer).clear());
+  await pool.until(sleep(paused, 1));
+  await pool.advance(50);
+  const reads = Promise.all(ids.map((id) => cache.get(id)));
+  const { address, port } = paused.member(paused.name)!;
+  pool.heal();
+  await pool.until(newcomer.join([`${address}:${port}`]));
+  expect(new Set(await pool.until(reads))).toEqual(new Set([undefined]));
+  await pool.advance("1s");
+  expect(await pool.until(Promise.all(ids.map((id) => cache.get(id))))).toEqual(ids.map(() => undefined));
+});
+
+test.each([
+  [3500, false],
+  [12_000, true],
+])("the last peer leaves during a pause of %i ms; the member is lost: %s", async (ms, isLost) => {
+  const { pool, servers, editAll } = await documents({ nodes: 2, saveMs: 1 });
+  await editAll();
+  await pool.until(pool.nodes[2]!.leave());
+  await pool.advance("2s");
+  pool.pause(0, ms);
+  await pool.until(pool.nodes[1]!.leave({ timeoutMs: 300 }));
+  await pool.advance("15s");
+  expect(servers[0]!.reasons.includes("lost")).toBe(isLost);
 });

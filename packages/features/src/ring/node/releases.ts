@@ -3,27 +3,19 @@
 import { withoutContext } from "@hearsay/node/api/async-context";
 import { closedError, NodeError } from "@hearsay/node/api/errors";
 import { onAbort } from "@hearsay/node/api/on-abort";
-import type { Candidates } from "@hearsay/node/rendezvous";
 import { pause } from "@hearsay/node/time/pause";
 import { isThenable } from "../../requests/node/node-requests.ts";
 import { describeThrown } from "../../requests/node/request-errors.ts";
-import { type Cause, type HandOverHost, type Holder, LIMIT_MS, type RingView } from "./hand-over-contract.ts";
+import type { Cause } from "../protocol/contract.ts";
+import type { Batch, ReleaseQueue } from "../protocol/release-queue.ts";
+import { type HandOverHost, type Holder, type RingView, RUNNING_WORK_MS } from "./hand-over-contract.ts";
 
+/** The time limit of one call of the listener: ms. */
+const LISTENER_MS = 10_000;
 /** Interval at which a release checks the running work: ms. */
 const POLL_MS = 10;
 /** In a leave with a deadline, running work leaves the listener this much of its phase, or half of the phase: ms. */
 const RESERVE_MS = 1000;
-
-/** The changes that one call of the listener covers. */
-interface Batch {
-  /** The members that have entered the ring, even if they are gone again. */
-  readonly gainers: Set<string>;
-  /** A key stays if this node ranks first among these. Undefined: no key stays. */
-  readonly rivals: Candidates | undefined;
-  readonly isLost: boolean;
-  /** End of the wait for running work: monotonic ms. */
-  readonly dueAt: number;
-}
 
 export class Releases {
   /** Resolves when the present releases have ended, to their first failure. */
@@ -33,27 +25,17 @@ export class Releases {
   readonly #holder: Holder;
   readonly #onProgress: () => void;
   readonly #running = new Set<{ readonly key: string }>();
-  #next: Batch | undefined;
-  #called: Batch | undefined;
+  readonly #queue: ReleaseQueue;
+  #isReleasing = false;
+  /** End of the next batch's wait for running work: monotonic ms. */
+  #dueAt = Number.POSITIVE_INFINITY;
 
-  constructor(host: HandOverHost, ring: RingView, holder: Holder, onProgress: () => void) {
+  constructor(host: HandOverHost, ring: RingView, holder: Holder, queue: ReleaseQueue, onProgress: () => void) {
     this.#host = host;
     this.#ring = ring;
     this.#holder = holder;
+    this.#queue = queue;
     this.#onProgress = onProgress;
-  }
-
-  get isBusy(): boolean {
-    return (this.#next ?? this.#called) !== undefined;
-  }
-
-  covers(key: string): boolean {
-    return this.#isIn(this.#next, key) || this.#isIn(this.#called, key);
-  }
-
-  owes(member: string): boolean {
-    const called = this.#holder.isDoneWith?.(member) ? undefined : this.#called;
-    return [this.#next, called].some((batch) => batch && (!batch.rivals || batch.gainers.has(member)));
   }
 
   /** Counts a promise as running work. It rejects if its key was released before its end, because its changes were not saved. */
@@ -66,50 +48,39 @@ export class Releases {
     });
   }
 
-  add(cause: Cause, entered: readonly string[] = []): void {
-    const { name, node, stop } = this.#host;
-    const [before, wasBusy] = [this.#next, this.isBusy];
-    const gainers = new Set([...(before?.gainers ?? []), ...entered]);
-    const keepsSome = cause === "join" && (!before || before.rivals);
+  /** Releases the keys that the queue has gained. */
+  start(cause: Cause): void {
+    const { node, stop } = this.#host;
     const { leftMs } = stop.phases.finish;
     const patienceMs =
       cause === "leave" && Number.isFinite(leftMs) && !this.#holder.movesData
         ? leftMs - Math.min(RESERVE_MS, leftMs / 2)
-        : (this.#holder.patienceMs?.[cause] ?? LIMIT_MS);
-    this.#next = {
-      gainers,
-      rivals: keepsSome ? this.#ring.candidates.with([name, ...gainers]) : undefined,
-      isLost: cause === "lost" || before?.isLost === true,
-      dueAt: Math.min(node.scheduler.time.now() + patienceMs, before?.dueAt ?? Number.POSITIVE_INFINITY),
-    };
-    if (!wasBusy) this.ended = withoutContext(() => Promise.resolve().then(() => this.#releaseAll()));
-  }
-
-  #isIn(batch: Batch | undefined, key: string): boolean {
-    return batch !== undefined && batch.rivals?.rank(key, 1)[0] !== this.#host.name;
+        : (this.#holder.patienceMs?.[cause] ?? RUNNING_WORK_MS);
+    this.#dueAt = Math.min(this.#dueAt, node.scheduler.time.now() + patienceMs);
+    if (!this.#isReleasing) this.ended = withoutContext(() => Promise.resolve().then(() => this.#releaseAll()));
+    this.#isReleasing = true;
   }
 
   async #releaseAll(): Promise<NodeError | undefined> {
     const { node, ended, stop } = this.#host;
     const { time } = node.scheduler;
-    const isAwaited = ({ key }: { key: string }) => this.#isIn(this.#next, key);
-    const hasTime = () => time.now() < this.#next!.dueAt && stop.phases.finish.leftMs > 0;
+    const isAwaited = ({ key }: { key: string }) => this.#queue.isIn(this.#queue.next, key);
+    const hasTime = () => time.now() < this.#dueAt && stop.phases.finish.leftMs > 0;
     let failure: NodeError | undefined;
     const fail = (code: "TIMED_OUT" | "HANDLER_FAILED", problem: string, cause?: unknown) => {
       const message = `the release of keys of ${this.#ring.label} has failed, so unsaved changes may be lost: ${problem}`;
       failure ??= new NodeError(code, message, { cause });
       this.#host.warn("release-failed", "HEARSAY_RELEASE_FAILED", message, cause);
     };
-    while (this.#next) {
+    while (this.#queue.next) {
       while (hasTime() && [...this.#running].some(isAwaited)) await pause(time, POLL_MS, ended);
       if (ended.aborted) return closedError();
       const overdue = [...this.#running].filter(isAwaited);
       for (const work of overdue) this.#running.delete(work);
       if (overdue.length > 0 && !this.#holder.patienceMs) fail("TIMED_OUT", "a handler has not ended in time");
-      this.#called = this.#next;
-      this.#next = undefined;
+      this.#dueAt = Number.POSITIVE_INFINITY;
       try {
-        const isInTime = await this.#call(this.#called);
+        const isInTime = await this.#call(this.#queue.begin());
         if (!isInTime && ended.aborted) return closedError();
         // The leave has its own warning for data that has not moved.
         const isCut = this.#holder.movesData && stop.phases.handOver.signal.aborted;
@@ -117,9 +88,10 @@ export class Releases {
       } catch (error) {
         fail("HANDLER_FAILED", `the listener threw: ${describeThrown(error)[0]}`, error);
       }
-      this.#called = undefined;
+      this.#queue.end();
       this.#onProgress();
     }
+    this.#isReleasing = false;
     return failure;
   }
 
@@ -130,9 +102,9 @@ export class Releases {
     const stopListening = onAbort(stop.phases.handOver.signal, () => done.abort());
     if (stop.phases.handOver.signal.aborted) done.abort();
     try {
-      const isReleased = (key: string) => this.#isIn(batch, key);
+      const isReleased = (key: string) => this.#queue.isIn(batch, key);
       const result = this.#holder.release({ isReleased, reason: batch.isLost ? "lost" : "moved", signal: late.signal });
-      const expired = pause(node.scheduler.time, LIMIT_MS, done.signal).then(() => false);
+      const expired = pause(node.scheduler.time, LISTENER_MS, done.signal).then(() => false);
       const isInTime = await Promise.race([Promise.resolve(result).then(() => true), expired]);
       if (!isInTime) late.abort(new NodeError("TIMED_OUT", "the time for the release is over"));
       return isInTime;

@@ -9,7 +9,7 @@ import { Histogram } from "@hearsay/node/time/histogram";
 import { pause } from "@hearsay/node/time/pause";
 import { describeThrown } from "../../requests/node/request-errors.ts";
 import type { KeyHandOver } from "../../ring/node/hand-over.ts";
-import { LIMIT_MS } from "../../ring/node/hand-over-contract.ts";
+import { RUNNING_WORK_MS } from "../../ring/node/hand-over-contract.ts";
 import { NodeRing, type RingHost } from "../../ring/node/node-ring.ts";
 import type { RingApi, RingRelease } from "../../ring/node/ring-api.ts";
 import { clockBehindFile } from "../../state/node/state-port.ts";
@@ -29,6 +29,8 @@ const SYNC_POLL_MS = 50;
 const GOSSIP_MS = 1000;
 /** The time in which a pool finds its only seed after a restart: ms. */
 const REUNION_MS = 5000;
+/** Wait after a failure to compute the next tick: ms. */
+const RETRY_MS = 10_000;
 /** A run is stuck when it has outlasted two further ticks and this time: ms. */
 const STUCK_MS = 60_000;
 
@@ -87,7 +89,7 @@ class Job {
     // A wrong function throws to the caller. The second call detects one that ignores its argument, whose tick would never be due.
     next(next(this.#registeredAt));
     this.#handOver = host.handOvers.open(`job ${name}`, {
-      patienceMs: { join: Number.POSITIVE_INFINITY, exit: LIMIT_MS, leave: PATIENCE_MS, lost: 0 },
+      patienceMs: { join: Number.POSITIVE_INFINITY, exit: RUNNING_WORK_MS, leave: PATIENCE_MS, lost: 0 },
       release: ({ isReleased, reason }) => isReleased(name) && this.#release(reason),
       // A slow clock would discard the saved record, and repeat its tick.
       isUnprepared: () => host.node.reasons.some(({ code }) => code === clockBehindFile),
@@ -210,7 +212,7 @@ class Job {
       return Math.min(first - now, CHECK_MS);
     } catch (error) {
       this.#fail(record, "to compute its next tick", error);
-      return LIMIT_MS;
+      return RETRY_MS;
     }
   }
 

@@ -1,0 +1,36 @@
+/** Presents a node's member list to the machine of a hand-over. */
+
+import { revisionOf } from "@hearsay/mesh/capabilities";
+import { Candidates } from "@hearsay/node/rendezvous";
+import type { HolderList, View } from "../protocol/contract.ts";
+import { markOf } from "../protocol/drain-tag.ts";
+import type { HandOverHost, Holder, RingView } from "./hand-over-contract.ts";
+
+export function viewOf(host: HandOverHost, ring: RingView, holders: HolderList, holder: Holder): View {
+  const { node, living } = host;
+  return {
+    changes: node.changes,
+    holders,
+    ring: () => ring.candidates,
+    rankingOf: (names) => new Candidates(names),
+    member(name) {
+      const member = node.member(name);
+      if (!member) return undefined;
+      const { state, incarnation, reservedTags } = member;
+      return { state, incarnation, revision: revisionOf(reservedTags), term: markOf(reservedTags, ring.id)?.term };
+    },
+    poolSize: () => living.size,
+    hasSuspects: () => living.members().some(({ state }) => state !== "alive"),
+    arbitersOf: host.arbitersOf,
+    ownTags() {
+      const { tags, reservedTags } = node.member(host.name)!;
+      return JSON.stringify([tags, reservedTags]);
+    },
+    isJoining() {
+      const awaitsPool = node.joinProblem === undefined ? node.isSyncing : host.awaitsJoin();
+      return awaitsPool || holder.isUnprepared?.() === true;
+    },
+    isSteppedOut: () => ring.isSteppedOut,
+    isDoneWith: (member) => holder.isDoneWith?.(member) === true,
+  };
+}
