@@ -9,9 +9,11 @@ import { Candidates } from "@hearsay/node/rendezvous";
  * The lifetime of a vote, from the start of its roll call. Higher values bridge longer stalls of the voters, at the cost of a later
  * take-over after a fast verdict. All versions must agree on it.
  */
-export const VOTE_MS = 2000;
+const VOTE_MS = 2000;
 /** A voter that owes its vote for this time is out of reach, and reads no longer wait for it. */
 const SILENT_MS = 1000;
+/** A failed voter counts for this time, so that all members count the same voters while a network flaps. */
+const FAILED_MS = 60_000;
 
 /** The share of the voters that a node reaches, including itself. */
 export const Reach = { minority: -1, half: 0, majority: 1 } as const;
@@ -28,16 +30,20 @@ export interface RollCall {
   onVote(vote: Vote): void;
 }
 
+/** `failed`: without proof of its end. `returned`: alive after such a failure. */
+type PeerState = "alive" | "failed" | "returned";
+
 interface Peer {
-  readonly hasFailed: boolean;
-  /** When the peer was first listed. Undefined once it is a voter. */
-  newSince: number | undefined;
+  readonly state: PeerState;
+  /** The start of that state. */
+  readonly since: number;
+  /** The peer has failed without a vote for this node, so it may not have released this node's own keys. */
+  readonly mayHoldAnyKey: boolean;
+  isVoter: boolean;
   /** The start of the latest roll call in which the peer has voted. */
   votedAt: number;
   /** The list of failed owners that the peer's latest vote agrees with. */
   agreesWith?: readonly string[] | undefined;
-  /** Whether this node has voted for the peer since its join or return. */
-  wasGranted?: boolean;
   owesSince?: number | undefined;
   limit: number;
 }
@@ -75,7 +81,7 @@ export class Electorate {
 
   /** Whether no change of the voters, and no vote, is outstanding. */
   get isSettled(): boolean {
-    const isAwaited = (peer: Peer) => peer.newSince !== undefined || peer.owesSince !== undefined;
+    const isAwaited = (peer: Peer) => !peer.isVoter || peer.owesSince !== undefined;
     return !this.hasFailedVoter && this.limiter === undefined && ![...this.#peers.values()].some(isAwaited);
   }
 
@@ -84,15 +90,15 @@ export class Electorate {
     return this.#voters().find(([, { limit }]) => limit < Reach.majority)?.[0];
   }
 
-  /** Records an owner that is alive, or has failed without proof of its end. */
-  list(name: string, hasFailed: boolean, now: number): void {
+  /** Records an owner's join, failure or return. */
+  list(name: string, state: PeerState, now: number): void {
     const known = this.#peers.get(name);
-    if (known?.hasFailed === hasFailed) return;
-    // A failed newcomer may be a voter on the other side, so it counts here, too.
-    const isVoter = hasFailed || (known !== undefined && known.newSince === undefined);
     this.#peers.set(name, {
-      hasFailed,
-      newSince: isVoter ? undefined : now,
+      state,
+      since: now,
+      mayHoldAnyKey: state === "failed" && !Number.isFinite(known?.votedAt),
+      // A failed newcomer may be a voter on the other side, so it counts here, too.
+      isVoter: state === "failed" || known?.isVoter === true,
       votedAt: -Infinity,
       limit: Reach.majority,
     });
@@ -108,13 +114,14 @@ export class Electorate {
   review(now: number): void {
     const { votes } = this.#count();
     const wasAlone = this.size === 1;
-    if (this.permits("majority", undefined, now)) for (const name of this.#failed) this.remove(name);
+    const overdue = this.#failed.filter((name) => now >= this.#peers.get(name)!.since + FAILED_MS);
+    if (this.permits("majority", undefined, now)) for (const name of overdue) this.remove(name);
     for (const [name, peer] of this.#peers) {
-      if (peer.newSince === undefined || votes.majority < peer.newSince) continue;
+      if (peer.isVoter || votes.majority < peer.since) continue;
       // An owner that returns with outdated voters would limit this node. A node that was alone may be the newcomer itself.
-      const isInMajority = peer.votedAt >= peer.newSince && peer.limit === Reach.majority;
+      const isInMajority = peer.votedAt >= peer.since && peer.limit === Reach.majority;
       if (!isInMajority && !wasAlone) continue;
-      peer.newSince = undefined;
+      peer.isVoter = true;
       this.#onChange(name);
     }
     for (const [name, at] of this.#granted) if (now >= at + VOTE_MS) this.#granted.delete(name);
@@ -138,13 +145,11 @@ export class Electorate {
   /** Votes for a member that this node lists as living. Undefined: the vote is refused. */
   vote(caller: string, failed: readonly string[], now: number): Vote | undefined {
     const peer = this.#peers.get(caller);
-    const agrees = this.#agrees(failed, now);
-    // The owners that a returning caller has not met again may still serve the caller's own keys.
-    if (!agrees && !peer?.wasGranted) return undefined;
-    if (peer) peer.wasGranted = true;
+    // A member that has missed the caller's return or join serves the caller's keys until its own votes expire.
+    if (peer?.state === "returned" && now < peer.since + VOTE_MS) return undefined;
+    if (!peer?.isVoter && !this.#agrees(this.#failed, now)) return undefined;
     this.#granted.set(caller, now);
-    const isVoter = peer !== undefined && peer.newSince === undefined;
-    return { agrees, limit: isVoter ? Reach.majority : this.reach(now) };
+    return { agrees: this.#agrees(failed, now), limit: peer?.isVoter ? Reach.majority : this.reach(now) };
   }
 
   /** Whether enough valid votes let this node serve a key, or without a key its whole share. */
@@ -154,14 +159,16 @@ export class Electorate {
     return now < agreements[need] + VOTE_MS && this.#agrees(this.#failed, now);
   }
 
-  /** Whether a failed voter would own this key of the node, or without a key any of them. */
+  /** Whether a failed voter may hold this key of the node, or without a key any of them. */
   isTakenOver(key: string | undefined): boolean {
-    return this.#claimants !== undefined && (key === undefined || this.#claimants.rank(key, 1)[0] !== this.#name);
+    if (!this.#claimants) return false;
+    if (key === undefined || this.#failed.some((name) => this.#peers.get(name)!.mayHoldAnyKey)) return true;
+    return this.#claimants.rank(key, 1)[0] !== this.#name;
   }
 
   /** The voters that have failed or are silent. */
   missing(now: number): string[] {
-    const isMissing = ({ hasFailed, owesSince = now }: Peer) => hasFailed || now >= owesSince + SILENT_MS;
+    const isMissing = ({ state, owesSince = now }: Peer) => state === "failed" || now >= owesSince + SILENT_MS;
     return this.#voters().flatMap(([name, peer]) => (isMissing(peer) ? name : []));
   }
 
@@ -172,15 +179,16 @@ export class Electorate {
 
   #agrees(failed: readonly string[], now: number): boolean {
     const hasVote = (name: string) => now < (this.#granted.get(name) ?? -Infinity) + VOTE_MS;
-    return !failed.some((name) => hasVote(name) || this.#peers.get(name)?.hasFailed === false);
+    const isLiving = (name: string) => (this.#peers.get(name)?.state ?? "failed") !== "failed";
+    return !failed.some((name) => hasVote(name) || isLiving(name));
   }
 
   #voters(): [string, Peer][] {
-    return [...this.#peers].filter(([, { newSince }]) => newSince === undefined);
+    return [...this.#peers].filter(([, { isVoter }]) => isVoter);
   }
 
   #onChange(name: string): void {
-    const hasFailed = this.#peers.get(name)?.hasFailed === true;
+    const hasFailed = this.#peers.get(name)?.state === "failed";
     this.#tallies = undefined;
     if (hasFailed === this.#failed.includes(name)) return;
     this.#failed = hasFailed ? [...this.#failed, name] : this.#failed.filter((one) => one !== name);

@@ -81,17 +81,24 @@ test.each(["3s", "30s"])("a delete that was rejected %s into a cut removes its k
   expect([await read(0, ended), await read(2, kept)]).toEqual([[undefined], ["old"]]);
 });
 
-test("a returning owner confirms no delete while its substitute, now cut off, still reads", async () => {
-  const { pool, caches, all } = await logins(3);
-  pool.partition([0]);
-  await pool.advance("30s");
-  await all(keys.map((key) => caches[1].fetch(key, () => "old")));
-  pool.heal();
-  pool.partition([1]);
-  await pool.until(pool.nodes[0]!.join([`${pool.nodes[2]!.address}:${pool.nodes[2]!.port}`]));
-  const reads = keys.map((key) => codeOf(caches[0].delete(key).then(() => caches[1].get(key))));
-  expect(await all(reads)).not.toContain("old");
-});
+test.each([
+  { size: 3, first: [0], time: "30s", second: [1] },
+  { size: 3, first: [0], time: "3s", second: [1], options: { hostGraceMs: 500 } },
+  { size: 5, first: [0, 3], time: "9s", second: [1, 4] },
+  { size: 5, first: [0, 3], time: "80s", second: [1, 4] },
+])(
+  "a substitute reads no deleted value when the partition moves: %j",
+  async ({ size, first, time, second, options }) => {
+    const { pool, caches, all } = await logins(size, options);
+    pool.partition(first);
+    await pool.advance(time);
+    await all(keys.map((key) => caches[1].fetch(key, () => "old")));
+    pool.partition(second);
+    await pool.until(pool.nodes[0]!.join([`${pool.nodes[2]!.address}:${pool.nodes[2]!.port}`]));
+    const reads = keys.map((key) => codeOf(caches[0].delete(key).then(() => caches[1].get(key))));
+    expect(await all(reads)).not.toContain("old");
+  },
+);
 
 test.each(["leave", "crash"])("the last owner serves after the others %s", async (fate) => {
   const { pool, all, read, write, keyAt } = await logins(3);
@@ -119,7 +126,7 @@ test("owners can be lost one at a time, until half are silent; forceLeave from a
   const { pool, read, write } = await logins(4);
   for (const i of [3, 2, 1]) {
     pool.crash(i, { powerCut: true });
-    await pool.advance("30s");
+    await pool.advance("80s");
     await write(0, i);
     expect(await read(0)).toEqual([i > 1 ? i : undefined]);
   }

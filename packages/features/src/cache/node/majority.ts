@@ -7,7 +7,7 @@ import { pause } from "@hearsay/node/time/pause";
 import type { TimeSource } from "@hearsay/node/time/scheduler";
 import { holdingTerm } from "../../ring/node/holders.ts";
 import type { RingHost } from "../../ring/node/node-ring.ts";
-import { Electorate, Reach, VOTE_MS } from "./electorate.ts";
+import { Electorate, Reach } from "./electorate.ts";
 import { type Result, WRITE_MS } from "./messages.ts";
 import type { Owners } from "./owners.ts";
 
@@ -67,13 +67,9 @@ export class Majority {
     return this.isLacking && this.#electorate.hasFailedVoter;
   }
 
-  /**
-   * Half of the votes suffice for a write, because the other half then serves no read.
-   * @param key undefined for `clear`
-   * @param unconfirmedMs see `KeyHandOver`. A silent peer that has missed this node's return reads its keys until the peer's votes expire
-   */
-  permitsWrite(key: string | undefined, unconfirmedMs: number, now: number): boolean {
-    return this.#permits("half", key, now) && (unconfirmedMs < 0 || unconfirmedMs >= VOTE_MS);
+  /** Half of the votes suffice for a write, because the other half then serves no read. Without a key: for `clear`. */
+  permitsWrite(key: string | undefined, now: number): boolean {
+    return this.#permits("half", key, now);
   }
 
   /** Undefined: the read may run. */
@@ -120,10 +116,12 @@ export class Majority {
     if (changes.length === 0) return;
     const hasLostWitness = changes.some(({ before, after }) => before?.hasFailed && before.term !== after?.term);
     if (hasLostWitness && this.#electorate.reach(now) < Reach.majority) this.#onOutdated();
-    for (const { name, after } of changes) {
+    for (const { name, before, after } of changes) {
       this.#withoutOption.delete(name);
-      if (after) this.#electorate.list(name, after.hasFailed, now);
-      else this.#electorate.remove(name);
+      if (!after) this.#electorate.remove(name);
+      else if (after.hasFailed) this.#electorate.list(name, "failed", now);
+      else if (!before) this.#electorate.list(name, "alive", now);
+      else if (before.hasFailed) this.#electorate.list(name, "returned", now);
     }
     this.#electorate.review(now);
     for (const { name } of changes) void this.#ask(name);

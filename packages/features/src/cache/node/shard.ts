@@ -84,7 +84,7 @@ export class Shard {
     const { unconfirmedMs } = this.handOver;
     if (isRead && unconfirmedMs >= 0) return { outcome: unconfirmedMs < READ_MS ? "again" : "miss" };
     if (verb === "set" || verb === "delete") {
-      if (this.majority?.permitsWrite(key, unconfirmedMs, now) === false) return { outcome: "again" };
+      if (this.majority?.permitsWrite(key, now) === false) return { outcome: "again" };
       this.handOver.noteWrite(now);
     }
     return this.table.run(operation, now);
@@ -139,7 +139,7 @@ export class Shard {
   /** True if this member has held its whole share of the caller's ring meanwhile. No entry of that share was then in transit. */
   async #clear(prefix: string, view: string, sparedMs = 0): Promise<boolean> {
     if (!this.handOver.holdsShare || view !== this.#owners.view) return false;
-    if (this.majority?.permitsWrite(undefined, this.handOver.unconfirmedMs, this.#now()) === false) return false;
+    if (this.majority?.permitsWrite(undefined, this.#now()) === false) return false;
     // Each change of the ring replaces this array.
     const { names } = this.handOver.ring;
     const { table } = this;

@@ -13,7 +13,7 @@ const tags = { role: "web" };
 const quiet = () => {};
 
 /** The first `size` members are owners. Only the first member has users. */
-async function setUp(size = 4, bystanders = 0) {
+async function setUp(size = 4, bystanders = 0, majority = false) {
   const conditions = new Set<string | undefined>();
   const warn = ({ condition }: { condition?: string }) => conditions.add(condition);
   const logger = { trace: quiet, debug: quiet, info: quiet, warn, error: quiet };
@@ -26,7 +26,7 @@ async function setUp(size = 4, bystanders = 0) {
     node.handle("name", () => node.name);
     node.ring(tags).onRelease(quiet);
     for (const job of jobs) schedule(node, job, { everyMs: 5000 }, () => void runs.push({ job, on: node.name }));
-    return createCache(node, { name: "test", maxBytes: 1e6 });
+    return createCache(node, { name: "test", maxBytes: 1e6, majority });
   };
   const caches = pool.nodes.slice(0, size).map(open);
   const cache = caches[0]!;
@@ -117,6 +117,24 @@ test.each<[string, number, Fault]>([
   expect([0, 1, 2, 3].flatMap(codes)).toEqual([]);
   expect(await servers()).toEqual([...healthy, "node-3"]);
   expect(await read(3, keysOfHealthy)).toEqual(["new"]);
+});
+
+test.each(["dropTcp", "closePort"])("a cache with majority follows an owner that steps out after %s", async (fault) => {
+  const { pool, codes, write, read, work, dropTcp, closePort, heal } = await setUp(3, 0, true);
+  await write("old");
+  if (fault === "dropTcp") dropTcp([2]);
+  else closePort(2);
+  await work(90);
+  expect(codes(2)).toContain("stepped-out");
+  expect([0, 1, 2].flatMap(codes)).not.toContain("cache-minority");
+  await write("new");
+  expect(await read(1)).toEqual(["new"]);
+  expect(await read(2)).not.toContain("old");
+  heal();
+  await pool.advance("60s");
+  expect(await read(2)).not.toContain("old");
+  await write("newer");
+  expect([await read(2), [0, 1, 2].flatMap(codes)]).toEqual([["newer"], []]);
 });
 
 test("two of five members step out, and return when the other owners have gone", async () => {
