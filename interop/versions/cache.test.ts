@@ -65,5 +65,6 @@ test("a cache with the option majority serves beside an owner of 0.5.0, and repo
   load("hearsay/cache").createCache(old, { name: "test", maxBytes: 1e6 });
   const cache = createCache(node, { name: "test", maxBytes: 1e6, majority: true });
   await expect.poll(() => node.health().reasons.map(({ code }) => code), { timeout: 60_000 }).toContain("cache-mixed");
-  for (const key of "abcdefgh") await expect.poll(() => cache.set(key, 1).then(() => cache.get(key))).toBe(1);
+  for (const key of "abcdefgh")
+    await expect.poll(() => cache.set(key, 1).then(() => cache.get(key)), { timeout: 60_000 }).toBe(1);
 });

@@ -51,24 +51,26 @@ test.each(verbs)("a rejected %s follows its key to the next owner", async (verb)
   expect(await read(1, cutOff)).toEqual([undefined]);
 });
 
-test.each(["13s", "25s", "60s"])(
-  "an owner with a late verdict serves no deleted value after a pause of %s",
-  async (time) => {
-    const { pool, caches, read, write, keyAt } = await setUp({
-      nodes: Array(3).fill({ config: { suspicionMult: 30 } }),
-    });
-    const key = keyAt(2);
-    await write(0, "old");
-    pool.pause(2, time);
-    const code = codeOf(caches[0].delete(key));
-    await pool.advance(time);
-    expect(await code).toBe("TIMED_OUT");
-    for (let ms = 1; ms < 5000; ms *= 2) {
-      expect(await read(1, [key])).toEqual([undefined]);
-      await pool.advance(ms);
-    }
-  },
-);
+test.each([
+  ["13s", "set"],
+  ["13s", "clear"],
+  ["25s", "delete"],
+  ["60s", "delete"],
+] as const)("an owner with a late verdict serves no deleted value after a pause of %s and a %s", async (time, verb) => {
+  const { pool, caches, read, write, keyAt } = await setUp({
+    nodes: Array(3).fill({ config: { suspicionMult: 30 } }),
+  });
+  const key = keyAt(2);
+  await write(0, "old");
+  pool.pause(2, time);
+  const code = codeOf(writes[verb](caches[0], key));
+  await pool.advance(time);
+  expect(await code).toBe("TIMED_OUT");
+  for (let ms = 1; ms < 5000; ms *= 2) {
+    expect(await read(1, [key])).toEqual([undefined]);
+    await pool.advance(ms);
+  }
+});
 
 test("beyond the bound on memory, only the silent owner drops its entries", async () => {
   const { read, isCutOff, cutOff, reject, heal } = await cutPair();

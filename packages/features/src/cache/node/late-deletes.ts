@@ -3,6 +3,7 @@
  * may come late or never. After a verdict the next owner confirms, which outdates the failed owner's entries. All times are monotonic ms.
  */
 
+import { onAbort } from "@hearsay/node/api/on-abort";
 import { pause } from "@hearsay/node/time/pause";
 import type { TimeSource } from "@hearsay/node/time/scheduler";
 import { Clearing } from "./clearing.ts";
@@ -13,12 +14,14 @@ import { sizeOf } from "./table.ts";
 
 /** Most bytes of the waiting keys and prefixes. Beyond this, one `clear` of their owners replaces them. */
 const MAX_BYTES = 4 * 1024 * 1024;
-/** The wait after an attempt without progress. */
-const RETRY_MS = 100;
+/** The bounds of the exponential backoff after attempts without progress. */
+const FIRST_WAIT_MS = 20;
+const LONGEST_WAIT_MS = 1000;
 
 /** The start of the latest rejected write of each key. */
 type Backlog = Map<string, number>;
 
+const longer = (waitMs: number) => Math.min(Math.max(FIRST_WAIT_MS, 2 * waitMs), LONGEST_WAIT_MS);
 const bytesOf = (key: string) => sizeOf({ key, content: "" });
 
 export class LateDeletes {
@@ -29,10 +32,27 @@ export class LateDeletes {
   /** By prefix. */
   readonly #clears = new Map<string, { clearing: Clearing; beganAt: number }>();
   #bytes = 0;
+  /** Ends the present attempts and waits when the ring changes, or the node leaves. */
+  #round = new AbortController();
 
   constructor(time: TimeSource, owners: Owners) {
     this.#time = time;
     this.#owners = owners;
+    owners.ring.on("change", () => {
+      this.#round.abort();
+      this.#round = new AbortController();
+    });
+    onAbort(owners.leaving, () => this.#round.abort());
+  }
+
+  has(key: string): boolean {
+    for (const backlog of this.#backlogs.values()) if (backlog.has(key)) return true;
+    return false;
+  }
+
+  /** Call when an owner has confirmed a later write of the key. */
+  cancel(key: string): void {
+    for (const backlog of this.#backlogs.values()) if (backlog.delete(key)) this.#bytes -= bytesOf(key);
   }
 
   get size(): number {
@@ -78,28 +98,30 @@ export class LateDeletes {
 
   async #deliver(owner: string | undefined, backlog: Backlog): Promise<void> {
     const { leaving, ring } = this.#owners;
-    for (let hasProgress = false; backlog.size > 0; ) {
-      await pause(this.#time, hasProgress ? 1 : RETRY_MS, leaving);
+    for (let waitMs = 1, { signal } = this.#round; backlog.size > 0; ) {
+      await pause(this.#time, waitMs, signal);
       if (leaving.aborted) return;
+      if (signal.aborted) [waitMs, signal] = [1, this.#round.signal];
       const batch = firstBatch(backlog);
       const moved = batch.filter(([key]) => ring.ownerOf(key) !== owner);
-      const done = moved.length > 0 ? moved : await this.#send(owner, batch);
+      if (batch.length === 0) break;
+      const done = moved.length > 0 ? moved : await this.#send(owner, batch, signal);
       for (const [key, beganAt] of done) {
         if (backlog.get(key) !== beganAt) continue;
         backlog.delete(key);
         this.#bytes -= bytesOf(key);
       }
       for (const [key, beganAt] of moved) this.add(key, beganAt);
-      hasProgress = done.length > 0;
+      waitMs = done.length > 0 ? 1 : longer(waitMs);
     }
     this.#backlogs.delete(owner);
   }
 
   /** Resolves to the confirmed part of the batch. The request stays open, so a paused owner reads it as soon as it resumes. */
-  async #send(owner: string | undefined, batch: [string, number][]): Promise<[string, number][]> {
+  async #send(owner: string | undefined, batch: [string, number][], signal: AbortSignal): Promise<[string, number][]> {
     if (owner === undefined) return this.#owners.areNone ? batch : [];
     const deletes = batch.map(([key, beganAt]): Operation => ({ verb: "delete", key, token: this.#sparedMs(beganAt) }));
-    return this.#owners.send(owner, ["run", deletes], WRITE_MS, this.#owners.leaving).then(
+    return this.#owners.send(owner, ["run", deletes], WRITE_MS, signal).then(
       ([, results]) => batch.filter((_, i) => results[i]?.outcome === "hit" || results[i]?.outcome === "miss"),
       () => [],
     );
@@ -108,13 +130,14 @@ export class LateDeletes {
   async #deliverClear(prefix: string): Promise<void> {
     const { leaving } = this.#owners;
     const late = this.#clears.get(prefix)!;
-    while (!leaving.aborted && this.#clears.get(prefix) === late) {
+    for (let waitMs = 1; !leaving.aborted && this.#clears.get(prefix) === late; waitMs = longer(waitMs)) {
+      const { signal } = this.#round;
       const { clearing, beganAt } = late;
-      const isDone = this.#owners.areNone || (await clearing.attempt(WRITE_MS, this.#sparedMs(beganAt), leaving));
+      const isDone = this.#owners.areNone || (await clearing.attempt(WRITE_MS, this.#sparedMs(beganAt), signal));
       if (isDone && this.#clears.get(prefix)?.clearing === clearing) {
         this.#clears.delete(prefix);
         this.#bytes -= bytesOf(prefix);
-      } else await pause(this.#time, RETRY_MS, leaving);
+      } else await pause(this.#time, waitMs, signal);
     }
   }
 

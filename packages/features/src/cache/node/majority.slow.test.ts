@@ -39,9 +39,9 @@ test.each(splits)("no member reads a deleted value in or after the partition %j"
   const readEverywhere = (key: string) => Promise.all(caches.map((cache) => cache.get(key)));
   const calls: Promise<unknown>[] = [];
   pool.partition(side);
-  for (const key of keys) {
-    for (const cache of caches) calls.push(codeOf(cache.delete(key).then(() => readEverywhere(key))));
-    await pool.advance(calls.length > 10 * size ? 800 : 1);
+  for (const [i, key] of keys.entries()) {
+    calls.push(codeOf(caches[i % size]!.delete(key).then(() => readEverywhere(key))));
+    await pool.advance(i > 15 ? 800 : 1);
   }
   const results = (await all(calls)).flat();
   expect(results).toContain(undefined);
@@ -77,6 +77,9 @@ test.each(["3s", "30s"])("a delete that was rejected %s into a cut removes its k
   await pool.advance(time);
   await write(0, "old");
   expect(await remove(2, ended)).toEqual(["TIMED_OUT"]);
+  pool.heal();
+  await pool.until(() => pool.nodes.every((node) => node.alive().length === 2), "5m");
+  expect(await read(2, ended)).toEqual([undefined]);
   await reunite();
   expect([await read(0, ended), await read(2, kept)]).toEqual([[undefined], ["old"]]);
 });

@@ -114,8 +114,8 @@ export class Majority {
       .update()
       .filter(({ before, after }) => before?.term !== after?.term || before?.hasFailed !== after?.hasFailed);
     if (changes.length === 0) return;
-    const hasLostWitness = changes.some(({ before, after }) => before?.hasFailed && before.term !== after?.term);
-    if (hasLostWitness && this.#electorate.reach(now) < Reach.majority) this.#onOutdated();
+    const hasFailedTermEnded = changes.some(({ before, after }) => before?.hasFailed && before.term !== after?.term);
+    if (hasFailedTermEnded && this.#electorate.reach(now) < Reach.majority) this.#onOutdated();
     for (const { name, before, after } of changes) {
       this.#withoutOption.delete(name);
       if (!after) this.#electorate.remove(name);

@@ -9,6 +9,7 @@ import { LRUCache } from "lru-cache";
 import type { RingHost } from "../../ring/node/node-ring.ts";
 import type { Cache, CacheFetchOptions, CacheLoad, CacheOptions, CacheSetOptions } from "./cache-api.ts";
 import { READ_MS } from "./lane.ts";
+import { LateDeletes } from "./late-deletes.ts";
 import { Loads } from "./loads.ts";
 import { FOREVER, MAX_KEY_LENGTH, MAX_VALUE_BYTES, type Operation } from "./messages.ts";
 import { Owners } from "./owners.ts";
@@ -60,8 +61,9 @@ export class NodeCache implements Cache {
     this.majority = majority;
     this.#host = host;
     this.#shard = maxBytes > 0 ? new Shard(host, owners, options) : undefined;
-    this.#router = new Router(host, owners, this.#shard);
-    this.#writes = new Writes(host, owners, this.#router);
+    const late = new LateDeletes(host.node.scheduler.time, owners);
+    this.#router = new Router(host, owners, this.#shard, late);
+    this.#writes = new Writes(host, owners, this.#router, late);
     this.#loads = new Loads(host, this.#router);
   }
 

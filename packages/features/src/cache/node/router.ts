@@ -7,6 +7,7 @@ import type { TimeSource } from "@hearsay/node/time/scheduler";
 import type { RingHost } from "../../ring/node/node-ring.ts";
 import type { Clearing } from "./clearing.ts";
 import { Lane, READ_MS } from "./lane.ts";
+import type { LateDeletes } from "./late-deletes.ts";
 import { type Operation, type Result, WRITE_MS } from "./messages.ts";
 import type { Owners, Terms } from "./owners.ts";
 import { PROMPT_MS, SetFence } from "./set-fence.ts";
@@ -50,11 +51,13 @@ export class Router {
   readonly #owners: Owners;
   /** Undefined: this node owns no keys. */
   readonly #shard: Shard | undefined;
+  readonly #late: LateDeletes;
   readonly #startEndsAt: number;
   readonly #quick = new Map<string, Lane>();
   readonly #patient = new Map<string, Lane>();
 
-  constructor(host: RingHost, owners: Owners, shard: Shard | undefined) {
+  constructor(host: RingHost, owners: Owners, shard: Shard | undefined, late: LateDeletes) {
+    this.#late = late;
     this.#host = host;
     this.#time = host.node.scheduler.time;
     this.#shard = shard;
@@ -77,7 +80,7 @@ export class Router {
     for (let attempt = 0; now < deadline; now = this.#time.now()) {
       if (this.#host.awaitsJoin()) return { outcome: "miss" };
       const owner = this.#ownerOf(operation.key);
-      if (owner === undefined) break;
+      if (owner === undefined || this.#late.has(operation.key)) break;
       const lane = this.#laneOf(this.#quick, owner, now);
       const result = lane ? await lane.ask(operation, deadline) : this.#shard!.run(operation, now);
       if (result.outcome !== "again") return result;

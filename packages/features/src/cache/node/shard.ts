@@ -138,19 +138,21 @@ export class Shard {
 
   /** True if this member has held its whole share of the caller's ring meanwhile. No entry of that share was then in transit. */
   async #clear(prefix: string, view: string, sparedMs = 0): Promise<boolean> {
-    if (!this.handOver.holdsShare || view !== this.#owners.view) return false;
-    if (this.majority?.permitsWrite(undefined, this.#now()) === false) return false;
+    const holdsShare = this.handOver.holdsShare && view === this.#owners.view;
+    const canConfirm = holdsShare && this.majority?.permitsWrite(undefined, this.#now()) !== false;
+    // A late clear removes entries even if it has to be repeated, like a late delete.
+    if (!canConfirm && sparedMs === 0) return false;
     // Each change of the ring replaces this array.
     const { names } = this.handOver.ring;
     const { table } = this;
     const now = this.#now();
-    this.handOver.noteWrite(now);
+    if (canConfirm) this.handOver.noteWrite(now);
     if (prefix === "" && sparedMs === 0) table.clear(now);
     else table.fence(now);
     await inSlices(this.#host, table.list(), ({ key }) => {
       if (key.startsWith(prefix) && !table.isWrittenWithin(key, sparedMs, now)) table.take(key);
     });
-    return names === this.handOver.ring.names;
+    return canConfirm && names === this.handOver.ring.names;
   }
 
   async #release({ isReleased, reason, signal }: RingRelease): Promise<void> {

@@ -4,7 +4,7 @@ import type { Phase } from "@hearsay/node/stop";
 import { within } from "@hearsay/node/time/pause";
 import type { RingHost } from "../../ring/node/node-ring.ts";
 import { Clearing } from "./clearing.ts";
-import { LateDeletes } from "./late-deletes.ts";
+import type { LateDeletes } from "./late-deletes.ts";
 import { type Operation, WRITE_MS } from "./messages.ts";
 import type { Owners } from "./owners.ts";
 import type { Router, Write, Written } from "./router.ts";
@@ -27,11 +27,11 @@ export class Writes {
   /** The unfinished calls for which a leave has waited. */
   readonly #awaited = new Set<Promise<unknown>>();
 
-  constructor(host: RingHost, owners: Owners, router: Router) {
+  constructor(host: RingHost, owners: Owners, router: Router, late: LateDeletes) {
     this.#host = host;
     this.#owners = owners;
     this.#router = router;
-    this.#late = new LateDeletes(host.node.scheduler.time, owners);
+    this.#late = late;
     host.stop.add({
       finish: (phase) => this.#await(phase),
       // The program's last handlers may have begun further writes.
@@ -62,7 +62,11 @@ export class Writes {
     const turn: Turn = { write, hasBegun: !last, result };
     const forget = () => this.#turns.get(key) === turn && this.#turns.delete(key);
     this.#turns.set(key, turn);
-    result.then(forget, () => {
+    const onConfirmed = () => {
+      forget();
+      this.#late.cancel(key);
+    };
+    result.then(onConfirmed, () => {
       forget();
       this.#late.add(key, turn.write.beganAt);
     });
