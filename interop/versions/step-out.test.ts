@@ -24,14 +24,14 @@ async function libraryOf(release: string): Promise<typeof current> {
   return { ...require("hearsay"), ...require("hearsay/cache") };
 }
 
-/** Forwards packets to a port, and resets connections until it is open. */
+/** Forwards packets and new connections to a port, while it is open. */
 async function sidecarOf(target: number) {
-  const sidecar = { port: await freePort(), isOpen: false };
+  const sidecar = { port: await freePort(), isOpen: true };
   const tcp = createServer((socket) => {
     if (sidecar.isOpen) pipeline(socket, connect(target, loopback), socket, ignore);
     else socket.resetAndDestroy();
   }).listen(sidecar.port, loopback);
-  const udp = createSocket("udp4", (packet) => udp.send(packet, target, loopback, ignore));
+  const udp = createSocket("udp4", (packet) => sidecar.isOpen && udp.send(packet, target, loopback, ignore));
   await Promise.all([once(tcp, "listening"), once(udp.bind(sidecar.port, loopback), "listening")]);
   onTestFinished(() => {
     tcp.close();
@@ -57,14 +57,20 @@ test("older owners take the keys of a node that steps out, and give them back", 
   const port = await freePort();
   const sidecar = await sidecarOf(port);
   caches.push(await start(current, "c", { bind: `${loopback}:${port}`, advertise: `${loopback}:${sidecar.port}` }));
-  await Promise.allSettled(keys.map((key) => caches[2]!.set(key, "old")));
+  const write = (value: string) =>
+    waitFor(async () => {
+      const writes = await Promise.allSettled(keys.map((key) => caches[0]!.set(key, value)));
+      return writes.every(({ status }) => status === "fulfilled");
+    }, STEP_MS);
+  await waitFor(allCount(3), STEP_MS);
+  await write("old");
 
+  sidecar.isOpen = false;
   await waitFor(isOut, STEP_MS);
-  await waitFor(allCount(2), STEP_MS);
-  await waitFor(async () => {
-    const writes = await Promise.allSettled(keys.map((key) => caches[0]!.set(key, "new")));
-    return writes.every(({ status }) => status === "fulfilled");
-  }, STEP_MS);
+  // The older owners declare the node failed from time to time, which also removes it from their rings.
+  const isListed = () => nodes.every((node) => node.member("c")?.status === "alive");
+  await waitFor(() => isListed() && allCount(2)(), STEP_MS);
+  await write("new");
 
   sidecar.isOpen = true;
   await waitFor(allCount(3), STEP_MS);

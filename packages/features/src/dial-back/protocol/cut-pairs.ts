@@ -4,11 +4,12 @@
  * promptly, and then fails an echo over TCP. All times are monotonic ms.
  */
 import type { Endpoint } from "@hearsay/core";
+import { connectionLimits } from "@hearsay/mesh/connection-table";
 import type { Disconnection } from "@hearsay/mesh/connections/contract";
 import type { Extension, ZoneScope } from "@hearsay/mesh/extension";
 import type { SerfEvent } from "@hearsay/serf";
-import { maxStallMs } from "./echoes.ts";
-import { Witnesses } from "./witnesses.ts";
+import { Echoes, maxStallMs, paddingBytes } from "./echoes.ts";
+import { type PathTroubleEvent, Witnesses } from "./witnesses.ts";
 
 /** A member is probed out of turn after the first time, and reported after the second. */
 const probedAfterMs = 15_000;
@@ -19,6 +20,10 @@ const lapseMs = 60_000;
 /** At most one in this many probes is out of turn. */
 const probeShare = 3;
 const maxDoubts = 8;
+/** Above the sequence numbers of probes and of a roll call. */
+const firstSeqNo = 3 * 2 ** 30;
+/** The pause between the echoes of a reported pair is a tenth of its age, up to this limit. */
+const maxPauseMs = 20_000;
 
 export interface CutPair {
   readonly own: string;
@@ -36,24 +41,31 @@ export interface CutPairsEvent {
 interface Doubt {
   readonly since: number;
   lapsesAt: number;
+  /** The number of pieces of evidence, and the time of the latest. */
   failures: number;
+  failedAt: number;
   /** When a connection last failed. If set, a direct ack does not end the doubt. */
   disconnectedAt?: number;
-  /** When the path was last tested. */
-  testedAt: number;
+  /** A connection has ended for lack of any bytes, which a slow link does not explain. */
+  hasStalled?: boolean;
+  nextEchoAt: number;
   pair?: CutPair;
 }
 
 export class CutPairs implements Extension {
   readonly #scope: ZoneScope;
   readonly #doubts = new Map<string, Doubt>();
+  /** For stalled connections only, because these echoes can time out on a saturated link. */
+  readonly #jumboEchoes: Echoes;
   #reviewAt = 0;
   #turn = 0;
+  #pings = 0;
   /** The number of probes from which the next one may be out of turn. A busy node's probes take longer than their interval. */
   #nextProbe = 0;
 
   constructor(scope: ZoneScope) {
     this.#scope = scope;
+    this.#jumboEchoes = new Echoes(scope, paddingBytes.jumbo);
   }
 
   /** If only one direction is cut, the member's packets may still arrive. */
@@ -61,7 +73,13 @@ export class CutPairs implements Extension {
     if (cause !== "unreachable" && cause !== "lost") return;
     this.#doubt(name, now, stalledMs);
     const doubt = this.#doubts.get(name);
-    if (doubt) doubt.disconnectedAt = now;
+    if (!doubt) return;
+    doubt.disconnectedAt = now;
+    doubt.hasStalled ||= stalledMs >= connectionLimits.silenceMs;
+  }
+
+  onRestart(name: string): void {
+    this.#end(name);
   }
 
   onPeer(name: string): void {
@@ -85,12 +103,11 @@ export class CutPairs implements Extension {
     this.#reviewAt = now + probeShare * scope.config.probeIntervalMs;
     const due: string[] = [];
     for (const name of silences.names()) if (silences.silentMs(name, now) >= probedAfterMs) this.#doubt(name, now);
-    for (const [name, { since, lapsesAt, disconnectedAt }] of this.#doubts) {
-      // On a path that loses large packets, each new connection works for a while.
-      const needsEcho = disconnectedAt !== undefined && scope.get(Witnesses).echoes.supports(name);
+    for (const [name, doubt] of this.#doubts) {
+      const { since, lapsesAt, nextEchoAt } = doubt;
       const isTalking = scope.connections.isOpen(name) && silences.silentMs(name, now) === 0;
-      if ((isTalking && !needsEcho) || now >= lapsesAt) this.#end(name);
-      else if (now - since >= probedAfterMs) due.push(name);
+      if ((isTalking && !this.#needsEcho(name, doubt)) || now >= lapsesAt) this.#end(name);
+      else if (now - since >= probedAfterMs && now >= nextEchoAt) due.push(name);
     }
     const { swim } = scope.serf;
     if (due.length === 0 || swim.counters.probes < this.#nextProbe) return;
@@ -101,43 +118,69 @@ export class CutPairs implements Extension {
   #doubt(name: string, now: number, stalledMs = 0): void {
     if (this.#doubts.has(name) || this.#doubts.size >= maxDoubts) return;
     const since = now - Math.max(stalledMs, this.#scope.silences.silentMs(name, now));
-    this.#doubts.set(name, { since, lapsesAt: now + lapseMs, failures: 0, testedAt: since });
+    this.#doubts.set(name, { since, lapsesAt: now + lapseMs, failures: 0, failedAt: since, nextEchoAt: since });
   }
 
   #onIndirectAck(peer: string, via: string, elapsedMs: number, now: number): void {
+    const doubt = this.#doubts.get(peer);
     // A full socket buffer may have dropped the direct ack.
-    if (via !== "" && !this.#scope.lateness.hadUnreadSince(now - elapsedMs)) this.#onFailure(peer, via, now);
+    if (!doubt || via === "" || this.#scope.lateness.hadUnreadSince(now - elapsedMs)) return;
+    if (this.#needsEcho(peer, doubt)) this.#echo(peer, doubt, via, now);
+    else this.#onFailure(peer, via, now);
   }
 
   #onDirectAck(peer: string, elapsedMs: number, now: number): void {
     const doubt = this.#doubts.get(peer);
     if (doubt?.disconnectedAt === undefined || doubt.pair?.via !== undefined) this.#end(peer);
-    // The member's lateness may explain the earlier failures, too.
-    else if (elapsedMs > maxStallMs) doubt.failures = 0;
-    else this.#test(peer, doubt, doubt.disconnectedAt >= doubt.testedAt, now);
+    else if (this.#needsEcho(peer, doubt)) this.#echo(peer, doubt, undefined, now);
+    // For an older member, each new failure of the program's own connection replaces an echo.
+    else if (doubt.disconnectedAt >= doubt.failedAt && elapsedMs <= maxStallMs) this.#onFailure(peer, undefined, now);
   }
 
-  /** For an older member, the failures of the program's own connections replace the echo. */
-  #test(peer: string, doubt: Doubt, hasDisconnected: boolean, now: number): void {
-    const { echoes } = this.#scope.get(Witnesses);
-    doubt.testedAt = now;
-    if (!echoes.supports(peer)) {
-      if (hasDisconnected) this.#onFailure(peer, undefined, now);
-    } else if (!echoes.isRunning(peer)) {
-      echoes.send(peer, (result, at) => {
-        if (result === "passed") this.#end(peer);
-        else if (result === "failed") this.#onFailure(peer, undefined, at);
-      });
-    }
+  /** On a path that loses large packets, each new connection works for a while. Only an echo then ends the doubt. */
+  #needsEcho(peer: string, { disconnectedAt }: Doubt): boolean {
+    return disconnectedAt !== undefined && this.#jumboEchoes.supports(peer);
+  }
+
+  #echo(peer: string, doubt: Doubt, via: string | undefined, now: number): void {
+    const echoes = doubt.hasStalled ? this.#jumboEchoes : this.#scope.get(Witnesses).echoes;
+    if (now < doubt.nextEchoAt || echoes.isRunning(peer)) return;
+    if (doubt.pair) doubt.nextEchoAt = now + Math.min((now - doubt.since) / 10, maxPauseMs);
+    // A probe may have met the end of a long turn. A ping right after its ack waits for the whole next turn, as the echo does.
+    const endPing = this.#ping(peer, now);
+    echoes.send(peer, (result, at) => {
+      const isPrompt = Math.min(endPing(), at) - now <= maxStallMs;
+      if (result === "passed") this.#end(peer);
+      else if (via === undefined && !isPrompt) doubt.failures = 0;
+      else if (result === "failed") this.#onFailure(peer, via, at);
+    });
+  }
+
+  /** The result ends the ping, and returns the time of its ack, or Infinity. Unlike in `Swim.check`, acks of earlier pings do not count. */
+  #ping(peer: string, now: number): () => number {
+    const { serf, peers } = this.#scope;
+    const seqNo = firstSeqNo + this.#pings++;
+    let ackedAt = Number.POSITIVE_INFINITY;
+    const onAck = () => {
+      ackedAt = this.#scope.now;
+    };
+    serf.swim.pingFrom({ addr: serf.local().addr, seqNo, onAck }, peers.find(peer)!.endpoint, peer, now);
+    return () => {
+      serf.swim.forgetPing(seqNo);
+      return ackedAt;
+    };
   }
 
   #onFailure(peer: string, via: string | undefined, now: number): void {
     const doubt = this.#doubts.get(peer);
     if (!doubt) return;
+    doubt.failedAt = now;
     doubt.lapsesAt = now + lapseMs;
     if (++doubt.failures < neededFailures || now - doubt.since < reportedAfterMs) return;
+    // Either end may be at fault. A node that no member reaches gets notices, so one survey of its own is enough.
+    if (via === undefined && !doubt.pair) this.#scope.emit<PathTroubleEvent>({ type: "path-trouble" });
     doubt.pair ??= { own: this.#scope.name, peer, endpoint: this.#scope.serf.member(peer)!.endpoint, via };
-    if (via === undefined) this.#scope.get(Witnesses).reportTrouble(peer);
+    if (via === undefined) this.#scope.get(Witnesses).notify(peer);
     this.#report();
   }
 

@@ -1,7 +1,7 @@
 /** Echoes: tests whether a new TCP connection to a member carries full-sized packets in both directions. */
 import type { ZoneScope } from "@hearsay/mesh/extension";
 import { dialMs } from "./extension.ts";
-import { decodePath, encodePath, PathKind, paddingBytes, pathRevision } from "./path-messages.ts";
+import { decodePath, encodePath, PathKind, pathRevision } from "./path-messages.ts";
 
 /** "unknown": the member answers no echoes, or this process was too busy to tell. */
 export type EchoResult = "passed" | "failed" | "unknown";
@@ -10,12 +10,17 @@ type Listener = (result: EchoResult, now: number) => void;
 /** After a longer stall of one side, a timeout proves nothing about the path: ms. */
 export const maxStallMs = dialMs / 4;
 
+/** More than one packet holds, so that an echo fails on a path that loses full-sized packets: bytes. */
+export const paddingBytes = { ethernet: 2000, jumbo: 10_000 } as const;
+
 export class Echoes {
   readonly #scope: ZoneScope;
+  readonly #bytes: number;
   /** The listeners of the running echo to each member. */
   readonly #running = new Map<string, Listener[]>();
 
-  constructor(scope: ZoneScope) {
+  constructor(scope: ZoneScope, bytes: number) {
+    this.#bytes = bytes;
     this.#scope = scope;
   }
 
@@ -42,7 +47,7 @@ export class Echoes {
     const beganAt = scope.now;
     // Compression must not shrink the padding.
     const rng = scope.rng.fork("echo");
-    const padding = Uint8Array.from({ length: paddingBytes }, () => rng.uint32());
+    const padding = Uint8Array.from({ length: this.#bytes }, () => rng.uint32());
     this.#running.set(to, listeners);
     scope.open({
       to: scope.peers.find(to)!.endpoint,

@@ -1,9 +1,9 @@
 /**
  * The messages that test the TCP path between members. Numbers are big-endian, and a name follows its length of one byte.
  *
- *     0xf6 0   name   padding       echo, on a stream. The member with this name replies with the same bytes
+ *     0xf6 0   name   u16  padding  echo, on a stream. The member with this name replies with the same bytes
  *     0xf6 1   id u32   name        question, in a packet and on a stream: send an echo to the asker, and one to this partner
- *     0xf6 2   id u32   finding u8  answer, by the way of its question
+ *     0xf6 2   id u32   finding u8  answer, over the question's transport
  *     0xf6 3                        notice, in a packet: the sender's connections to the receiver make no progress
  */
 import { pathMessageType } from "@hearsay/core";
@@ -11,8 +11,7 @@ import { FixedReader, FixedWriter } from "@hearsay/wire";
 
 /** The first revision of the protocol with these messages. */
 export const pathRevision = 8;
-/** More than a packet of Ethernet holds, so that an echo fails on a path that loses large packets: bytes. */
-export const paddingBytes = 2000;
+const maxPaddingBytes = 16 * 1024;
 
 export const PathKind = { echo: 0, question: 1, answer: 2, notice: 3 } as const;
 
@@ -28,7 +27,7 @@ export type PathMessage =
 
 export function encodePath(message: PathMessage): Uint8Array {
   const writer = new FixedWriter().u8(pathMessageType).u8(message.kind);
-  if (message.kind === PathKind.echo) writer.text(message.to).bytes(message.padding);
+  if (message.kind === PathKind.echo) writer.text(message.to).block("u16", message.padding);
   else if (message.kind === PathKind.question) writer.u32(message.id).text(message.partner);
   else if (message.kind === PathKind.answer) writer.u32(message.id).u8(findings.indexOf(message.finding));
   return writer.finish();
@@ -46,7 +45,7 @@ function read(reader: FixedReader): PathMessage | undefined {
   const kind = reader.u8();
   switch (kind) {
     case PathKind.echo:
-      return { kind, to: reader.name(), padding: reader.bytes(paddingBytes) };
+      return { kind, to: reader.name(), padding: reader.block("u16", maxPaddingBytes) };
     case PathKind.question:
       return { kind, id: reader.u32(), partner: reader.name() };
     case PathKind.answer: {

@@ -4,7 +4,7 @@ import type { SerfOptions } from "@hearsay/serf";
 import { PoolOfSerfs } from "@hearsay/sim/pools/serf-pool";
 import fc from "fast-check";
 import { expect, test } from "vitest";
-import { decodePath, encodePath, PathKind, type PathMessage, paddingBytes } from "./path-messages.ts";
+import { decodePath, encodePath, PathKind, type PathMessage } from "./path-messages.ts";
 import { type SurveyEvent, Witnesses } from "./witnesses.ts";
 
 class Pool extends PoolOfSerfs<ExtendedSerf, { type: string }> {
@@ -37,7 +37,7 @@ test.each(cases)("a survey counts its witnesses when $when", ({ when: _, closed,
 
 test("messages are decoded as they were encoded, and no bytes make the decoder throw", () => {
   const messages: PathMessage[] = [
-    { kind: PathKind.echo, to: "bücher", padding: new Uint8Array(paddingBytes) },
+    { kind: PathKind.echo, to: "bücher", padding: new Uint8Array(2000) },
     { kind: PathKind.question, id: 2 ** 32 - 1, partner: "x".repeat(255) },
     { kind: PathKind.answer, id: 1, finding: "reaches-neither" },
     { kind: PathKind.notice },

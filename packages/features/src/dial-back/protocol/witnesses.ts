@@ -1,6 +1,6 @@
 /**
  * Surveys: a node asks other members, its witnesses, whether they reach it by TCP. The witnesses that do not are asked again, and
- * then also test one of their number, the partner. The result shows whether the fault is at this node or among the witnesses.
+ * then also test one of these witnesses, the partner. The result shows whether the fault is at this node or among the witnesses.
  *
  * A question travels both in a packet and on a stream. A node without TCP gets the answer in a packet, and a node with a wrong
  * advertised address gets it on its own stream.
@@ -8,7 +8,7 @@
 import { Capability, type Endpoint, minStallMs, pathMessageType, type Rng, TokenBucket } from "@hearsay/core";
 import { type CapablePeer, isAble } from "@hearsay/mesh/capable-peers";
 import type { Extension, ExtensionEvent, ZoneScope } from "@hearsay/mesh/extension";
-import { Echoes, type EchoResult, maxStallMs } from "./echoes.ts";
+import { Echoes, type EchoResult, maxStallMs, paddingBytes } from "./echoes.ts";
 import { DialBack, type DialBackEvent, dialMs, replyMs } from "./extension.ts";
 import { decodePath, encodePath, type Finding, PathKind } from "./path-messages.ts";
 
@@ -29,11 +29,11 @@ export interface SurveyEvent {
 }
 
 /** The connections between this node and a member make no progress. */
-interface PathTroubleEvent {
+export interface PathTroubleEvent {
   readonly type: "path-trouble";
 }
 
-/** Whether the event suggests that members do not reach this node by TCP. Such events repeat while their cause lasts. */
+/** Whether the event suggests that members do not reach this node by TCP. Dial-backs and notices repeat while their cause lasts. */
 export function callsForSurvey(event: ExtensionEvent): boolean {
   if (event.type === "dial-back") return (event as DialBackEvent).fault?.protocols.includes("TCP") === true;
   return event.type === "path-trouble";
@@ -74,7 +74,7 @@ export class Witnesses implements Extension {
   constructor(scope: ZoneScope) {
     this.#scope = scope;
     this.#rng = scope.rng.fork("extension-witnesses");
-    this.echoes = new Echoes(scope);
+    this.echoes = new Echoes(scope, paddingBytes.ethernet);
   }
 
   /** The result is a `SurveyEvent` with this id. */
@@ -92,9 +92,8 @@ export class Witnesses implements Extension {
     });
   }
 
-  /** Tells both ends that the connections to a member make no progress. Either end may be at fault. */
-  reportTrouble(member: string): void {
-    this.#scope.emit<PathTroubleEvent>({ type: "path-trouble" });
+  /** Tells a member that this node's connections to it make no progress. */
+  notify(member: string): void {
     if (this.echoes.supports(member)) this.#scope.send(member, encodePath({ kind: PathKind.notice }));
   }
 
@@ -199,10 +198,11 @@ export class Witnesses implements Extension {
     });
   }
 
-  /** An older member tests no partner. Its reply shows instead that its own address accepts connections. */
+  /** An older member tests no partner. If even its packets do not arrive, the probes that keep it alive replace that test. */
   #requestDialBack(id: number, witness: CapablePeer): void {
-    this.#scope.get(DialBack).request(witness.endpoint, (hasArrived) => {
-      this.#onFinding(id, witness.name, hasArrived ? "reaches-asker" : "reaches-only-partner");
+    this.#scope.get(DialBack).request(witness.endpoint, (arrived) => {
+      const failure = arrived.has("UDP") ? "reaches-neither" : "reaches-only-partner";
+      this.#onFinding(id, witness.name, arrived.has("TCP") ? "reaches-asker" : failure);
     });
   }
 

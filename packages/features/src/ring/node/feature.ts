@@ -99,6 +99,13 @@ async function drainInLongLeave(host: RingHost, rings: ReadonlyMap<string, NodeR
   await Promise.allSettled(own.map(async ({ id }) => host.announce(id, id)));
 }
 
+/** The tags of the rings by which callers probably select this node. An unreachable node gets no request that would name them. */
+function likelyRings({ node, name, requests }: RingHost): Record<string, string>[] {
+  const hasOwnHandler = [...requests.handlers.keys()].some((handler) => !handler.startsWith("hearsay:"));
+  const ofOneTag = Object.entries(node.member(name)?.tags ?? {}).map(([key, value]) => ({ [key]: value }));
+  return hasOwnHandler ? [{}, ...ofOneTag] : [];
+}
+
 export const ringFeature: Feature<Service & Calls, Calls> = {
   name: "ring",
   extensions: (settings) => (settings.isExtended ? [(scope) => new DrainTag(scope, firstEntries(settings))] : []),
@@ -113,7 +120,6 @@ export const ringFeature: Feature<Service & Calls, Calls> = {
     const joinWait = joinWaitOf(api, ending.signal);
     const host: RingHost = { ...base, handOvers, namedRing, metrics: [], reasons: [], activities: new Set(), joinWait };
     const rings = new Map<string, NodeRing>();
-    const stepOut = new StepOut(host, calls, () => [...rings.values(), ...handOvers.rings]);
     const ringOf = (tags: unknown, isKept: boolean): NodeRing => {
       const entries = Object.entries(checkWantedTags(tags)).sort(([a], [b]) => (a < b ? -1 : 1));
       const text = JSON.stringify(entries);
@@ -123,6 +129,10 @@ export const ringFeature: Feature<Service & Calls, Calls> = {
       if (isKept) rings.set(text, ring);
       return ring;
     };
+    const stepOut = new StepOut(host, calls, () => {
+      for (const tags of likelyRings(host)) if (rings.size < MAX_KEPT) ringOf(tags, true);
+      return [...rings.values(), ...handOvers.rings];
+    });
     requests.delegates.set(ownerHandler, (request) => String((request as OwnerRequest)[2]));
     requests.handlers.set(ownerHandler, (request, context): OwnerReply | Promise<OwnerReply> => {
       const [tags, key, name, value] = request as OwnerRequest;

@@ -1,6 +1,7 @@
 /**
- * Takes an unreachable node out of its rings, and back in. The node steps out of a ring if most of the ring's owners reach each other,
- * but not this node. The node returns when half of the owners that answer reach it, or when no other owner is left.
+ * Takes an unreachable node out of its rings, and back in. The node steps out of a ring if a group of owners reach each other but not
+ * this node, and outnumber the owners on the node's side. The node returns when half of the owners that answer reach it, or when no
+ * other owner is left.
  */
 
 import { connectionRevision } from "@hearsay/mesh/connections/contract";
@@ -11,7 +12,7 @@ import type { HandOverHost, RingView } from "./hand-over-contract.ts";
 
 /** In a larger ring, the witnesses are a sample of the owners. */
 const MAX_WITNESSES = 32;
-/** So many witnesses of a sample prove a majority. An even split yields them in one of 100,000 samples. */
+/** This number of witnesses in a sample proves a majority. An even split yields it in one of 100,000 samples. */
 const ENOUGH_WITNESSES = 28;
 /** Time between two surveys: ms. */
 const PAUSE_MS = 5000;
@@ -26,6 +27,9 @@ export class StepOut {
   readonly #rings: () => Iterable<RingView>;
   /** The rings that this node has stepped out of. */
   readonly #out = new Set<RingView>();
+  /** Also the rings to which this node has returned only because they were empty. */
+  readonly #unreached = new Set<RingView>();
+  #samples = 0;
   #isSurveying = false;
   #hasLackedSpace = false;
 
@@ -39,14 +43,14 @@ export class StepOut {
     return this.#out.size === 0 ? [] : [{ code: "stepped-out", severity: "warning", message: this.#message }];
   }
 
-  /** Members may not reach this node. Surveys go on while the node is out of a ring. */
+  /** Called on a sign that members do not reach this node. After a step out, surveys go on until the node is reached. */
   async onTrouble(): Promise<void> {
     if (this.#isSurveying) return;
     this.#isSurveying = true;
     do {
       await this.#surveyAll();
       await pause(this.#host.node.scheduler.time, PAUSE_MS, this.#host.ended);
-    } while (this.#out.size > 0 && !this.#isStopping);
+    } while (this.#unreached.size > 0 && !this.#isStopping);
     this.#isSurveying = false;
   }
 
@@ -62,11 +66,12 @@ export class StepOut {
   async #surveyAll(): Promise<void> {
     const rings = new Set(this.#rings());
     const surveys = new Map<string, Promise<Survey>>();
-    for (const ring of this.#out) if (!rings.has(ring)) this.#out.delete(ring);
+    this.#samples++;
+    for (const ring of this.#unreached) if (!rings.has(ring)) this.#forget(ring);
     const review = async (ring: RingView) => {
       const witnesses = this.#witnessesOf(ring);
       if (witnesses.length === 0) return this.#return(ring);
-      if (!ring.has(this.#host.name) && !this.#out.has(ring)) return;
+      if (!ring.has(this.#host.name) && !this.#out.has(ring)) return this.#forget(ring);
       const key = JSON.stringify(witnesses);
       if (!surveys.has(key)) surveys.set(key, this.#calls.survey(witnesses));
       this.#judge(ring, witnesses, await surveys.get(key)!);
@@ -79,20 +84,23 @@ export class StepOut {
     const own = this.#host.name;
     const canServe = (name: string) => ring.revisionOf(name) >= connectionRevision;
     ring.refresh();
-    const others = ring.candidates.rank(own, MAX_WITNESSES + 1).filter((name) => name !== own);
+    const others = ring.candidates.rank(`${own} ${this.#samples}`, MAX_WITNESSES + 1).filter((name) => name !== own);
     return others.slice(0, MAX_WITNESSES).filter(canServe);
   }
 
   #judge(ring: RingView, witnesses: readonly string[], { reaching, failing, united }: Survey): void {
     ring.refresh();
     // A witness that has left the ring meanwhile takes no keys.
-    const remaining = united - witnesses.filter((name) => !ring.has(name)).length;
-    if (remaining > ring.names.length / 2 || remaining >= ENOUGH_WITNESSES) this.#stepOut(ring);
-    else if (reaching > 0 && reaching >= failing) this.#return(ring);
+    const departed = witnesses.filter((name) => !ring.has(name)).length;
+    const group = united - departed;
+    // A silent owner may be on this node's side.
+    const ownSide = ring.names.length - (failing - departed);
+    if (group > ownSide || group >= ENOUGH_WITNESSES) this.#stepOut(ring);
+    else if (reaching > 0 && reaching >= failing) this.#forget(ring);
   }
 
   #stepOut(ring: RingView): void {
-    if (this.#isStopping || this.#out.has(ring)) return;
+    if (this.#isStopping || this.#out.has(ring) || !ring.has(this.#host.name)) return;
     try {
       ring.setSteppedOut(true);
     } catch (error) {
@@ -102,11 +110,17 @@ export class StepOut {
       return;
     }
     this.#out.add(ring);
+    this.#unreached.add(ring);
     if (this.#out.size === 1) this.#warn(this.#message);
   }
 
   #return(ring: RingView): void {
     if (!this.#isStopping && this.#out.delete(ring)) ring.setSteppedOut(false);
+  }
+
+  #forget(ring: RingView): void {
+    this.#unreached.delete(ring);
+    this.#return(ring);
   }
 
   #warn(message: string): void {
