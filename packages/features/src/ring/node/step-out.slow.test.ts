@@ -40,6 +40,7 @@ async function setUp(size = 4, { bystanders = 0, hasState = false, majority = fa
     world,
     ring,
     runs,
+    caches,
     conditions,
     add: async () => caches.push(...open(await pool.add({ logger, tags }))),
     owners: () => ring.owners("", 99).length,
@@ -129,7 +130,10 @@ test.each<[string, number, Fault]>([
 });
 
 test.each(["dropTcp", "closePort"])("a cache with majority follows an owner that steps out after %s", async (fault) => {
-  const { pool, codes, write, read, work, dropTcp, closePort, heal } = await setUp(3, { hasState: true, majority: true });
+  const { pool, codes, write, read, work, dropTcp, closePort, heal } = await setUp(3, {
+    hasState: true,
+    majority: true,
+  });
   await write("old");
   if (fault === "dropTcp") dropTcp([2]);
   else closePort(2);
@@ -144,6 +148,20 @@ test.each(["dropTcp", "closePort"])("a cache with majority follows an owner that
   expect(await read(2)).not.toContain("old");
   await write("newer");
   expect([await read(2), [0, 1, 2].flatMap(codes)]).toEqual([["newer"], []]);
+});
+
+test("a write of a failed member outdates only its share when that member steps out", async () => {
+  const { pool, caches, closePort, write, read, codes } = await setUp(4, { hasState: true });
+  const share = keys.filter((key) => pool.nodes[0]!.owner(key)!.name === "node-3");
+  const others = keys.filter((key) => !share.includes(key));
+  await write("old");
+  closePort(3);
+  await pool.advance("3s");
+  await write("old");
+  await pool.until(caches[3]!.delete(share[0]!));
+  await pool.advance("50s");
+  expect(codes(3)).toContain("stepped-out");
+  expect([await read(0, [share[0]!]), await read(0, others)]).toEqual([[undefined], ["old"]]);
 });
 
 test("two of five members step out, and return when the other owners have gone", async () => {

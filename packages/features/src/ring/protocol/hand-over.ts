@@ -364,7 +364,7 @@ export class HandOver {
   }
 
   #standing(to: string): Standing {
-    const { failed, account, late } = this.#verdicts.towards(to);
+    const { failed, account, late } = this.#verdicts.towards(to, this.isOwning);
     return { term: this.#term, state: this.#stateFor(to), failed, account, late };
   }
 

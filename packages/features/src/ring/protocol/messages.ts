@@ -19,6 +19,8 @@ export const hasYielded = (state: State) => state === "yielded" || state === "se
 
 /** From this revision on, members read an `Account` and `Changes`. */
 export const accountRevision = 7;
+/** From this revision on, members also get an `Account` from a member that has exited the ring. */
+export const exitAccountRevision = 8;
 export const MAX_ENDED = 64;
 export const MAX_CHANGES = 256;
 
@@ -51,7 +53,7 @@ export interface Standing {
   readonly late?: string | undefined;
   readonly note?: number | undefined;
   readonly changes?: Changes | undefined;
-  /** Only after a failure, and for a holder with `onOutdated`. */
+  /** Only after a failure or an exit, and for a holder with `onOutdated`. */
   readonly account?: Account | undefined;
 }
 

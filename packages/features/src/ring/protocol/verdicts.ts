@@ -7,7 +7,7 @@ import { Absences } from "./absences.ts";
 import type { Shared } from "./contract.ts";
 import { TERM_LENGTH } from "./drain-tag.ts";
 import { REUNION_MS } from "./limits.ts";
-import { type Answer, accountRevision, hasYielded, type Standing } from "./messages.ts";
+import { type Answer, accountRevision, exitAccountRevision, hasYielded, type Standing } from "./messages.ts";
 import type { Peer } from "./peer.ts";
 import type { Peers } from "./peers.ts";
 import type { ReleaseQueue } from "./release-queue.ts";
@@ -107,8 +107,11 @@ export class Verdicts {
   judgeReturn({ name, isInRing }: Peer, failedAs: string, standing: Standing): boolean {
     if (standing.term !== failedAs && !standing.failed.includes(name + failedAs)) return false;
     const written = this.absences.judge(name, standing);
-    if (written === "own-share" && isInRing) this.#releases.outdateShareOf(name);
-    else if (written !== "none" && this.#s.reportsWrites) this.#s.emit({ type: "outdated" });
+    if (written === "own-share") {
+      // A member that has exited meanwhile has caused no release of its share.
+      if (!isInRing) this.#releases.add("join", [name]);
+      this.#releases.outdateShareOf(name);
+    } else if (written !== "none" && this.#s.reportsWrites) this.#s.emit({ type: "outdated" });
     this.absences.onReturn(name, failedAs);
     return true;
   }
@@ -121,13 +124,16 @@ export class Verdicts {
   }
 
   /** The verdicts in this node's standing towards a member. */
-  towards(name: string): Pick<Standing, "failed" | "late" | "account"> {
+  towards(name: string, isOwning: boolean): Pick<Standing, "failed" | "late" | "account"> {
     const { view, reportsWrites } = this.#s;
     const { stay, failedAs, isListed } = this.#peers.recordOf(name);
     const failed = [...this.#peers.failed].map((peer) => peer.name + peer.failedAs);
     if (failedAs !== undefined && !isListed) failed.push(name + failedAs);
     if (this.#lostAs !== undefined) failed.push(this.#s.name + this.#lostAs);
-    const hasAccount = reportsWrites && failed.length > 0 && (view.member(name)?.revision ?? 0) >= accountRevision;
+    const revision = view.member(name)?.revision ?? 0;
+    // A node that has exited is not lost, so `failed` stays empty even if the member has a verdict on it.
+    const isOwed = failed.length > 0 ? revision >= accountRevision : !isOwning && revision >= exitAccountRevision;
+    const hasAccount = reportsWrites && isOwed;
     return {
       failed,
       account: hasAccount ? this.absences.accountFor(name, failedAs) : undefined,
