@@ -63,7 +63,7 @@ const faults = {
 } satisfies Record<string, Fault>;
 
 type Kind = keyof typeof faults;
-const kinds = Object.keys(faults) as Kind[];
+export const kinds = Object.keys(faults) as Kind[];
 const silent: readonly Kind[] = ["partition", "pause", "crash"];
 
 export interface Scenario extends Program {
@@ -86,12 +86,11 @@ const programs: readonly Program[] = [
   { isCache: true, writers: "bc" },
 ];
 
-export function* scenarios(): Iterable<Scenario> {
-  for (const first of kinds)
-    for (const second of kinds)
-      for (const verdicts of verdictsOf([first, second]))
-        for (const endsFirst of ["first", "second"] as const)
-          for (const program of programs) yield { first, second, endsFirst, verdicts, ...program };
+export function* scenarios(first: Kind): Iterable<Scenario> {
+  for (const second of kinds)
+    for (const verdicts of verdictsOf([first, second]))
+      for (const endsFirst of ["first", "second"] as const)
+        for (const program of programs) yield { first, second, endsFirst, verdicts, ...program };
 }
 
 function verdictsOf(pair: readonly Kind[]): Scenario["verdicts"][] {
