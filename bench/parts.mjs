@@ -63,7 +63,7 @@ export const parts = {
 };
 
 /** The block `headline`. Each entry shows one row of a part: `row` is its first cell, and `ours` and `other` name the columns of Hearsay
- *  and of the other program. `program` names that program if its column does not. */
+ *  and of the other program. `program` names that program if its column does not. `table` is the index among the part's tables. */
 export const headlines = [
   {
     title: "Crashed process, until 100 members know, ms",
@@ -73,10 +73,39 @@ export const headlines = [
     other: "memberlist",
   },
   {
+    title: "Lost machine, default options, until 20 simulated members know, seconds",
+    part: "verdicts",
+    row: "lost machine, calm, steady",
+    ours: "seconds",
+  },
+  {
     title: "Lost machine with `hostGraceMs: 500`, until 100 members know, ms",
     part: "hosts-100",
     row: "100 members",
     ours: "Hearsay",
+    other: "Serf",
+  },
+  {
+    title: "Broadcast in a raw memberlist pool, until 100 members have it, ms",
+    part: "memberlist",
+    row: "broadcast of 64 bytes: until all nodes have it, ms",
+    ours: "Hearsay",
+    other: "memberlist",
+  },
+  {
+    title: "One real agent among 10,000: join, CPU ms",
+    part: "crowd",
+    table: 1,
+    row: "join: CPU ms",
+    ours: "agent",
+    other: "Serf",
+  },
+  {
+    title: "The same agent's memory, MB",
+    part: "crowd",
+    table: 1,
+    row: "resident memory after the join, MB",
+    ours: "agent",
     other: "Serf",
   },
   {
@@ -94,20 +123,6 @@ export const headlines = [
     ours: "option on",
     other: "CPU µs, memberlist",
     program: "memberlist",
-  },
-  {
-    title: "Tenfold overload: requests served, % of capacity",
-    part: "overload-ratios",
-    row: "served, % of capacity",
-    ours: "requests",
-    other: "`node:http`",
-  },
-  {
-    title: "Tenfold overload: event loop delay, p99, ms",
-    part: "overload-ratios",
-    row: "turns, p99, ms",
-    ours: "requests",
-    other: "`node:http`",
   },
   {
     title: "Pub/sub, awaited 100-byte messages a second",
