@@ -40,6 +40,8 @@ export class Majority {
   readonly #asked = new Set<string>();
   readonly #withoutOption = new Set<string>();
   #calledAt = Number.NEGATIVE_INFINITY;
+  /** From stepping out until the next majority. The other owners do not count this node meanwhile, so its half proves nothing. */
+  #isUncounted = false;
   #hasWarned = false;
 
   /** @param onOutdated called if the other side may have confirmed writes that it will never report */
@@ -69,7 +71,7 @@ export class Majority {
 
   /** Half of the votes suffice for a write, because the other half then serves no read. Without a key: for `clear`. */
   permitsWrite(key: string | undefined, now: number): boolean {
-    return this.#permits("half", key, now);
+    return this.#permits(this.#isUncounted ? "majority" : "half", key, now);
   }
 
   /** Undefined: the read may run. */
@@ -134,6 +136,8 @@ export class Majority {
       this.#follow();
       const now = this.#time.now();
       this.#electorate.review(now);
+      if (this.#owners.ring.isSteppedOut) this.#isUncounted = true;
+      else if (this.#isUncounted) this.#isUncounted = !this.#permits("majority", undefined, now);
       if (!this.#electorate.isSettled && now >= this.#calledAt + RETRY_MS) this.#callRoll();
       await pause(this.#time, RENEW_MS, leaving);
     }

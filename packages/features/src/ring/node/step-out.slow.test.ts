@@ -129,6 +129,19 @@ test.each<[string, number, Fault]>([
   expect(await read(3, keysOfHealthy)).toEqual(["new"]);
 });
 
+test("with majority, a node that has stepped out and is then cut off confirms no write", async () => {
+  const { pool, codes, work, dropTcp } = await setUp(3, { hasState: true, majority: true });
+  const cache = createCache(pool.nodes[2]!, { name: "test", maxBytes: 1e6, majority: true });
+  dropTcp([2]);
+  await work(70);
+  expect(codes(2)).toContain("stepped-out");
+  await pool.until(pool.nodes[1]!.leave());
+  await pool.advance("3s");
+  pool.partition([2]);
+  await pool.advance("40s");
+  await expect(pool.until(cache.delete("key"))).rejects.toMatchObject({ code: "TIMED_OUT" });
+});
+
 test.each(["dropTcp", "closePort"])("a cache with majority follows an owner that steps out after %s", async (fault) => {
   const { pool, codes, write, read, work, dropTcp, closePort, heal } = await setUp(3, {
     hasState: true,
