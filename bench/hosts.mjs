@@ -1,6 +1,6 @@
 // @ts-check
 /**
- * `hostGraceMs: 500` with real processes.
+ * Measures the detection of lost machines among real processes. `--grace` sets `hostGraceMs`: 500 by default, and 0 turns it off.
  *
  *   node bench/hosts.mjs unplug [--large] [--repeat 20]    until all know of an unplugged host, beside Serf. Needs root, `ip`, `nft` and `serf`
  *   node bench/hosts.mjs routing [--repeat 3]    failed requests after one of three hosts is unplugged. Needs root, `ip` and `nft`
@@ -23,9 +23,14 @@ import { hearsay, openNetwork, Process, until, untilComplete } from "./hosts/pro
 
 const { values: flags, positionals } = parseArgs({
   allowPositionals: true,
-  options: { large: { type: "boolean" }, repeat: { type: "string" }, seconds: { type: "string", default: "30" } },
+  options: {
+    grace: { type: "string", default: "500" },
+    large: { type: "boolean" },
+    repeat: { type: "string" },
+    seconds: { type: "string", default: "30" },
+  },
 });
-const hostGraceMs = 500;
+const hostGraceMs = Number(flags.grace);
 /** Time after the return of a member in which its watchers open their streams: ms. */
 const settleMs = 3000;
 const range = (/** @type {number} */ length) => Array.from({ length }, (_, i) => i);

@@ -10,6 +10,7 @@ export const parts = {
   routing: "bench/routing.mjs",
   hosts: "bench/hosts.mjs unplug",
   "hosts-100": "bench/hosts.mjs unplug --large",
+  "hosts-default": "bench/hosts.mjs unplug --large --grace 0 --repeat 7",
   "hosts-routing": "bench/hosts.mjs routing",
   "hosts-large": "bench/hosts-sim.mjs large",
   "hosts-pauses": "bench/hosts.mjs pauses",
@@ -73,10 +74,11 @@ export const headlines = [
     other: "memberlist",
   },
   {
-    title: "Lost machine, default options, until 20 simulated members know, seconds",
-    part: "verdicts",
-    row: "lost machine, calm, steady",
-    ours: "seconds",
+    title: "Lost machine, default options, until 100 members know, ms",
+    part: "hosts-default",
+    row: "100 members",
+    ours: "Hearsay",
+    other: "Serf",
   },
   {
     title: "Lost machine with `hostGraceMs: 500`, until 100 members know, ms",

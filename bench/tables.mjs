@@ -56,8 +56,7 @@ function headlineRow({ title, part, table = 0, row, ours, other, program = other
   if (!lines) return [title, "no current result", ""];
   const [heads = [], ...body] = lines.map(cellsOf);
   const cells = body.find(([first]) => first === row) ?? [];
-  const [own, theirs] = [ours, other].map((column) => (column ? Number(cells[heads.indexOf(column)]) : undefined));
-  if (own && !other) return [title, String(own), "not compared"];
+  const [own, theirs] = [ours, other].map((column) => Number(cells[heads.indexOf(column)]));
   if (own && theirs) return [title, own.toFixed(0), `${(own / theirs).toFixed(2)} × ${program}`];
   throw new Error(`bench/results/${part}.json has no row "${row}" with "${ours}" and "${other}": see bench/parts.mjs`);
 }
