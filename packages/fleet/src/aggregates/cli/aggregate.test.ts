@@ -100,7 +100,7 @@ age     2.1s         epoch 3
   test("a missing result is an error", async () => {
     await stand.ok("aggregate", "set", "load", "7");
     expect(await stand.fails("aggregate", "get", "load")).toBe(
-      '1 Error with "load": No result yet; the first comes at the end of an epoch; try again later\n',
+      '1 Error with "load": No result yet; an estimate needs several rounds; try again later\n',
     );
   });
 });

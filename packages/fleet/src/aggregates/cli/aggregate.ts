@@ -60,7 +60,7 @@ async function explained<T>(call: Call, name: string, ask: Parameters<typeof wit
 
 const HINTS: Readonly<Record<string, string>> = {
   [NO_SUCH_AGGREGATE]: 'this agent takes no part in it: "hearsay aggregate set NAME VALUE"',
-  [NO_RESULT]: "the first comes at the end of an epoch; try again later",
+  [NO_RESULT]: "an estimate needs several rounds; try again later",
 };
 
 // ---- flags
