@@ -9,7 +9,7 @@ import { build } from "../scripts/build.mjs";
 await build();
 const { lanConfig } = await import("@hearsay/core");
 const { bridgeConfig } = await import("@hearsay/fleet/levels/protocol/bridge-config");
-const { lostZoneMs, olderBridges, outagesWithFailure } = await import("@hearsay/sim/pools/bridge-faults");
+const { lostZoneMs, outagesWithFailure } = await import("@hearsay/sim/pools/bridge-faults");
 
 const [seeds = 5, ...given] = process.argv.slice(2).map(Number);
 const intervals = given.length > 0 ? given : [1500, 2000];
@@ -21,15 +21,13 @@ const sizes = [
 ];
 
 for (const probeIntervalMs of intervals)
-  for (const size of sizes)
-    for (const isMixed of [false, true]) {
-      const config = { ...bridgeConfig(lanConfig), probeIntervalMs };
-      const bridgesOf = (/** @type {number} */ zone) => (isMixed && zone % 2 === 0 ? olderBridges : { config });
-      const runs = Array.from({ length: seeds }, (_, i) => ({ ...size, seed: i + 1, bridgesOf }));
-      const failed = runs.reduce((sum, run) => sum + outagesWithFailure(run, outagesPerSeed), 0);
-      const seconds = runs.map((run) => Math.round(lostZoneMs(run) / 1000)).sort((a, b) => a - b);
-      console.log(
-        `${probeIntervalMs} ms, ${size.zones} zones of ${size.members}${isMixed ? ", half as in 0.6.0" : ""}:`,
-        `${failed} of ${seeds * outagesPerSeed} outages fail a bridge; a lost zone is known after ${seconds.join(", ")} s`,
-      );
-    }
+  for (const size of sizes) {
+    const config = { ...bridgeConfig(lanConfig), probeIntervalMs };
+    const runs = Array.from({ length: seeds }, (_, i) => ({ ...size, seed: i + 1, bridgesOf: () => ({ config }) }));
+    const failed = runs.reduce((sum, run) => sum + outagesWithFailure(run, outagesPerSeed), 0);
+    const seconds = runs.map((run) => Math.round(lostZoneMs(run) / 1000)).sort((a, b) => a - b);
+    console.log(
+      `${probeIntervalMs} ms, ${size.zones} zones of ${size.members}:`,
+      `${failed} of ${seeds * outagesPerSeed} outages fail a bridge; a lost zone is known after ${seconds.join(", ")} s`,
+    );
+  }

@@ -1,13 +1,12 @@
 // @ts-check
 /**
  * `hearsay/cache` in three processes, beside `@keyv/redis` on a Redis of this run: both through Keyv, with values of 1 kB and nine reads
- * to one write. Then the entries that survive a rolling deploy, and the memory of a full cache. Needs `npm run build`.
+ * to one write. Then the entries that survive a rolling deploy, and the memory of a full cache. Needs `redis-server` and `npm run build`.
  *
- *   node bench/cache.mjs [--entries 50000] [--runs 15] [--ms 400] [--encrypt] [--only speed|deploy|memory] [--redis /path/redis-server]
+ *   node bench/cache.mjs [--entries 50000] [--runs 15] [--ms 400] [--encrypt] [--only speed|deploy|memory]
  */
-import { fork, spawn } from "node:child_process";
+import { fork } from "node:child_process";
 import { once } from "node:events";
-import { createServer } from "node:net";
 import { setTimeout as sleep } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
@@ -16,6 +15,7 @@ import { createNode } from "hearsay";
 import { createCache, keyvStore } from "hearsay/cache";
 import { Keyv } from "keyv";
 import { load, median, medianRun } from "./compare.mjs";
+import { startRedis } from "./redis.mjs";
 
 const { values } = parseArgs({
   options: {
@@ -24,14 +24,13 @@ const { values } = parseArgs({
     ms: { type: "string", default: "400" },
     only: { type: "string" },
     encrypt: { type: "boolean", default: false },
-    redis: { type: "string", default: "redis-server" },
     serve: { type: "string" },
   },
 });
 const keys = values.encrypt ? [Buffer.alloc(32, 1)] : [];
 const entries = Number(values.entries);
 
-/** @typedef {{ name: string, seeds: string[], maxBytes: number, redisPort: number }} Settings */
+/** @typedef {{ name: string, seeds: string[], maxBytes: number, redisUrl: string }} Settings */
 /** @typedef {{ store: "hearsay" | "redis", callers: number, count: number, bytes: number }} Work */
 
 /** Calls `call` for `count` keys, 64 at a time. @param {number} count @param {(key: string) => Promise<unknown>} call */
@@ -43,11 +42,11 @@ async function forKeys(count, call) {
   await Promise.all(Array.from({ length: 64 }, caller));
 }
 
-async function serve(/** @type {Settings} */ { name, seeds, maxBytes, redisPort }) {
+async function serve(/** @type {Settings} */ { name, seeds, maxBytes, redisUrl }) {
   const node = await createNode({ name, bind: "127.0.0.1:0", seeds, keys });
   const stores = {
     hearsay: new Keyv({ store: keyvStore(createCache(node, { name: "bench", maxBytes })), throwOnErrors: true }),
-    redis: new Keyv({ store: new KeyvRedis(`redis://127.0.0.1:${redisPort}`), throwOnErrors: true }),
+    redis: new Keyv({ store: new KeyvRedis(redisUrl), throwOnErrors: true }),
   };
   /** @type {Record<string, (work: Work) => unknown>} */
   const commands = {
@@ -101,31 +100,17 @@ async function start(/** @type {Settings} */ settings) {
   };
 }
 
-async function startPool(/** @type {number} */ maxBytes, redisPort = 0) {
-  const first = await start({ name: "a", seeds: [], maxBytes, redisPort });
+async function startPool(/** @type {number} */ maxBytes, /** @type {string} */ redisUrl) {
+  const first = await start({ name: "a", seeds: [], maxBytes, redisUrl });
   const others = await Promise.all(
-    ["b", "c"].map((name) => start({ name, seeds: [first.address], maxBytes, redisPort })),
+    ["b", "c"].map((name) => start({ name, seeds: [first.address], maxBytes, redisUrl })),
   );
   await sleep(1000);
   return { first, servers: [first, ...others] };
 }
 
-async function startRedis() {
-  const probe = createServer().listen(0, "127.0.0.1");
-  await once(probe, "listening");
-  const { port } = /** @type {import("node:net").AddressInfo} */ (probe.address());
-  await once(probe.close(), "close");
-  const redis = spawn(values.redis, ["--port", `${port}`, "--bind", "127.0.0.1", "--save", ""]);
-  process.on("exit", () => redis.kill());
-  await new Promise((resolve, reject) => {
-    redis.on("exit", () => reject(new Error("Redis has ended")));
-    redis.stdout.on("data", (text) => /Ready to accept/.test(text) && resolve(undefined));
-  });
-  return port;
-}
-
-async function speed() {
-  const { first, servers } = await startPool(2000 * entries, await startRedis());
+async function speed(/** @type {string} */ redisUrl) {
+  const { first, servers } = await startPool(2000 * entries, redisUrl);
   const stores = /** @type {const} */ (["hearsay", "redis"]);
   let misses = 0;
   for (const store of stores) await first.ask("fill", { store });
@@ -154,9 +139,9 @@ async function speed() {
   await Promise.all(servers.map((server) => server.stop()));
 }
 
-async function deploy() {
+async function deploy(/** @type {string} */ redisUrl) {
   const maxBytes = 2000 * entries;
-  const { first, servers } = await startPool(maxBytes);
+  const { first, servers } = await startPool(maxBytes, redisUrl);
   await first.ask("fill");
   let longestMs = 0;
   for (const [i, server] of servers.entries()) {
@@ -165,17 +150,17 @@ async function deploy() {
     longestMs = Math.max(longestMs, performance.now() - began);
     await server.stop();
     const seeds = servers.filter((one) => one !== server).map((one) => one.address);
-    servers[i] = await start({ name: `new-${i}`, seeds, maxBytes, redisPort: 0 });
+    servers[i] = await start({ name: `new-${i}`, seeds, maxBytes, redisUrl });
   }
   console.log(`| entries after a rolling deploy, of ${entries} | | ${await servers[0]?.ask("count")} | |`);
   console.log(`| longest leave, ms | | ${Math.round(longestMs)} | |`);
   await Promise.all(servers.map((server) => server.stop()));
 }
 
-async function memory() {
+async function memory(/** @type {string} */ redisUrl) {
   for (const bytes of [1000, 100]) {
     const maxBytes = bytes * entries;
-    const server = await start({ name: "a", seeds: [], maxBytes, redisPort: 0 });
+    const server = await start({ name: "a", seeds: [], maxBytes, redisUrl });
     const before = await server.ask("memory");
     await server.ask("fill", { count: 10 * entries, bytes });
     const after = await server.ask("memory");
@@ -190,7 +175,8 @@ async function memory() {
 
 if (values.serve) await serve(JSON.parse(values.serve));
 else {
+  const redisUrl = await startRedis();
   console.log("| | `@keyv/redis` | Hearsay | ratio |\n| --- | ---: | ---: | ---: |");
-  for (const part of [speed, deploy, memory]) if ((values.only ?? part.name) === part.name) await part();
+  for (const part of [speed, deploy, memory]) if ((values.only ?? part.name) === part.name) await part(redisUrl);
   process.exit();
 }

@@ -1,24 +1,23 @@
 // @ts-check
 /**
- * Channels beside the publish/subscribe of Redis or NATS: one publisher, and a process for each subscriber. The runs of the systems
- * alternate. Needs `npm run build`, and the servers on the PATH.
+ * Channels beside the publish/subscribe of Redis: one publisher, and a process for each subscriber. The runs of the systems
+ * alternate. Needs `redis-server` and `npm run build`.
  *
- *   node bench/channels.mjs [--with redis,nats] [--subscribers 2] [--encrypt] [--runs 5] [--ms 800] [--only TEXT]
+ *   node bench/channels.mjs [--subscribers 2] [--encrypt] [--runs 5] [--ms 800] [--only TEXT]
  *
- * The client of Redis is the `redis` package. The client of NATS is minimal, and writes each command at once. Both await the server's
- * answer. `--encrypt` applies only to channels. A rate counts the time until the last subscriber has the last message.
+ * A publish to Redis awaits the server's answer. `--encrypt` applies only to channels.
+ * A rate counts the time until the last subscriber has the last message.
  */
-import { fork, spawn } from "node:child_process";
+import { fork } from "node:child_process";
 import { once } from "node:events";
-import { connect, createServer } from "node:net";
 import { setTimeout as sleep } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
 import { median, medianRun } from "./compare.mjs";
+import { redisClient, startRedis } from "./redis.mjs";
 
 const { values } = parseArgs({
   options: {
-    with: { type: "string", default: "redis" },
     subscribers: { type: "string", default: "2" },
     encrypt: { type: "boolean", default: false },
     runs: { type: "string", default: "5" },
@@ -33,66 +32,8 @@ const options = { bind: `${host}:0`, keys: values.encrypt ? [Buffer.alloc(32, 1)
 /** A clock that all processes share: ms. */
 const clock = () => Number(process.hrtime.bigint()) / 1e6;
 
-/** @type {Record<string, { start(port: number): [string, string[]], client: typeof natsClient }>} */
-const servers = {
-  redis: {
-    start: (port) => ["redis-server", ["--bind", host, "--port", `${port}`, "--save", ""]],
-    client: redisClient,
-  },
-  nats: { start: (port) => ["nats-server", ["-a", host, "-p", `${port}`]], client: natsClient },
-};
-
-/** Connects, subscribes if there is a listener, and returns the function that publishes.
- *  @param {number} port
- *  @param {(payload: Uint8Array) => void} [onMessage] */
-async function natsClient(port, onMessage) {
-  const socket = connect({ host, port, noDelay: true });
-  await once(socket, "connect");
-  /** @type {((value: void) => void)[]} */
-  const waiting = [];
-  let rest = Buffer.alloc(0);
-  socket.on("data", (/** @type {Buffer<ArrayBuffer>} */ chunk) => {
-    const bytes = rest.length > 0 ? Buffer.concat([rest, chunk]) : chunk;
-    let at = 0;
-    for (let end = bytes.indexOf(10); end >= 0; end = bytes.indexOf(10, at)) {
-      const line = bytes.toString("latin1", at, end - 1);
-      const size = line.startsWith("MSG") ? Number(line.slice(line.lastIndexOf(" "))) : -1;
-      if (size >= 0 && end + size + 3 > bytes.length) break;
-      if (line === "PING") socket.write("PONG\r\n");
-      if (line === "+OK") waiting.shift()?.();
-      if (size >= 0) onMessage?.(bytes.subarray(end + 1, end + 1 + size));
-      at = end + 1 + (size >= 0 ? size + 2 : 0);
-    }
-    rest = bytes.subarray(at);
-  });
-  /** @returns {Promise<void>} */
-  const call = (/** @type {string | Uint8Array} */ command) =>
-    new Promise((resolve) => {
-      waiting.push(resolve);
-      socket.write(command);
-    });
-  await call('CONNECT {"verbose":true}\r\n');
-  if (onMessage) await call("SUB bench 1\r\n");
-  const lineEnd = Buffer.from("\r\n");
-  return (/** @type {Uint8Array} */ payload) =>
-    call(Buffer.concat([Buffer.from(`PUB bench ${payload.length}\r\n`), payload, lineEnd]));
-}
-
-/** @param {number} port
- *  @param {(payload: Uint8Array) => void} [onMessage] */
-async function redisClient(port, onMessage) {
-  const { createClient } = await import("redis");
-  const redis = createClient({ socket: { host, port, reconnectStrategy: false } });
-  // A failure also rejects `connect` or `publish`.
-  await redis.on("error", () => {}).connect();
-  if (onMessage) await redis.subscribe("bench", onMessage, true);
-  return async (/** @type {Uint8Array} */ payload) => {
-    await redis.publish("bench", /** @type {Buffer} */ (payload));
-  };
-}
-
-/** @param {{ name: string, seed: string, ports: Record<string, number> }} role */
-async function subscriber({ name, seed, ports }) {
+/** @param {{ name: string, seed: string, redisUrl: string }} role */
+async function subscriber({ name, seed, redisUrl }) {
   let seen = { count: 0, lastAt: 0, delays: /** @type {number[]} */ ([]) };
   let expected = Number.POSITIVE_INFINITY;
   const report = () => {
@@ -108,7 +49,8 @@ async function subscriber({ name, seed, ports }) {
   };
   process.on("message", (count) => ((expected = Number(count)) <= seen.count ? report() : undefined));
   process.on("disconnect", () => process.exit());
-  for (const [kind, port] of Object.entries(ports)) await servers[kind]?.client(port, onMessage);
+  const redis = await redisClient(redisUrl);
+  await redis.subscribe("bench", onMessage, true);
   const node = await createNode({ ...options, name, seeds: [seed] });
   const messages = node.channel("bench").subscribe();
   await messages.ready;
@@ -119,38 +61,19 @@ async function subscriber({ name, seed, ports }) {
   }
 }
 
-/** Starts a server, and returns its port and a client. */
-async function startServer(/** @type {string} */ kind) {
-  const probe = createServer().listen(0, host);
-  await once(probe, "listening");
-  const { port } = /** @type {import("node:net").AddressInfo} */ (probe.address());
-  await once(probe.close(), "close");
-  const server = servers[kind];
-  if (!server) throw new Error(`--with: "${kind}" is none of ${Object.keys(servers).join(", ")}`);
-  const child = spawn(...server.start(port), { stdio: "ignore" });
-  process.on("exit", () => child.kill("SIGKILL"));
-  for (let tries = 0; ; tries++) {
-    try {
-      return { port, publish: await server.client(port) };
-    } catch (error) {
-      if (tries === 100) throw error;
-      await sleep(50);
-    }
-  }
-}
-
 async function publisher() {
-  for (const signal of ["SIGINT", "SIGTERM"]) process.on(signal, () => process.exit(1));
   const node = await createNode({ ...options, name: "publisher" });
   const channel = node.channel("bench");
-  /** @type {Record<string, (payload: Uint8Array) => Promise<void>>} */
-  const systems = { channel: (payload) => channel.publish(payload) };
-  /** @type {Record<string, number>} */
-  const ports = {};
-  const peers = values.with.split(",").filter(Boolean);
-  for (const kind of peers) ({ port: ports[kind], publish: systems[kind] } = await startServer(kind));
+  const redisUrl = await startRedis();
+  const redis = await redisClient(redisUrl);
+  /** @typedef {(payload: Buffer) => Promise<unknown>} Publish */
+  /** @type {Record<"channel" | "redis", Publish>} */
+  const systems = {
+    channel: (payload) => channel.publish(payload),
+    redis: (payload) => redis.publish("bench", payload),
+  };
   const children = Array.from({ length: Number(values.subscribers) }, (_, i) => {
-    const role = JSON.stringify({ name: `subscriber-${i}`, seed: `${host}:${node.port}`, ports });
+    const role = JSON.stringify({ name: `subscriber-${i}`, seed: `${host}:${node.port}`, redisUrl });
     const child = fork(fileURLToPath(import.meta.url), [...process.argv.slice(2), "--child", role]);
     return child.on("exit", () => process.exit(1));
   });
@@ -165,7 +88,7 @@ async function publisher() {
     payload.writeDoubleBE(clock());
     return payload;
   };
-  /** @typedef {(publish: (payload: Uint8Array) => Promise<void>) => Promise<number>} Measure */
+  /** @typedef {(publish: Publish) => Promise<number>} Measure */
   /** @type {(size: number) => Measure} */
   const latency = (size) => async (publish) => {
     const count = Math.ceil(Number(values.ms) / 20);
@@ -195,23 +118,15 @@ async function publisher() {
     for (const measure of [rate(10_000, 256), rate(100, 256)]) await measure(publish);
     for (let i = 0; i < 7000; i += Number(values.ms)) await rate(100, 1)(publish);
   }
-  console.log(`| |${peers.map((kind) => ` channel | ${kind} | ratio |`).join("")}`);
-  console.log(`| --- |${" ---: | ---: | ---: |".repeat(peers.length)}`);
+  console.log("| | channel | redis | ratio |\n| --- | ---: | ---: | ---: |");
   for (const [title, measure] of measures) {
-    /** @type {Record<string, number>[]} */
+    /** @type {[number, number][]} */
     const runs = [];
+    for (let i = 0; i <= Number(values.runs); i++)
+      runs.push([await measure(systems.channel), await measure(systems.redis)]);
     // The first run warms up.
-    for (let i = 0; i <= Number(values.runs); i++) {
-      /** @type {Record<string, number>} */
-      const run = {};
-      for (const [kind, publish] of Object.entries(systems)) run[kind] = await measure(publish);
-      if (i > 0) runs.push(run);
-    }
-    const cells = peers.flatMap((kind) => {
-      const { own, other, ratio } = medianRun(runs.map((run) => [Number(run.channel), Number(run[kind])]));
-      return [own, other, ratio];
-    });
-    console.log(`| ${title} | ${cells.join(" | ")} |`);
+    const { own, other, ratio } = medianRun(runs.slice(1));
+    console.log(`| ${title} | ${own} | ${other} | ${ratio} |`);
   }
   for (const child of children) child.removeAllListeners("exit").disconnect();
   process.exit();

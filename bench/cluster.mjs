@@ -3,8 +3,7 @@
  * The Hearsay part of the cluster benchmark: N raw memberlist nodes in this process. It does the same work as
  * peers/memberlist/cluster.go, and reports the results under the same names.
  *
- *   node --expose-gc bench/cluster.mjs cluster --n=100
- *   node bench/cluster.mjs rush --n=300 --limit=60
+ *   node --expose-gc bench/cluster.mjs --n=100
  */
 import { readFileSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -14,8 +13,7 @@ import { createMemberlist } from "../packages/hearsay/dist/index.js";
 /** @typedef {import("hearsay").Memberlist} Memberlist */
 
 const port = 7946;
-const { positionals, values: flags } = parseArgs({
-  allowPositionals: true,
+const { values: flags } = parseArgs({
   options: {
     n: { type: "string", default: "100" },
     net: { type: "string", default: "44" },
@@ -64,8 +62,7 @@ class Node {
 
   /** @param {Node} seed */
   async join(seed) {
-    const result = await this.pool?.join([`${seed.address}:${port}`]);
-    if (result?.contacted === 0) this.cluster.failedJoins++;
+    await this.pool?.join([`${seed.address}:${port}`]);
   }
 
   /** Broadcasts a new message. The other nodes forward it on first receipt, as applications do.
@@ -91,7 +88,6 @@ class Cluster {
   /** @type {Node[]} */
   nodes = [];
   copies = 0;
-  failedJoins = 0;
   suspicions = 0;
   deaths = 0;
   // The broadcast that is being measured.
@@ -147,29 +143,6 @@ class Cluster {
   async close() {
     await Promise.all(this.nodes.map((node) => node.pool?.close()));
   }
-}
-
-/** All nodes join at once through one seed. */
-async function rush() {
-  const cluster = new Cluster();
-  await cluster.open(count);
-  const begin = readUsage();
-  void cluster.joinAll(cluster.nodes);
-  const complete = await waitFor(limitMs, () => cluster.complete());
-  const { wall, own, others } = spent(begin);
-  const result = {
-    n: count,
-    complete,
-    seconds: wall,
-    cpuSeconds: own,
-    otherCores: others,
-    ...cluster.traffic(),
-    suspicions: cluster.suspicions,
-    wrongDeaths: cluster.deaths,
-    failedJoins: cluster.failedJoins,
-  };
-  await cluster.close();
-  return result;
 }
 
 /** Nodes join in waves; then they are measured at rest and with broadcasts. */
@@ -335,13 +308,7 @@ function trim() {
   globalThis.gc?.();
 }
 
-const parts = { rush, cluster: scenario };
-const part = parts[/** @type {keyof typeof parts} */ (positionals[0])];
-if (!part) {
-  console.error("usage: node --expose-gc bench/cluster.mjs cluster|rush [--n=100] …");
-  process.exit(1);
-}
 const version = JSON.parse(readFileSync(new URL("../packages/hearsay/package.json", import.meta.url), "utf8")).version;
-const result = await part();
+const result = await scenario();
 console.log(JSON.stringify({ what: `Hearsay ${version}, Node ${process.versions.node}`, result }));
 process.exit(0);

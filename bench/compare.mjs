@@ -1,5 +1,7 @@
 // @ts-check
-/** What several benchmarks share: medians, closed-loop load, and the Go program with memberlist. */
+/** What several benchmarks share: medians, closed-loop load, a free port, and the Go program with memberlist. */
+import { once } from "node:events";
+import { createServer } from "node:http";
 import { join } from "node:path";
 import { root, run, SetupError } from "../scripts/bootstrap.mjs";
 
@@ -34,6 +36,13 @@ export async function load(call, callers, ms) {
     rate: Math.round((times.length * 1000) / (performance.now() - began)),
     us: Math.round(median(times) * 1000),
   };
+}
+
+/** Opens an HTTP server on a free loopback port. */
+export async function listening() {
+  const server = createServer();
+  await once(server.listen(0, "127.0.0.1"), "listening");
+  return { server, port: /** @type {import("node:net").AddressInfo} */ (server.address()).port };
 }
 
 /** Builds `peers/memberlist`, and returns the path of the program. */

@@ -4,9 +4,9 @@
  * Measures what one real member costs in a pool of thousands, beside a Serf agent. This process plays all other members on loopback
  * sockets; bench/README.md lists what they leave out. Needs Linux and `serf`. Prints Markdown.
  *
- *   node bench/crowd.mjs [--sizes 1000,10000] [--guests serf,agent,node,ring,isolate,isolate-ring] [--seconds 10] [--product PATH]
+ *   node bench/crowd.mjs [--sizes 1000,10000] [--guests serf,agent,node,ring,isolate,isolate-ring] [--seconds 10]
  *
- * `--seconds` is the duration of the churn. With `--product`, the guests run the build in that checkout.
+ * `--seconds` is the duration of the churn.
  */
 import { once } from "node:events";
 import { mkdtempSync, rmSync } from "node:fs";
@@ -32,11 +32,10 @@ const { values: flags } = parseArgs({
     sizes: { type: "string", default: "1000,10000" },
     guests: { type: "string", default: "serf,agent,node,ring,isolate,isolate-ring" },
     seconds: { type: "string", default: "10" },
-    product: { type: "string", default: root },
   },
 });
 const seconds = Number(flags.seconds);
-const library = pathToFileURL(join(flags.product, "dist/index.js")).href;
+const library = pathToFileURL(join(root, "dist/index.js")).href;
 
 /** @type {{ id: string, title: string, start(folder: string): Promise<Guest> }[]} */
 const kinds = [
@@ -44,7 +43,7 @@ const kinds = [
   {
     id: "agent",
     title: "agent",
-    start: (folder) => startAgent(process.execPath, [join(flags.product, "dist/bin.js")], folder),
+    start: (folder) => startAgent(process.execPath, [join(root, "dist/bin.js")], folder),
   },
   { id: "node", title: "node", start: (folder) => startProgram(library, folder) },
   { id: "ring", title: "node, ring", start: (folder) => startProgram(library, folder, { hasRing: true }) },

@@ -4,10 +4,9 @@
  * One gateway sends a file to devices on battery, over links that the kernel shapes. A second member probes the gateway through the same
  * uplink. Needs a build, Linux, root, `nft` and `tc`; all traffic stays in network namespaces of its own.
  *
- *   node bench/gateway.mjs [--devices 200] [--megabytes 20] [--link 1] [--uplink 1000] [--stalled 0] [--checkout DIR]
+ *   node bench/gateway.mjs [--devices 200] [--megabytes 20] [--link 1] [--uplink 1000] [--stalled 0]
  *
  * `--link`, `--uplink`: Mbit/s of each device, and of the gateway. `--stalled`: further devices that ask first, and never receive a chunk.
- * `--checkout`: another built version for the agents, such as the output of `scripts/released.mjs`.
  */
 import { execFileSync, spawn } from "node:child_process";
 import { randomBytes } from "node:crypto";
@@ -29,7 +28,6 @@ const { values } = parseArgs({
     link: { type: "string", default: "1" },
     uplink: { type: "string", default: "1000" },
     stalled: { type: "string", default: "0" },
-    checkout: { type: "string", default: root },
   },
 });
 const limitMs = 900_000;
@@ -37,7 +35,7 @@ const count = Number(values.devices);
 const stalled = Number(values.stalled);
 const size = 1e6 * Number(values.megabytes);
 const key = randomBytes(32).toString("base64");
-const bin = join(values.checkout, "dist/bin.js");
+const bin = join(root, "dist/bin.js");
 const folder = mkdtempSync(join(tmpdir(), "hearsay-gateway-"));
 const network = await createNetwork(3);
 const [gatewayHost, memberHost, deviceHost] = /** @type {[Host, Host, Host]} */ (network.hosts);

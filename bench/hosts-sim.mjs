@@ -1,25 +1,19 @@
 // @ts-check
 /**
- * `hostGraceMs: 500` in the simulator. Times are virtual.
+ * Wrong failures with and without `hostGraceMs: 500`, in the simulator.
  *
- *   node bench/hosts-sim.mjs large [--n 1000,5000]    until all know of a lost host, and packets at rest
- *   node bench/hosts-sim.mjs faults                   wrong failures with slow members and one-way links
- *   node bench/hosts-sim.mjs loss [--percent 5] [--seeds 24] [--minutes 60]    wrong failures with lost packets
- *
- * `--only-on` skips the runs without the option.
+ *   node bench/hosts-sim.mjs faults                                              slow members and one-way links
+ *   node bench/hosts-sim.mjs loss [--percent 5] [--seeds 24] [--minutes 60]    lost packets
  */
 import { parseArgs } from "node:util";
 import { build } from "../scripts/build.mjs";
-import { median } from "./compare.mjs";
 
 const { values: flags, positionals } = parseArgs({
   allowPositionals: true,
   options: {
-    n: { type: "string", default: "1000,5000" },
     percent: { type: "string", default: "5" },
     seeds: { type: "string", default: "24" },
     minutes: { type: "string", default: "60" },
-    "only-on": { type: "boolean" },
   },
 });
 await build();
@@ -27,24 +21,6 @@ const { Rng } = await import("@hearsay/core");
 const { hearsayPool } = await import("../packages/experiments/dist/tools/machines.js");
 const { drawn, slowDown } = await import("../packages/experiments/dist/tools/slow-members.js");
 const row = (/** @type {unknown[]} */ ...cells) => console.log(`| ${cells.join(" | ")} |`);
-
-function large() {
-  console.log("| members | median, ms | worst of five, ms | packets a second at rest |\n| ---: | ---: | ---: | ---: |");
-  for (const nodes of flags.n.split(",").map(Number)) {
-    const pool = hearsayPool({ seed: 1, nodes }, { hostGraceMs: 500 });
-    const { world } = pool;
-    const sent = () => pool.nodes.reduce((sum, { traffic }) => sum + traffic.packetsSent, 0);
-    world.run(3500);
-    const before = sent();
-    world.run(3000);
-    const packets = (sent() - before) / nodes / 3;
-    const times = [1, 2, 3, 4, 5].map((i) => {
-      world.crash(/** @type {typeof pool.nodes[0]} */ (pool.nodes[i]), { host: true });
-      return Math.round(world.runUntil(() => pool.agreed(), 60_000, 10) ?? Number.POSITIVE_INFINITY);
-    });
-    row(nodes, median(times), Math.max(...times), packets.toFixed(1));
-  }
-}
 
 /**
  * Counts how often a member is declared failed. The reports of all observers about one incarnation count once.
@@ -92,7 +68,7 @@ function compare(title, seeds, options, play) {
     return total;
   };
   const on = sums(500);
-  row(title, flags["only-on"] ? "not run" : sums(0).wrong, on.wrong, on.byHost);
+  row(title, sums(0).wrong, on.wrong, on.byHost);
 }
 
 const head =
@@ -149,6 +125,6 @@ function loss() {
   );
 }
 
-const part = new Map(Object.entries({ large, faults, loss })).get(positionals[0] ?? "");
-if (!part) throw new Error("name a part: large, faults or loss");
+const part = new Map(Object.entries({ faults, loss })).get(positionals[0] ?? "");
+if (!part) throw new Error("name a part: faults or loss");
 part();

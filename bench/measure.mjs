@@ -3,8 +3,8 @@
  * Runs benchmarks, saves the Markdown tables that they print in `results/`, and writes these into the pages.
  *
  *   node bench/measure.mjs                        all parts
- *   node bench/measure.mjs crash package          some parts
- *   node bench/measure.mjs channels -- --runs 9   with further flags for the script
+ *   node bench/measure.mjs crash cache            some parts
+ *   node bench/measure.mjs requests -- --runs 9   with further flags for the script
  */
 import { spawnSync } from "node:child_process";
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";

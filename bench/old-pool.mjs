@@ -4,10 +4,10 @@
  * Measures what the history of counters costs, with three processes on loopback sockets: the time and memory for a new member to become
  * ready with exact counts, and the traffic while all members add, in a young pool and in an old one.
  *
- *   node bench/old-pool.mjs [--processes 21900] [--counters 20] [--seconds 20] [--tenfold] [--million] [--isolate] [--first PATH]
+ *   node bench/old-pool.mjs [--processes 21900] [--counters 20] [--seconds 20] [--tenfold] [--million] [--isolate]
  *
- * `--tenfold` adds a row with ten times the history, `--million` a row with 1,000,000 former processes and one counter. With `--first`,
- * the member that has the history runs the build in that checkout. The traffic is UDP and TCP of all protocols. Prints Markdown.
+ * `--tenfold` adds a row with ten times the history, `--million` a row with 1,000,000 former processes and one counter.
+ * The traffic is UDP and TCP of all protocols. Prints Markdown.
  */
 import { fork } from "node:child_process";
 import { createHash } from "node:crypto";
@@ -17,11 +17,10 @@ import { closeSync, mkdtempSync, openSync, rmSync, writeSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import { fileURLToPath, pathToFileURL } from "node:url";
+import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
 import { crc32 } from "node:zlib";
 
-const root = fileURLToPath(new URL("..", import.meta.url));
 const { values: flags } = parseArgs({
   options: {
     processes: { type: "string", default: "21900" },
@@ -30,7 +29,6 @@ const { values: flags } = parseArgs({
     tenfold: { type: "boolean", default: false },
     million: { type: "boolean", default: false },
     isolate: { type: "boolean", default: false },
-    first: { type: "string" },
     member: { type: "string" },
   },
 });
@@ -53,8 +51,8 @@ async function measure(processes, counters) {
   const folder = mkdtempSync(join(tmpdir(), "hearsay-old-pool-"));
   /** @type {import("node:child_process").ChildProcess[]} */
   const children = [];
-  const start = async (/** @type {object} */ options, checkout = root) => {
-    const task = JSON.stringify({ checkout, counters, options: { name: `member-${children.length}`, ...options } });
+  const start = async (/** @type {object} */ options) => {
+    const task = JSON.stringify({ counters, options: { name: `member-${children.length}`, ...options } });
     const child = fork(fileURLToPath(import.meta.url), ["--member", task], { execArgv: ["--expose-gc"] });
     children.push(child);
     const report = await reportOf(child);
@@ -64,8 +62,8 @@ async function measure(processes, counters) {
   };
   try {
     const stateFile = join(folder, "state");
-    writeHistory(`${stateFile}.${flags.first ? "log" : "history"}`, processes, counters);
-    const { address } = await start({ stateFile }, flags.first);
+    writeHistory(`${stateFile}.history`, processes, counters);
+    const { address } = await start({ stateFile });
     const { ms, cpuMs, heap } = await start({ seeds: [address], isolate: flags.isolate });
     await start({ seeds: [address] });
     for (const child of children) child.send(Number(flags.seconds));
@@ -101,11 +99,10 @@ function usedHeap() {
   return heapUsed + arrayBuffers;
 }
 
-/** @param {{ checkout: string, counters: number, options: object }} task */
-async function member({ checkout, counters, options }) {
+/** @param {{ counters: number, options: object }} task */
+async function member({ counters, options }) {
   process.on("disconnect", () => process.exit());
-  /** @type {typeof import("../packages/hearsay/src/index.ts")} */
-  const { createNode } = await import(pathToFileURL(join(checkout, "dist/index.js")).href);
+  const { createNode } = await import("hearsay");
   const before = { heap: usedHeap(), at: performance.now(), cpu: process.cpuUsage() };
   const node = await createNode({ ...options, bind: "127.0.0.1:0" });
   await node.ready();

@@ -4,7 +4,6 @@
  * Socket.IO broadcasts. Each item blocks the receiver for 5 ms, and a request has a time limit of 1 s. Needs `npm run build`.
  *
  *   node bench/overload.mjs [--seconds 20] [--times 1,2,10] [--ways requests,http,channel,socket.io] [--isolate]
- *   node bench/overload.mjs --ratios [--seconds 20] [--runs 3]     requests and `node:http` in alternating runs, at tenfold load
  *
  * Further ways: `ring` for `ring.request`, and `async` for a handler that blocks after an `await`. Warnings go to stderr.
  */
@@ -17,7 +16,7 @@ import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
 import { Server } from "socket.io";
 import { io as connect } from "socket.io-client";
-import { median, medianRun } from "./compare.mjs";
+import { median } from "./compare.mjs";
 
 const { values } = parseArgs({
   options: {
@@ -25,8 +24,6 @@ const { values } = parseArgs({
     times: { type: "string", default: "1,2,10" },
     ways: { type: "string", default: "requests,http,channel,socket.io" },
     isolate: { type: "boolean", default: false },
-    ratios: { type: "boolean", default: false },
-    runs: { type: "string", default: "3" },
     role: { type: "string" },
     seed: { type: "string" },
   },
@@ -226,18 +223,7 @@ async function printWays() {
   for (const row of rows) console.log(`| ${Object.values(row).join(" | ")} |`);
 }
 
-async function printRatios() {
-  const runs = [];
-  for (let i = 0; i < Number(values.runs); i++)
-    runs.push({ requests: await measure("requests", "10"), http: await measure("http", "10") });
-  console.log("| tenfold load | `node:http` | requests | ratio |\n| --- | ---: | ---: | ---: |");
-  for (const title of ["served, % of capacity", "turns, p99, ms", "peak MB"]) {
-    const { own, other, ratio } = medianRun(runs.map((run) => [Number(run.requests[title]), Number(run.http[title])]));
-    console.log(`| ${title} | ${other} | ${own} | ${ratio} |`);
-  }
-}
-
 if (values.role) {
   process.on("disconnect", () => process.exit());
   await (values.role === "sender" ? send : receive)(values.ways);
-} else await (values.ratios ? printRatios() : printWays());
+} else await printWays();

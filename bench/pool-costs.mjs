@@ -1,18 +1,13 @@
 /**
- * Measures what each kind of event costs a member of a pool of whole nodes, beside Hearsay 0.4.0. It runs in virtual time, so one seed
+ * Measures what each kind of event costs a member of a pool of whole nodes. It runs in virtual time, so one seed
  * gives one table. The traffic at rest is subtracted from the events. Ends with 1 if a member misses an event, or fails a living member.
  *
- *   node bench/pool-costs.mjs [--n 200] [--seed 1] [--only join,crash] [--steps 3] [--alone]
+ *   node bench/pool-costs.mjs [--n 200] [--seed 1] [--only join,crash] [--steps 3]
  *
  * Variants: `--loss 0.05` at each member, `--signed warn|enforce`, `--zones 4`, and `--plain 1` for members that speak only Serf's protocol.
  */
-import { fork } from "node:child_process";
-import { once } from "node:events";
-import { join } from "node:path";
-import { fileURLToPath, pathToFileURL } from "node:url";
 import { parseArgs } from "node:util";
-import { root } from "../scripts/bootstrap.mjs";
-import { fourthRelease, released } from "../scripts/released.mjs";
+import { createTestPool } from "hearsay/testing";
 
 const text = (value) => ({ type: "string", default: value });
 const { values: flags } = parseArgs({
@@ -25,21 +20,11 @@ const { values: flags } = parseArgs({
     signed: text(""),
     zones: text("0"),
     plain: text("0"),
-    checkout: text(root),
-    alone: { type: "boolean" },
   },
 });
 const size = Number(flags.n);
 const zones = Number(flags.zones);
-const ofRelease = flags.alone ? undefined : measureRelease();
-const { createTestPool } = await import(pathToFileURL(join(flags.checkout, "dist/testing.js")));
 const pool = await createTestPool({ nodes: [optionsOf(0)], seed: Number(flags.seed) });
-
-async function measureRelease() {
-  const args = [...process.argv.slice(2), "--alone", "--checkout", await released(fourthRelease)];
-  const [result] = await once(fork(fileURLToPath(import.meta.url), args, { serialization: "advanced" }), "message");
-  return result;
-}
 
 function optionsOf(index) {
   const isPlain = index > 0 && index <= Number(flags.plain);
@@ -181,14 +166,14 @@ const columns = {
   "until all know, s": (row) => row.knownS.toFixed(2),
 };
 
-function print(results) {
+function print(rows) {
   const line = (cells) => console.log(`| ${cells.join(" | ")} |`);
-  const heads = Object.keys(columns).flatMap((title) => [title, "0.4.0"].slice(0, results.length));
+  const heads = Object.keys(columns);
   line([`For each of ${size} members`, ...heads]);
   line(["---", ...heads.map(() => "---:")]);
-  for (const name of Object.keys(results[0].rows))
-    line([titles[name], ...Object.values(columns).flatMap((cell) => results.map(({ rows }) => cell(rows[name])))]);
-  console.log(`\nWrong failures: ${results.map((result) => result.wrongFailures).join("; 0.4.0: ")}`);
+  for (const [name, row] of Object.entries(rows))
+    line([titles[name], ...Object.values(columns).map((cell) => cell(row))]);
+  console.log(`\nWrong failures: ${wrongFailures}`);
 }
 
 adopt(pool.nodes[0]);
@@ -197,7 +182,5 @@ await pool.advance("2s");
 const rest = await measure(10, () => listsAll);
 const rows = { rest, start: aboveRest(start) };
 for (const name of flags.only.split(",")) if (events[name]) rows[name] = aboveRest(await events[name]());
-const result = { rows, wrongFailures };
-if (process.send) process.send(result, () => process.disconnect());
-else print(ofRelease ? [result, await ofRelease] : [result]);
+print(rows);
 if (wrongFailures > 0 || Object.values(rows).some(({ knownS }) => !Number.isFinite(knownS))) process.exitCode = 1;

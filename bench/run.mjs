@@ -1,10 +1,8 @@
 // @ts-check
 /**
- * Raw pools of Hearsay beside HashiCorp's memberlist: both do the same work in turns. Needs Go.
+ * Raw pools of Hearsay beside HashiCorp's memberlist: both rest and broadcast, one after the other. Needs Go.
  *
- *   node bench/run.mjs cluster [--n 100] [--rest 15] [--broadcasts 5]     idle nodes and broadcasts
- *   node bench/run.mjs rush [--n 300] [--runs 2]                          members that join at once
- *   node bench/run.mjs codec [--round 0.2]                                encoding and decoding on one core
+ *   node bench/run.mjs cluster [--n 100] [--rest 15] [--broadcasts 5]
  */
 import { join } from "node:path";
 import { parseArgs } from "node:util";
@@ -15,11 +13,9 @@ import { median, memberlistProgram } from "./compare.mjs";
 const { values, positionals } = parseArgs({
   allowPositionals: true,
   options: {
-    n: { type: "string" },
+    n: { type: "string", default: "100" },
     rest: { type: "string", default: "15" },
     broadcasts: { type: "string", default: "5" },
-    runs: { type: "string", default: "2" },
-    round: { type: "string", default: "0.2" },
   },
 });
 const ourCluster = [process.execPath, "--expose-gc", join(root, "bench/cluster.mjs")];
@@ -45,9 +41,9 @@ function row(title, [other = 0, own = 0], digits = 0) {
 
 /** @param {string} memberlist */
 async function cluster(memberlist) {
-  const args = ["cluster", `--n=${values.n ?? 100}`, `--rest=${values.rest}`, `--broadcasts=${values.broadcasts}`];
+  const args = [`--n=${values.n}`, `--rest=${values.rest}`, `--broadcasts=${values.broadcasts}`];
   /** @type {{ rest?: Record<string, number>, broadcast?: Record<string, number[]> }[]} */
-  const both = [await measure([memberlist, ...args, net()]), await measure([...ourCluster, ...args, net()])];
+  const both = [await measure([memberlist, "cluster", ...args, net()]), await measure([...ourCluster, ...args, net()])];
   if (both.some(({ rest, broadcast }) => !rest || broadcast?.incomplete))
     throw new SetupError("a join or a broadcast has not reached all nodes");
   const rest = (/** @type {string} */ key, scale = 1) => both.map((one) => scale * Number(one.rest?.[key]));
@@ -63,43 +59,11 @@ async function cluster(memberlist) {
   row("broadcast of 64 bytes: CPU ms of all nodes", broadcast("cpuMs"));
 }
 
-/** @param {string} memberlist */
-async function rush(memberlist) {
-  const n = values.n ?? 300;
-  /** @type {{ complete: boolean, seconds: number, cpuSeconds: number, packets: number }[][]} */
-  const both = [[], []];
-  for (let i = 0; i < Number(values.runs); i++)
-    for (const [j, program] of [[memberlist], ourCluster].entries())
-      both[j]?.push(await measure([...program, "rush", `--n=${n}`, "--limit=15", net()]));
-  const mean = (/** @type {"seconds" | "cpuSeconds" | "packets"} */ key) =>
-    both.map((runs) => runs.reduce((sum, one) => sum + one[key], 0) / runs.length);
-  const complete = both.map((runs) => `${runs.filter((one) => one.complete).length} of ${runs.length}`);
-  console.log(`| runs in which all ${n} nodes list all others within 15 s | ${complete.join(" | ")} | |`);
-  row("duration of a run, s", mean("seconds"), 1);
-  row("CPU time, s", mean("cpuSeconds"), 1);
-  row("packets", mean("packets"));
-}
-
-/** @param {string} memberlist */
-async function codec(memberlist) {
-  const round = `--round=${values.round}`;
-  /** @type {{ name: string, ns: number }[][]} */
-  const [theirs = [], ours = []] = [
-    await measure([memberlist, "codec", round]),
-    await measure([process.execPath, join(root, "bench/codec.mjs"), "--json", round]),
-  ];
-  for (const { name, ns } of theirs) {
-    const own = ours.find((one) => one.name === name);
-    if (own) row(`${name}, ns`, [ns, own.ns]);
-  }
-}
-
 await runMain(async () => {
-  const part = [cluster, rush, codec].find(({ name }) => name === positionals[0]);
-  if (!part) throw new SetupError("name the part: node bench/run.mjs cluster|rush|codec");
+  if (positionals[0] !== "cluster") throw new SetupError("name the part: node bench/run.mjs cluster");
   await build();
   const memberlist = await memberlistProgram();
   console.log("| | memberlist | Hearsay | ratio |\n| --- | ---: | ---: | ---: |");
-  await part(memberlist);
+  await cluster(memberlist);
   return 0;
 });

@@ -9,16 +9,15 @@
  *
  * `--seconds` is the time of traffic before the deploy. Each cell is the median of the runs.
  */
-import { fork, spawn } from "node:child_process";
+import { fork } from "node:child_process";
 import { once } from "node:events";
-import { createServer } from "node:http";
 import { setTimeout as sleep } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
-import { createClient } from "redis";
 import { Server } from "socket.io";
 import { io as connect } from "socket.io-client";
-import { median } from "./compare.mjs";
+import { listening, median } from "./compare.mjs";
+import { redisClient, startRedis } from "./redis.mjs";
 
 const { values } = parseArgs({
   options: {
@@ -26,7 +25,7 @@ const { values } = parseArgs({
     seconds: { type: "string", default: "10" },
     runs: { type: "string", default: "3" },
     serve: { type: "string" },
-    peer: { type: "string" },
+    peer: { type: "string", default: "" },
   },
 });
 const SERVERS = 3;
@@ -36,17 +35,6 @@ const TICKS_PER_PRIVATE_EVENT = 100;
 
 /** @typedef {[room: string, number: number, bytes: number]} Message */
 /** @typedef {Awaited<ReturnType<typeof startServer>>} Process */
-
-/** @param {string | undefined} address */
-const redisClient = (address) =>
-  createClient({ url: `redis://${address}` })
-    .on("error", () => {})
-    .connect();
-
-async function listening(server = createServer()) {
-  await once(server.listen(0, "127.0.0.1"), "listening");
-  return { server, port: /** @type {import("node:net").AddressInfo} */ (server.address()).port };
-}
 
 /** @param {() => boolean} condition
  *  @param {number} ms */
@@ -135,12 +123,12 @@ function startClient(room, balance) {
 }
 
 /** @param {string} kind
- *  @param {string} [redisAddress]
+ *  @param {string} [redisUrl]
  *  @param {() => Promise<number>} redisBytes */
-async function measure(kind, redisAddress, redisBytes = async () => 0) {
+async function measure(kind, redisUrl, redisBytes = async () => 0) {
   /** @type {Process[]} */
   const servers = [];
-  const addServer = async () => servers.push(await startServer(kind, servers[0]?.peer ?? redisAddress));
+  const addServer = async () => servers.push(await startServer(kind, servers[0]?.peer ?? redisUrl));
   const serverAt = (/** @type {number} */ i) => /** @type {Process} */ (servers[i % servers.length]);
   while (servers.length < SERVERS) await addServer();
   let [turn, tick, number] = [0, 0, 0];
@@ -200,11 +188,8 @@ async function measure(kind, redisAddress, redisBytes = async () => 0) {
 }
 
 async function compare() {
-  const { server, port } = await listening();
-  await once(server.close(), "close");
-  const store = spawn("redis-server", ["--bind", "127.0.0.1", "--port", `${port}`, "--save", ""], { stdio: "ignore" });
-  process.on("exit", () => store.kill()).on("SIGTERM", () => process.exit(1));
-  const redis = await redisClient(`127.0.0.1:${port}`);
+  const redisUrl = await startRedis();
+  const redis = await redisClient(redisUrl);
   const redisBytes = async () => {
     const counts = [...(await redis.info("stats")).matchAll(/total_net_(?:in|out)put_bytes:(\d+)/g)];
     return counts.reduce((sum, match) => sum + Number(match[1]), 0);
@@ -213,7 +198,7 @@ async function compare() {
   const other = [];
   for (let i = 0; i < Number(values.runs); i++) {
     own.push(await measure("hearsay"));
-    other.push(await measure("streams", `127.0.0.1:${port}`, redisBytes));
+    other.push(await measure("streams", redisUrl, redisBytes));
     await redis.flushAll();
   }
 

@@ -5,16 +5,15 @@
  *
  *   node bench/socket-io-rooms.mjs [--runs 15] [--warm-up-ms 15000] [--ms 2000]
  */
-import { fork, spawn } from "node:child_process";
+import { fork } from "node:child_process";
 import { once } from "node:events";
-import { createServer } from "node:http";
 import { setTimeout as sleep } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
-import { createClient } from "redis";
 import { Server } from "socket.io";
 import { io as connect } from "socket.io-client";
-import { median, medianRun } from "./compare.mjs";
+import { listening, median, medianRun } from "./compare.mjs";
+import { redisClient, startRedis } from "./redis.mjs";
 
 const { values } = parseArgs({
   options: {
@@ -22,7 +21,7 @@ const { values } = parseArgs({
     "warm-up-ms": { type: "string", default: "15000" },
     ms: { type: "string", default: "2000" },
     serve: { type: "string" },
-    peer: { type: "string" },
+    peer: { type: "string", default: "" },
   },
 });
 const SERVERS = 8;
@@ -31,17 +30,6 @@ const ROOMS = 64;
 const PACED = 400;
 const PAUSE_MS = 4;
 const value = { user: 4711, text: "x".repeat(80) };
-
-/** @param {string | undefined} address */
-const redisClient = (address) =>
-  createClient({ url: `redis://${address}` })
-    .on("error", () => {})
-    .connect();
-
-async function listening(server = createServer()) {
-  await once(server.listen(0, "127.0.0.1"), "listening");
-  return { server, port: /** @type {import("node:net").AddressInfo} */ (server.address()).port };
-}
 
 async function runServer() {
   const { serve, peer } = values;
@@ -69,7 +57,7 @@ async function runServer() {
 
 /** Starts the servers and clients of one adapter. Returns the function that measures a run.
  *  @param {string} kind
- *  @param {string | undefined} peer the address of Redis
+ *  @param {string | undefined} peer the URL of Redis
  *  @param {() => Promise<number>} redisCpuUs */
 async function start(kind, peer, redisCpuUs) {
   /** @type {{ child: import("node:child_process").ChildProcess, port: number }[]} */
@@ -136,19 +124,15 @@ async function start(kind, peer, redisCpuUs) {
 }
 
 async function compare() {
-  const { server, port } = await listening();
-  await once(server.close(), "close");
-  const store = spawn("redis-server", ["--bind", "127.0.0.1", "--port", `${port}`, "--save", ""], { stdio: "ignore" });
-  process.on("exit", () => store.kill()).on("SIGTERM", () => process.exit(1));
-  const address = `127.0.0.1:${port}`;
-  const redis = await redisClient(address);
+  const redisUrl = await startRedis();
+  const redis = await redisClient(redisUrl);
   const redisCpuUs = async () => {
     const seconds = [...(await redis.info("cpu")).matchAll(/used_cpu_(?:sys|user):([\d.]+)/g)];
     return seconds.reduce((sum, match) => sum + Number(match[1]) * 1e6, 0);
   };
   const hearsay = await start("hearsay", undefined, redisCpuUs);
-  const plain = await start("plain", address, redisCpuUs);
-  const sharded = await start("sharded", address, redisCpuUs);
+  const plain = await start("plain", redisUrl, redisCpuUs);
+  const sharded = await start("sharded", redisUrl, redisCpuUs);
   /** @type {Record<"hearsay" | "plain" | "sharded", Awaited<ReturnType<typeof hearsay>>>[]} */
   const runs = [];
   for (let i = 0; i < Number(values.runs); i++)

@@ -5,14 +5,14 @@
  *
  *   node bench/socket-io.mjs [--runs 5] [--ms 400] [--clients 2] [--isolate] [--encrypt]
  */
-import { fork, spawn } from "node:child_process";
+import { fork } from "node:child_process";
 import { once } from "node:events";
-import { createServer } from "node:http";
 import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
 import { Server } from "socket.io";
 import { io as connect } from "socket.io-client";
-import { load, medianRun } from "./compare.mjs";
+import { listening, load, medianRun } from "./compare.mjs";
+import { redisClient, startRedis } from "./redis.mjs";
 
 const { values } = parseArgs({
   options: {
@@ -22,29 +22,20 @@ const { values } = parseArgs({
     isolate: { type: "boolean", default: false },
     encrypt: { type: "boolean", default: false },
     serve: { type: "string" },
-    peer: { type: "string" },
+    peer: { type: "string", default: "" },
   },
 });
 const { isolate, encrypt, serve, peer } = values;
 const value = { user: 4711, action: "read", tags: ["a", "b"], text: "x".repeat(40) };
 const BURST = 50;
 
-async function listening(server = createServer()) {
-  await once(server.listen(0, "127.0.0.1"), "listening");
-  return { server, port: /** @type {import("node:net").AddressInfo} */ (server.address()).port };
-}
-
 async function runServer() {
   const { server, port } = await listening();
   const io = new Server(server);
   let gossip;
   if (serve === "redis") {
-    const [{ createAdapter }, { createClient }] = [await import("@socket.io/redis-adapter"), await import("redis")];
-    const client = () =>
-      createClient({ url: `redis://${peer}` })
-        .on("error", () => {})
-        .connect();
-    io.adapter(createAdapter(await client(), await client()));
+    const { createAdapter } = await import("@socket.io/redis-adapter");
+    io.adapter(createAdapter(await redisClient(peer), await redisClient(peer)));
   } else {
     const [{ createAdapter }, { createNode }] = [await import("hearsay/socket.io"), await import("hearsay")];
     const keys = encrypt ? [Buffer.alloc(32, 1)] : [];
@@ -64,7 +55,7 @@ async function runServer() {
 }
 
 /** @param {string} kind
- *  @param {string} [address] of Redis */
+ *  @param {string} [address] the URL of Redis */
 async function startServers(kind, address) {
   const children = [];
   /** @type {import("socket.io-client").Socket[]} */
@@ -115,11 +106,8 @@ async function startServers(kind, address) {
 }
 
 async function compare() {
-  const { server, port } = await listening();
-  await once(server.close(), "close");
-  const store = spawn("redis-server", ["--bind", "127.0.0.1", "--port", `${port}`, "--save", ""], { stdio: "ignore" });
-  process.on("exit", () => store.kill()).on("SIGTERM", () => process.exit(1));
-  const [redis, hearsay] = await Promise.all([startServers("redis", `127.0.0.1:${port}`), startServers("hearsay")]);
+  const redisUrl = await startRedis();
+  const [redis, hearsay] = await Promise.all([startServers("redis", redisUrl), startServers("hearsay")]);
   const runs = [];
   for (const servers of [redis, hearsay]) await servers.warmUp();
   // The first run warms up, too.
@@ -138,7 +126,7 @@ async function compare() {
   }
   for (const client of [...redis.clients, ...hearsay.clients]) client.close();
   for (const child of [...redis.children, ...hearsay.children]) child.disconnect();
-  store.kill();
+  process.exit();
 }
 
 await (serve ? runServer() : compare());

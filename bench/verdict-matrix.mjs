@@ -1,17 +1,14 @@
 /**
- * Failure detection under load, beside Hearsay 0.6.0: whole nodes with default options, in virtual time.
+ * Failure detection under load: whole nodes with default options, in virtual time. Needs `npm run build`.
  *
- *   node bench/verdict-matrix.mjs [--sizes 5,20,50] [--seeds 3] [--first-seed 1] [--only REGEX] [--limit 240] [--alone]
+ *   node bench/verdict-matrix.mjs [--sizes 5,20,50] [--seeds 3] [--first-seed 1] [--only REGEX] [--limit 240]
  *
  * A row has the median time until no running member lists the victim as alive. Wrong failures are the events `member-failed` about
  * running members, summed over the seeds. A member in a pause of 19 s does not count as running.
  * Virtual time has no CPU cost, so overload does not feed itself here.
  */
-import { join } from "node:path";
-import { pathToFileURL } from "node:url";
 import { parseArgs } from "node:util";
-import { root } from "../scripts/bootstrap.mjs";
-import { released, sixthRelease } from "../scripts/released.mjs";
+import { createTestPool } from "hearsay/testing";
 import { median } from "./compare.mjs";
 
 const text = (value) => ({ type: "string", default: value });
@@ -22,7 +19,6 @@ const { values: flags } = parseArgs({
     "first-seed": text("1"),
     only: text(""),
     limit: text("240"),
-    alone: { type: "boolean" },
   },
 });
 const tickMs = 10;
@@ -90,7 +86,7 @@ const situations = [
   ...Object.keys(pauses).map((pause) => ["frozen process", "calm", pause]),
 ];
 
-/** Each member has random numbers of its own, so that all checkouts meet the same stalls. */
+/** Each member has random numbers of its own, so that a change of the protocol leaves its stalls the same. */
 function randomOf(seed) {
   let count = Math.imul(seed, 0x2545f491);
   return (from, to) => {
@@ -101,7 +97,7 @@ function randomOf(seed) {
   };
 }
 
-async function runOnce(createTestPool, [fault, load, change], size, seed) {
+async function runOnce([fault, load, change], size, seed) {
   const firstSize = change === "scale-up" ? Math.ceil(size / 2) : size;
   const pool = await createTestPool({ nodes: firstSize, seed });
   // The pool's own start is a growth, too, and must be over.
@@ -169,27 +165,23 @@ async function runOnce(createTestPool, [fault, load, change], size, seed) {
   return result;
 }
 
-async function cellsOf(checkout, situation, size) {
-  const { createTestPool } = await import(pathToFileURL(join(checkout, "dist/testing.js")));
+async function cellsOf(situation, size) {
   const results = [];
   for (let i = 0; i < Number(flags.seeds); i++)
-    results.push(await runOnce(createTestPool, situation, size, Number(flags["first-seed"]) + i));
+    results.push(await runOnce(situation, size, Number(flags["first-seed"]) + i));
   const seconds = median(results.map((one) => one.seconds));
   const failures = results.reduce((sum, one) => sum + one.failures, 0);
   return [seconds === Infinity ? `over ${flags.limit}` : seconds.toFixed(1), failures];
 }
 
 process.removeAllListeners("warning");
-const checkouts = flags.alone ? [root] : [root, await released(sixthRelease)];
-const columns = ["members", "seconds", "wrong failures", ...(flags.alone ? [] : ["0.6.0: seconds", "wrong failures"])];
+const columns = ["members", "seconds", "wrong failures"];
 const print = (...cells) => console.log(`| ${cells.join(" | ")} |`);
 print("fault, load, change", ...columns);
 print("---", ...columns.map(() => "---:"));
 for (const situation of situations.filter((one) => new RegExp(flags.only).test(one.join(", ")))) {
   for (const size of flags.sizes.split(",").map(Number)) {
-    const cells = [];
-    for (const checkout of checkouts) cells.push(...(await cellsOf(checkout, situation, size)));
-    print(situation.join(", "), size, ...cells);
+    print(situation.join(", "), size, ...(await cellsOf(situation, size)));
   }
 }
 process.exit(0);

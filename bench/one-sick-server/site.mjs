@@ -8,6 +8,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { promisify } from "node:util";
+import { redisCommand } from "../redis.mjs";
 import { callsOver } from "./calls.mjs";
 
 /** @typedef {import("../../interop/network.ts").Host} Host */
@@ -88,8 +89,8 @@ export class Site {
 
   /** With its append-only file, a killed Redis loses no write. */
   startRedis() {
-    const flags = ["--bind", this.redisHost.address, "--protected-mode", "no", "--appendonly", "yes"];
-    this.#redis = this.#spawn(this.redisHost, ["redis-server", ...flags, "--dir", this.#folder]);
+    const command = redisCommand({ address: this.redisHost.address, folder: this.#folder });
+    this.#redis = this.#spawn(this.redisHost, [...command, "--protected-mode", "no"]);
   }
 
   async killRedis() {

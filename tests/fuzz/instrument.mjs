@@ -14,16 +14,9 @@ const underTest =
   /packages\/(?:(?:core|wire|serf|mesh)\/src|agent\/src\/(?:rpc|operations|discovery)|(?:features|fleet)\/src\/(?:[\w-]+\/(?:protocol|agent)|(?:state|counters)\/node))\/.*\.ts$/;
 
 /** @param {string} file where to write the bundle */
-export function bundleFuzzer(file) {
-  return bundle("./main.ts", file);
-}
-
-/** Bundles a module of this folder with the changed sources.
- *  @param {string} entry
- *  @param {string} file where to write the bundle */
-export async function bundle(entry, file) {
+export async function bundleFuzzer(file) {
   const build = await rolldown({
-    input: fileURLToPath(new URL(entry, import.meta.url)),
+    input: fileURLToPath(new URL("./main.ts", import.meta.url)),
     platform: "node",
     treeshake: false,
     plugins: [

@@ -21,15 +21,14 @@ type options struct {
 // cluster is N nodes in this process, on addresses of their own, and what is counted over all of them.
 type cluster struct {
 	// emptyLive is the memory in use before the first node.
-	emptyLive   float64
-	network     int
-	nodes       []*node
-	packets     atomic.Int64
-	bytes       atomic.Int64
-	copies      atomic.Int64
-	failedJoins atomic.Int64
-	suspicions  atomic.Int64
-	deaths      atomic.Int64
+	emptyLive  float64
+	network    int
+	nodes      []*node
+	packets    atomic.Int64
+	bytes      atomic.Int64
+	copies     atomic.Int64
+	suspicions atomic.Int64
+	deaths     atomic.Int64
 
 	// onJoin and onDeath, if set, are called for each member that a node sees join, or declares dead.
 	onJoin  func(name string)
@@ -107,23 +106,6 @@ func (c *cluster) joinAll(joining []*node) {
 		go func() { n.join(c.nodes[0]); <-slots; group.Done() }()
 	}
 	group.Wait()
-}
-
-// rush is the join of everybody at once through one seed.
-func rush(count, network int, limit time.Duration) any {
-	c := &cluster{network: network}
-	for i := range count {
-		c.nodes = append(c.nodes, c.start(i))
-	}
-	begin := readUsage()
-	go c.joinAll(c.nodes[1:])
-	done := waitFor(limit, c.complete)
-	wall, own, others := begin.spent()
-	return map[string]any{
-		"n": count, "complete": done, "seconds": wall, "cpuSeconds": own, "otherCores": others,
-		"packets": c.packets.Load(), "bytes": c.bytes.Load(),
-		"suspicions": c.suspicions.Load(), "wrongDeaths": c.deaths.Load(), "failedJoins": c.failedJoins.Load(),
-	}
 }
 
 // scenario brings a cluster up in waves, so that large ones come up at all, and measures the parts asked for.

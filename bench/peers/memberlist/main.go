@@ -1,9 +1,7 @@
-// The reference column of the bench: HashiCorp's memberlist doing what bench/cluster.mjs and bench/codec.mjs have ours
-// do, measured the same way, reported as one JSON object on standard output.
+// The benchmarks' pools of HashiCorp's memberlist. The part `cluster` does the same work as bench/cluster.mjs, and prints its
+// results as one JSON object.
 //
-//	memberlist-bench codec
 //	memberlist-bench cluster --n=100
-//	memberlist-bench rush --n=300 --limit=60
 //	memberlist-bench members --n=33 --first=0 --seed=127.44.0.0:7946
 package main
 
@@ -20,7 +18,7 @@ import (
 
 func main() {
 	if len(os.Args) < 2 {
-		fail("usage: memberlist-bench codec|cluster|rush|members [flags]")
+		fail("usage: memberlist-bench cluster|members [flags]")
 	}
 	flags := flag.NewFlagSet(os.Args[1], flag.ExitOnError)
 	n := flags.Int("n", 100, "nodes in this process")
@@ -28,7 +26,6 @@ func main() {
 	rest := flags.Float64("rest", 30, "length of the window at rest, seconds")
 	broadcasts := flags.Int("broadcasts", 9, "repeats of the broadcast")
 	limit := flags.Float64("limit", 180, "longest wait until all see all, seconds")
-	round := flags.Float64("round", 0.3, "length of one codec measurement, seconds")
 	first := flags.Int("first", 0, "number of the first node")
 	seed := flags.String("seed", "", "address of a member to join")
 	paced := flags.Bool("paced", false, "members: start the nodes on command, all at once and with a key")
@@ -36,10 +33,6 @@ func main() {
 
 	var result any
 	switch os.Args[1] {
-	case "codec":
-		result = codecs(seconds(*round))
-	case "rush":
-		result = rush(*n, *network, seconds(*limit))
 	case "members":
 		members(*n, *network, *first, *seed, *paced)
 	case "cluster":

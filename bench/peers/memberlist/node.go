@@ -82,11 +82,8 @@ func (c *cluster) start(index int) *node {
 
 func (n *node) endpoint() string { return net.JoinHostPort(n.address, fmt.Sprint(port)) }
 
-func (n *node) join(seed *node) {
-	if _, err := n.list.Join([]string{seed.endpoint()}); err != nil {
-		n.cluster.failedJoins.Add(1)
-	}
-}
+// join ignores a failure, which shows as an incomplete pool.
+func (n *node) join(seed *node) { _, _ = n.list.Join([]string{seed.endpoint()}) }
 
 // NotifyJoin, NotifyLeave and NotifyUpdate: what this node has come to think of others.
 func (n *node) NotifyJoin(who *memberlist.Node) {

@@ -29,7 +29,6 @@ export class Painter {
   #isOld = true;
   /** Members that have changed since they were drawn: positions in the list. */
   readonly #changed = new Set<number>();
-  #hasDrawn = false;
 
   constructor(members: HTMLCanvasElement, effects: HTMLCanvasElement) {
     this.#members = members.getContext("2d")!;
@@ -76,9 +75,5 @@ export class Painter {
     if (!isDone) drawMembers(this.#members, scene);
     this.#isOld = false;
     this.#changed.clear();
-    if (this.#hasDrawn || scene.members.length === 0) return;
-    this.#hasDrawn = true;
-    // Read by bench/dashboard.mjs.
-    performance.mark("map-drawn");
   }
 }

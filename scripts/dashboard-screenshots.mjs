@@ -1,13 +1,13 @@
 // @ts-check
 /**
- * Makes the screenshots of the dashboard for the docs: `node bench/dashboard-screenshots.mjs [FOLDER]`. Needs pngquant, and
+ * Makes the screenshots of the dashboard for the docs: `node scripts/dashboard-screenshots.mjs [FOLDER]`. Needs pngquant, and
  * Chromium: see `scripts/peers.mjs`.
  */
 import { join } from "node:path";
 import { chromium } from "playwright-core";
-import { root, runMain, SetupError } from "../scripts/bootstrap.mjs";
-import { findPeers } from "../scripts/peers.mjs";
-import { saveScreenshot } from "../scripts/screenshot.mjs";
+import { root, runMain, SetupError } from "./bootstrap.mjs";
+import { findPeers } from "./peers.mjs";
+import { saveScreenshot } from "./screenshot.mjs";
 import { startSimulatedAgent } from "./simulated-agent.mjs";
 
 const wide = { viewport: { width: 1280, height: 830 } };

@@ -1,7 +1,6 @@
 // @ts-check
 /**
  * An HTTP server that looks to the dashboard like the agent of a large pool: it has the pages and the routes that they read.
- * Members fail and return at a steady rate.
  */
 import { once } from "node:events";
 import { createServer } from "node:http";
@@ -10,25 +9,17 @@ import { Pages } from "../packages/agent/dist/http/pages.js";
 const PLACES = ["eu-west", "us-east", "ap-south", "sa-east"];
 const ROLES = ["web", "web", "web", "worker", "worker", "cache", "db"];
 
-/**
- * @param {{ members: number, zones?: number, changesPerSecond?: number, failed?: readonly number[], port?: number }} options
- *   `zones`: number of zones; `failed`: numbers of members that have failed already
- */
-export async function startSimulatedAgent({ members, zones = 4, changesPerSecond = 0, failed = [], port = 0 }) {
+/** @param {{ members: number, failed: readonly number[] }} options `failed` has the indexes of the failed members */
+export async function startSimulatedAgent({ members, failed }) {
   const started = Date.now() - 86_400_000;
-  const pool = Array.from({ length: members }, (_, i) => memberOf(i, members, zones, started));
-  for (const i of failed) fail(pool[i], true);
+  const pool = Array.from({ length: members }, (_, i) => memberOf(i, members, started));
+  for (const i of failed) fail(pool[i]);
   const pages = new Pages("dashboard.html");
-  /** @type {Set<import("node:http").ServerResponse>} */
-  const streams = new Set();
-  const begun = Date.now();
   const server = createServer(async (request, response) => {
     const path = (request.url ?? "/").split("?")[0];
     if (path === "/v1/events") {
       response.writeHead(200, { "content-type": "text/event-stream" }).write(":\n\n");
       for (const i of failed) response.write(eventText(`f-${i}`, pool[i]));
-      streams.add(response);
-      response.on("close", () => streams.delete(response));
       return;
     }
     const asked = pool.find(({ name }) => path === `/v1/members/${name}`);
@@ -54,43 +45,27 @@ export async function startSimulatedAgent({ members, zones = 4, changesPerSecond
     }),
     ...dataOf(pool),
   };
-  let next = 1;
-  // Small steps: the changes are spread over the second, as in a real pool.
-  const timer = setInterval(() => {
-    const due = Math.floor(((Date.now() - begun) / 1000) * changesPerSecond);
-    let text = "";
-    for (; next <= due; next++) {
-      const member = pool[(next * 7919) % members];
-      fail(member, member.status === "alive");
-      text += eventText(`x-${next}`, member);
-    }
-    if (text !== "") for (const stream of streams) stream.write(text);
-  }, 10);
-  server.listen(port, "127.0.0.1");
+  server.listen(0, "127.0.0.1");
   await once(server, "listening");
   const address = /** @type {import("node:net").AddressInfo} */ (server.address());
   return {
     url: `http://127.0.0.1:${address.port}/`,
     close() {
-      clearInterval(timer);
       server.close();
       server.closeAllConnections();
     },
   };
 }
 
-/** The event of the latest change of a member. @param {string} id @param {any} member */
+/** The event of a member's failure. @param {string} id @param {any} member */
 function eventText(id, member) {
-  const type = member.status === "alive" ? "member-join" : "member-failed";
-  return `id: ${id}\nevent: ${type}\ndata: ${JSON.stringify({ time: member.since, member })}\n\n`;
+  return `id: ${id}\nevent: member-failed\ndata: ${JSON.stringify({ time: member.since, member })}\n\n`;
 }
 
-/** @param {number} i @param {number} count @param {number} zones @param {number} started */
-function memberOf(i, count, zones, started) {
+/** @param {number} i @param {number} count @param {number} started */
+function memberOf(i, count, started) {
   const role = ROLES[i % ROLES.length];
-  const number = Math.floor((i / count) * zones * 1.3) % zones;
-  const zone =
-    PLACES[number % PLACES.length] + (number < PLACES.length ? "" : `-${Math.floor(number / PLACES.length) + 1}`);
+  const zone = PLACES[Math.floor((i / count) * PLACES.length * 1.3) % PLACES.length];
   return {
     name: `${role}-${String(i + 1).padStart(String(count).length, "0")}`,
     address: `10.${(i >> 16) & 255}.${(i >> 8) & 255}.${i & 255}`,
@@ -104,11 +79,11 @@ function memberOf(i, count, zones, started) {
   };
 }
 
-/** @param {any} member @param {boolean} isFailed */
-function fail(member, isFailed) {
-  member.status = isFailed ? "failed" : "alive";
-  member.state = isFailed ? "dead" : "alive";
-  member.cause = isFailed ? "connection refused" : undefined;
+/** @param {any} member */
+function fail(member) {
+  member.status = "failed";
+  member.state = "dead";
+  member.cause = "connection refused";
   member.since = new Date().toISOString();
 }
 
