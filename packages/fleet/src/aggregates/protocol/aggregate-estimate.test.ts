@@ -2,6 +2,7 @@ import { Rng } from "@hearsay/core";
 import { expect, test } from "vitest";
 import { type EstimateInputs, GapMeter, outcomeOf } from "./aggregate-estimate.ts";
 import { PartialAggregate, type PartialAggregateMessage } from "./partial-aggregate.ts";
+import { Sketch } from "./sketch.ts";
 
 const share = (mean: number, count: number): PartialAggregateMessage => ({
   first: mean,
@@ -59,4 +60,21 @@ test("a quantile is within the range of the values", () => {
   const { quantile, quantileError } = estimateOf({ min: 5.01, max: 9 });
   expect([quantile(0.5), quantileError > 0]).toEqual([5.01, true]);
   expect(estimateOf({ min: 1, max: 4.99 }).quantile(0.5)).toBe(4.99);
+});
+
+test.each([
+  [0.5, 2],
+  [0.75, 4],
+  [0.07, 100],
+  [0.99, 100],
+])("the quantile %d of %i members does not depend on small errors of the weights", (q, count) => {
+  for (const error of [-1e-3, -1e-8, 0, 1e-3]) {
+    const buckets = new Sketch();
+    buckets.add(1, q + error);
+    buckets.add(100, 1 - q - error);
+    const inputs = { epoch: 1, at: 0, finished: true, exchanges: 9, gone: 0, members: count, gaps: undefined };
+    const { quantile } = outcomeOf({ ...share(1, count), max: 100, buckets }, inputs).estimate;
+    expect(quantile(q)).toBeLessThan(2);
+    expect(quantile(q + 0.001)).toBeGreaterThan(98);
+  }
 });

@@ -46,7 +46,7 @@ export function outcomeOf(
     max,
     variance,
     quantile(q: number): number | undefined {
-      const value = sketch?.quantile(q);
+      const value = sketch?.quantile(middleOfRank(q, Math.round(count)));
       return value === undefined ? undefined : Math.min(max, Math.max(min, value));
     },
     quantileError: sketch?.relativeError ?? 0,
@@ -55,6 +55,15 @@ export function outcomeOf(
     countedBy: averaged === undefined ? ("extrema" as const) : ("averaged" as const),
   };
   return { at, estimate };
+}
+
+/**
+ * Moves `q` to the middle of the weight of the member with the nearest rank. The median of an even count lies on the border between two
+ * members, where the smallest error in the averaged weights would decide between their values.
+ */
+function middleOfRank(q: number, count: number): number {
+  // The product can exceed a whole number by a rounding error.
+  return (Math.ceil(q * count - 1e-9) - 0.5) / count;
 }
 
 /** Exchanges from which the error is estimated. A single partner might agree by chance. */
