@@ -127,13 +127,25 @@ function checkMeasurements(report: Report): void {
   const expected =
     experiment === "state-partition" ? [expect.stringMatching(/all the same after .* s, not 0\.1$/)] : [];
   expect(failures, experiment).toEqual(expected);
-  expect(reportText(report)).not.toMatch(/NaN|Infinity|undefined/);
+  checkText(report);
   const coordinates = plots.flatMap(({ series }) => series.flatMap(({ points }) => points.flat()));
   expect(coordinates.every(Number.isFinite), experiment).toBe(true);
   const [before, after] = tables[0]!.rows;
   for (const key of savings[experiment] ?? [])
     expect(after![key], `${experiment} ${key}`).toBeLessThan(Number(before![key]));
   if (experiment === "lifeguard") checkFalsePositives(tables[0]!);
+}
+
+/** The text begins with the conclusions, which quote measured figures, and fits a terminal. */
+function checkText(report: Report): void {
+  const text = reportText(report);
+  const conclusions = report.conclusions.join(" ");
+  expect(text).not.toMatch(/NaN|Infinity|undefined|null/);
+  expect(text, "a negative measurement").not.toMatch(/ {2}-\d/);
+  expect(text.split("\n").filter((line) => line.length > 120)).toEqual([]);
+  expect(text.split("\n\n")[0]!.replaceAll(/\s+/g, " ")).toContain(conclusions);
+  expect(conclusions, report.experiment).toMatch(/\d/);
+  expect(conclusions, "a missing figure").not.toMatch(/ - /);
 }
 
 /** Lifeguard reduces SWIM's false positives by at least an order of magnitude. */
@@ -177,6 +189,17 @@ it("small runs give the recorded reports", async () => {
   );
   await expect(lines.join("\n")).toMatchFileSnapshot("registry.txt");
 }, 600_000);
+
+it.each([
+  ["levels", "zones=2 members=2 broadcasts=1", /^An event takes [\d.]+ s/],
+  ["partition", "nodes=4 splitMs=300000 shares=0.5 repeat=5 healMs=1000", /Runs that did not converge: \d/],
+  ["aggregate", "nodes=30 epochRounds=10 epochs=2 loss=0.5 buckets=8", /still off by 1 %/],
+])("%s has a true conclusion with %s", (name, text, conclusion) => {
+  const experiment = experiments.find((one) => one.name === name)!;
+  const report = new Report(name, 1, {});
+  run(experiment, report, settingsOf(experiment, settingsFrom(experiment, text)));
+  expect(report.conclusions.join(" ")).toMatch(conclusion);
+});
 
 it("SWIM's median detection times are within a probe interval of the theory", () => {
   // The small run has only one crash. The median of 25 exponential waits has a standard error of a fifth of the interval.

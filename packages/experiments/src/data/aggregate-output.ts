@@ -1,6 +1,7 @@
 /** Tables and plots of the `aggregate` experiment, filled during the run. */
 
 import type { Column, Plot, Report, Table } from "@hearsay/sim/report/report";
+import { figure } from "../tools/phrases.ts";
 import type { SettingReader } from "../tools/read-settings.ts";
 import type { Sample } from "./aggregate-sample.ts";
 
@@ -115,6 +116,16 @@ export class AggregateOutput {
     });
   }
 
+  conclude(): void {
+    for (const { condition, mean1, bytes } of this.#goals.rows) {
+      const outcome =
+        mean1 === null
+          ? "Some members' means are still off by 1 % or more at the end of the first epoch"
+          : `All members have the mean within 1 % after ${mean1} rounds`;
+      this.#report.conclusions.push(`${outcome}, at ${figure(bytes)} bytes per member and round (${condition}).`);
+    }
+  }
+
   #addLong({ served }: Course, sample: Sample): void {
     const at = (sample.at - this.#startedAt) / 1000;
     const add = (name: string, value: number) => this.#report.series(this.#long, name).points.push([at, value]);
@@ -153,6 +164,8 @@ export class AggregateOutput {
       `A round takes ${this.#roundMs / 1000} s, and each member starts one exchange per round. Values are log-normal: the 99th ` +
         'percentile is ten times the median. Errors are relative to the true value. "Worst" is the largest error of any member, ' +
         '"typical" the root mean square.',
+      "Until the count is exact, a quantile can be off by a rank. In a small pool, the 99th percentile then has a large error, " +
+        "because the largest values are far apart.",
       "The true value of an epoch includes members that have crashed since it began. Drift: the difference between that value and " +
         "the average of all estimates. Lost exchanges and crashed members cause it.",
       `Churn is the share of members that crash and are replaced in each epoch of ${this.#epochRounds} rounds. The others learn ` +

@@ -96,6 +96,7 @@ function* run(report: Report, settings: Settings): Generator<Progress, void, voi
     output.close(course);
     done += condition.epochs;
   }
+  output.conclude();
 }
 
 /**

@@ -3,13 +3,15 @@
  * each member receives, bytes that it sends, and the times until all members know. Single events after a quiet time, and a burst of
  * one member.
  */
+
 import { SerfError } from "@hearsay/serf";
 import { ExtendedPool } from "@hearsay/sim/pools/extended-pool";
 import { advance, type Experiment, type Progress, type Settings } from "@hearsay/sim/report/experiment";
-import type { Report } from "@hearsay/sim/report/report";
+import type { Report, Row } from "@hearsay/sim/report/report";
 import type { Packet } from "@hearsay/sim/world/fidelity";
 import { lanLatency } from "@hearsay/sim/world/latency";
 import { ObjectPacket } from "@hearsay/sim/world/object-codec";
+import { duration, groups, range, shortfall, withLargest } from "../tools/phrases.ts";
 import { median, seconds, worst } from "../tools/quantile.ts";
 import { runSeed, SettingReader } from "../tools/read-settings.ts";
 
@@ -94,6 +96,18 @@ function* run(report: Report, settings: Settings): Generator<Progress, void, voi
       burstBytes: outcome.burst.bytes,
     });
   }
+  report.conclusions.push(...conclusions(table.rows));
+}
+
+function conclusions(rows: readonly Row[]): string[] {
+  return [
+    ...groups(withLargest(rows, "nodes"), "way").map(
+      ([way, some]) =>
+        `By ${way}, an event takes ${duration(some, "allMs", "ms")} to reach ${range(some, "nodes")} nodes at ${range(some, "loss")} % loss, ` +
+        `with ${range(some, "copies")} copies per node.`,
+    ),
+    ...shortfall(rows, "missing", `Deliveries still missing after ${eventMs / 1000} s`),
+  ];
 }
 
 function* measure(

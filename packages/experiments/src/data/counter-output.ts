@@ -1,6 +1,7 @@
 /** The table and the plot of the `counter` experiment. */
 
 import type { Column, Plot, Report, Table } from "@hearsay/sim/report/report";
+import { duration, total } from "../tools/phrases.ts";
 import { seconds } from "../tools/quantile.ts";
 import type { SettingReader } from "../tools/read-settings.ts";
 import type { CounterPool, Verdict } from "./counter-pool.ts";
@@ -68,6 +69,15 @@ export class CounterOutput {
       folded: outcome.folded,
       savedBytes: outcome.savedBytes,
     });
+  }
+
+  conclude(): void {
+    const { rows } = this.#table;
+    const exact = rows.filter((row) => row.exact === "yes");
+    this.#report.conclusions.push(
+      `Apart from adds lost in crashes (${total(rows, "lost")} of ${total(rows, "adds")}), the counters end exact in ${exact.length} of ${rows.length} runs.`,
+      `After the last add, the members take ${duration(rows, "agreedS", "s")} to agree.`,
+    );
   }
 
   /** Plots the difference between the correct total and the lowest total of any member. */

@@ -104,6 +104,7 @@ function* run(report: Report, settings: Settings): Generator<Progress, void, voi
       yield* measure(read, trouble, runSeed(report.seed, `counter ${trouble.name}`), progress, output),
     );
   }
+  output.conclude();
 }
 
 /** Start and end of the partition, as shares of the run. */

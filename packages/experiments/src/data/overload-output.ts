@@ -1,6 +1,7 @@
 /** Tables and plots of the `overload` experiment: one row for each variant, and values over time. */
 
 import type { Plot, Report, Table } from "@hearsay/sim/report/report";
+import { duration, figure } from "../tools/phrases.ts";
 import { mean, worst } from "../tools/quantile.ts";
 import type { Staleness } from "./overload-pool.ts";
 
@@ -119,6 +120,16 @@ export class OverloadOutput {
       peakHeld: peak(({ held }) => held) / this.#terms.nodes,
     });
     for (const plot of [this.#max, this.#mean, this.#keys]) this.#mark(plot);
+  }
+
+  conclude(): void {
+    this.#report.conclusions.push(
+      ...this.#summary.rows.map(
+        (row) =>
+          `With the order "${row.variant}", the mean staleness is ${figure(row.beforeMeanS)} s before the overload, and peaks at ` +
+          `${figure(row.peakMeanS)} s (${figure(row.askedMeanS)} s from the write call). Recovery takes ${duration([row], "overS", "s")}.`,
+      ),
+    );
   }
 
   #row(sample: OverloadSample): void {

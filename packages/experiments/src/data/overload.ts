@@ -103,6 +103,7 @@ function* run(report: Report, settings: Settings): Generator<Progress, void, voi
     const progress = (share: number) => ({ share: (i + share) / variants.length, doing: variant.name });
     yield* measure(read, variant, runSeed(report.seed, "overload"), rates, phases, output, progress);
   }
+  output.conclude();
 }
 
 function* measure(

@@ -1,7 +1,9 @@
 /** Tables, plots and explanations of the `state` experiment. */
+
 import type { Rng } from "@hearsay/core";
 import type { Column, Plot, Report, Table } from "@hearsay/sim/report/report";
 import { type Epidemic, roundsToShare, runEpidemic, theoryRounds, uninformedCurve } from "../spread/epidemic.ts";
+import { duration, figure, range, shortfall, withLargest } from "../tools/phrases.ts";
 import { mean, median, worst } from "../tools/quantile.ts";
 import { type FullState, fullState, memberlistIntervalMs } from "./full-state.ts";
 import { type Change, changeShareMs, type MapKind, type StatePoint, type StateWork } from "./state-measure.ts";
@@ -202,6 +204,17 @@ export class StateOutput {
   }
 
   // Explanations
+
+  conclude(): void {
+    const rest = this.#rest.rows.at(-1)!;
+    const changes = withLargest(this.#changes.rows, "nodes");
+    this.#report.conclusions.push(
+      `A change takes ${duration(changes, "everyoneMs", "ms")} to reach all ${rest.nodes} nodes, and costs each node ${range(changes, "bytes")} bytes.`,
+      ...shortfall(changes, "incomplete", "Changes that did not reach all nodes"),
+      `At rest, a node sends ${figure(rest.bytes)} bytes/s. Exchanging the full state every ${rest.fullEveryS} s would cost ` +
+        `${figure(rest.fullBytes)} bytes/s.`,
+    );
+  }
 
   explain(): void {
     const { gossipNodes, gossipIntervalMs, syncIntervalMs, keysPerNode, valueBytes, changes } = this.#base;

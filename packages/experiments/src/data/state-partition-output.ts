@@ -1,6 +1,7 @@
 /** Tables, plot, explanations and failures of the `state-partition` experiment. */
 
 import type { Plot, Report, Table } from "@hearsay/sim/report/report";
+import { duration, range, shortfall, total } from "../tools/phrases.ts";
 import { median, seconds, worst } from "../tools/quantile.ts";
 import type { SettingReader } from "../tools/read-settings.ts";
 import type { Differences, WriteCounts } from "./state-writes.ts";
@@ -101,6 +102,16 @@ export class StatePartitionOutput {
       if (missing > 0) failures.push(`${run}: ${when} ${missing} keys are missing`);
       if (resurrected > 0) failures.push(`${run}: ${when} ${resurrected} deleted keys are there`);
     }
+  }
+
+  conclude(): void {
+    const { rows } = this.#table;
+    this.#report.conclusions.push(
+      `After a split of ${range(rows, "splitS")} s heals, the data of ${this.#nodes} members takes ${duration(rows, "equalS", "s")} to converge.`,
+      ...shortfall(rows, "unequal", "Runs that did not converge"),
+      `The comparison with the last writes finds ${total(rows, "wrong")} stale keys, ${total(rows, "missing")} lost keys and ` +
+        `${total(rows, "resurrected")} resurrected keys.`,
+    );
   }
 
   explain(): void {

@@ -117,6 +117,7 @@ function* run(report: Report, settings: Settings): Generator<Progress, void, voi
     output.add(splitMs, outcomes);
   }
   output.explain();
+  output.conclude();
 }
 
 /** Progress when the pool has been created, and when the split is over. */

@@ -134,6 +134,7 @@ class State {
     for (const nodes of this.#sizes) this.#output.addSize(yield* this.#measure({ ...this.#base, nodes }));
     this.#output.beginModes(compared);
     for (const mode of modes) this.#output.addMode(yield* this.#measure({ ...this.#base, ...mode, nodes: compared }));
+    this.#output.conclude();
     this.#output.explain();
   }
 

@@ -7,6 +7,7 @@ import { Rng } from "@hearsay/core";
 import { isStages } from "@hearsay/fleet/rollouts/protocol/plan";
 import { type Experiment, type Progress, SettingError, type Settings } from "@hearsay/sim/report/experiment";
 import type { Plot, Report, Table } from "@hearsay/sim/report/report";
+import { figure } from "../tools/phrases.ts";
 import { mean, worst } from "../tools/quantile.ts";
 import { runSeed, SettingReader } from "../tools/read-settings.ts";
 import { DeviceRollout, type DeviceRolloutOptions } from "./device-rollout.ts";
@@ -123,6 +124,7 @@ function* run(report: Report, settings: Settings): Generator<Progress, void, voi
     }
     output.end(course);
   }
+  output.conclude();
 }
 
 function optionsOf(read: SettingReader): Omit<DeviceRolloutOptions, "failing"> {
@@ -211,6 +213,15 @@ class Output {
     const percent = (count: number) => (100 * count) / this.#devices;
     this.#report.series(this.#plot, `${image} image: have it`).points.push([now, percent(complete)]);
     this.#report.series(this.#plot, `${image} image: run it`).points.push([now, percent(rollout.updated)]);
+  }
+
+  conclude(): void {
+    for (const { image, runMin, backMin, installed, copies } of this.#table.rows) {
+      let outcome = `is neither rolled out nor rolled back after ${longestMs / hour} hours`;
+      if (runMin !== null) outcome = `runs on 99 % of ${this.#devices} devices after ${runMin} min`;
+      if (backMin !== null) outcome = `is rolled back after ${backMin} min and ${installed} installations`;
+      this.#report.conclusions.push(`The ${image} image ${outcome}. The publisher sends ${figure(copies)} copies.`);
+    }
   }
 
   end(course: Course): void {

@@ -3,9 +3,11 @@
  * (Leitão, Pereira, Rodrigues 2007). Members join one after the other through the same contact and exchange peers for some rounds.
  * Then a share of them fails, and random others send broadcasts, without further exchanges in between.
  */
+
 import { Rng } from "@hearsay/core";
 import type { Experiment, Progress, Settings } from "@hearsay/sim/report/experiment";
-import type { Report } from "@hearsay/sim/report/report";
+import type { Report, Row } from "@hearsay/sim/report/report";
+import { range, withLargest } from "../tools/phrases.ts";
 import { mean, worst } from "../tools/quantile.ts";
 import { runSeed, SettingReader } from "../tools/read-settings.ts";
 import { viewDefaults } from "./partial-views.ts";
@@ -134,6 +136,18 @@ function* run(report: Report, settings: Settings): Generator<Progress, void, voi
     const recovery = report.series(byNumber, `${100 * share} %`).points;
     for (const [at, percent] of reached.slice(0, plotted).entries()) recovery.push([at + 1, percent]);
   }
+  report.conclusions.push(...conclusions(table.rows));
+}
+
+function conclusions(rows: readonly Row[]): string[] {
+  const hardest = withLargest(rows, "failedPercent");
+  const others = rows.filter((row) => !hardest.includes(row));
+  return [others, hardest]
+    .filter((some) => some.length > 0)
+    .map(
+      (some) =>
+        `After ${range(some, "failedPercent")} % of the members fail at once, broadcasts reach ${range(some, "meanPercent")} % of the survivors (means).`,
+    );
 }
 
 function addOverlay(report: Report, overlay: Overlay): void {

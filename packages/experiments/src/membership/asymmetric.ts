@@ -5,6 +5,7 @@
  * many different cluster sizes the healthy members see where a strongly consistent service would show one. With
  * `--detector both`, the pool with the cut detector gets the same faults as the one with SWIM.
  */
+
 import { type Machine, Rng, type SwimEvent } from "@hearsay/core";
 import type { ExtendedEvent } from "@hearsay/sim/pools/hearsay-machine";
 import { advance, advanceUntil, type Experiment, type Progress, type Settings } from "@hearsay/sim/report/experiment";
@@ -13,6 +14,7 @@ import type { Network } from "@hearsay/sim/world/network";
 import type { Place, SimNode } from "@hearsay/sim/world/sim-node";
 import type { World } from "@hearsay/sim/world/world";
 import { hearsayPool, machinesSetting, memberlistPool } from "../tools/machines.ts";
+import { duration, groups, shortfall, total } from "../tools/phrases.ts";
 import { type Observer, sent, sizesSeen, viewsAgree, type WatchedPool, watchPool } from "../tools/pool-watch.ts";
 import { mean, median, seconds } from "../tools/quantile.ts";
 import { runSeed, SettingReader } from "../tools/read-settings.ts";
@@ -171,6 +173,7 @@ function* run(report: Report, settings: Settings): Generator<Progress, void, voi
     }
     output.add(fault, detector, outcomes);
   }
+  output.conclude();
 }
 
 function comparesDetectors(read: SettingReader): boolean {
@@ -338,7 +341,7 @@ class Output {
       { key: "faultyRemoved", title: "removed" },
       { key: "faultyGone", title: "still removed at the end" },
       { key: "flapsMean", title: "returns per member, mean", digits: 2 },
-      { key: "flapsMost", title: "max", digits: 2 },
+      { key: "flapsMost", title: "returns, max", digits: 2 },
       { key: "healthyRemoved", title: "healthy removed" },
       { key: "healthyAccused", title: "healthy declared dead" },
       { key: "healthyDeaths", title: "false death events" },
@@ -398,6 +401,19 @@ class Output {
       knownS: seconds(median(known)),
       packets: mean(outcomes.map(({ packetsPerSecond }) => packetsPerSecond)),
     });
+  }
+
+  conclude(): void {
+    const { rows } = this.#table;
+    this.#report.conclusions.push(
+      ...groups(rows, "detector").map(
+        ([name, some]) =>
+          `With ${name}, the pool removed ${total(some, "faultyRemoved")} of ${total(some, "faulty")} faulty members and ` +
+          `${total(some, "healthyRemoved")} healthy ones, over all runs. After a fault, the member lists take ` +
+          `${duration(some, "agreedS", "s")} to converge.`,
+      ),
+      ...shortfall(rows, "disagreed", "Runs that did not converge"),
+    );
   }
 
   /** Draws the first run of each fault. */

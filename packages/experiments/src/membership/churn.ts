@@ -4,10 +4,12 @@
  * needs, and at which rate the broadcast queues grow without limit. The theoretical rate is reported for comparison
  * (`churn-capacity.ts`).
  */
+
 import { lanConfig, Rng } from "@hearsay/core";
 import { type SwimNode, SwimPool } from "@hearsay/sim/pools/swim-pool";
 import { advance, advanceUntil, type Experiment, type Progress, type Settings } from "@hearsay/sim/report/experiment";
 import type { Plot, Report, Table } from "@hearsay/sim/report/report";
+import { duration, figure, range, shortfall } from "../tools/phrases.ts";
 import { type Load, sent, viewsAgree } from "../tools/pool-watch.ts";
 import { mean, median, seconds, worst } from "../tools/quantile.ts";
 import { runSeed, SettingReader } from "../tools/read-settings.ts";
@@ -115,6 +117,7 @@ function* run(report: Report, settings: Settings): Generator<Progress, void, voi
     }
     output.add(rate, outcomes);
   }
+  output.conclude();
 }
 
 function* measure(
@@ -299,7 +302,7 @@ class Output {
       { key: "bytesPerSecond", title: "bytes/s per node" },
       { key: "nearS", title: "99.9 % correct after, s", digits: 1 },
       { key: "agreedS", title: "converged after, s", digits: 1 },
-      { key: "agreedWorstS", title: "worst, s", digits: 1 },
+      { key: "agreedWorstS", title: "converged, worst, s", digits: 1 },
       { key: "disagreed", title: "runs not converged" },
     ]);
     this.#queues = report.plot(
@@ -328,6 +331,18 @@ class Output {
         "quarter of the run.",
       "Converged: a member that missed a death keeps the stale entry until it probes that member itself. That takes up to two " +
         "probe intervals per member of the pool.",
+    );
+  }
+
+  conclude(): void {
+    const { rows } = this.#table;
+    const growing = rows.filter(({ grows }) => grows === "yes").map(({ rate }) => rate);
+    this.#report.conclusions.push(
+      `At ${range(rows, "rate")} replacements per second, member lists lack ${range(rows, "missingPercent")} % of the members, ` +
+        `and take ${duration(rows, "agreedS", "s")} to converge afterwards.`,
+      ...shortfall(rows, "disagreed", "Runs that did not converge"),
+      `In theory, gossip can carry ${figure(this.#capacity)} replacements per second. ` +
+        `Rates at which the queues kept growing: ${growing.join(", ") || "none"}.`,
     );
   }
 

@@ -1,6 +1,7 @@
 /** Tables and plots of the `detect` experiment, filled row by row. */
 
 import type { Column, Plot, Report, Row } from "@hearsay/sim/report/report";
+import { duration, groups, range, shortfall, total } from "../tools/phrases.ts";
 import { mean, median, seconds, worst } from "../tools/quantile.ts";
 import type { Case, Measured, Quiet } from "./detect-measure.ts";
 import type { Theory } from "./detect-theory.ts";
@@ -42,6 +43,22 @@ export class DetectOutput {
       this.#drawTimes(plots.times, plots.at(measuredCase), measuredCase.detector, times);
       this.#drawFalses(plots.falses, plots.at(measuredCase), measuredCase.detector, falses);
     }
+  }
+
+  conclude(): void {
+    const { rows } = this.#times;
+    const falses = groups(this.#falses.rows, "detector").map(
+      ([name, some]) => `${total(some, "declared")} with ${name}`,
+    );
+    this.#report.conclusions.push(
+      ...groups(rows, "detector").map(
+        ([name, some]) =>
+          `With ${name}, a crash takes ${duration(some, "everyoneS", "s")} to be known to all of ${range(some, "nodes")} nodes, ` +
+          `at ${range(some, "lossPercent")} % loss (medians).`,
+      ),
+      ...shortfall(rows, "missed", "Crashes that did not become known to all"),
+      ...(this.#quietMs > 0 ? [`Healthy members declared dead: ${falses.join(", ")}.`] : []),
+    );
   }
 
   #falsesRow(measuredCase: Case, quiet: readonly Quiet[], expected: Theory | undefined): Row {
@@ -110,8 +127,8 @@ const falseColumns: readonly Column[] = [
   { key: "failTheoryPercent", title: "theory without TCP, %", digits: 3 },
   { key: "suspicions", title: "suspicion events" },
   { key: "declared", title: "healthy members declared dead" },
-  { key: "declaredByWell", title: "by healthy members" },
-  { key: "perNodeHour", title: "per node-hour", digits: 3 },
+  { key: "declaredByWell", title: "false deaths by healthy members" },
+  { key: "perNodeHour", title: "false deaths per node-hour", digits: 3 },
   { key: "declaredSlow", title: "slow members declared dead" },
   { key: "packetsPerS", title: "packets/s per node", digits: 1 },
   { key: "bytesPerS", title: "bytes/s per node" },

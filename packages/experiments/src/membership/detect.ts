@@ -80,6 +80,7 @@ function* run(report: Report, settings: Settings): Generator<Progress, void, voi
     }
     output.add(each, measured, detector === "swim" ? theory(nodes, loss, read.number("probeIntervalMs")) : undefined);
   }
+  output.conclude();
 }
 
 /**

@@ -1,6 +1,7 @@
 /** Results of the `lifeguard` experiment in the paper's terms: sums and quantiles over all runs of a configuration. */
 
 import type { Report, Row, Table } from "@hearsay/sim/report/report";
+import { figure } from "../tools/phrases.ts";
 import { quantile, seconds } from "../tools/quantile.ts";
 
 /** Counts of one run. */
@@ -109,7 +110,7 @@ export class LifeguardOutput {
       { key: "slow", title: "C" },
       ...names.flatMap((name) => [
         { key: keyOf(name, "Fp"), title: `${name} FP` },
-        { key: keyOf(name, "FpHealthy"), title: "FP-" },
+        { key: keyOf(name, "FpHealthy"), title: `${name} FP-` },
       ]),
     ]);
     this.#plots = [
@@ -161,6 +162,18 @@ export class LifeguardOutput {
       if (sum !== undefined) this.#writeWhole(name, sum, base);
     }
     for (const [slow, sums] of [...this.#bySlow].sort(([a], [b]) => a - b)) this.#writeConcurrency(slow, sums);
+  }
+
+  conclude(): void {
+    const falses = this.#falses.rows.map(({ configuration, fp }) => `${fp} with ${configuration}`);
+    const times = this.#latencies.rows.map(
+      ({ configuration, detectMedianS }) =>
+        `${detectMedianS === null ? "never" : `${figure(detectMedianS)} s`} with ${configuration}`,
+    );
+    this.#report.conclusions.push(
+      `False reports of a healthy member's death: ${falses.join("; ")}.`,
+      `Median time until a slow member is declared dead: ${times.join("; ")}.`,
+    );
   }
 
   #writeWhole(configuration: string, sum: Sum, base: Sum): void {

@@ -15,7 +15,7 @@
  */
 import { type Machine, Rng, type SwimConfig, type SwimEvent } from "@hearsay/core";
 import type { ExtendedEvent } from "@hearsay/sim/pools/hearsay-machine";
-import { advance, type Experiment, type Progress, type Settings } from "@hearsay/sim/report/experiment";
+import { advance, type Experiment, type Progress, SettingError, type Settings } from "@hearsay/sim/report/experiment";
 import type { Report } from "@hearsay/sim/report/report";
 import { hearsayPool, machinesSetting, memberlistPool } from "../tools/machines.ts";
 import { sent, type WatchedPool, watchPool } from "../tools/pool-watch.ts";
@@ -118,6 +118,7 @@ function* run(report: Report, settings: Settings): Generator<Progress, void, voi
   const read = new SettingReader(lifeguard, settings);
   const nodes = read.number("nodes");
   const cells = cellsOf(read).filter(({ slow }) => slow < nodes);
+  if (cells.length === 0) throw new SettingError(`slow: fewer than the ${nodes} nodes`);
   const detectors = detectorsOf(read);
   const chosen = Object.entries(configurations).filter(([, { detector }]) => detectors.includes(detector));
   const output = new LifeguardOutput(
@@ -140,6 +141,7 @@ function* run(report: Report, settings: Settings): Generator<Progress, void, voi
     }
     output.write();
   }
+  output.conclude();
 }
 
 /** One run: a phase without slow members, then a phase with them. */

@@ -3,10 +3,12 @@
  * of the other side are still running, healing takes almost no time. After that, both sides list each other as dead, and
  * must reunite by occasional attempts to reach lost members and by push/pulls.
  */
+
 import { lanConfig, suspicionMinMs } from "@hearsay/core";
 import { SwimPool } from "@hearsay/sim/pools/swim-pool";
 import { advance, advanceUntil, type Experiment, type Progress, type Settings } from "@hearsay/sim/report/experiment";
 import type { Plot, Report, Table } from "@hearsay/sim/report/report";
+import { duration, range, shortfall } from "../tools/phrases.ts";
 import { sent, viewsAgree, watchPool } from "../tools/pool-watch.ts";
 import { median, seconds, worst } from "../tools/quantile.ts";
 import { runSeed, SettingReader } from "../tools/read-settings.ts";
@@ -88,6 +90,7 @@ function* run(report: Report, settings: Settings): Generator<Progress, void, voi
       output.add(share, splitMs, outcomes);
     }
   }
+  output.conclude();
 }
 
 function* split(
@@ -177,6 +180,15 @@ class Output {
         `${read.number("reconnectIntervalMs") / 1000} s, and keeps pinging members that are still alive or suspect.`,
       "Times are medians over the runs. Death events after healing are late gossip about the partition, or false positives, " +
         "summed over all runs.",
+    );
+  }
+
+  conclude(): void {
+    const { rows } = this.#table;
+    this.#report.conclusions.push(
+      `After a split of ${range(rows, "splitS")} s heals, the member lists take ${duration(rows, "agreedS", "s")} to converge (medians).`,
+      ...shortfall(rows, "disagreed", "Runs that did not converge"),
+      `At the end of the split, members listed ${range(rows, "givenUpPercent")} % of the other side as dead.`,
     );
   }
 

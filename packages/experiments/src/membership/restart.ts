@@ -3,6 +3,7 @@
  * later under their names and addresses, without state, joining through a few seeds. Measures whether running processes
  * are declared dead, the time until all agree, and the number of events at each member's application.
  */
+
 import { lanConfig, retransmitLimit, type SwimEvent } from "@hearsay/core";
 import type { ExtendedEvent } from "@hearsay/sim/pools/hearsay-machine";
 import type { JoiningMachine, MachineOptions, Pool } from "@hearsay/sim/pools/pool";
@@ -10,6 +11,7 @@ import { advance, advanceUntil, type Experiment, type Progress, type Settings } 
 import type { Plot, Report, Table } from "@hearsay/sim/report/report";
 import type { SimNode } from "@hearsay/sim/world/sim-node";
 import { hearsayPool, machinesSetting, memberlistPool } from "../tools/machines.ts";
+import { duration, groups, range, shortfall } from "../tools/phrases.ts";
 import { type Observer, sent, viewsAgree, watchPool } from "../tools/pool-watch.ts";
 import { mean, median, seconds, worst } from "../tools/quantile.ts";
 import { runSeed, SettingReader } from "../tools/read-settings.ts";
@@ -119,6 +121,7 @@ function* run(report: Report, settings: Settings): Generator<Progress, void, voi
       output.add(stop, batch, outcomes);
     }
   }
+  output.conclude();
 }
 
 type Stop = "leave" | "kill" | "term";
@@ -260,7 +263,7 @@ class Output {
       { key: "leavesPerNode", title: "leaves", digits: 1 },
       { key: "suspicionsPerNode", title: "suspicions", digits: 1 },
       { key: "batchS", title: "batch converged, s", digits: 1 },
-      { key: "batchWorstS", title: "worst, s", digits: 1 },
+      { key: "batchWorstS", title: "worst batch, s", digits: 1 },
       { key: "unsettled", title: "batches not converged" },
       { key: "agreedS", title: "converged after last batch, s", digits: 1 },
       { key: "disagreed", title: "runs not converged" },
@@ -286,6 +289,18 @@ class Output {
         "because the others do not retry members that have left.",
       "Joins, leaves and deaths are the events that an application gets; it gets suspicions only in raw pools. Counts are means " +
         "per member and run, and times are medians.",
+    );
+  }
+
+  conclude(): void {
+    const { rows } = this.#table;
+    this.#report.conclusions.push(
+      ...groups(rows, "stop").map(
+        ([stop, some]) =>
+          `In a rolling restart by ${stop}, ${range(some, "wronglyDead")} of ${this.#nodes} members are wrongly declared dead (means). ` +
+          `After the last batch, the member lists take ${duration(some, "agreedS", "s")} to converge.`,
+      ),
+      ...shortfall(rows, "disagreed", "Runs that did not converge"),
     );
   }
 

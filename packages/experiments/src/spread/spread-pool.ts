@@ -6,6 +6,7 @@
 import { SwimPool } from "@hearsay/sim/pools/swim-pool";
 import { advance, advanceUntil, type Progress } from "@hearsay/sim/report/experiment";
 import type { Latency } from "@hearsay/sim/world/latency";
+import type { Load } from "../tools/pool-watch.ts";
 
 export interface SpreadPoolOptions {
   readonly seed: number;
@@ -29,6 +30,8 @@ export interface Broadcast {
   readonly hops: number;
   /** Number of messages that arrived, including those at nodes that already had it. */
   readonly copies: number;
+  /** Traffic of the whole pool in the gossip interval with the most packets. */
+  readonly peak: Load;
 }
 
 /** Size of the message's header: number of the broadcast and its hops, 16 bits each. */
@@ -82,13 +85,20 @@ export class SpreadPool {
     this.#times = [];
     this.#hops = 0;
     this.#copies = 0;
+    const byInterval = [{ packets: 0, bytes: 0 }];
+    world.onPacket = (_from, _to, _packet, bytes, now) => {
+      const load = (byInterval[Math.floor((now - this.#startedAt) / gossipIntervalMs)] ??= { packets: 0, bytes: 0 });
+      load.packets++;
+      load.bytes += bytes;
+    };
     this.#take(source, 0);
     const limitMs = limitRounds * gossipIntervalMs;
     const everyMs = Math.max(1, gossipIntervalMs / 4);
     yield* advanceUntil(world, () => this.#times.length === nodes, limitMs, everyMs, progress);
     // The next broadcast must start with empty queues.
     yield* advanceUntil(world, () => this.#quiet(), limitMs, gossipIntervalMs, progress);
-    return { timesMs: this.#times, hops: this.#hops, copies: this.#copies };
+    const peak = byInterval.reduce((most, load) => (load.packets > most.packets ? load : most));
+    return { timesMs: this.#times, hops: this.#hops, copies: this.#copies, peak };
   }
 
   #quiet(): boolean {

@@ -2,8 +2,9 @@
  * The part of `spread` that counts rounds: pure epidemics and their theory, by pool size and round by round, compared
  * with the simulated pools.
  */
+
 import type { Rng } from "@hearsay/core";
-import type { Plot, Report, Row, Table } from "@hearsay/sim/report/report";
+import type { Plot, Report, Table } from "@hearsay/sim/report/report";
 import {
   type Epidemic,
   epidemicModes,
@@ -139,19 +140,12 @@ export class SpreadRounds {
     }
   }
 
-  /** Summarises the result in one sentence. */
-  headline({ nodes, gossipNodes, gossipIntervalMs, broadcasts }: PoolPoint): void {
-    const everyone = median(everyoneMs(broadcasts, nodes));
-    const pool =
-      everyone === null
-        ? "no broadcast reached everyone in the real pool"
-        : `the real pool ${everyone.toFixed(0)} ms, which is ${(everyone / gossipIntervalMs).toFixed(1)} gossip intervals ` +
-          `and ${median(broadcasts.map(({ hops }) => hops))} hops`;
-    this.#report.notes.push(
-      `${nodes} nodes, until everyone knows: push to ${gossipNodes} a round takes ` +
-        `${this.#row(nodes, "push", gossipNodes).everyone} rounds, push-pull with one partner ` +
-        `${this.#row(nodes, "push-pull", 1).everyone} (medians of ${this.#runs}); ${pool} (median of ${broadcasts.length}).`,
-    );
+  /** Compares the epidemics of one size in a sentence. */
+  conclusion(nodes: number): string {
+    const modes = this.#table.rows
+      .filter((row) => row.nodes === nodes)
+      .map((row) => `${row.everyone ?? "too many"} by ${row.mode} with fan-out ${row.fanout}`);
+    return `Synchronous rounds until all know: ${modes.join(", ")}.`;
   }
 
   /** All modes with one partner per round, as in the textbooks, and push with the pool's fan-out. */
@@ -189,10 +183,6 @@ export class SpreadRounds {
 
   #point(series: string, nodes: number, value: number | null): void {
     if (value !== null) this.#report.series(this.#growth, series).points.push([nodes, value]);
-  }
-
-  #row(nodes: number, mode: string, fanout: number): Row {
-    return this.#table.rows.find((row) => row.nodes === nodes && row.mode === mode && row.fanout === fanout)!;
   }
 }
 

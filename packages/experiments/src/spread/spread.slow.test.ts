@@ -85,7 +85,7 @@ describe("a broadcast through a simulated pool", () => {
 });
 
 describe("shares of a broadcast", () => {
-  const broadcast: Broadcast = { timesMs: [0, 10, 10, 40], hops: 2, copies: 6 };
+  const broadcast: Broadcast = { timesMs: [0, 10, 10, 40], hops: 2, copies: 6, peak: { packets: 6, bytes: 60 } };
 
   it("are computed from the times", () => {
     expect(shareMs(broadcast, 4, 0.5)).toBe(10);
@@ -121,9 +121,15 @@ describe("the experiment", () => {
     for (const { points } of growth.series) expect(points.map(([nodes]) => nodes)).toEqual([10, 30, 50]);
   });
 
-  it("takes longer with a smaller fan-out", () => {
+  it("takes longer with a smaller fan-out, at a lower peak rate", () => {
     const rows = table(run({ ...small, fanouts: "1,6", repeat: 5 }), "fanouts").rows;
     expect(Number(rows[0]!.everyoneMs)).toBeGreaterThan(2 * Number(rows[1]!.everyoneMs));
+    for (const { gossipNodes, peakPackets } of rows) {
+      // Five rounds a second, and two packets for probes. With jitter, an interval can contain a part of a second round.
+      const expected = 5 * Number(gossipNodes) + 2;
+      expect(peakPackets).toBeGreaterThan(0.8 * expected);
+      expect(peakPackets).toBeLessThan(1.5 * expected);
+    }
   });
 
   it("fills all columns of its tables, and no others", () => {

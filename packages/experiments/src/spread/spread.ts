@@ -2,10 +2,13 @@
  * Spread of an update: through simulated pools (`spread-pool.ts`) and as pure epidemics in rounds (`epidemic.ts`),
  * compared with theory. Rounds of a pool are counted in two ways: as time divided by the gossip interval, and as hops.
  */
+
 import { Rng } from "@hearsay/core";
 import type { Experiment, Progress, Settings } from "@hearsay/sim/report/experiment";
-import type { Report } from "@hearsay/sim/report/report";
+import type { Report, Row, Table } from "@hearsay/sim/report/report";
 import type { Latency } from "@hearsay/sim/world/latency";
+import { duration, figure, shortfall } from "../tools/phrases.ts";
+import type { Load } from "../tools/pool-watch.ts";
 import { largest, mean, median, numberList } from "./spread-figures.ts";
 import { type Broadcast, headBytes, SpreadPool, shareMs } from "./spread-pool.ts";
 import { type PoolPoint, SpreadRounds } from "./spread-rounds.ts";
@@ -147,9 +150,21 @@ class Spread {
     for (const point of points) this.#rounds.addPool(point);
     const deep = points.at(-1)!;
     this.#rounds.uninformed(deep);
-    this.#rounds.headline(deep);
     if (this.#single) this.#broadcasts(deep);
-    yield* this.#variations(varied);
+    const { fanouts, intervals } = yield* this.#variations(varied);
+    const row = poolRow(deep);
+    this.#report.conclusions.push(
+      `A broadcast takes ${duration([row], "everyoneMs", "ms")} to reach all ${deep.nodes} nodes (median), ` +
+        `and each node receives ${figure(row.copies)} copies.`,
+      this.#rounds.conclusion(deep.nodes),
+      tradeOff(fanouts, varied, ({ gossipNodes }) => `fan-out ${gossipNodes}`),
+      tradeOff(intervals, varied, ({ gossipIntervalMs }) => `an interval of ${gossipIntervalMs} ms`),
+      ...shortfall(
+        [...points.map(poolRow), ...fanouts.rows, ...intervals.rows],
+        "incomplete",
+        "Broadcasts that missed a node",
+      ),
+    );
     this.#explain();
   }
 
@@ -193,22 +208,25 @@ class Spread {
     return { nodes, gossipNodes, gossipIntervalMs, broadcasts };
   }
 
-  *#variations(nodes: number): Generator<Progress, void, void> {
+  *#variations(nodes: number): Generator<Progress, { fanouts: Table; intervals: Table }, void> {
     const columns = [
       { key: "gossipNodes", title: "fan-out" },
       { key: "gossipIntervalMs", title: "interval, ms" },
       ...poolColumns,
+      { key: "peakPackets", title: "peak packets/s", digits: 1 },
+      { key: "peakBytes", title: "peak bytes/s" },
     ];
     const fanouts = this.#report.table("fanouts", `The full protocol, ${nodes} nodes: by fan-out`, columns);
     for (const gossipNodes of this.#fanouts) {
       const point = yield* this.#measure(nodes, gossipNodes, this.#gossipIntervalMs);
-      fanouts.rows.push({ gossipNodes, gossipIntervalMs: this.#gossipIntervalMs, ...poolRow(point) });
+      fanouts.rows.push(variationRow(point));
     }
     const intervals = this.#report.table("intervals", `The full protocol, ${nodes} nodes: by gossip interval`, columns);
     for (const gossipIntervalMs of this.#intervals) {
       const point = yield* this.#measure(nodes, this.#gossipNodes, gossipIntervalMs);
-      intervals.rows.push({ gossipNodes: this.#gossipNodes, gossipIntervalMs, ...poolRow(point) });
+      intervals.rows.push(variationRow(point));
     }
+    return { fanouts, intervals };
   }
 
   #broadcasts(point: PoolPoint): void {
@@ -253,6 +271,8 @@ class Spread {
       "Formulas, up to a constant: push log_{1+f(1-loss)} n + ln n / (f(1-loss)); without loss pull log_{1+f} n + log_{1+f} ln n, " +
         "push-pull log_{1+2f} n + log_{1+f} ln n.",
       "Copies count all arrivals, including duplicates. Each node uses its whole transmission limit of 4 ceil(log10(n+1)).",
+      "Peak: the traffic that a node sends in the busiest gossip interval of a broadcast, probes included (means). A higher " +
+        "fan-out or a shorter interval sends the same copies in less time.",
     );
     if (this.#single) {
       this.#report.notes.push(
@@ -277,6 +297,21 @@ const poolColumns = [
   { key: "copies", title: "copies per node", digits: 1 },
   { key: "incomplete", title: "incomplete runs" },
 ] as const;
+
+/** Compares the time and the cost in the first and the last row. */
+function tradeOff({ rows }: Table, nodes: number, setting: (row: Row) => string): string {
+  const ends = [...new Set([rows[0]!, rows.at(-1)!])].map(
+    (row) =>
+      `${setting(row)} takes ${duration([row], "everyoneMs", "ms")} at a peak of ${figure(row.peakPackets)} packets/s per node`,
+  );
+  return `Among ${nodes} nodes, ${ends.join("; ")}.`;
+}
+
+function variationRow(point: PoolPoint): Row {
+  const { nodes, gossipNodes, gossipIntervalMs, broadcasts } = point;
+  const rate = (key: keyof Load) => mean(broadcasts.map(({ peak }) => peak[key] / nodes / (gossipIntervalMs / 1000)));
+  return { gossipNodes, gossipIntervalMs, ...poolRow(point), peakPackets: rate("packets"), peakBytes: rate("bytes") };
+}
 
 function poolRow({ nodes, gossipIntervalMs, broadcasts }: PoolPoint) {
   const ms = (share: number) => broadcasts.flatMap((broadcast) => shareMs(broadcast, nodes, share) ?? []);

@@ -3,10 +3,12 @@
  * all-to-all heartbeats, gossiped heartbeats, and SWIM. Measures traffic, detection time, false alarms, and the effects
  * of a dead master or link.
  */
+
 import { Rng, suspicionMinMs } from "@hearsay/core";
 import { advance, type Experiment, type Progress, type Settings } from "@hearsay/sim/report/experiment";
 import type { Plot, Report } from "@hearsay/sim/report/report";
 import { largest, median, numberList } from "../spread/spread-figures.ts";
+import { duration, figure, shortfall, total } from "../tools/phrases.ts";
 import { type Cluster, createCluster, type StrategyName, silenceMs, strategyNames } from "./cluster.ts";
 import {
   type Cost,
@@ -67,6 +69,7 @@ class Strategies {
     yield* this.#bySize();
     yield* this.#underLoss();
     yield* this.#inTrouble();
+    this.#conclude();
     this.#explain();
   }
 
@@ -247,6 +250,23 @@ class Strategies {
     });
     yield* advance(cluster, warmIntervals[strategy] * this.#intervalMs, () => doing(0));
     return cluster;
+  }
+
+  #conclude(): void {
+    const rowsOf = (name: string, strategy: StrategyName) =>
+      this.report.tables.find((table) => table.name === name)!.rows.filter((row) => row.strategy === strategy);
+    for (const strategy of this.#names) {
+      const cost = rowsOf("cost", strategy).at(-1)!;
+      const detection = rowsOf("detection", strategy).slice(-1);
+      const sentences = [
+        `With ${strategy}, the busiest of ${cost.nodes} nodes handles ${figure(cost.busiestMessages)} messages/s, and a crash takes ` +
+          `${duration(detection, "everyoneMs", "ms")} to be known to all.`,
+        ...shortfall(detection, "incomplete", "Crashes that did not become known to all"),
+        `False alarms under packet loss: ${total(rowsOf("false-alarms", strategy), "episodes")}.`,
+        `Living members declared dead in the ${faultNames.length} faults: ${total(rowsOf("trouble", strategy), "wrongMembers")}.`,
+      ];
+      this.report.conclusions.push(sentences.join(" "));
+    }
   }
 
   #explain(): void {

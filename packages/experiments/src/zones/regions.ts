@@ -2,9 +2,11 @@
  * Regions: groups of zones that are near each other, with long links between them. Compares the traffic on these links if the bridges
  * know the regions, and if they choose their peers among all bridges.
  */
+
 import { LevelsPool } from "@hearsay/sim/pools/levels-pool";
 import { advance, advanceUntil, type Experiment, type Progress, type Settings } from "@hearsay/sim/report/experiment";
-import type { Report } from "@hearsay/sim/report/report";
+import type { Report, Row } from "@hearsay/sim/report/report";
+import { figure } from "../tools/phrases.ts";
 import { mean, median, seconds, worst } from "../tools/quantile.ts";
 import { runSeed, SettingReader } from "../tools/read-settings.ts";
 
@@ -49,6 +51,16 @@ function* run(report: Report, settings: Settings): Generator<Progress, void, voi
   report.notes.push(
     `An event: ${payloadBytes} bytes for all zones; its packets without those at rest, mean of ${read.number("broadcasts")}; median times.`,
   );
+  report.conclusions.push(...conclusions(table.rows));
+}
+
+function conclusions(rows: readonly Row[]): string[] {
+  const [plain, regional] = [rows[0]!, rows[1]!];
+  return [
+    `At rest, ${figure(regional.restKib)} KiB/s pass between the regions if bridges prefer their own region, and ` +
+      `${figure(plain.restKib)} KiB/s otherwise.`,
+    `An event reaches all members in ${figure(regional.allS)} s with that preference, and in ${figure(plain.allS)} s without it (medians).`,
+  ];
 }
 
 /** @param done share of the experiment that is done before */

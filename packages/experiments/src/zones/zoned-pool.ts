@@ -1,7 +1,8 @@
 /** A pool in zones with a slow network between them, and the bytes that members of different zones send to each other. */
-import type { SwimConfig } from "@hearsay/core";
+import { MessageType, type SwimConfig } from "@hearsay/core";
 import { ExtendedPool } from "@hearsay/sim/pools/extended-pool";
 import type { Progress } from "@hearsay/sim/report/experiment";
+import { ObjectPacket } from "@hearsay/sim/world/object-codec";
 
 /** One-way delay within a zone: ms. */
 const nearMs = 0.5;
@@ -23,6 +24,8 @@ export interface ZonedPoolOptions {
 export class ZonedPool {
   /** Bytes sent between zones so far. */
   betweenBytes = 0;
+  /** The part of these bytes that is in user messages of packets: no probes, membership news or push/pull. */
+  userBytes = 0;
   readonly pool: ExtendedPool;
   readonly #options: ZonedPoolOptions;
 
@@ -43,6 +46,11 @@ export class ZonedPool {
       zoneOf: (index) => this.zoneOf(index),
       network: { latency: { kind: "zones", medianMs, sigma: 0.1 }, loss },
     });
+    this.pool.world.onRoute = (from, to, packet) => {
+      if (this.zoneOf(from) === this.zoneOf(to) || !(packet instanceof ObjectPacket)) return;
+      for (const message of packet.messages)
+        if (message.type === MessageType.user) this.userBytes += message.payload.length;
+    };
   }
 
   get size(): number {

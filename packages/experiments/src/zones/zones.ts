@@ -2,8 +2,11 @@
  * Zones with a slow network between them: the traffic between zones, and the times until all members know of a broadcast, of a
  * failed host and of a failed zone. Once with peers chosen among all members, and once with the tag `zone`.
  */
+
+import { pushPullScale } from "@hearsay/core";
 import { advance, advanceUntil, type Experiment, type Progress, type Settings } from "@hearsay/sim/report/experiment";
-import type { Report } from "@hearsay/sim/report/report";
+import type { Report, Row } from "@hearsay/sim/report/report";
+import { duration, figure, shortfall } from "../tools/phrases.ts";
 import { watchPool } from "../tools/pool-watch.ts";
 import { median, seconds, worst } from "../tools/quantile.ts";
 import { runSeed, SettingReader } from "../tools/read-settings.ts";
@@ -37,8 +40,8 @@ const payloadBytes = 100;
 const longestFailureMs = 120_000;
 
 interface Outcome {
-  readonly restBytes: number;
-  /** Bytes between zones for each broadcast, in addition to those at rest. */
+  readonly restBytesPerS: number;
+  /** Bytes between zones for each broadcast. */
   readonly broadcastBytes: number;
   readonly halfMs: readonly number[];
   readonly allMs: readonly number[];
@@ -61,7 +64,8 @@ function* run(report: Report, settings: Settings): Generator<Progress, void, voi
     { key: "zoneS", title: "zone failure known, s", digits: 1 },
   ]);
   report.notes.push(
-    `Broadcasts: ${read.number("broadcasts")} user events of ${payloadBytes} bytes, without the traffic at rest; median times.`,
+    "At rest: the measured time is rounded up to whole push/pull intervals.",
+    `Broadcasts: ${read.number("broadcasts")} user events of ${payloadBytes} bytes; median times. The traffic consists of their copies and announcements, without packet headers.`,
     "Failed zone: all hosts of one zone fail at the same time; until no other member lists any of them as alive.",
   );
   for (const [i, isTagged] of [false, true].entries()) {
@@ -69,7 +73,7 @@ function* run(report: Report, settings: Settings): Generator<Progress, void, voi
     const outcome = yield* measure(read, report.seed, isTagged, (share) => ({ share: (i + share) / 4, doing: peers }));
     table.rows.push({
       peers,
-      restKib: (outcome.restBytes / 1024 / read.number("restMs")) * 1000,
+      restKib: outcome.restBytesPerS / 1024,
       broadcastKib: outcome.broadcastBytes / 1024,
       halfMs: median(outcome.halfMs),
       allMs: median(outcome.allMs),
@@ -80,6 +84,17 @@ function* run(report: Report, settings: Settings): Generator<Progress, void, voi
     });
   }
   yield* measureData(report, (isTagged) => poolOptions(read, report.seed, isTagged), 0.5);
+  report.conclusions.push(...conclusions(table.rows));
+}
+
+function conclusions(rows: readonly Row[]): string[] {
+  const [plain, tagged] = [rows[0]!, rows[1]!];
+  return [
+    `At rest, ${figure(tagged.restKib)} KiB/s pass between the zones with the tag zone, and ${figure(plain.restKib)} KiB/s without it.`,
+    `A broadcast takes ${duration([tagged], "allMs", "ms")} and ${figure(tagged.broadcastKib)} KiB between the zones with the tag, and ` +
+      `${duration([plain], "allMs", "ms")} and ${figure(plain.broadcastKib)} KiB without it.`,
+    ...shortfall(rows, "missing", `Deliveries still missing after ${broadcastMs / 1000} s`),
+  ];
 }
 
 function* measure(
@@ -93,8 +108,10 @@ function* measure(
   const { pool, size } = zoned;
   const { world } = pool;
 
-  // The first exchange of each member comes after up to an interval.
-  const restMs = read.number("restMs");
+  // Members that have started together do their push/pulls in waves, so the mean needs whole intervals.
+  const intervalMs = pool.config.pushPullIntervalMs * pushPullScale(size);
+  const restMs = Math.ceil(read.number("restMs") / intervalMs) * intervalMs;
+  // The traffic of the start is not measured.
   yield* advance(world, pool.config.pushPullIntervalMs, (share) => progress(0.1 * share));
   const restBytes = yield* zoned.bytesIn(advance(world, restMs, (share) => progress(0.1 + 0.4 * share)));
 
@@ -102,7 +119,8 @@ function* measure(
   const allMs: number[] = [];
   let missing = 0;
   const broadcasts = read.number("broadcasts");
-  let broadcastBytes = 0;
+  // Subtracting the traffic at rest would not work: a wave of push/pulls outweighs all broadcasts.
+  const userBytesBefore = zoned.userBytes;
   for (let i = 0; i < broadcasts; i++) {
     const startedAt = world.now;
     const times: number[] = [];
@@ -113,12 +131,12 @@ function* measure(
       machine.userEvent(`${i}`, new Uint8Array(payloadBytes), false, now),
     );
     const part = () => progress(0.5 + (0.2 * i) / broadcasts);
-    broadcastBytes += yield* zoned.bytesIn(advance(world, broadcastMs, part));
+    yield* advance(world, broadcastMs, part);
     missing += size - times.length;
     halfMs.push(times[(size >> 1) - 1] ?? Number.NaN);
     if (times.length === size) allMs.push(times.at(-1)!);
   }
-  broadcastBytes = broadcastBytes / broadcasts - (restBytes * broadcastMs) / restMs;
+  const broadcastBytes = (zoned.userBytes - userBytesBefore) / broadcasts;
 
   // Members that list a failed one as alive, by the number of the latter.
   const listing = new Map<number, Set<number>>();
@@ -133,7 +151,7 @@ function* measure(
   const hostMs = yield* fail([size - 1], 0.7);
   const lost = pool.living().flatMap(({ index }) => (zoned.zoneOf(index) === 0 ? [index] : []));
   const zoneMs = yield* fail(lost, 0.85);
-  return { restBytes, broadcastBytes, halfMs, allMs, missing, hostMs, zoneMs };
+  return { restBytesPerS: restBytes / (restMs / 1000), broadcastBytes, halfMs, allMs, missing, hostMs, zoneMs };
 }
 
 function poolOptions(read: SettingReader, seed: number, isTagged: boolean): ZonedPoolOptions {

@@ -64,7 +64,7 @@ export interface Plot {
   readonly series: Series[];
 }
 
-/** The results of an experiment: tables, plots and notes. A stopped run keeps the results measured so far. */
+/** The results of an experiment: conclusions, tables, plots and notes. A stopped run keeps the results measured so far. */
 export class Report {
   /** The experiment's name. */
   readonly experiment: string;
@@ -72,6 +72,8 @@ export class Report {
   readonly seed: number;
   /** All settings, including defaults. */
   readonly settings: Readonly<Record<string, Cell>>;
+  /** The main results in a few sentences, computed at the end of the run. Empty if the run was stopped. */
+  readonly conclusions: string[] = [];
   /** The measured tables. */
   readonly tables: Table[] = [];
   /** The diagrams. */
@@ -114,8 +116,9 @@ export class Report {
 
   /** Plain data in a fixed order: equal reports give equal bytes. */
   toJSON(): object {
-    const { experiment, seed, settings, complete, tables, plots, notes, failures } = this;
+    const { experiment, seed, settings, complete, conclusions, tables, plots, notes, failures } = this;
+    const concluded = conclusions.length > 0 ? { conclusions } : {};
     const failed = failures.length > 0 ? { failures } : {};
-    return { experiment, seed, settings, complete, tables, plots, notes, ...failed };
+    return { experiment, seed, settings, complete, ...concluded, tables, plots, notes, ...failed };
   }
 }

@@ -15,6 +15,7 @@ import {
   type Io,
   UsageError,
 } from "@hearsay/agent/cli/spec";
+import { wrap } from "@hearsay/core";
 import { decodeText, TextFileError } from "@hearsay/node/disk/text-file";
 import {
   type Cell,
@@ -24,6 +25,7 @@ import {
   parseScenario,
   Report,
   reportText,
+  reportWidth,
   runScenario,
   ScenarioError,
   ScenarioResult,
@@ -204,7 +206,8 @@ async function finish(io: Io, flags: Flags, run: Running): Promise<number | unde
   if (flags.on("json")) io.out(output.json);
   else {
     io.out(output.text);
-    if (directory === undefined) io.out(`\n-out=DIR would keep this as ${fileNames(output).join(", ")}.\n`);
+    const hint = `-out=DIR would keep this as ${fileNames(output).join(", ")}.`;
+    if (directory === undefined) io.out(`\n${wrap(hint, reportWidth).join("\n")}\n`);
   }
   if (directory !== undefined) io.err(`written: ${writeOutput(directory, output, run.source).join(", ")}\n`);
   const memory = Math.round(process.resourceUsage().maxRSS / 1024);
