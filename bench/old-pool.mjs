@@ -20,6 +20,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
 import { crc32 } from "node:zlib";
+import { createNode } from "hearsay";
 
 const { values: flags } = parseArgs({
   options: {
@@ -62,6 +63,7 @@ async function measure(processes, counters) {
   };
   try {
     const stateFile = join(folder, "state");
+    await writeStateFile(stateFile);
     writeHistory(`${stateFile}.history`, processes, counters);
     const { address } = await start({ stateFile });
     const { ms, cpuMs, heap } = await start({ seeds: [address], isolate: flags.isolate });
@@ -79,6 +81,12 @@ async function measure(processes, counters) {
 /** @param {import("node:child_process").ChildProcess} child */
 async function reportOf(child) {
   return (await once(child, "message", { signal: AbortSignal.timeout(600_000) }))[0];
+}
+
+/** A node loads a history only beside its state file. @param {string} stateFile */
+async function writeStateFile(stateFile) {
+  const node = await createNode({ name: "member-0", bind: "127.0.0.1:0", stateFile });
+  await node.close();
 }
 
 /** Each former process has added 1 to each counter. @param {string} path @param {number} processes @param {number} counters */
@@ -102,7 +110,6 @@ function usedHeap() {
 /** @param {{ counters: number, options: object }} task */
 async function member({ counters, options }) {
   process.on("disconnect", () => process.exit());
-  const { createNode } = await import("hearsay");
   const before = { heap: usedHeap(), at: performance.now(), cpu: process.cpuUsage() };
   const node = await createNode({ ...options, bind: "127.0.0.1:0" });
   await node.ready();
