@@ -110,9 +110,11 @@ describe("members of all releases and of the current version", () => {
   });
 
   it("are told apart by the command in docs/production/upgrading.md", async () => {
-    const text = await runCli("hearsay", ["members", `-rpc-addr=${seed.rpc}`, "-tag", "hs=[1-6].*"]);
+    const text = await runCli("hearsay", ["members", `-rpc-addr=${seed.rpc}`, "-tag", "hs=[1-7].*"]);
     expect(text.match(/^\S+/gm)).toEqual(
-      [...old, ofSecondRelease, ofThirdRelease, ofFourthRelease, ofFifthRelease].map(({ name }) => name).sort(),
+      [...old, ofSecondRelease, ofThirdRelease, ofFourthRelease, ofFifthRelease, ofSixthRelease]
+        .map(({ name }) => name)
+        .sort(),
     );
   });
 
