@@ -39,6 +39,7 @@ export const limitedTables: ReadonlyMap<string, number> = new Map([
   ["SenderLog.marks", 32], // maxMarks
   ["Shared.counters.drops: fields", 64], // one for each `DropReason`
   ["TokenBucket.#taken", 16], // the peers of one second, in a pool of up to 16 nodes
+  ["Tombstones.#byName", 4096], // maxTombstones
   ["Vivaldi.#shown.vec", 8], // dimensions; a copy that exists only at times
   ["ZoneReport.#failures", 16], // maxFailures
   ["ZoneTable.#zones[].summaries[].summary.failures", 16],

@@ -298,3 +298,33 @@ test("a delete behind a partition counts, although its owner crashes before the 
       { do: "wait", ms: 20_000 },
     ],
   }));
+
+test("a set that has waited for exactly one backoff in a deploy counts as delayed", () =>
+  expectNoViolation({
+    seed: 2_000_061,
+    owners: { parts: ["cache"], saveMs: 500 },
+    nodes: ["n0", "n1", "n2", "n3"].map((name) => ({ name })),
+    devices: [],
+    steps: [
+      { do: "stop", on: "n0", by: "leave" },
+      { do: "use", on: "n3", call: "set", keys: "aef", ms: 0 },
+    ],
+  }));
+
+test("the tombstones of guests stay within their limit", () =>
+  expectNoViolation({
+    seed: 120,
+    nodes: [{ name: "n3" }, { name: "g2", isGuest: true }, { name: "g4", isGuest: true }],
+    devices: [],
+    steps: [
+      { do: "measure" },
+      { do: "start", on: "g2" },
+      { do: "wait", ms: 4000 },
+      { do: "stop", on: "g2", by: "leave" },
+      { do: "measure" },
+      { do: "start", on: "g4" },
+      { do: "wait", ms: 4000 },
+      { do: "stop", on: "g4", by: "leave" },
+      { do: "measure" },
+    ],
+  }));

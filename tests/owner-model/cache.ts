@@ -21,6 +21,8 @@ const TAKE_OVER_MS = 4000;
 const PROMPT_MS = 250;
 /** The shortest wait for a hand-over. */
 const RETRY_MS = 5;
+/** Records of one instant get rising fractions below this value, so a span can appear that much shorter. */
+const ORDER_MS = 0.001;
 /** The time after a pause in which owners may still miss. */
 const RETURN_MS = 6000;
 const SLACK_MS = 100;
@@ -95,7 +97,7 @@ function* checkMiss(timeline: Timeline, read: Span<"get" | "fetch">, writes: rea
   const period = { from: set.from, to: read.to };
   if (set.ttl && read.to >= set.from + set.ttl - SLACK_MS) return;
   if (writes.some((other) => other !== set && overlaps(other, period))) return;
-  if (set.to - set.from >= RETRY_MS && timeline.hasDeploy(set)) return;
+  if (set.to - set.from >= RETRY_MS - ORDER_MS && timeline.hasDeploy(set)) return;
   if (hasOnlyForeignPause(timeline, set, read)) yield inTime("cache: pause costs another share", read, set);
   const hasWaited = read.to - read.from >= LIMITS_MS.get - SLACK_MS && timeline.hasDeploy(read);
   if (
