@@ -1,6 +1,6 @@
 // @ts-check
 /**
- * Runs the build of a release, 0.6.0 or later, and keeps its files as samples for `stored-{release,aged,jobs}.test.ts`:
+ * Runs the build of a release, 0.6.0 or later, and keeps its files as samples for the tests `stored-*`:
  *
  *   node tests/compatibility/write-samples.mjs COMMIT tests/compatibility/stored-X.Y.Z.tar.gz
  *

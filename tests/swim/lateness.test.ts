@@ -169,9 +169,9 @@ test.each([
 });
 
 test("a lasting backlog keeps a bounded number of probes waiting", () => {
-  const solo = pair({ streamPings: false });
+  const solo = pair({ streamPings: false, probeIntervalMs: 100, probeTimeoutMs: 50 });
   solo.swim.lateness.noteUnread(true, solo.now);
-  solo.advance(200_000);
+  solo.advance(20_000);
   solo.swim.lateness.noteUnread(false, solo.now);
   solo.advance(50);
   expect(solo.swim.counters.probes).toBeGreaterThan(100);
