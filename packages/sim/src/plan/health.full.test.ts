@@ -9,14 +9,14 @@ import { mistakes } from "./mistakes.ts";
 const size = 60;
 
 /** A pool with these inputs that has reached its steady state. */
-function settled(inputs: PlanInputs, suspicionMult = 1000): SwimPool {
+function settled(inputs: PlanInputs, seed = 7): SwimPool {
   const { config, loss, latencyMs, nodes } = inputs;
   const latency = { kind: "lognormal", medianMs: latencyMs, sigma: latencySigma } as const;
   const pool = new SwimPool({
-    seed: 7,
+    seed,
     size: nodes,
     fidelity: "objects",
-    config: { ...config, suspicionMult },
+    config: { ...config, suspicionMult: 1000 },
     network: { loss, latency },
   });
   pool.addConverged(nodes);
@@ -37,17 +37,27 @@ test("health scores stay at 0 without loss, or when 0 is the highest score", () 
   expect(suspicions).toBeCloseTo(suspected * probes, 12);
 });
 
+/** Probes and failed probes of one member per second. Five runs are averaged, because single runs differ by about 10 %. */
+function probeRates(inputs: PlanInputs) {
+  const seeds = [7, 8, 9, 10, 11];
+  const memberSeconds = size * 120 * seeds.length;
+  const rates = { probes: 0, failed: 0 };
+  for (const seed of seeds) {
+    const pool = settled(inputs, seed);
+    const before = { probes: sum(pool, "probes"), failed: sum(pool, "probesFailed") };
+    pool.world.run(120_000);
+    rates.probes += (sum(pool, "probes") - before.probes) / memberSeconds;
+    rates.failed += (sum(pool, "probesFailed") - before.failed) / memberSeconds;
+  }
+  return rates;
+}
+
 describe.each([0.2, 0.3])("loss %d", (loss) => {
   test.each([true, false])("gives the simulator's rates of probes and suspicions, nacks %s", (nacks) => {
     const inputs = planInputs(size, { loss, config: { nacks, streamPings: false, buddy: false } });
-    const pool = settled(inputs);
-    const before = { probes: sum(pool, "probes"), failed: sum(pool, "probesFailed") };
-    pool.world.run(120_000);
-    const memberIntervals = size * 120;
+    const { probes, failed } = probeRates(inputs);
     const predicted = health(inputs);
-    const probes = (sum(pool, "probes") - before.probes) / memberIntervals;
     expect(Math.abs(probes / predicted.probes - 1)).toBeLessThan(0.12);
-    const failed = (sum(pool, "probesFailed") - before.failed) / memberIntervals;
     expect(Math.abs(failed / predicted.suspicions - 1)).toBeLessThan(0.12);
   });
 
@@ -104,7 +114,7 @@ describe("the buddy system", () => {
     const unheard = [true, false].map((buddy) => {
       // Long enough for pings to arrive, and no push/pull that could inform the suspect instead.
       const planned = inputs(buddy);
-      const pool = settled({ ...planned, config: { ...planned.config, pushPullIntervalMs: 0 } }, 1000);
+      const pool = settled({ ...planned, config: { ...planned.config, pushPullIntervalMs: 0 } });
       const refuted = pool.nodes.reduce((all, { machine }) => all + machine.counters.refutations, 0);
       return 1 - refuted / sum(pool, "probesFailed");
     });
