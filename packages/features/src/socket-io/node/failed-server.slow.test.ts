@@ -149,6 +149,29 @@ describe.each([undefined, "rooms"] as const)("routing %s", (routing) => {
     expect([late.recovered, late.heard, clients[2]!.heard]).toEqual([true, ["first", 3], [1, 2, 3]]);
   });
 
+  test.each([500, 1000, 1500])(
+    "a server that was frozen during a leave releases sessions at once, %i ms later",
+    async (ms) => {
+      const cluster = await startCluster({ size: 4, routing, server: { connectionStateRecovery: {} } });
+      const { pool, servers } = cluster;
+      await cluster.client(1, ["room"]);
+      await pool.advance("2s");
+      const thawsAt = pool.now() + 4000;
+      pool.pause(FAILED, 4000);
+      cluster.cutLink(0, FAILED);
+      servers[0]!.to("room").emit("said", "last");
+      await pool.until(pool.nodes[0]!.leave({ timeoutMs: 1000 }));
+      await pool.advance(thawsAt + ms - pool.now());
+      const client = await cluster.client(FAILED);
+      client.socket.emit("said", "first");
+      await pool.advance(10);
+      client.close();
+      client.begin(1);
+      await pool.advance(100);
+      expect(client).toMatchObject({ isConnected: true, recovered: true });
+    },
+  );
+
   test.each(seeds.flatMap((seed) => [false, true].map((thaws) => ({ seed, thaws }))))(
     "pairs of servers leave within a second after their successors have joined: seed $seed, thaws $thaws",
     async ({ seed, thaws }) => {

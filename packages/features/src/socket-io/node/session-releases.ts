@@ -44,7 +44,9 @@ export class SessionReleases {
     const isAwaited = ([id, seq]: Positions[number]) => {
       const origin = origins.all.get(id);
       if (!origin || origin.appliedSeq >= seq) return false;
-      return origin.goneAt !== undefined || peers.all.get(origin.name)?.intake !== "silent";
+      if (origin.goneAt === undefined) return peers.all.get(origin.name)?.intake !== "silent";
+      // The calls of a closed server arrive only as relays, and a server that routes by rooms has none.
+      return origin.kept !== undefined || !origin.hasClosed;
     };
     // No server can replay the calls of a server that is gone.
     const hasLastCalls = () =>
