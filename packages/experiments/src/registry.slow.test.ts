@@ -191,10 +191,10 @@ it("small runs give the recorded reports", async () => {
 }, 600_000);
 
 it.each([
-  ["levels", "zones=2 members=2 broadcasts=1", /^An event takes [\d.]+ s/],
+  ["levels", "zones=2 members=2 broadcasts=1", /^The median event takes [\d.]+ s/],
   ["partition", "nodes=4 splitMs=300000 shares=0.5 repeat=5 healMs=1000", /Runs that did not converge: \d/],
   ["aggregate", "nodes=30 epochRounds=10 epochs=2 loss=0.5 buckets=8", /still off by 1 %/],
-])("%s has a true conclusion with %s", (name, text, conclusion) => {
+])("%s concludes in the extreme case %s", (name, text, conclusion) => {
   const experiment = experiments.find((one) => one.name === name)!;
   const report = new Report(name, 1, {});
   run(experiment, report, settingsOf(experiment, settingsFrom(experiment, text)));

@@ -34,7 +34,7 @@ export {
   type Table,
 } from "./report/report.ts";
 export { plotSvg } from "./report/report-svg.ts";
-export { reportText, reportWidth, tableText } from "./report/report-text.ts";
+export { reportText, tableText } from "./report/report-text.ts";
 export { parseScenario } from "./scenario/parse.ts";
 export { type Failure, ScenarioResult } from "./scenario/result.ts";
 export { runScenario } from "./scenario/run.ts";

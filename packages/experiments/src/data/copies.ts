@@ -103,8 +103,8 @@ function conclusions(rows: readonly Row[]): string[] {
   return [
     ...groups(withLargest(rows, "nodes"), "way").map(
       ([way, some]) =>
-        `By ${way}, an event takes ${duration(some, "allMs", "ms")} to reach ${range(some, "nodes")} nodes at ${range(some, "loss")} % loss, ` +
-        `with ${range(some, "copies")} copies per node.`,
+        `With the method "${way}", the median event takes ${duration(some, "allMs", "ms")} to reach ${range(some, "nodes")} nodes at ${range(some, "loss")} % loss, ` +
+        `and each node receives ${range(some, "copies")} copies.`,
     ),
     ...shortfall(rows, "missing", `Deliveries still missing after ${eventMs / 1000} s`),
   ];

@@ -127,7 +127,7 @@ export class OverloadOutput {
       ...this.#summary.rows.map(
         (row) =>
           `With the order "${row.variant}", the mean staleness is ${figure(row.beforeMeanS)} s before the overload, and peaks at ` +
-          `${figure(row.peakMeanS)} s (${figure(row.askedMeanS)} s from the write call). Recovery takes ${duration([row], "overS", "s")}.`,
+          `${figure(row.peakMeanS)} s (${figure(row.askedMeanS)} s from the write call). The staleness takes ${duration([row], "overS", "s")} to recover.`,
       ),
     );
   }

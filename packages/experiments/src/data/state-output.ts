@@ -209,7 +209,7 @@ export class StateOutput {
     const rest = this.#rest.rows.at(-1)!;
     const changes = withLargest(this.#changes.rows, "nodes");
     this.#report.conclusions.push(
-      `A change takes ${duration(changes, "everyoneMs", "ms")} to reach all ${rest.nodes} nodes, and costs each node ${range(changes, "bytes")} bytes.`,
+      `A change takes ${duration(changes, "everyoneMs", "ms")} to reach all ${rest.nodes} nodes (medians), and costs each node ${range(changes, "bytes")} bytes.`,
       ...shortfall(changes, "incomplete", "Changes that did not reach all nodes"),
       `At rest, a node sends ${figure(rest.bytes)} bytes/s. Exchanging the full state every ${rest.fullEveryS} s would cost ` +
         `${figure(rest.fullBytes)} bytes/s.`,

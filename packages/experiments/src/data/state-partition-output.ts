@@ -45,7 +45,7 @@ export class StatePartitionOutput {
       { key: "givenUpPercent", title: "declared dead, %", digits: 1 },
       { key: "membersS", title: "members merged, s", digits: 1 },
       { key: "equalS", title: "data converged, s", digits: 1 },
-      { key: "equalWorstS", title: "worst, s", digits: 1 },
+      { key: "equalWorstS", title: "converged, worst, s", digits: 1 },
       { key: "unequal", title: "runs not converged" },
       { key: "wrong", title: "stale keys" },
       { key: "missing", title: "lost keys" },
@@ -107,7 +107,7 @@ export class StatePartitionOutput {
   conclude(): void {
     const { rows } = this.#table;
     this.#report.conclusions.push(
-      `After a split of ${range(rows, "splitS")} s heals, the data of ${this.#nodes} members takes ${duration(rows, "equalS", "s")} to converge.`,
+      `After a split of ${range(rows, "splitS")} s heals, the data of ${this.#nodes} members takes ${duration(rows, "equalS", "s")} to converge (medians).`,
       ...shortfall(rows, "unequal", "Runs that did not converge"),
       `The comparison with the last writes finds ${total(rows, "wrong")} stale keys, ${total(rows, "missing")} lost keys and ` +
         `${total(rows, "resurrected")} resurrected keys.`,

@@ -409,8 +409,8 @@ class Output {
       ...groups(rows, "detector").map(
         ([name, some]) =>
           `With ${name}, the pool removed ${total(some, "faultyRemoved")} of ${total(some, "faulty")} faulty members and ` +
-          `${total(some, "healthyRemoved")} healthy ones, over all runs. After a fault, the member lists take ` +
-          `${duration(some, "agreedS", "s")} to converge.`,
+          `${total(some, "healthyRemoved")} of the healthy members, over all runs. After a fault, the member lists take ` +
+          `${duration(some, "agreedS", "s")} to converge (medians).`,
       ),
       ...shortfall(rows, "disagreed", "Runs that did not converge"),
     );

@@ -339,7 +339,7 @@ class Output {
     const growing = rows.filter(({ grows }) => grows === "yes").map(({ rate }) => rate);
     this.#report.conclusions.push(
       `At ${range(rows, "rate")} replacements per second, member lists lack ${range(rows, "missingPercent")} % of the members, ` +
-        `and take ${duration(rows, "agreedS", "s")} to converge afterwards.`,
+        `and stale entries add ${range(rows, "stalePercent")} %. Afterwards, the lists take ${duration(rows, "agreedS", "s")} to converge (medians).`,
       ...shortfall(rows, "disagreed", "Runs that did not converge"),
       `In theory, gossip can carry ${figure(this.#capacity)} replacements per second. ` +
         `Rates at which the queues kept growing: ${growing.join(", ") || "none"}.`,

@@ -57,7 +57,7 @@ export class DetectOutput {
           `at ${range(some, "lossPercent")} % loss (medians).`,
       ),
       ...shortfall(rows, "missed", "Crashes that did not become known to all"),
-      ...(this.#quietMs > 0 ? [`Healthy members declared dead: ${falses.join(", ")}.`] : []),
+      ...(this.#quietMs > 0 ? [`Healthy members declared dead, summed over all runs: ${falses.join(", ")}.`] : []),
     );
   }
 

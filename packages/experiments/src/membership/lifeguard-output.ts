@@ -166,13 +166,13 @@ export class LifeguardOutput {
 
   conclude(): void {
     const falses = this.#falses.rows.map(({ configuration, fp }) => `${fp} with ${configuration}`);
-    const times = this.#latencies.rows.map(
-      ({ configuration, detectMedianS }) =>
-        `${detectMedianS === null ? "never" : `${figure(detectMedianS)} s`} with ${configuration}`,
+    const verdicts = this.#latencies.rows.map(
+      ({ configuration, detected, slow, detectMedianS }) =>
+        `${detected} of ${slow} with ${configuration}${detected === 0 ? "" : ` (${figure(detectMedianS)} s)`}`,
     );
     this.#report.conclusions.push(
       `False reports of a healthy member's death: ${falses.join("; ")}.`,
-      `Median time until a slow member is declared dead: ${times.join("; ")}.`,
+      `Slow members declared dead, and the median time: ${verdicts.join("; ")}.`,
     );
   }
 

@@ -298,7 +298,7 @@ class Output {
       ...groups(rows, "stop").map(
         ([stop, some]) =>
           `In a rolling restart by ${stop}, ${range(some, "wronglyDead")} of ${this.#nodes} members are wrongly declared dead (means). ` +
-          `After the last batch, the member lists take ${duration(some, "agreedS", "s")} to converge.`,
+          `After the last batch, the member lists take ${duration(some, "agreedS", "s")} to converge (medians).`,
       ),
       ...shortfall(rows, "disagreed", "Runs that did not converge"),
     );

@@ -97,6 +97,8 @@ export class SpreadPool {
     yield* advanceUntil(world, () => this.#times.length === nodes, limitMs, everyMs, progress);
     // The next broadcast must start with empty queues.
     yield* advanceUntil(world, () => this.#quiet(), limitMs, gossipIntervalMs, progress);
+    // A node forwards at once only if its last round is more than an interval ago.
+    yield* advance(world, 2 * gossipIntervalMs, progress);
     const peak = byInterval.reduce((most, load) => (load.packets > most.packets ? load : most));
     return { timesMs: this.#times, hops: this.#hops, copies: this.#copies, peak };
   }

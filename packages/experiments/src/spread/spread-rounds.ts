@@ -144,7 +144,7 @@ export class SpreadRounds {
   conclusion(nodes: number): string {
     const modes = this.#table.rows
       .filter((row) => row.nodes === nodes)
-      .map((row) => `${row.everyone ?? "too many"} by ${row.mode} with fan-out ${row.fanout}`);
+      .map((row) => `${row.everyone ?? "more than simulated"} by ${row.mode} with fan-out ${row.fanout}`);
     return `Synchronous rounds until all know: ${modes.join(", ")}.`;
   }
 

@@ -78,6 +78,11 @@ describe("a broadcast through a simulated pool", () => {
     });
   });
 
+  it("is not delayed by the rounds of the previous broadcast", () => {
+    for (const { timesMs } of broadcasts({ nodes: 10, gossipNodes: 9 }, 4).results)
+      expect(timesMs.at(-1)).toBeLessThan(50);
+  });
+
   it("ends with empty queues", () => {
     const { pool } = broadcasts({ nodes: 50 }, 1);
     expect(pool.pool.nodes.map(({ machine }) => machine.queueLength(0))).toEqual(new Array(50).fill(0));
@@ -101,6 +106,11 @@ describe("the experiment", () => {
   it("gives the same bytes for the same seed", () => {
     expect(JSON.stringify(run(small))).toBe(JSON.stringify(whole));
     expect(JSON.stringify(run(small, 2))).not.toBe(JSON.stringify(whole));
+  });
+
+  it("concludes with the time of the largest pool", () => {
+    const [, ms] = /takes (\S+) ms to reach all 100 nodes/.exec(whole.conclusions[0]!)!;
+    expect(Number(ms)).toBeCloseTo(Number(table(whole, "pools").rows[1]!.everyoneMs), 0);
   });
 
   it("has a row for each size and mode, near the recurrence", () => {

@@ -213,8 +213,8 @@ class Spread {
       { key: "gossipNodes", title: "fan-out" },
       { key: "gossipIntervalMs", title: "interval, ms" },
       ...poolColumns,
-      { key: "peakPackets", title: "peak packets/s", digits: 1 },
-      { key: "peakBytes", title: "peak bytes/s" },
+      { key: "peakPackets", title: "peak packets/s per node", digits: 1 },
+      { key: "peakBytes", title: "peak bytes/s per node" },
     ];
     const fanouts = this.#report.table("fanouts", `The full protocol, ${nodes} nodes: by fan-out`, columns);
     for (const gossipNodes of this.#fanouts) {

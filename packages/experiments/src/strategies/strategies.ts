@@ -8,7 +8,7 @@ import { Rng, suspicionMinMs } from "@hearsay/core";
 import { advance, type Experiment, type Progress, type Settings } from "@hearsay/sim/report/experiment";
 import type { Plot, Report } from "@hearsay/sim/report/report";
 import { largest, median, numberList } from "../spread/spread-figures.ts";
-import { duration, figure, shortfall, total } from "../tools/phrases.ts";
+import { duration, figure, shortfall } from "../tools/phrases.ts";
 import { type Cluster, createCluster, type StrategyName, silenceMs, strategyNames } from "./cluster.ts";
 import {
   type Cost,
@@ -258,15 +258,17 @@ class Strategies {
     for (const strategy of this.#names) {
       const cost = rowsOf("cost", strategy).at(-1)!;
       const detection = rowsOf("detection", strategy).slice(-1);
-      const sentences = [
-        `With ${strategy}, the busiest of ${cost.nodes} nodes handles ${figure(cost.busiestMessages)} messages/s, and a crash takes ` +
+      this.report.conclusions.push(
+        `With ${strategy}, the busiest of ${cost.nodes} nodes handles ${figure(cost.busiestMessages)} messages/s, and the median crash takes ` +
           `${duration(detection, "everyoneMs", "ms")} to be known to all.`,
         ...shortfall(detection, "incomplete", "Crashes that did not become known to all"),
-        `False alarms under packet loss: ${total(rowsOf("false-alarms", strategy), "episodes")}.`,
-        `Living members declared dead in the ${faultNames.length} faults: ${total(rowsOf("trouble", strategy), "wrongMembers")}.`,
-      ];
-      this.report.conclusions.push(sentences.join(" "));
+      );
     }
+    const alarms = this.#names.map((name) => `${rowsOf("false-alarms", name).at(-1)!.episodes} with ${name}`);
+    const { lossNodes, lossMs } = this.#sizesOfTrouble;
+    this.report.conclusions.push(
+      `False alarms among ${lossNodes} nodes in ${lossMs / 1000} s at ${figure(100 * this.#losses.at(-1)!)} % loss: ${alarms.join(", ")}.`,
+    );
   }
 
   #explain(): void {

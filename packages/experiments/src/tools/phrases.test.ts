@@ -6,7 +6,7 @@ const rowsOf = (cells: readonly (number | null)[]) => cells.map((cell) => ({ cel
 test.each([
   [[12_345.6, 0.123_45, 9], "0.123 to 12346 s"],
   [[2, 2.001], "2 s"],
-  [[2, null], "2 s or longer than the run"],
+  [[2, null], "2 s (in some cases longer than the run)"],
   [[null, Number.POSITIVE_INFINITY], "longer than the run"],
 ])("the times %j take %s", (cells, text) => {
   expect(duration(rowsOf(cells), "cell", "s")).toBe(text);

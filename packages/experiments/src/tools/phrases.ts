@@ -18,7 +18,7 @@ export function range(rows: readonly Row[], key: string): string {
 export function duration(rows: readonly Row[], key: string, unit: string): string {
   const reached = numbers(rows, key).length;
   if (reached === 0) return "longer than the run";
-  return `${range(rows, key)} ${unit}${reached < rows.length ? " or longer than the run" : ""}`;
+  return `${range(rows, key)} ${unit}${reached < rows.length ? " (in some cases longer than the run)" : ""}`;
 }
 
 export function total(rows: readonly Row[], key: string): number {

@@ -91,8 +91,8 @@ function conclusions(rows: readonly Row[]): string[] {
   const [plain, tagged] = [rows[0]!, rows[1]!];
   return [
     `At rest, ${figure(tagged.restKib)} KiB/s pass between the zones with the tag zone, and ${figure(plain.restKib)} KiB/s without it.`,
-    `A broadcast takes ${duration([tagged], "allMs", "ms")} and ${figure(tagged.broadcastKib)} KiB between the zones with the tag, and ` +
-      `${duration([plain], "allMs", "ms")} and ${figure(plain.broadcastKib)} KiB without it.`,
+    `A broadcast sends ${figure(tagged.broadcastKib)} KiB of messages between the zones with the tag, and ${figure(plain.broadcastKib)} KiB without it.`,
+    `The median broadcast takes ${duration([tagged], "allMs", "ms")} with the tag, and ${duration([plain], "allMs", "ms")} without it.`,
     ...shortfall(rows, "missing", `Deliveries still missing after ${broadcastMs / 1000} s`),
   ];
 }

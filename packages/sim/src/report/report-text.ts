@@ -24,7 +24,7 @@ export function reportText(report: Report): string {
 }
 
 function outcomeText({ complete, failures, conclusions }: Report): string {
-  const sentences = [...conclusions, ...failures.map((failure) => `FAILED: ${failure}`)];
+  const sentences = [...failures.map((failure) => `FAILED: ${failure}`), ...conclusions];
   if (!complete) sentences.unshift("INCOMPLETE: broken off before the end; the tables show the results until then.");
   return sentences.map((sentence) => `${wrap(sentence, reportWidth, "", 2).join("\n")}\n`).join("");
 }
@@ -42,7 +42,8 @@ function headText({ experiment, seed, settings }: Report): string {
  * Formats a table as text. Numbers are aligned right, text left. A table that needs more than 120 columns is printed in parts, each of
  * which repeats the columns that identify a row.
  */
-export function tableText({ columns, rows, title }: Table): string {
+export function tableText(table: Table): string {
+  const { columns, rows, title } = table;
   if (rows.length === 0) return `${title}\n  (nothing measured)\n`;
   const labels = labelCount(columns, rows);
   return fittingParts(columns.slice(0, labels), columns.slice(labels), rows)

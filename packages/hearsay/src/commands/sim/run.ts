@@ -25,13 +25,13 @@ import {
   parseScenario,
   Report,
   reportText,
-  reportWidth,
   runScenario,
   ScenarioError,
   ScenarioResult,
   SettingError,
   type Settings,
 } from "@hearsay/sim";
+import { reportWidth } from "@hearsay/sim/report/report-text";
 import { drive } from "./drive.ts";
 import { fileNames, type Output, prepare, reason, writeOutput } from "./files.ts";
 import { nodesIn, runWithMoreHeap } from "./heap.ts";
