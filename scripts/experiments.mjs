@@ -28,6 +28,8 @@ const pages = readdirSync(join(root, "docs/internals"))
   .map((name) => join(root, "docs/internals", name));
 export const readPages = () => pages.map((page) => readFileSync(page, "utf8")).join("\n");
 const fence = /^```text (hearsay [^\n]*)\n([\s\S]*?)^```$/gm;
+/** An empty line, unless a further part of the same table follows. */
+const betweenTables = /\n\n(?!.* \(part \d+\)\n)/;
 const image = /^!\[[^\]]*\]\(\.\.\/(pictures\/[^ )]+)(?: "(hearsay [^"]*): ([a-z-]+)")?\)$/gm;
 
 async function main() {
@@ -98,7 +100,7 @@ async function check(command, write) {
     console.log(`${command}  (${seconds} s)`);
     if (code !== 0) return differs(`ended with ${code}`);
     // The output also contains the run time, which varies. Only the tables are compared.
-    const parts = output.split("\n\n").map((part) => part.trimEnd());
+    const parts = output.split(betweenTables).map((part) => part.trimEnd());
     let differences = 0;
     for (const page of pages) differences += checkTables(page, command, parts, write);
     for (const picture of pictures(readPages())) {
@@ -118,7 +120,7 @@ function checkTables(page, command, parts, write) {
     if (of !== command) return whole;
     const now = body
       .trimEnd()
-      .split("\n\n")
+      .split(betweenTables)
       .map((/** @type {string} */ part) => {
         if (parts.includes(part)) return part;
         const title = firstLine(part);
