@@ -155,6 +155,8 @@ describe.each([undefined, "rooms"] as const)("routing %s", (routing) => {
       const cluster = await startCluster({ size: 4, routing, server: { connectionStateRecovery: {} } });
       const { pool, servers } = cluster;
       await cluster.client(1, ["room"]);
+      const older = await cluster.client(FAILED, ["room"]);
+      older.socket.emit("said", "first");
       await pool.advance("2s");
       const thawsAt = pool.now() + 4000;
       pool.pause(FAILED, 4000);
@@ -169,6 +171,9 @@ describe.each([undefined, "rooms"] as const)("routing %s", (routing) => {
       client.begin(1);
       await pool.advance(100);
       expect(client).toMatchObject({ isConnected: true, recovered: true });
+      older.close();
+      await older.connect(1);
+      expect([older.recovered, older.heard]).toEqual(routing ? [false, ["first"]] : [true, ["first", "last"]]);
     },
   );
 

@@ -45,8 +45,9 @@ export class SessionReleases {
       const origin = origins.all.get(id);
       if (!origin || origin.appliedSeq >= seq) return false;
       if (origin.goneAt === undefined) return peers.all.get(origin.name)?.intake !== "silent";
-      // The calls of a closed server arrive only as relays, and a server that routes by rooms has none.
-      return origin.kept !== undefined || !origin.hasClosed;
+      // No peer relays the calls of a closed server that routes by rooms. The wait then only has to bring the news of their loss.
+      const isLossKnown = origin.hasClosed && !origin.kept && origin.knownSeq >= seq;
+      return !isLossKnown;
     };
     // No server can replay the calls of a server that is gone.
     const hasLastCalls = () =>
