@@ -3,7 +3,7 @@ import { EventEmitter } from "node:events";
 import type { Socket } from "node:net";
 import { RpcConnection } from "@hearsay/agent/rpc/client/connection";
 import { encode } from "@hearsay/agent/rpc/messages";
-import { Fifo, NameMap, NameTable, RateLimiter } from "@hearsay/core";
+import { Fifo, MemberState, NameMap, NameTable, RateLimiter } from "@hearsay/core";
 import { OwnList } from "@hearsay/features/channels/protocol/peers/own-list";
 import { ZoneReport } from "@hearsay/fleet/levels/protocol/zone-report";
 import type { ExtendedSerf } from "@hearsay/mesh/extended-serf";
@@ -13,6 +13,7 @@ import { describe, expect, it } from "vitest";
 import { Checks } from "../../packages/core/src/checks.ts";
 import { MessageQueue } from "../../packages/core/src/message-queue.ts";
 import type { Shared } from "../../packages/core/src/shared.ts";
+import { Tombstones } from "../../packages/core/src/tombstones.ts";
 import { exceededLimits, limitedTables, tableSizes } from "../table-sizes.ts";
 
 function times(count: number, work: (i: number) => unknown): void {
@@ -116,6 +117,14 @@ describe("a table reaches its limit and does not pass it", () => {
     const shared = { now: 0, options: {}, members: { get: () => ({ vsn: [] }) }, nextSeqNo: () => seqNo++, send() {} };
     const checks = new Checks(shared as unknown as Shared, { stepMs: 0 } as never);
     await expectLimit(table, checks, (i) => checks.ping(`member ${i}`));
+  });
+
+  it("the tombstones of leaves", async () => {
+    const tombstones = new Tombstones({ now: 0 } as Shared);
+    const leave = { incarnation: 1, state: MemberState.left, vsn: new Uint8Array(10) };
+    await expectLimit("Tombstones.#byName", tombstones, (i) =>
+      tombstones.add({ ...leave, name: `member ${i}` } as never),
+    );
   });
 
   it("the changes of two subscriptions", async () => {

@@ -18,7 +18,7 @@ import { identities } from "../identities.ts";
 import { exceededLimits, limitedTables, tableSizes } from "../table-sizes.ts";
 
 /** Limited tables that vary only under the faults of the swarm. After the same work twice, they must not have grown. */
-const steadyTables = /^(ChannelLog|Feed|Gossip|KnownPeers|RateLimiter|RecentIntents|Zone\w+)\./;
+const steadyTables = /^(ChannelLog|Feed|Gossip|KnownPeers|RateLimiter|RecentIntents|Tombstones|Zone\w+)\./;
 
 /** Describes the tables that are larger after the second time, and the limited tables that exceed their limit. */
 async function growing(sizes: () => Map<string, number>, work: () => void | Promise<void>): Promise<string[]> {

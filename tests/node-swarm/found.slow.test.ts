@@ -311,7 +311,7 @@ test("a set that has waited for exactly one backoff in a deploy counts as delaye
     ],
   }));
 
-test("the tombstones of guests stay within their limit", () =>
+test("the tombstones of guests count as a limited table", () =>
   expectNoViolation({
     seed: 120,
     nodes: [{ name: "n3" }, { name: "g2", isGuest: true }, { name: "g4", isGuest: true }],
