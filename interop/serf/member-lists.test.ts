@@ -62,6 +62,20 @@ describe.skipIf(!hasSerf).concurrent("three and three", () => {
     await untilAllSee([theirs, ours], all([theirs, ours]));
   });
 
+  it("a Serf agent accepts Hearsay's prune of a member that left before their last push/pull", async ({ expect }) => {
+    await using pool = new Pool("prune");
+    const ours = await pool.hearsay();
+    const theirs = await pool.serf({ join: ours, flags: ["-profile=local"] });
+    const other = await pool.hearsay({ join: [ours, theirs] });
+    await untilAllSee(pool.agents, all(pool.agents));
+    await other.leave();
+    await untilAllSee([theirs, ours], { ...all([theirs, ours]), [other.name]: "left" });
+    const logged = theirs.output.length;
+    await expect.poll(() => theirs.output.slice(logged)).toContain(`Initiating push/pull sync with: ${ours.name}`);
+    await runCli("hearsay", ["force-leave", "-prune", `-rpc-addr=${ours.rpc}`, other.name]);
+    await untilAllSee([theirs, ours], all([theirs, ours]));
+  });
+
   it("an agent with another key cannot join", async () => {
     await using pool = new Pool("keys");
     const theirs = await pool.serf({ encrypt: key });

@@ -52,7 +52,7 @@ export class Intents {
 
   /** Applies a new leave intent about any member to this node's table, and returns it encoded for broadcast. */
   declareLeft(name: string, prune: boolean, now: number): Uint8Array {
-    const lTime = this.#membership.stampLeave();
+    const lTime = prune ? this.#membership.stampPrune(name) : this.#membership.stampLeave();
     this.#membership.applyOwnLeave(name, lTime, prune, now);
     const processId = name === this.#swim.name ? processIdIn(this.#swim.member(name)?.vsn) : undefined;
     return encodeLeave({ lTime, node: name, prune, processId });

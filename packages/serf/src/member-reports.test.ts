@@ -61,6 +61,20 @@ it("a forced leave asks the other members to erase the member if this node has t
   expect(sent.map(({ node, prune }) => `${node} ${prune}`).sort()).toEqual(["n3 true", "n4 false"]);
 });
 
+it.each([
+  ["left", 22],
+  ["failed", 21],
+])("with the clock at 21, the prune of a %s member has the time %i", (status, lTime) => {
+  const solo = new Solo();
+  for (const host of [2, 3, 4]) solo.meet(host);
+  solo.receive(encodeLeave({ lTime: 20, node: status === "left" ? "n3" : "n4", prune: false }));
+  solo.lose(3);
+  solo.act((serf, now) => serf.forceLeave("n3", true, now));
+  solo.advance(5000);
+  const sent = solo.distinct(SerfType.leave).map((message) => readLeave(new Reader(message, 1)));
+  expect(sent.filter(({ prune }) => prune)).toMatchObject([{ node: "n3", lTime }]);
+});
+
 it("a leave with others alive takes little more than its last second, in which pings are answered", () => {
   const solo = new Solo();
   solo.meet(2);

@@ -142,6 +142,19 @@ describe("a prune", () => {
     expect(membership.members.failed.size + membership.members.left.size).toBe(0);
   });
 
+  it.each([0, 1, 2, 3])("of a left member is new to a Serf peer after %i exchanges", (exchanges) => {
+    const { membership, lTime, bring } = setUp();
+    bring("a", "left");
+    let atSerf = lTime("a");
+    for (let i = 0; i < exchanges; i++) {
+      const sent = lTime("a");
+      membership.applyLeftThere("a", atSerf, 0);
+      // Serf delegate.go MergeRemoteState
+      atSerf = Math.max(atSerf, sent + 1);
+    }
+    expect(membership.stampPrune("a")).toBeGreaterThan(atSerf);
+  });
+
   it("of a live member waits for it to leave", () => {
     const { membership, log, status, bring } = setUp();
     bring("a", "alive");

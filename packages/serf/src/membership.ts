@@ -22,6 +22,7 @@
  * - Implausible Lamport times are refused (`lamport.ts`).
  * - If a join and a leave intent have the same time, the join wins.
  * - Times from a peer's list of left members do not rise with each exchange (`applyLeftThere`).
+ * - A prune of a left member skips one Lamport time (`stampPrune`).
  * - A node that learns of a later status time than its own sends a new join intent (`applyKnownThere`).
  */
 import type { MemberView, NameTable } from "@hearsay/core";
@@ -226,6 +227,16 @@ export class Membership {
     const lTime = this.clock.time;
     this.clock.increment();
     return lTime;
+  }
+
+  /**
+   * Returns the time for a prune. For a member that has left, this is one above the clock: after a push/pull with this node, a Serf
+   * peer may have raised the time of that leave to the value of the clock (see `applyLeftThere`), and would ignore an equal time.
+   * A larger step would let the prune overtake more join intents of members that are returning.
+   */
+  stampPrune(name: string): number {
+    if (this.members.left.has(this.members.find(name))) this.clock.increment();
+    return this.stampLeave();
   }
 
   // ---- removal
