@@ -104,7 +104,7 @@ describe.skipIf(!hasSerf)("our command line against Serf's agents", () => {
     expect(join).toMatch(/Error joining the cluster: Failed to join .*connection refused; Failed to join .*refused\n$/);
   });
 
-  test("join, force-leave, force-leave -prune, leave", async () => {
+  test("join, force-leave -prune, leave, force-leave", async () => {
     const c = await pool.serf();
     const joined = await runCli("hearsay", ["join", `-rpc-addr=${c.rpc}`, a.gossip, b.gossip]);
     expect(joined).toBe("Successfully joined cluster by contacting 2 nodes.\n");
@@ -112,16 +112,21 @@ describe.skipIf(!hasSerf)("our command line against Serf's agents", () => {
     await untilAllSee([a, b, c], { ...alive, [c.name]: "alive" });
     await c.kill();
     await untilAllSee([a, b], { ...alive, [c.name]: "failed" });
-    expect(await runCli("hearsay", ["force-leave", `-rpc-addr=${a.rpc}`, c.name])).toBe("");
-    await untilAllSee([a, b], { ...alive, [c.name]: "left" });
+    // No plain force-leave precedes the prune. Each push/pull raises the Lamport time of a leave (Serf delegate.go MergeRemoteState),
+    // so a Serf agent can ignore another Serf agent's prune of a member that has left.
     expect(await runCli("hearsay", ["force-leave", "-prune", `-rpc-addr=${a.rpc}`, c.name])).toBe("");
     await untilAllSee([a, b], alive);
+
     const d = await pool.serf({ join: a });
-    await untilAllSee([a, b, d], { ...alive, [d.name]: "alive" });
+    const e = await pool.serf({ join: a });
+    await untilAllSee([a, b, d, e], { ...alive, [d.name]: "alive", [e.name]: "alive" });
     d.mayEnd();
     expect(await runCli("hearsay", ["leave", `-rpc-addr=${d.rpc}`])).toBe("Graceful leave complete\n");
     expect(await d.exited).toMatchObject({ code: 0 });
-    await untilAllSee([a, b], { ...alive, [d.name]: "left" });
+    await e.kill();
+    await untilAllSee([a, b], { ...alive, [d.name]: "left", [e.name]: "failed" });
+    expect(await runCli("hearsay", ["force-leave", `-rpc-addr=${a.rpc}`, e.name])).toBe("");
+    await untilAllSee([a, b], { ...alive, [d.name]: "left", [e.name]: "left" });
   });
 });
 
