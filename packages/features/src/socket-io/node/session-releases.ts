@@ -45,7 +45,7 @@ export class SessionReleases {
       const origin = origins.all.get(id);
       if (!origin || origin.appliedSeq >= seq) return false;
       if (origin.goneAt === undefined) return peers.all.get(origin.name)?.intake !== "silent";
-      // No peer relays the calls of a closed server that routes by rooms. The wait then only has to bring the news of their loss.
+      // No peer relays the calls of a closed server that routes by rooms. The holder waits only until a peer reports these calls.
       const isLossKnown = origin.hasClosed && !origin.kept && origin.knownSeq >= seq;
       return !isLossKnown;
     };
