@@ -1,7 +1,7 @@
 // @ts-check
 /**
  * Forwards the packets and streams of one member, and changes a byte in each long stream that the member sends: memory or a network
- * device that damages data. Both addresses have the same port, on two loopback addresses.
+ * device that damages data.
  */
 import { createSocket } from "node:dgram";
 import { once } from "node:events";
@@ -11,14 +11,14 @@ import { connect, createServer } from "node:net";
 const damagedByte = 100_000;
 
 /**
- * @param {{ from: string, to: string, port: number }} link `from`: the address that others use; `to`: the address of the member
+ * @param {{ host: string, from: number, to: number }} link `from`: the port that other members use; `to`: the member's port
  */
-export async function openFaultyLink({ from, to, port }) {
+export async function openFaultyLink({ host, from, to }) {
   let damaged = 0;
   /** @type {Set<import("node:net").Socket>} */
   const open = new Set();
   const server = createServer({ allowHalfOpen: true }, (client) => {
-    const member = connect({ host: to, port, allowHalfOpen: true });
+    const member = connect({ host, port: to, allowHalfOpen: true });
     for (const socket of [client, member]) {
       open.add(socket);
       socket.on("error", () => socket.destroy()).on("close", () => open.delete(socket));
@@ -36,11 +36,11 @@ export async function openFaultyLink({ from, to, port }) {
     });
     member.on("end", () => client.end());
   });
-  server.listen(port, from);
+  server.listen(from, host);
   await once(server, "listening");
   const packets = createSocket("udp4");
-  packets.on("message", (packet) => packets.send(packet, port, to));
-  packets.bind(port, from);
+  packets.on("message", (packet) => packets.send(packet, to, host));
+  packets.bind(from, host);
   await once(packets, "listening");
   return {
     get damaged() {

@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { afterAll, afterEach, expect, test } from "vitest";
 import { openFaultyLink } from "../../bench/content/faulty-link.mjs";
 import { digestOf, distribute, Member, until, writeRandom } from "../../bench/content/swarm.mjs";
-import { loopback } from "../../tests/loopback.ts";
+import { freePort, loopback } from "../../tests/loopback.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "hearsay-swarm-"));
 afterAll(() => rmSync(folder, { recursive: true, force: true }));
@@ -40,11 +40,15 @@ test("all members get the file, also one that is killed on the way", async () =>
 test("damaged data is refused, and fetched from another member", async () => {
   const { source, seeds } = await published(6);
   // The member behind the link has the whole file. Others reach it only over the link.
-  const [hidden, shown] = [loopback.replace(/\d+$/, "253"), loopback.replace(/\d+$/, "254")];
-  const port = Number(seeds[0]!.split(":")[1]);
-  const link = await openFaultyLink({ from: shown, to: hidden, port });
+  const [hidden, shown] = [await freePort(), await freePort()];
+  const link = await openFaultyLink({ host: loopback, from: shown, to: hidden });
   try {
-    const behind = start("behind", { bind: `${hidden}:${port}`, advertise: `${shown}:${port}`, seeds, fetch: "image" });
+    const behind = start("behind", {
+      bind: `${loopback}:${hidden}`,
+      advertise: `${loopback}:${shown}`,
+      seeds,
+      fetch: "image",
+    });
     await until(() => behind.isComplete);
     const member = start("member", { seeds, fetch: "image" });
     await until(() => member.isComplete);
