@@ -16,6 +16,8 @@ const adapter = createAdapter(node, { routing: "rooms" });
 const io = new Server({ adapter, connectionStateRecovery: { maxDisconnectionDuration: 2000 } });
 io.of("/").adapter.on("error", (error) => console.error(error.message));
 let joins = 0;
+/** Events that the server has logged. A client that has disconnected during a slow join gets no event. */
+let events = 0;
 
 class Connection extends EventEmitter {
   protocol = 4;
@@ -46,6 +48,7 @@ io.on("connection", async (socket) => {
   await socket.join(`room of ${socket.id}`);
   io.to(`room of ${socket.id}`).emit("welcome", "x".repeat(4000));
   joins++;
+  if (socket.connected) events++;
 });
 const began = performance.now();
 /** @type {Connection[]} */
@@ -59,6 +62,11 @@ setInterval(() => {
   globalThis.gc?.();
   const { heapUsed, external } = process.memoryUsage();
   console.log(
-    JSON.stringify({ seconds: (performance.now() - began) / 1000, joins, MiB: (heapUsed + external) / 2 ** 20 }),
+    JSON.stringify({
+      seconds: (performance.now() - began) / 1000,
+      joins,
+      events,
+      MiB: (heapUsed + external) / 2 ** 20,
+    }),
   );
 }, 5000);

@@ -6,7 +6,7 @@ import { closedAddress } from "../../tests/loopback.ts";
 import { launch } from "../harness.ts";
 
 const program = fileURLToPath(new URL("churn-server.mjs", import.meta.url));
-/** The logs of calls and events are full after this many connections. */
+/** The logs of calls and events are full after this many events. */
 const FILLED = 20_000;
 
 test("100,000 rooms, and 1,000 connects and joins a second on each server, take level memory", async () => {
@@ -16,12 +16,12 @@ test("100,000 rooms, and 1,000 connects and joins a second on each server, take 
     const child = launch([process.execPath, "--expose-gc", program, `s${i}`, address, ...addresses]);
     onTestFinished(() => void child.kill("SIGKILL"));
     createInterface(child.stderr!).on("line", (line) => problems.push(line));
-    const samples: { seconds: number; joins: number; MiB: number }[] = [];
+    const samples: { seconds: number; joins: number; events: number; MiB: number }[] = [];
     for await (const line of createInterface(child.stdout!)) {
-      if (samples.push(JSON.parse(line)) > 2 && samples.at(-1)!.joins > FILLED + 25_000) break;
+      if (samples.push(JSON.parse(line)) > 2 && samples.at(-1)!.events > FILLED + 25_000) break;
     }
     child.stdout!.resume();
-    return samples.filter(({ joins }) => joins > FILLED);
+    return samples.filter(({ events }) => events > FILLED);
   });
   for (const samples of await Promise.all(runs)) {
     const [first, last] = [samples[0]!, samples.at(-1)!];
