@@ -40,8 +40,8 @@ const releasedBin = "packages/hearsay/bin/hearsay.mjs";
 /**
  * How long tests wait for a condition. Only for conditions that never come true: on a busy machine each step can take many times
  * as long as usual. And sometimes a broadcast reaches its retransmit limit before every Go agent has received it. The next
- * push/pull of that agent brings it, up to 60 s later. The wait is shorter than `testTimeout` in vitest.config.ts, so that a wait
- * from a test's first minute fails with its own message.
+ * push/pull of that agent brings it, up to 60 s later. This limit is 60 s below `testTimeout` in vitest.config.ts, so a wait
+ * that starts in a test's first minute fails with its own message.
  */
 export const mendedMs = 240_000;
 
