@@ -174,6 +174,38 @@ test("the connections that wait in the accept queue at the signal are served", a
     expect(String(answer)).toContain("200 OK");
 });
 
+test.each([1, 2, 3])("a connection that arrives in long turn %i after the signal is served", async (turns) => {
+  const after = `
+    const [{ get }, { setImmediate: nextTurn }] = [await import("node:http"), await import("node:timers/promises")];
+    const signalled = once(process, "SIGTERM");
+    console.log("waiting");
+    await signalled;
+    for (let turn = 0; turn < ${turns}; turn++) {
+      await nextTurn();
+      Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 10);
+    }
+    get({ host, port }, ({ statusCode }) => console.log("status", statusCode));`;
+  const app = await start({ after });
+  await expect.poll(app.output).toContain("waiting");
+  app.child.kill();
+  expect(await app.exitCode, app.output()).toBe(0);
+  expect(app.output()).toContain("status 200");
+});
+
+test("a process with only long turns closes its port while open requests still have time", async () => {
+  const after = `
+    while (server.listening) {
+      await new Promise(setImmediate);
+      Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 100);
+    }
+    console.log("port closed");`;
+  const app = await startWithOpenRequest({ after, options: "timeoutMs: 60_000" });
+  app.child.kill();
+  await expect.poll(app.output).toContain("port closed");
+  app.child.kill("SIGUSR2");
+  expect([await app.held, await app.exitCode], app.output()).toEqual([200, 0]);
+});
+
 test("during the delay the process serves; a quick repeat and a disconnect do not end it, but a second signal does", async () => {
   const app = await start({ options: "delayMs: 600_000" });
   await app.ready;

@@ -8,6 +8,10 @@ import { setImmediate as nextTurn } from "node:timers/promises";
 
 /** The length of the accept queue in Node.js, which accepts one connection in each turn of the event loop. */
 const BACKLOG = 511;
+/** Longest duration of a short turn of the event loop: ms. A longer turn has run other work, or was preempted. */
+const SHORT_TURN_MS = 0.2;
+/** Longest wait for a short turn, as a share of the time for open requests. A busy process may never have a short turn. */
+const WAIT_SHARE = 0.05;
 /** An error code of RFC 9113, section 7. */
 const CANCEL = 8;
 
@@ -69,14 +73,21 @@ export class Drain {
     for (const response of this.#responses) response.shouldKeepAlive = false;
   }
 
-  /** The kernel resets the connections in the accept queue of a closing socket, so this waits for a turn without a new one. */
+  /**
+   * The kernel resets the connections in the accept queue of a closing socket, so this waits for a turn without a new connection.
+   * That turn must be short, because the queue can fill again between the turn's poll and its end.
+   */
   async stopListening(deadline: number): Promise<void> {
     const server = this.#server;
-    let hasAccepted = true;
+    let hasAccepted = false;
+    const waitUntil = performance.now() + WAIT_SHARE * (deadline - performance.now());
     server.on("connection", () => (hasAccepted = true));
-    for (let turn = 0; hasAccepted && turn <= BACKLOG && performance.now() < deadline; turn++) {
+    for (let turn = 0; turn <= BACKLOG && performance.now() < deadline; turn++) {
+      const beganAt = performance.now();
       hasAccepted = false;
       await nextTurn();
+      const now = performance.now();
+      if (!hasAccepted && (now - beganAt <= SHORT_TURN_MS || now >= waitUntil)) break;
     }
     // The `close` of node:http would also end idle connections, on which a request may be under way.
     if (server.listening) NetServer.prototype.close.call(server);
