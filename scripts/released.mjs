@@ -24,8 +24,18 @@ export const fourthRelease = "86f8fd08cafe7fb0492a3958805126590a9bf39c";
 export const fifthRelease = "da2821abe0fc45df5c5c8a6ee62c77232010e4e4";
 /** The sixth release. */
 export const sixthRelease = "00e29da84e2b6a18cdd45b849d6417384968e0fc";
+/** The seventh release. */
+export const seventhRelease = "3fedbdf3199fd3a9d8772dafaa7a6a828875b827";
 /** All releases, oldest first. */
-export const releases = [firstRelease, secondRelease, thirdRelease, fourthRelease, fifthRelease, sixthRelease];
+export const releases = [
+  firstRelease,
+  secondRelease,
+  thirdRelease,
+  fourthRelease,
+  fifthRelease,
+  sixthRelease,
+  seventhRelease,
+];
 
 /**
  * Returns the path of the built checkout, at once if it is cached. Throws SetupError.
