@@ -79,7 +79,6 @@ const withEffect: ReadonlySet<string> = new Set([
     "too-many-keys",
     "too-many-bytes",
     "clock-drift",
-    "leftover",
     "rates-unexpected",
     "beat-unknown",
     "beat-ambiguous",

@@ -15,7 +15,6 @@ import {
   zoneOf,
 } from "../checker.ts";
 import { agedLimits, type Call, type Scope } from "../history.ts";
-import { forgetful } from "./memory.ts";
 
 /** After this time in touch, a member knows all that another one knew: ms. */
 const MEET_MS = 30_000;
@@ -24,7 +23,6 @@ const LATE_MS = 1500;
 const TOKEN_TTL_MS = 2000;
 /** A token takes a place for this long, including the wait for the next collection: ms. */
 const TOKEN_PLACE_MS = TOKEN_TTL_MS + agedLimits.maxDriftMs + 15_000;
-const DAY_MS = 86_400_000;
 
 /** A write or a deletion. Its times are those of `Context.wallNow`. */
 interface Version {
@@ -46,7 +44,6 @@ const isFinal = (version: Version) => [version, ...version.replaced].some(isLast
 export class OldKeyChecker implements Checker {
   readonly #run: Context;
   readonly #where: { readonly scope: Scope };
-  readonly #retentionMs: number;
   readonly #versions: Version[] = [];
   /** The versions that each process must know, and since when. */
   readonly #known = new Map<Process, Map<Version, number>>();
@@ -56,19 +53,16 @@ export class OldKeyChecker implements Checker {
   readonly #owed = new Map<Process, { readonly elders: readonly Process[]; readonly versions: readonly Version[] }>();
   /** By the names of two processes: since when they are in touch. */
   readonly #metAt = new Map<string, number>();
-  /** Versions that the watermark may delete: a member lacked them when the tombstone of a later deletion had expired. */
-  readonly #leftovers = new Set<Version>();
+  /** Versions with a time to live that a fast clock may have ended while no other member held them. */
+  readonly #endedEverywhere = new Set<Version>();
   /** The versions that may have ended early on a machine, because its clock was ahead. */
   readonly #endedEarly = new Map<Machine, readonly Version[]>();
-  /** The end of the latest downtime. A watermark does not outlast it. */
-  #upSince = 0;
   /** The times at which tokens were written. */
   readonly #tokens: number[] = [];
 
   constructor(run: Context) {
     this.#run = run;
     this.#where = { scope: run.history.nodes[0]!.zone ? "all" : "zone" };
-    this.#retentionMs = run.history.age!.isForgetful ? forgetful.state.tombstoneGraceMs : DAY_MS;
   }
 
   onStart(process: Process): void {
@@ -135,13 +129,8 @@ export class OldKeyChecker implements Checker {
     to.set(machine, from.get(machine) ?? []);
   }
 
-  onDowntime(): void {
-    this.#upSince = this.#run.wallNow;
-  }
-
   check(): void {
     const { nodes, pool } = this.#run;
-    this.#noteLeftovers();
     for (const process of nodes) {
       for (const other of zoneOf(nodes, process)) if (other !== process) this.#meet(process, other);
       if (process.machine.clockOffsetMs !== 0) this.#forgetExpiring(process);
@@ -176,10 +165,12 @@ export class OldKeyChecker implements Checker {
     }
     const last = known.at(-1);
     if (!last || this.#endedEarly.get(process.machine)?.some((one) => one.key === key && one.id > last.id)) return;
-    const causes = versions.filter((one) => one.id >= last.id && (one.until <= now + 1 || this.#leftovers.has(one)));
+    const causes = versions.filter(
+      (one) => one.id >= last.id && (one.until <= now + 1 || this.#endedEverywhere.has(one)),
+    );
     if (causes.length === 0)
       run.report("old keys: lost", `${process.name} lacks ${key}=${last.id}, which no member has deleted`);
-    else if (causes.length === 1 && !this.#leftovers.has(causes[0]!)) this.#learn(process, causes);
+    else if (causes.length === 1 && !this.#endedEverywhere.has(causes[0]!)) this.#learn(process, causes);
   }
 
   #meet(process: Process, other: Process): void {
@@ -202,20 +193,7 @@ export class OldKeyChecker implements Checker {
     for (const version of expiring) known.delete(version);
     this.#saved.set(machine, this.#saved.get(machine)?.filter(stays) ?? []);
     for (const version of expiring)
-      if (!this.#run.nodes.some((other) => this.#known.get(other)!.has(version))) this.#leftovers.add(version);
-  }
-
-  #noteLeftovers(): void {
-    const { nodes, pool, wallNow } = this.#run;
-    const watermark = this.#versions.findLast((one) => {
-      const end = one.at + this.#retentionMs;
-      const mayBeFinal = this.#versionsOf(one.key).some((earlier) => earlier.id < one.id && isLasting(earlier));
-      return isDeletion(one) && mayBeFinal && this.#upSince < end && end <= wallNow;
-    });
-    const settled = nodes.filter(({ startedAt }) => startedAt + 2000 < pool.now());
-    for (const version of this.#versions.slice(0, watermark?.id ?? 0))
-      if (!isDeletion(version) && settled.some((process) => !this.#known.get(process)!.has(version)))
-        this.#leftovers.add(version);
+      if (!this.#run.nodes.some((other) => this.#known.get(other)!.has(version))) this.#endedEverywhere.add(version);
   }
 
   #writeTokens(process: Process, count: number, deletes = false): void {

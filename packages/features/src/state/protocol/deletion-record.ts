@@ -1,6 +1,6 @@
 /**
  * The latest deletions of shared keys whose tombstones were dropped, each as a hash of the key and a stamp. A line states that all
- * earlier writes of its key are obsolete. Unlike the watermark it says nothing about other keys, so it holds however long a node was away.
+ * earlier writes of its key are obsolete. A line says nothing about other keys, so it holds however long a node was away.
  * A merge keeps the later stamp of each key, then the latest lines. So the result does not depend on the order of merges.
  */
 import { finish, hashNumber, hashText } from "@hearsay/mesh/hash";

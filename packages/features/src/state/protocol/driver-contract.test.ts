@@ -104,7 +104,6 @@ test("a node describes what it holds", () => {
     ],
     sharedKeys: 2,
     sharedTombstones: 1,
-    sharedGc: { ms: 0, count: 0 },
     rumours: 0,
     heldWrites: 0,
     heartbeats: 0,
@@ -155,7 +154,7 @@ test("the keys of a removed member disappear, and each visible one is reported",
   expect([node.owners(), node.getOf("o", "kept"), node.isLivePeer("o")]).toEqual([["n"], undefined, false]);
 });
 
-test("the shared map is saved with deletions, times to live and the watermark", () => {
+test("the shared map is saved with tombstones, times to live and the record of deletions", () => {
   const config = { tombstoneGraceMs: 60_000, deadListedMs: 60_000 };
   const net = new Net({ nodes: 2, config, tickMs: 50 });
   const [node] = net.nodes as [ReplicatedState];
@@ -163,8 +162,6 @@ test("the shared map is saved with deletions, times to live and the watermark", 
   net.run(3000);
   node.deleteShared("old", net.now);
   net.run(100_000);
-  const { sharedGc } = node.inspect();
-  expect(sharedGc.ms).toBeGreaterThan(wallStartMs);
   node.setShared("timed", bytes("v"), net.now, 5000);
   node.setShared("deleted", bytes("v"), net.now);
   node.deleteShared("deleted", net.now);
@@ -172,6 +169,7 @@ test("the shared map is saved with deletions, times to live and the watermark", 
   again.setWallClock(node.wallAt(net.now), 0);
   expect(again.restoreShared(node.saveShared(), 0)).toBe(2);
   expect(again.inspect()).toMatchObject({ sharedKeys: 1, sharedTombstones: 1 });
+  expect(again.sharedChecksum).toBe(node.sharedChecksum);
   expect(again.getShared("timed")).toEqual(node.getShared("timed"));
   expect(again.restoreShared(node.saveShared(), 0)).toBe(0);
   again.handleTimeout(5050);

@@ -7,7 +7,6 @@ import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { decodeStateMessage } from "./codec/decode.ts";
 import { MessageBuilder } from "./codec/encode.ts";
-import { noStamp } from "./codec/hlc.ts";
 import type { OwnerDelta, SharedWrite } from "./codec/messages.ts";
 import { Section } from "./codec/messages.ts";
 import { OwnerMap } from "./owner-map.ts";
@@ -48,14 +47,14 @@ describe("shared writes with a time to live", () => {
             .map((each) => ({ each, at: rng.float() }))
             .sort((x, y) => x.at - y.at);
           for (const { each } of order) {
-            map.apply(each, noStamp, 5050 + rng.below(100));
+            map.apply(each, 5050 + rng.below(100));
             if (rng.below(3) === 0) map.expire(5050 + rng.below(100));
           }
           // Each node sends its entries to the others, expired or not.
-          for (const other of maps) for (const entry of [...map.entries()]) other.apply(entry, noStamp, 5200);
+          for (const other of maps) for (const entry of [...map.entries()]) other.apply(entry, 5200);
         }
         for (const map of maps)
-          for (const other of maps) for (const each of [...map.entries()]) other.apply(each, noStamp, 5200);
+          for (const other of maps) for (const each of [...map.entries()]) other.apply(each, 5200);
         for (const map of maps) map.expire(5300);
         for (const map of maps) expect(contents(map)).toEqual(contents(maps[0]!));
         // The model: the greatest write of each key, without a value if it has expired.
@@ -115,7 +114,7 @@ describe("copies of one owner's map", () => {
     const builder = new MessageBuilder(10_000);
     builder.add(Section.deltas, packed.bytes);
     const message = decodeStateMessage(
-      builder.finish({ mode: "push", initiator: true, rumour: false, gc: noStamp, roots: undefined }),
+      builder.finish({ mode: "push", initiator: true, rumour: false, roots: undefined }),
       1000,
     );
     return typeof message === "string" ? undefined : message.deltas[0];

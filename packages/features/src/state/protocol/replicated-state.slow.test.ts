@@ -152,7 +152,6 @@ describe("a node away for longer than the grace period", () => {
     net.nodes[5]!.deleteShared("dropped", net.now);
     net.run(200_000);
     expect(net.nodes[0]!.inspect()).toMatchObject({ sharedTombstones: 0 });
-    expect(net.nodes[0]!.inspect().sharedGc.ms).toBeGreaterThan(wallStartMs);
     expect(text(net.nodes[5]!.getShared("gone")?.value)).toBe("v");
     net.nodes[5]!.setShared("late", bytes("l"), net.now);
     net.heal();
@@ -266,7 +265,7 @@ describe("clocks an hour apart", () => {
 });
 
 describe("a clock that is days ahead", () => {
-  it("neither deletes writes of other nodes as leftovers nor expires their keys", () => {
+  it("neither deletes writes of other nodes nor expires their keys", () => {
     const config = { tombstoneGraceMs: 60_000, maxDriftMs: 10_000, deadListedMs: 60_000 };
     const net = new Net({ nodes: 5, seed: 22, config, tickMs: 50 });
     net.nodes[1]!.setShared("kept", bytes("v"), net.now);
@@ -276,7 +275,7 @@ describe("a clock that is days ahead", () => {
     net.nodes[0]!.setShared("a", bytes("v"), net.now);
     net.nodes[0]!.deleteShared("a", net.now);
     net.run(100_000);
-    expect(net.nodes[0]!.inspect().sharedGc.ms).toBeGreaterThan(wallStartMs + 99 * hour);
+    expect(net.nodes[0]!.inspect().sharedTombstones).toBe(0);
     net.nodes[2]!.setShared("new", bytes("n"), net.now);
     net.run(20_000);
     for (const node of net.nodes.slice(1)) {
@@ -286,7 +285,6 @@ describe("a clock that is days ahead", () => {
           .map(({ key }) => key)
           .sort(),
       ).toEqual(["kept", "new", "timed"]);
-      expect(node.inspect().sharedGc.ms).toBeLessThan(wallStartMs + hour);
     }
     // After the clock was corrected, the node equals the others, except for keys that its clock has expired.
     net.setWall(0, 0);

@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { compareStamps, HybridClock, maxStampCount, noStamp } from "./codec/hlc.ts";
+import { compareStamps, HybridClock, maxStampCount } from "./codec/hlc.ts";
 import type { SharedWrite } from "./codec/messages.ts";
 import { compareLines, compareWrites, SharedMap } from "./shared-map.ts";
 
@@ -42,7 +42,6 @@ describe("HybridClock", () => {
 describe("SharedMap", () => {
   it("drops a tombstone after the grace period, unless other nodes may not know it", () => {
     const shared = map();
-    shared.completeFromMs = 0;
     shared.write("k", value, 0, "n", 1000);
     shared.write("k", null, 0, "n", 2000);
     shared.collect(2000 + graceMs - 1, true);
@@ -51,67 +50,32 @@ describe("SharedMap", () => {
     expect(shared.size).toBe(1);
     shared.collect(2000 + graceMs, true);
     expect(shared.size).toBe(0);
-    expect(shared.gc).toEqual({ ms: 2000, count: 0 });
+    expect(shared.record.lines).toMatchObject([{ ms: 2000, count: 0 }]);
   });
 
-  it("does not raise its watermark for the time before it was in touch", () => {
+  it("accepts a key that is older than a dropped tombstone, unless that tombstone has deleted the key", () => {
     const shared = map();
-    shared.completeFromMs = 3000;
-    shared.write("k", null, 0, "n", 2000);
-    shared.collect(2000 + graceMs, true);
-    expect(shared.size).toBe(0);
-    expect(shared.gc).toEqual(noStamp);
-    shared.becomeComplete({ ms: 2500, count: 1 });
-    expect(shared.gc).toEqual({ ms: 2500, count: 1 });
-    shared.becomeComplete({ ms: 2400, count: 1 });
-    expect(shared.gc).toEqual({ ms: 2500, count: 1 });
-  });
-
-  it("accepts a key below its watermark only from nodes with the same watermark or a higher one", () => {
-    const shared = map();
-    shared.becomeComplete({ ms: 5000, count: 0 });
-    expect(shared.apply(write("old", 4000), { ms: 4999, count: 0 }, 200_000)).toBe("leftover");
-    expect(shared.apply(write("new", 5001), noStamp, 200_000)).toBe("applied");
-    expect(shared.apply(write("old", 4000), { ms: 5000, count: 0 }, 200_000)).toBe("applied");
-  });
-
-  it("deletes a key that a peer with a higher watermark lacks", () => {
-    const shared = map();
-    shared.apply(write("old", 4000, { ttlMs: 999_999 }), noStamp, 200_000);
-    shared.apply(write("new", 6000), noStamp, 200_000);
-    const othersGc = { ms: 5000, count: 0 };
-    expect(shared.isLeftover(shared.get("old")!, othersGc)).toBe(true);
-    expect(shared.isLeftover(shared.get("old")!, { ms: 3999, count: 0 })).toBe(false);
-    expect(shared.isLeftover(shared.get("new")!, othersGc)).toBe(false);
-    const same = map();
-    same.apply(write("old", 4000, { ttlMs: 999_999 }), noStamp, 200_000);
-    shared.makeTombstone("old", 200_000);
-    expect(shared.get("old")?.dead).toBe(true);
-    // The tombstone spreads to other nodes with the same leftover key, and is kept for long enough.
-    expect(same.apply(shared.get("old")!, shared.gc, 200_000)).toBe("applied");
+    shared.apply(write("gone", 5000, { value: null }), 5000);
     shared.collect(200_000, true);
-    expect(shared.get("old")?.dead).toBe(true);
-    shared.collect(200_000 + graceMs, true);
-    expect(shared.get("old")).toBeUndefined();
+    expect(shared.size).toBe(0);
+    for (const key of ["gone", "other"]) shared.apply(write(key, 4000), 200_000);
+    expect([shared.get("gone")?.dead, shared.get("other")?.dead]).toEqual([true, false]);
   });
 
-  it("does not request keys deleted here, old tombstones or stamps in the future", () => {
+  it("requests keys of any age, but no old tombstones or stamps in the future", () => {
     const shared = map();
-    shared.becomeComplete({ ms: 5000, count: 0 });
     const line = { key: "k", count: 0, writer: "n", hash: 0 };
-    expect(shared.isWorthFetching({ ...line, ms: 4000, dead: false }, noStamp, 6000)).toBe(false);
-    expect(shared.isWorthFetching({ ...line, ms: 4000, dead: false }, shared.gc, 6000)).toBe(true);
-    expect(shared.isWorthFetching({ ...line, ms: 5500, dead: false }, noStamp, 6000)).toBe(true);
-    expect(shared.isWorthFetching({ ...line, ms: 5500, dead: true }, noStamp, 6000)).toBe(true);
-    expect(shared.isWorthFetching({ ...line, ms: 5500, dead: true }, noStamp, 5500 + graceMs)).toBe(false);
-    expect(shared.isWorthFetching({ ...line, ms: 7001, dead: false }, noStamp, 6000)).toBe(false);
+    expect(shared.isWorthFetching({ ...line, ms: 5500, dead: false }, 5500 + graceMs)).toBe(true);
+    expect(shared.isWorthFetching({ ...line, ms: 5500, dead: true }, 6000)).toBe(true);
+    expect(shared.isWorthFetching({ ...line, ms: 5500, dead: true }, 5500 + graceMs)).toBe(false);
+    expect(shared.isWorthFetching({ ...line, ms: 7001, dead: false }, 6000)).toBe(false);
   });
 
   it("accepts up to four times the local limit of keys from other nodes", () => {
     const shared = map();
-    for (let k = 0; k < 12; k++) expect(shared.apply(write(`k${k}`, 5000), noStamp, 6000)).toBe("applied");
-    expect(shared.apply(write("k12", 5000), noStamp, 6000)).toBe("too-many-keys");
-    expect(shared.apply(write("k3", 5001), noStamp, 6000)).toBe("applied");
+    for (let k = 0; k < 12; k++) expect(shared.apply(write(`k${k}`, 5000), 6000)).toBe("applied");
+    expect(shared.apply(write("k12", 5000), 6000)).toBe("too-many-keys");
+    expect(shared.apply(write("k3", 5001), 6000)).toBe("applied");
     expect(shared.hasSpaceFor("k3", Uint8Array.of(1))).toBe(true);
     expect(shared.hasSpaceFor("k99", Uint8Array.of(1))).toBe(false);
   });
@@ -123,8 +87,8 @@ describe("SharedMap", () => {
         () => {},
         () => {},
       );
-      shared.apply(write("k", 0), noStamp, 1e9 - 1);
-      shared.makeTombstone("k", 1e9);
+      shared.apply(write("k", 0), 1e9 - 1);
+      shared.apply(write("k", 1, { value: null }), 1e9);
       let ms = 0;
       for (; shared.size > 0; ms += 1000) shared.collect(1e9 + ms, true);
       return ms - 1000;
@@ -166,6 +130,6 @@ describe("SharedMap", () => {
 
 it("a key that has expired for its sender shows a wrong clock only if over a second is left here", () => {
   const tombstone = write("k", 0, { ttlMs: 5000, value: null });
-  const outcomes = [3999, 4000, 4999].map((wallMs) => map().apply(tombstone, noStamp, wallMs));
+  const outcomes = [3999, 4000, 4999].map((wallMs) => map().apply(tombstone, wallMs));
   expect(outcomes).toEqual(["clock-drift", "stale", "stale"]);
 });
