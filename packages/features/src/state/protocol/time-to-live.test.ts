@@ -51,6 +51,22 @@ describe("a key with a time to live", () => {
     expect(net.events[0]!.filter((event) => event.type === "node-change")).toHaveLength(2);
   });
 
+  it.each([20_000, undefined])("returns on a member that has missed its renewal, with the new ttl %s", (ttlMs) => {
+    const net = new Net({ nodes: 2 });
+    net.nodes[0]!.set("busy", bytes("yes"), net.now, 3000);
+    net.until(() => all(net, "yes"), 2000);
+    net.split((i) => i);
+    net.nodes[0]!.set("busy", bytes("yes"), net.now, ttlMs);
+    net.run(4000);
+    expect(seenBy(net)).toEqual(["yes", undefined]);
+    net.heal();
+    net.run(4000);
+    expect(seenBy(net)).toEqual(["yes", "yes"]);
+    net.up.delete(0);
+    net.run(13_000);
+    expect(seenBy(net)).toEqual([ttlMs === undefined ? "yes" : undefined]);
+  });
+
   it("reaches a member that was away with the remaining time", () => {
     const net = new Net({ nodes: 4, seed: 5 });
     net.split((i) => (i === 3 ? 1 : 0));
