@@ -1,9 +1,13 @@
 /** The contract between a running history and its checkers. A checker makes the calls of one feature, and holds the docs' promises. */
-import type { Device, HearsayNode, RolloutOptions } from "hearsay";
+import type { Device, HearsayNode, Ring, RolloutOptions } from "hearsay";
+import type { Cache } from "hearsay/cache";
 import type { ExpressStore } from "hearsay/rate-limit";
 import type { TestPool } from "hearsay/testing";
 import type { OwnerLibrary } from "../owner-model/program.ts";
 import type { Call, DeviceSpec, Ending, History, NodeSpec, Step } from "./history.ts";
+
+/** The time in which a pool recovers after its last fault (docs/start/guarantees.md): ms. */
+export const RECOVERY_MS = 120_000;
 
 /** A broken promise. */
 export interface Violation {
@@ -29,6 +33,17 @@ export interface Machine {
   clockOffsetMs: number;
   /** The latest time at which the disk was full: infinite while it is. */
   fullUntil: number;
+  isRetired?: boolean;
+  hasLostIdentity?: boolean;
+}
+
+/** The parts of a process's program that `RecoveryChecker` probes. */
+export interface Service {
+  readonly ring?: Ring | undefined;
+  hasDrained?: boolean;
+  readonly cache?: Cache<string> | undefined;
+  /** By job: when this process last began a run, by the pool's clock. 0: never. */
+  readonly lastRuns: Map<string, number>;
 }
 
 export interface Process<Api = HearsayNode> {
@@ -40,6 +55,7 @@ export interface Process<Api = HearsayNode> {
   readonly startedAt: number;
   /** Objects of the API that its program holds. The node refers to them from closures, which `tableSizes` does not read. */
   handles?: readonly object[];
+  service?: Service;
   /** When `ready()` resolved. */
   readyAt?: number;
   /** Set when it begins to end. */
@@ -84,7 +100,7 @@ export interface Context {
 }
 
 export interface Checker {
-  /** Time after the end of all faults within which `unmet` has to be empty: ms. */
+  /** Time after the end of all faults within which `unmet` has to be empty: ms. Default: two minutes, or six with zones. */
   readonly patienceMs?: number;
   /** The roll-outs that a device takes part in. */
   rolloutsOf?(machine: Machine): Record<string, Omit<RolloutOptions, "signal">>;
@@ -101,8 +117,6 @@ export interface Checker {
   onDeviceCall?(call: Call, process: Process<Device>): void;
   /** The state files of a machine were copied, or replaced with that copy. */
   onFiles?(step: "back-up" | "restore", machine: Machine): void;
-  /** No node runs, and `wallNow` has jumped. */
-  onDowntime?(): void;
   /** Checks the promises that hold at any time. */
   check?(): void;
   /** The step `measure`: the pool is at rest, and has forgotten its guests. */

@@ -6,6 +6,7 @@ import { Dice } from "./dice.ts";
 import { AGED_SEEDS, drawAgedHistory } from "./draw-aged.ts";
 import { drawFirmwareHistory, FIRMWARE_SEEDS } from "./draw-firmware.ts";
 import { drawNewcomerHistory, drawOwnerHistory, NEWCOMER_SEEDS, OWNER_SEEDS } from "./draw-owners.ts";
+import { drawRecoveryHistory, RECOVERY_SEEDS } from "./draw-recovery.ts";
 import { drawReunionHistory, REUNION_SEEDS } from "./draw-reunions.ts";
 import { type DeviceSpec, type Ending, type History, type NodeSpec, RESET, type Scope, type Step } from "./history.ts";
 
@@ -23,6 +24,7 @@ export const LARGE_SEEDS = 500_000;
 type Kind = () => { readonly now: readonly Step[]; readonly later?: readonly Step[] };
 
 export function drawHistory(seed: number): History {
+  if (seed > RECOVERY_SEEDS) return drawRecoveryHistory(seed);
   if (seed > FIRMWARE_SEEDS) return drawFirmwareHistory(seed);
   if (seed > REUNION_SEEDS) return drawReunionHistory(seed);
   if (seed > NEWCOMER_SEEDS) return drawNewcomerHistory(seed);

@@ -21,7 +21,7 @@ export interface NodeSpec {
   readonly installs?: boolean;
   /** Its program has no rate limit store. */
   readonly lacksStore?: boolean;
-  /** Joins at its first step `start`, and stays away after its last `stop`. All other nodes run at the start and at the end. */
+  /** Joins at its first step `start`, and stays away after its last `stop`. All other nodes run at the start, and at the end unless retired. */
   readonly isGuest?: boolean;
 }
 
@@ -80,8 +80,8 @@ export type Call = { readonly on: string } & (
 export type Ending = "crash" | "power-cut" | "close" | "leave";
 
 /** A fault of a node or device, or the end of one. */
-export type Fault = { readonly on: string } & (
-  | { readonly do: "stop"; readonly by: Ending; readonly timeoutMs?: number }
+export type Fault = { readonly on: string } & ( // With `isFinal` the machine is retired: it never starts again.
+  | { readonly do: "stop"; readonly by: Ending; readonly timeoutMs?: number; readonly isFinal?: boolean }
   | { readonly do: "start" }
   | { readonly do: "pause"; readonly ms: number }
   | { readonly do: "clock"; readonly offsetMs: number }
@@ -108,6 +108,8 @@ export type Step =
   // Copies the state files of a node that does not run, or replaces them with that copy.
   | { readonly do: "back-up"; readonly on: string }
   | { readonly do: "restore"; readonly on: string }
+  // Deletes the identity file of a node that does not run.
+  | { readonly do: "lose-identity"; readonly on: string }
   // Kills all nodes that still run. Then this time passes on all wall clocks.
   | { readonly do: "downtime"; readonly ms: number }
   // Ends the partition and all cuts.
@@ -147,6 +149,8 @@ export interface History {
   /** The option of all nodes. */
   readonly hostGraceMs?: number;
   readonly age?: Age;
+  /** Each node runs the program of `IdleServerChecker`. The only calls are `put` and `remove`. */
+  readonly servers?: Pick<Age, "isForgetful">;
   /** Each node runs `OwnerProgram` with these settings, and uses no other feature. */
   readonly owners?: { readonly parts: readonly Part[]; readonly saveMs: number };
   /** The pool rolls out this image, and uses no other feature. */

@@ -8,10 +8,11 @@ import type { TestLink, TestNodeOptions, TestPool } from "hearsay/testing";
 import { createTestPool } from "hearsay/testing";
 import { counterHistory } from "../counter-history.ts";
 import type { OwnerLibrary } from "../owner-model/program.ts";
-import type { Checker, Context, Machine, Process, Violation } from "./checker.ts";
+import { type Checker, type Context, type Machine, type Process, RECOVERY_MS, type Violation } from "./checker.ts";
 import { ChannelChecker } from "./checkers/channels.ts";
 import { FileChecker } from "./checkers/files.ts";
 import { FirmwareChecker } from "./checkers/firmware.ts";
+import { IdleServerChecker } from "./checkers/idle-servers.ts";
 import { ListenerChecker } from "./checkers/listeners.ts";
 import { MemberChecker } from "./checkers/members.ts";
 import { FORGET_MS, forgetful, MemoryChecker } from "./checkers/memory.ts";
@@ -20,20 +21,25 @@ import { OldKeyChecker } from "./checkers/old-keys.ts";
 import { OwnKeyChecker } from "./checkers/own-keys.ts";
 import { OwnerChecker } from "./checkers/owners.ts";
 import { RateLimitChecker } from "./checkers/rate-limits.ts";
+import { RecoveryChecker } from "./checkers/recovery.ts";
 import { RequestChecker } from "./checkers/requests.ts";
 import { RestartChecker } from "./checkers/restarts.ts";
 import { RingChecker } from "./checkers/rings.ts";
 import { RolloutChecker } from "./checkers/rollouts.ts";
 import { SharedDataChecker } from "./checkers/shared-data.ts";
 import { agedLimits, type Ending, type Fault, type History, has, type Step } from "./history.ts";
+import { missingReports, type OperatorState, operatorStates } from "./operator-states.ts";
 
 /** Longest time between two checks: ms. */
 const CHECK_MS = 1000;
-/** Default of `Checker.patienceMs`. A bridge that was replaced leaves after a minute, and wrong news of zones lasts up to four. */
-const PATIENCE_MS = 360_000;
+/** Shortest usual time between two checks of the recovery: ms. */
+const SETTLE_MS = 2000;
+/** Replaces `RECOVERY_MS` in a federation. A bridge that was replaced leaves after a minute, and wrong news of zones lasts up to four. */
+const ZONES_RECOVERY_MS = 360_000;
 /** Longest wait of the step `await`. A node whose seeds do not run never becomes ready. */
 const AWAIT_MS = 90_000;
 const STATE_FILE = "/data/state";
+const IDENTITY_FILE = "/data/identity.json";
 
 export interface RunOptions {
   /** Changes each new node before the checkers get it, in order to plant a bug. */
@@ -70,6 +76,7 @@ class Run implements Context {
   readonly #machines = new Map<string, Machine>();
   readonly #checkers: readonly Checker[];
   readonly #violations = new Map<string, Violation>();
+  readonly #remedied = new Set<OperatorState>();
   readonly #digest = createHash("sha256");
   /** The calls that have not settled. */
   readonly #calls = new Set<{ readonly text: string }>();
@@ -112,7 +119,8 @@ class Run implements Context {
       ...(history.age ? [OldCounterChecker, OldKeyChecker, ListenerChecker] : []),
     ];
     const only = (history.owners && OwnerChecker) ?? (history.firmware && FirmwareChecker);
-    this.#checkers = [MemberChecker, ...(only ? [only] : usual)].map((Kind) => new Kind(this));
+    const several = history.servers ? [IdleServerChecker, OldKeyChecker] : usual;
+    this.#checkers = [MemberChecker, ...(only ? [only] : several), RecoveryChecker].map((Kind) => new Kind(this));
   }
 
   async play(): Promise<Outcome> {
@@ -223,8 +231,8 @@ class Run implements Context {
 
   #optionsOf(machine: Machine): TestNodeOptions {
     const { name, zone, hasStateFile, isGateway, formerProcesses } = machine.spec;
-    const { signedClaims, keptMessages, hostGraceMs, age } = this.history;
-    const short = has(this.history, "measure") || age?.isForgetful ? forgetful : undefined;
+    const { signedClaims, keptMessages, hostGraceMs, age, servers } = this.history;
+    const short = has(this.history, "measure") || (age ?? servers)?.isForgetful ? forgetful : undefined;
     return {
       name,
       ...this.#commonOptions(machine),
@@ -234,7 +242,7 @@ class Run implements Context {
       ...(age && { state: { ...short?.state, ...agedLimits } }),
       ...(age && formerProcesses && { disk: { [`${STATE_FILE}.log`]: counterHistory(formerProcesses, age.counters) } }),
       ...(isGateway && { devices: true }),
-      ...(signedClaims && { signedClaims, identityFile: "/data/identity.json" }),
+      ...(signedClaims && { signedClaims, identityFile: IDENTITY_FILE }),
       ...(hostGraceMs && { hostGraceMs }),
       ...(keptMessages && { channels: { ...short?.channels, maxMessages: keptMessages } }),
     };
@@ -285,6 +293,7 @@ class Run implements Context {
           AWAIT_MS,
         );
       else if (step.do === "back-up" || step.do === "restore") this.#copyFiles(step.do, machine);
+      else if (step.do === "lose-identity") this.#loseIdentity(machine);
       else if (machine.pausedUntil <= this.pool.now()) {
         const node = this.nodes.find((one) => one.machine === machine);
         const device = this.devices.find((one) => one.machine === machine);
@@ -328,7 +337,6 @@ class Run implements Context {
     this.#downtimeMs += ms;
     for (const machine of this.#machines.values())
       this.#disturb({ do: "clock", on: machine.name, offsetMs: 0 }, machine);
-    for (const checker of this.#checkers) checker.onDowntime?.();
   }
 
   #copyFiles(step: "back-up" | "restore", machine: Machine): void {
@@ -343,9 +351,16 @@ class Run implements Context {
     for (const checker of this.#checkers) checker.onFiles?.(step, machine);
   }
 
+  #loseIdentity(machine: Machine): void {
+    if (machine.place === undefined || this.#busy.has(machine) || this.#processOn(machine)) return;
+    this.pool.disk(machine.place).remove(IDENTITY_FILE);
+    machine.hasLostIdentity = true;
+  }
+
   #disturb(fault: Fault, machine: Machine): void {
     const { pool } = this;
     const { place } = machine;
+    if (fault.do === "stop" && fault.isFinal) machine.isRetired = true;
     if (fault.do === "start") this.#start(machine);
     else if (place === undefined) return;
     else if (fault.do === "stop") this.#stop(machine, place, fault.by, fault.timeoutMs);
@@ -382,6 +397,7 @@ class Run implements Context {
 
   /** Does not wait for the start, so that the next steps can disturb it. */
   #start(machine: Machine): void {
+    if (machine.isRetired) return;
     this.#busy.get(machine)?.();
     if (this.#busy.has(machine) || this.#processOn(machine)) return;
     const { pool } = this;
@@ -471,7 +487,7 @@ class Run implements Context {
     }
   }
 
-  /** Ends all faults, and starts the machines that are no guests. */
+  /** Ends all faults, and starts the machines that are neither guests nor retired. */
   async #heal(): Promise<void> {
     this.note("all faults end");
     const machines = [...this.#machines.values()];
@@ -493,31 +509,55 @@ class Run implements Context {
     await this.#waitWhile(isBusy, 60_000);
   }
 
-  /** Waits until all checkers are satisfied at the same time, or have lost their patience. */
+  /** Waits until all checkers are satisfied at the same time, or have lost their patience. An operator's remedy restarts the wait. */
   async #settle(): Promise<void> {
-    const healedAt = this.pool.now();
+    const { pool } = this;
+    let healedAt = pool.now();
     const calls: Checker = {
       unmet: () => [...this.#calls].map(({ text }) => ({ kind: `calls: ${text.split(" ")[1]} never settles`, text })),
     };
     const waiting = new Set([...this.#checkers, calls]);
-    const first = async (checker: Checker) => {
-      for await (const violation of checker.unmet?.() ?? []) return violation;
-      return undefined;
-    };
-    for (let isMet = false; !isMet; ) {
-      await this.#wait(2000 + Math.floor((this.pool.now() - healedAt) / 10));
-      isMet = true;
-      for (const checker of waiting) {
-        const violation = await this.pool.until(first(checker));
-        if (!violation) continue;
-        if (this.pool.now() - healedAt < (checker.patienceMs ?? PATIENCE_MS)) {
-          isMet = false;
-          break;
-        }
+    const usualPatienceMs = this.history.nodes[0]!.zone ? ZONES_RECOVERY_MS : RECOVERY_MS;
+    for (let waitMs = SETTLE_MS; ; ) {
+      await this.#wait(waitMs);
+      const unmet = await this.#firstUnmet(waiting);
+      if (!unmet) return;
+      const { checker, violation } = unmet;
+      const elapsedMs = pool.now() - healedAt;
+      const leftMs = Math.max(0, (checker.patienceMs ?? usualPatienceMs) - elapsedMs);
+      waitMs = Math.min(leftMs, SETTLE_MS + Math.floor(elapsedMs / 10));
+      if (leftMs > 0) continue;
+      if (await this.#callOperator(violation)) healedAt = pool.now();
+      else {
         this.report(violation.kind, violation.text);
         waiting.delete(checker);
       }
     }
+  }
+
+  async #firstUnmet(checkers: Iterable<Checker>) {
+    const first = async (checker: Checker) => {
+      for await (const violation of checker.unmet?.() ?? []) return violation;
+      return undefined;
+    };
+    for (const checker of checkers) {
+      const violation = await this.pool.until(first(checker));
+      if (violation) return { checker, violation };
+    }
+    return undefined;
+  }
+
+  /** Resolves to whether a state that needs an operator explains the violation. That state has then got its remedy. */
+  async #callOperator({ kind }: Violation): Promise<boolean> {
+    const state = operatorStates.find(
+      (one) => !this.#remedied.has(one) && one.excuses.test(kind) && one.reporters(this).length > 0,
+    );
+    if (!state) return false;
+    for (const missing of missingReports(this, state)) this.report(missing.kind, missing.text);
+    this.note(`an operator remedies ${state.code}`);
+    this.#remedied.add(state);
+    await this.pool.until(state.remedy(this));
+    return true;
   }
 }
 

@@ -50,6 +50,10 @@ export class OwnerProgram {
     if (parts.includes("jobs")) for (const job of Object.keys(JOBS)) this.#schedule(library, job as JobName);
   }
 
+  get cache(): Cache<string> | undefined {
+    return this.#cache;
+  }
+
   recordMembers(): void {
     const alive = this.#node.members().flatMap(({ name, status }) => (status === "alive" ? name : []));
     if (`${alive}` !== this.#listed) this.#host.record({ type: "lists", alive });

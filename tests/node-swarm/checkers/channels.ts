@@ -1,7 +1,16 @@
 /** Channels: records the publications and subscriptions of a history, and lets the model in `tests/channel-model.ts` judge them. */
 import type { ChannelMessage, ChannelSubscription } from "hearsay";
 import { breachesOf, type Delivery, EARLY_MS, type Publication, type Stream } from "../../channel-model.ts";
-import { type Checker, type Context, idOf, type Machine, type Process, type Violation, valueFor } from "../checker.ts";
+import {
+  type Checker,
+  type Context,
+  idOf,
+  type Machine,
+  type Process,
+  RECOVERY_MS,
+  type Violation,
+  valueFor,
+} from "../checker.ts";
 import { type Call, has, type Scope } from "../history.ts";
 import { brokenInvariants, channelsOf } from "./channel-states.ts";
 
@@ -51,7 +60,7 @@ interface Reader {
 }
 
 export class ChannelChecker implements Checker {
-  readonly patienceMs = 150_000;
+  readonly patienceMs: number;
   readonly #run: Context;
   readonly #messages: Message[] = [];
   readonly #readers: Reader[] = [];
@@ -62,6 +71,7 @@ export class ChannelChecker implements Checker {
 
   constructor(run: Context) {
     this.#run = run;
+    this.patienceMs = run.history.nodes[0]!.zone ? 150_000 : RECOVERY_MS;
     this.#scopes = [...new Set(run.history.steps.flatMap((step) => (step.do === "publish" ? step.scope : [])))];
   }
 

@@ -13,6 +13,8 @@ const CANARIES = 4;
 const imageOf = (version: string) => valueFor(Number(version.slice(1)), 2000);
 
 export class FirmwareChecker implements Checker {
+  /** The stages and the rollback wait for the devices' check-ins, one after another. */
+  readonly patienceMs = 360_000;
   readonly #run: Context;
   readonly #firmware: Firmware;
   readonly #isBad: boolean;

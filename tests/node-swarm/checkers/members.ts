@@ -1,4 +1,4 @@
-/** After all faults, each node is ready, lists the running members of its zone, and knows the other zones (docs/guides/members.md, docs/fleets/federation.md). */
+/** After all faults, each node is ready, has the running members of its zone in `members()` and `alive()`, and knows the other zones (docs/guides/members.md, docs/fleets/federation.md). */
 import { type Checker, type Context, type Violation, zoneOf } from "../checker.ts";
 
 export class MemberChecker implements Checker {
@@ -18,6 +18,9 @@ export class MemberChecker implements Checker {
       const running = zoneOf(nodes, process).map((one) => one.machine.name);
       if (`${alive.map((member) => member.name)}` !== `${running.sort()}`)
         yield { kind: "members: list", text: `${name} lists ${alive.map((one) => one.name)} instead of ${running}` };
+      const offered = [api.name, ...api.alive().map((member) => member.name)].sort();
+      if (`${offered}` !== `${running}`)
+        yield { kind: "members: hidden", text: `${name} and its alive() are ${offered} instead of ${running}` };
       const unproven = history.signedClaims && alive.find((member) => member.name !== api.name && !member.proven);
       if (unproven) yield { kind: "members: unproven", text: `${name} has no proof of ${unproven.name}` };
       if (!machine.spec.zone) continue;

@@ -1,7 +1,7 @@
 /** Runs the program of `tests/owner-model` on each node, and judges its records: hand-overs, the cache and scheduled jobs. */
 
 import { brokenInvariants } from "../../../packages/features/src/ring/protocol/testing/invariants.ts";
-import { type Disturbance, KEYS, type OwnerEvent, type OwnerFact } from "../../owner-model/facts.ts";
+import { type Disturbance, JOBS, KEYS, type OwnerEvent, type OwnerFact } from "../../owner-model/facts.ts";
 import { OwnerProgram } from "../../owner-model/program.ts";
 import { AFTERMATH_MS, NEVER, Timeline } from "../../owner-model/timeline.ts";
 import { findingsOf } from "../../owner-model/verdict.ts";
@@ -10,7 +10,6 @@ import type { Call, Step, Use } from "../history.ts";
 import { type HandOverStates, handOversOf } from "./hand-over-states.ts";
 
 export class OwnerChecker implements Checker {
-  readonly patienceMs = 120_000;
   readonly #run: Context;
   readonly #programs = new Map<Process, OwnerProgram>();
   readonly #handOvers = new Map<Process, () => HandOverStates[]>();
@@ -35,6 +34,12 @@ export class OwnerChecker implements Checker {
       wallNow: () => pool.now() + process.machine.clockOffsetMs,
     });
     this.#programs.set(process, program);
+    const { parts } = history.owners!;
+    process.service = {
+      ring: parts.includes("documents") ? process.api.ring() : undefined,
+      cache: program.cache,
+      lastRuns: new Map(parts.includes("jobs") ? Object.keys(JOBS).map((job) => [job, 0]) : []),
+    };
     this.#handOvers.set(process, handOversOf(process.api));
     process.api.on("member-join", () => this.#readAtReunion());
   }
@@ -130,7 +135,9 @@ export class OwnerChecker implements Checker {
     for (const one of this.#disturbances) if (one.setting === setting) one.to = Math.min(one.to, this.#now());
   }
 
-  #record({ name }: Process, fact: OwnerFact): void {
+  #record({ name, service }: Process, fact: OwnerFact): void {
+    if (fact.type === "began" && fact.is === "run") service!.lastRuns.set(fact.job, this.#run.pool.now());
+    if (fact.type === "began" && fact.is === "drain") service!.hasDrained = true;
     this.#events.push({ ...fact, process: name, at: this.#now() });
     this.#run.note(`${name} ${Object.values(fact).join(" ")}`);
   }
