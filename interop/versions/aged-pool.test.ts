@@ -234,6 +234,22 @@ describe.each(["unsigned", "signed"])("with %s claims", (claims) => {
   });
 });
 
+test.concurrent.each(releases)("a member of %s takes a key that is older than its watermark", async (release) => {
+  await using pool = new MixedPool("unsigned", forgetful);
+  const absent = await pool.start("current", "absent");
+  await setAll(absent, ["deleted", "lone"]);
+  await pool.stop(absent);
+  const old = await pool.start(release);
+  await pool.start("current");
+  await setAll(old, ["deleted"]);
+  await pool.agreesOn(sharedKeys, ["deleted"]);
+  await old.shared.delete("deleted");
+  await pool.agreesOn(sharedKeys, []);
+  await sleep(FORGET_MS);
+  await pool.start("current", "absent");
+  await pool.agreesOn(sharedKeys, ["lone"]);
+});
+
 test("a rollback to 0.4.0 after a crash needs one clean stop, and an attempt without it destroys no count", async () => {
   await using pool = new MixedPool("unsigned");
   const input = readFileSync(new URL("../../tests/compatibility/stored-aged.tar.gz", import.meta.url));

@@ -338,6 +338,24 @@ export const cases: Case[] = [
     agedHistoryOf(put),
   ],
   [
+    "old keys: lost",
+    // A merge deletes the keys that a returning member lacks.
+    (node) => node.on("member-join", () => void node.shared.delete("k1")),
+    historyOf(
+      [
+        ...put,
+        wait(5000),
+        { do: "partition", side: ["n0", "n1"] },
+        { do: "put", on: "n2", key: "k1" },
+        wait(1000),
+        { do: "remove", on: "n0", key: "k0" },
+        wait(70_000),
+        { do: "heal" },
+      ],
+      { age: { counters: 1, isForgetful: true }, nodes: ["n0", "n1", "n2"].map((name) => ({ name })) },
+    ),
+  ],
+  [
     "listeners: missed",
     (node) =>
       patch(

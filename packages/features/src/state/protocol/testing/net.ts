@@ -24,6 +24,8 @@ export interface NetOptions {
   readonly nonMembers?: boolean;
   /** Signatures of a member. Default: none. */
   readonly attestor?: (name: string) => Attestor | undefined;
+  /** The class of a node's state machine, for pools with other versions. Default: the current class. */
+  readonly classOf?: (i: number) => typeof ReplicatedState;
   /** Wraps each state machine. */
   readonly around?: (node: ReplicatedState, i: number) => Driven;
 }
@@ -68,6 +70,7 @@ export class Net {
   readonly #tickMs: number;
   readonly #noStreams: boolean;
   readonly #attestor: NetOptions["attestor"];
+  readonly #classOf: NetOptions["classOf"];
   readonly #flying = new Map<number, Flying[]>();
   /** Side of a partition by node. Only nodes on the same side can communicate. */
   #side: (node: number) => number = () => 0;
@@ -78,6 +81,7 @@ export class Net {
     this.#tickMs = options.tickMs ?? 10;
     this.#noStreams = options.noStreams ?? false;
     this.#attestor = options.attestor;
+    this.#classOf = options.classOf;
     this.loss = options.loss ?? 0;
     this.config = options.config ?? {};
     this.#around = options.around ?? ((node) => node);
@@ -87,7 +91,8 @@ export class Net {
 
   /** Starts a node, or restarts it without its data. */
   boot(i: number, generation: number, name = nameOf(i), config: Partial<StateConfig> = {}): ReplicatedState {
-    const node = new ReplicatedState({
+    const State = this.#classOf?.(i) ?? ReplicatedState;
+    const node = new State({
       name,
       generation,
       config: { ...this.config, ...config },
