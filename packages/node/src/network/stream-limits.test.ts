@@ -147,3 +147,18 @@ test("requests that wait because 128 streams are open are dropped by a close", a
   await until(() => !silent.listening);
   expect([connected, a.machine.ends]).toEqual([128, []]);
 });
+
+test("user streams to a silent peer delay no stream of any kind to another peer", async () => {
+  const [a, b] = [await rig(), await rig()];
+  const silent = createServer((socket) => socket.on("error", () => {}).resume()).listen(0, "127.0.0.1");
+  await until(() => silent.listening);
+  const to = { address: "127.0.0.1", port: (silent.address() as { port: number }).port };
+  a.driver.run(() => {
+    let id = 0;
+    while (id < 300) a.machine.toDial.push(dial(++id, to, { kind: "user", timeoutMs: unlimitedMs }));
+    for (const kind of ["ping", "push-pull", "user"] as const)
+      a.machine.toDial.push(dial(++id, b.at, { kind, timeoutMs: unlimitedMs }));
+  });
+  await until(() => b.driver.counters.streamsReceived === 3);
+  silent.close();
+});
