@@ -5,6 +5,7 @@ import {
   type ChannelSubscription,
   createNode,
   type HearsayNode,
+  type Memberlist,
   type NodeState,
   type SharedState,
   type StateChange,
@@ -87,3 +88,11 @@ export async function* fromEither<T>(channel: Channel<T> | Channel<string>): Asy
 
 export const opened = <T>(channels: Channel<T>[]): ChannelSubscription<T>[] => channels.map((one) => one.subscribe());
 export const readyOf = ({ subscribe }: Channel) => subscribe().ready;
+
+export const sendReliably = (node: Memberlist, bytes: Uint8Array): void => node.send("a", bytes, { reliable: true });
+export const memberlistDouble = (inner: Memberlist): Memberlist => ({
+  ...inner,
+  send(to, payload, options) {
+    inner.send(to, payload, options);
+  },
+});

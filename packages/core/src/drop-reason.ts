@@ -42,4 +42,7 @@ export type DropReason =
   | "stream-unexpected"
   | "queue-full"
   | "broadcast-queue-full"
+  | "send-queue-full"
+  | "send-too-large"
+  | "local-state-invalid"
   | "message-too-large";

@@ -206,3 +206,53 @@ test("calls from a delegate are refused while the machine waits for its answer, 
   await a.leave();
   await until(() => b.member("a")?.state === "left");
 });
+
+test("each callback gets the node, also during the start", async () => {
+  const a = await start("a", { delegate: { localState: () => bytes("state") } });
+  a.on("member-join", ({ name }) => a.send(name, bytes("welcome"), { reliable: true }));
+  const given = new Map<string, Memberlist>();
+  const b = await start("b", {
+    seeds: [at(a)],
+    delegate: {
+      onMessage: (_payload, _from, node) => given.set("onMessage", node),
+      mergeRemoteState: (_state, _join, node) => given.set("mergeRemoteState", node),
+      acceptMerge: (_members, node) => void given.set("acceptMerge", node),
+      localState(_join, node) {
+        given.set("localState", node);
+        return bytes("");
+      },
+    },
+  });
+  await until(() => given.size === 4);
+  for (const node of given.values()) expect(node).toBe(b);
+});
+
+test("a named broadcast replaces the waiting one, also in a full queue", async () => {
+  const a = await start("a");
+  for (const word of ["x1", "y1", "x2", "x3"]) a.broadcast(bytes(word), { name: word[0]! });
+  const app = new Words();
+  await start("b", { seeds: [at(a)], delegate: app });
+  await until(() => app.words.size >= 2 && a.stats().messageQueue === 0);
+  expect([...app.words].sort()).toEqual(["x3", "y1"]);
+  for (let i = 0; i < 5000; i++) a.broadcast(bytes("z"), { name: String(i % 4096) });
+  expect(a.stats().drops).not.toHaveProperty("broadcast-queue-full");
+  expect(() => a.broadcast(bytes("z"), { name: 1 as never })).toThrow("name: 1 is no string");
+});
+
+test.each([
+  ["too large", () => new Uint8Array(21 << 20), []],
+  ["too large with its encryption", () => new Uint8Array(20 << 20), [new Uint8Array(16)]],
+  ["a string", () => "state", []],
+  ["a promise", async () => bytes("state"), []],
+  ["missing", () => {}, []],
+])("a local state that is %s is reported, and joins still work", async (_what, localState, keys) => {
+  const { logger, lines } = recordingLogger();
+  const options = { keys, compression: false, config: { ...patient, streamTimeoutMs: 60_000 } };
+  const a = await start("a", { ...options, logger, delegate: { localState: localState as () => Uint8Array } });
+  const reasons: string[] = [];
+  a.on("dropped", ({ reason }) => reasons.push(reason));
+  const b = await start("b", options);
+  expect([await a.join([at(b)]), await b.join([at(a)])]).toMatchObject([{ contacted: 1 }, { contacted: 1 }]);
+  expect(reasons).toContain("local-state-invalid");
+  expect(lines.find(({ message }) => message.includes("localState must"))?.level).toBe("warn");
+});

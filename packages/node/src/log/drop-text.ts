@@ -69,6 +69,14 @@ export const dropTexts: Readonly<Record<DropReason | SerfDropReason | ExtensionD
   "broadcast-queue-full": {
     cause: "more than 4096 broadcasts wait to be sent, and the most transmitted were given up; send fewer at once",
   },
+  "send-queue-full": {
+    cause: "16384 reliable messages or 100 MiB wait for one member; await the results of send before sending more",
+  },
+  "send-too-large": { cause: "with its encryption, a reliable message exceeds 20 MiB; send smaller messages" },
+  "local-state-invalid": {
+    cause:
+      "a push/pull lacks the application's state; localState must return a Uint8Array of at most 20 MiB, which with encryption includes the member list",
+  },
   "message-too-large": { cause: "the answer to it does not fit into a packet" },
   // Serf
   "serf-malformed": damaged("this Serf message cannot be read"),
