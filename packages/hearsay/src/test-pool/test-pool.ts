@@ -4,6 +4,7 @@ import { type Endpoint, Rng } from "@hearsay/core";
 import type { Device } from "@hearsay/fleet/devices/node/device-api";
 import { createDeviceOn } from "@hearsay/fleet/rollouts/node/create-device";
 import { NodeError, optionError } from "@hearsay/node/api/errors";
+import { withCopiedKeys } from "@hearsay/node/keys/encryption-key";
 import type { Binding } from "@hearsay/node/network/binding";
 import { checkNames, checkSetting } from "@hearsay/node/options/option-checks";
 import { type Platform, seededPlatform } from "@hearsay/node/platform/platform";
@@ -114,9 +115,9 @@ export class MemoryPool implements TestPool {
   }
 
   async start(nodes: readonly TestNodeOptions[]): Promise<void> {
+    for (const options of nodes) this.#enter(options);
     // Code that a node loads later would arrive at a virtual time that depends on this machine.
     await Promise.all(features.flatMap((feature) => feature.preload?.() ?? []));
-    for (const options of nodes) this.#enter(options);
     for (const index of nodes.keys()) await this.#boot(index, true);
     for (const index of nodes.keys()) if (this.#zoneMates(index)[0] === index) await this.#beFirst(index);
     const joins = this.nodes.flatMap((node, i) => {
@@ -278,7 +279,7 @@ export class MemoryPool implements TestPool {
       throw optionError(`nodes[${index}].name`, name, "is the name of another node");
     const disk = this.#newDisk();
     for (const [path, content] of Object.entries(files)) disk?.write(path, content);
-    this.#options.push({ ...others, name });
+    this.#options.push(withCopiedKeys({ ...others, name }));
     this.#hosts.push(new SimulatedHost(index, this.#time, disk));
     return index;
   }

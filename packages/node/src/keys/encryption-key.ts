@@ -3,6 +3,15 @@
 import { types } from "node:util";
 import { NodeError } from "../api/errors.ts";
 
+/** For options that are read after their call has returned, when the caller may have wiped its keys. Invalid keys pass unchanged. */
+export function withCopiedKeys<O extends { readonly keys?: unknown }>(options: O): O {
+  if (!Array.isArray(options.keys)) return options;
+  return {
+    ...options,
+    keys: options.keys.map((key: unknown) => (types.isUint8Array(key) ? new Uint8Array(key) : key)),
+  };
+}
+
 /** @throws NodeError BAD_KEY */
 export function checkKeys(option: string, keys: unknown): Uint8Array[] {
   if (!Array.isArray(keys)) {

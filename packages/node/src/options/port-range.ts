@@ -3,6 +3,7 @@
 import { hostname } from "node:os";
 import { NodeError, optionError, systemCode } from "../api/errors.ts";
 import type { PoolOptions } from "../api/options-api.ts";
+import { withCopiedKeys } from "../keys/encryption-key.ts";
 import { parseTarget, splitRange } from "../network/target.ts";
 import { checkAdvertise } from "./address-options.ts";
 
@@ -26,12 +27,13 @@ export async function onFreePort<O extends PoolOptions, T>(options: O, start: (o
   const widen = (list: readonly string[] | undefined) =>
     Array.isArray(list) ? list.map((seed) => withPorts(seed, `${first}-${last}`)) : list;
   const wide = typeof seeds === "function" ? async () => widen(await seeds()) : widen(seeds);
+  const kept = withCopiedKeys(options);
   let reserved = 0;
   let taken: number | undefined;
   for (let port = first; ; port++) {
     try {
       const ofPort = { bind: `${host}:${port}`, name: name ?? `${hostname()}:${port}`, [takenPortKey]: taken };
-      return await start({ ...options, ...ofPort, seeds: wide });
+      return await start({ ...kept, ...ofPort, seeds: wide });
     } catch (cause) {
       if (!(cause instanceof NodeError)) throw cause;
       if (cause.code === "BIND_FAILED" && systemCode(cause.cause) === "EACCES") reserved++;

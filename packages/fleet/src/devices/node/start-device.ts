@@ -2,6 +2,7 @@
 
 import { withoutContext } from "@hearsay/node/api/async-context";
 import { throwIfAborted } from "@hearsay/node/api/errors";
+import { withCopiedKeys } from "@hearsay/node/keys/encryption-key";
 import { debugLogger } from "@hearsay/node/log/debug-logger";
 import { quietLogger } from "@hearsay/node/log/quiet-logger";
 import { requireSupportedNode } from "@hearsay/node/node-version";
@@ -20,8 +21,9 @@ export async function startDevice(
   loadDuty: () => Promise<OpenDuty>,
 ): Promise<Device> {
   requireSupportedNode();
+  const kept = withCopiedKeys(options);
   const { deviceSettings } = await import("./device-options.ts");
-  const settings = deviceSettings(options);
+  const settings = deviceSettings(kept);
   const openDuty = await loadDuty();
   throwIfAborted(options.signal, "starting");
   const { RunningDevice } = await import("./running-device.ts");
