@@ -114,6 +114,15 @@ describe("beside the application", needs("Linux", process.platform === "linux"),
       .exit
       await node.counter("n").add(1)\n`);
     expect(await piped.ended).toMatchObject({ code: 0, out: "[ [ 7 ], '/', '/' ]\n" });
+    const scoped = start(SHELL);
+    scoped.child.stdin.end(`const { setTimeout } = require("node:timers/promises");
+      function performance() {}
+      await node.shared.set("list", [1]);
+      await setTimeout(300);
+      assert.deepStrictEqual(node.shared.get("list"), [1]);
+      process.exitCode = 3;
+      await node.request("nobody", "name").catch((error) => error instanceof Error)`);
+    expect(await scoped.ended).toMatchObject({ code: 3, out: "true\n" });
     const add = 'await node.counter("n").add(1)';
     for (const [input, message] of [
       [`await Promise.reject(new Error("rejected"))\n${add}`, "rejected"],
@@ -137,7 +146,7 @@ describe("beside the application", needs("Linux", process.platform === "linux"),
     });
     const thrown = await evaluate("new Promise(() => setTimeout(() => missing))").ended;
     expect(thrown).toEqual({ code: 1, out: "", err: expect.stringMatching(/missing is not defined\n$/) });
-    await waitFor(() => server.output.out.match(/member-leave shell-/g)?.length === 8);
+    await waitFor(() => server.output.out.match(/member-leave shell-/g)?.length === 9);
   });
 
   test("in a terminal, Ctrl-C ends a loop, and Ctrl-D leaves", async () => {
@@ -147,6 +156,8 @@ describe("beside the application", needs("Linux", process.platform === "linux"),
     const command = `exec "${process.execPath}" ${SHELL.join(" ")}`;
     const { child, until, ended } = start(["--quiet", "--return", "--command", command, "/dev/null"], {}, "script");
     await until("hearsay> ");
+    child.stdin.write('const { setTimeout } = require("node:timers/promises")\r');
+    await until("has already been declared");
     child.stdin.write('console.log("loop" + "ing"); for (;;);\r');
     await until("looping");
     child.stdin.write("\x03");
