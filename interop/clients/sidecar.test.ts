@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { type Agent, canNetns, hearsayMembers, mayEnd, mendedMs, Pool, statusOf, waitFor } from "../harness.ts";
+import { type Agent, canNetns, hearsayMembers, mendedMs, Pool, statusOf, waitFor } from "../harness.ts";
 import { Network } from "../network.ts";
 
 const page = readFileSync(fileURLToPath(new URL("../../docs/start/sidecar-or-library.md", import.meta.url)), "utf8");
@@ -27,16 +27,21 @@ describe.skipIf(!canNetns)("the examples of the page", () => {
   let pool: Pool;
   let agent: Agent;
   let other: Agent;
+  let flags: string[];
 
   beforeAll(async () => {
     // In a namespace of their own, the examples can use the address that the page names.
     network = new Network(2);
     pool = new Pool("sidecar");
     const [here, there] = network.hosts;
-    other = await pool.hearsay({ host: there!, tags: { role: "web", port: "8081" } });
+    other = await pool.hearsay({
+      host: there!,
+      tags: { role: "web", port: "8081" },
+      flags: ["-http-addr=127.0.0.1:7374"],
+    });
     // The flags of the page, without those that the pool sets.
     const line = /^hearsay agent (.*)$/m.exec(page)![1]!.split(" ");
-    const flags = line.filter((word) => !/^-(retry-join|encrypt)/.test(word));
+    flags = line.filter((word) => !/^-(retry-join|encrypt)/.test(word));
     agent = await pool.hearsay({ host: here!, join: other, flags });
     await waitFor(async () => (await statusOf(other.name, agent)) === "alive");
   });
@@ -75,11 +80,38 @@ describe.skipIf(!canNetns)("the examples of the page", () => {
     expect([`${agent.name} at ${agent.address}:8080\n`, `${other.name} at ${other.address}:8081\n`]).toContain(stdout);
   });
 
-  test("shell: a tag shows whether the program runs", async () => {
-    const upTag = async () => (await hearsayMembers(other)).find(({ name }) => name === agent.name)?.tags.up;
-    const program = pool.run([...agent.host!.enter, "sh", file("run.sh", example("Shell")), "cat"]);
-    await waitFor(async () => (await upTag()) === "yes");
-    mayEnd(program).stdin!.end();
-    await waitFor(async () => (await upTag()) === undefined);
+  test("shell: another member lists the service while the service answers and its agent runs", async () => {
+    const { name } = agent;
+    const host = agent.host!;
+    async function isListed() {
+      const [enter, ...args] = [...other.host!.enter, "curl", "-sSf", "http://127.0.0.1:7374/v1/alive?tag=up=yes"];
+      return (await promisify(execFile)(enter!, args)).stdout.includes(`"${name}"`);
+    }
+    const untilListed = () => waitFor(isListed);
+    const untilUnlisted = () => waitFor(async () => !(await isListed()));
+    const server = 'http.createServer((_, response) => response.end()).listen(8080, "127.0.0.1")';
+
+    pool.run([...host.enter, "sh", file("check.sh", example("Shell"))]);
+    const service = pool.run([...host.enter, process.execPath, "-e", server]);
+    await untilListed();
+
+    service.kill("SIGSTOP");
+    await untilUnlisted();
+    service.kill("SIGCONT");
+    await untilListed();
+
+    await agent.kill();
+    await untilUnlisted();
+    const config = file("agent.json", "{}");
+    agent = await pool.hearsay({ name, host, join: other, flags: [...flags, `-config-file=${config}`] });
+    await untilListed();
+
+    file("agent.json", JSON.stringify({ tags: { reloaded: "yes" } }));
+    process.kill(agent.pid, "SIGHUP");
+    await waitFor(async () => (await hearsayMembers(other)).some(({ tags }) => tags.reloaded === "yes"));
+    await untilListed();
+
+    service.kill("SIGKILL");
+    await untilUnlisted();
   });
 });
