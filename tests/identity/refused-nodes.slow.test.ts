@@ -1,5 +1,6 @@
 /** A refused process learns the cause, and a false refusal changes nothing. */
 import { MessageType } from "@hearsay/core";
+import { PartialRefusal } from "@hearsay/features/identity/protocol/partial-refusal";
 import { issueTicket } from "@hearsay/features/identity/protocol/ticket";
 import type { IdentitySettings } from "@hearsay/features/identity/protocol/types";
 import { Acceptance } from "@hearsay/mesh/acceptance";
@@ -87,6 +88,16 @@ it("forged refusals leave an accepted node accepted, and cause few exchanges", (
   }
   expect(new Set(events)).toEqual(new Set(["told node-3 revoked"]));
   expect(machine.swim.counters.pushPulls - before).toBeLessThanOrEqual(2 * 3 + 1);
+});
+
+it.each(["node-0", "stranger"])("a forged refusal by %s is not confirmed, and is then forgotten", (by) => {
+  const { pool, newcomer } = scene({}, {});
+  const partial = new PartialRefusal((newcomer.machine as Facade).scope);
+  pool.world.act(newcomer, (_, now) => partial.onHint({ by, reason: "revoked" }, now));
+  pool.world.run(16_000);
+  pool.world.act(newcomer, (_, now) => partial.handleTimeout(now));
+  pool.world.run(1000);
+  expect([partial.confirmed, partial.nextDeadline()]).toEqual([undefined, Number.POSITIVE_INFINITY]);
 });
 
 it.each(["off", "enforce"])("with %s, the second process with a name is refused, and the first never", (mode) => {

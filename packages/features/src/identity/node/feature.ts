@@ -3,6 +3,7 @@
 import type { NodeSettings } from "@hearsay/node/api/settings";
 import type { ApiPart, Calls, Feature, Host } from "@hearsay/node/feature";
 import { identityExtension } from "../protocol/extension.ts";
+import { PartialRefusal } from "../protocol/partial-refusal.ts";
 import type { Signer } from "../protocol/signer.ts";
 import type { IdentityApi } from "./identity-api.ts";
 import { IdentityCalls } from "./identity-calls.ts";
@@ -32,7 +33,7 @@ export const identityFeature: Feature<IdentityCalls, Calls<IdentityCalls>, Saved
   extensions: ({ isExtended, signedClaims, label }: NodeSettings & WithIdentity, _, saved) => {
     const settings = signedClaims &&
       saved && { ...signedClaims, label, signer: saved.signer, revocations: saved.revocations };
-    return isExtended ? [identityExtension(settings)] : [];
+    return isExtended ? [identityExtension(settings), (scope) => new PartialRefusal(scope)] : [];
   },
   open: (host: Host<WithIdentity>, saved) => new IdentityCalls(host, saved?.file),
   api: (_, port): ApiPart<IdentityApi> => ({ members: { identity: nodeIdentity(port) } }),

@@ -83,5 +83,7 @@ export type IdentityEvent =
   | { readonly type: "claim-proven"; readonly name: string }
   /** A claim about a member has no proof. In the mode `enforce` it was refused. Limited in rate. */
   | { readonly type: "claim-unproven"; readonly name: string; readonly reason: UnprovenReason }
+  /** `PartialRefusal.confirmed` has changed. */
+  | { readonly type: "partial-refusal" }
   /** The authority of the pool has revoked a key. `names` belonged to it. `isOwn`: it is the key of this node. */
   | { readonly type: "key-revoked"; readonly key: string; readonly names: readonly string[]; readonly isOwn: boolean };
