@@ -19,7 +19,7 @@ export function drawRecoveryHistory(seed: number): History {
   const first = EPISODES[(seed - RECOVERY_SEEDS - 1) % EPISODES.length]!;
   const second = dice.pick(EPISODES);
   const isForgetful = [first, second].includes("longPartition");
-  const isSigned = dice.chance(20);
+  const isSigned = dice.chance(15);
   const outage = new Outage(dice, 3 + dice.below(3), dice.chance(40));
   const writeKeys = () => outage.writeKeys();
   writeKeys();
@@ -116,17 +116,18 @@ class Outage {
   /** Machines run with a wrong clock until a time server corrects it. */
   wrongClock(meanwhile: () => void): void {
     const machines = this.#dice.some([...this.#machines], 40);
-    const offsetMs = this.#dice.pick([-120, -4, 4, 30, 120]) * 60_000;
+    const offsetMs = this.#dice.pick([-120, -4, 1, 30, 120]) * 60_000;
     for (const on of machines) this.steps.push({ do: "clock", on, offsetMs });
     this.#wait(3000, 15_000);
     meanwhile();
     for (const on of machines) this.steps.push({ do: "clock", on, offsetMs: 0 });
   }
 
-  /** A machine restarts without its identity file. */
+  /** A machine restarts without its identity file. A machine that joins afterwards accepts the new key. */
   lostKey(): void {
     const on = this.#dice.pick([...this.#machines]);
     this.steps.push({ do: "stop", on, by: "crash" }, { do: "lose-identity", on }, { do: "start", on });
+    if (this.#dice.chance(50)) this.steps.push({ do: "start", on: this.#newMachine() });
   }
 
   /** Returns the number of retired machines. */

@@ -2,7 +2,8 @@
  * The documented states from which a pool does not recover by itself. Such a state excuses a missing recovery once: the run then demands
  * the health reason, applies the remedy, and demands the recovery again.
  */
-import type { Context, Process, Violation } from "./checker.ts";
+import { type Context, type Process, RECOVERY_MS, type Violation } from "./checker.ts";
+import { SERVER_JOB, scheduleServerJob } from "./checkers/idle-servers.ts";
 
 export interface OperatorState {
   /** The code of its health reason. */
@@ -29,11 +30,27 @@ const lostKey: OperatorState = {
   async remedy(run) {
     for (const { machine } of withLostKeys(run))
       for (const { api } of run.nodes)
-        if (api.member(machine.name)?.status !== "alive") await api.identity.forget(machine.name);
+        if (["failed", "left"].includes(api.member(machine.name)?.status ?? ""))
+          await api.identity.forget(machine.name);
   },
 };
 
-export const operatorStates: readonly OperatorState[] = [lostKey];
+/** docs/guides/scheduled-jobs.md, "A clock was wrong". */
+const delayedJob: OperatorState = {
+  code: "job-delayed",
+  remedyText: "rename the job",
+  excuses: /^recovery: job does not tick$/,
+  reporters({ history, nodes }) {
+    const wasAhead = history.steps.some((step) => step.do === "clock" && step.offsetMs > RECOVERY_MS);
+    const owner = nodes[0]!.api.owner(SERVER_JOB)?.name;
+    return history.servers && wasAhead ? nodes.filter(({ api }) => api.name === owner) : [];
+  },
+  async remedy(run) {
+    for (const process of run.nodes) scheduleServerJob(run, process, "renamed");
+  },
+};
+
+export const operatorStates: readonly OperatorState[] = [lostKey, delayedJob];
 
 /** A violation for each process whose health lacks the state or its remedy. */
 export function* missingReports(run: Context, state: OperatorState): Iterable<Violation> {

@@ -50,7 +50,7 @@ const inListener = (replace: (listener: Listener, release: RingRelease) => unkno
 const unawaited = inListener((listener, release) => void listener(release));
 const hidesLoss = inListener((listener, release) => release.reason === "moved" && listener(release));
 
-const inCache = (plant: (cache: Cache, node: HearsayNode) => void): RunOptions => ({
+export const inCache = (plant: (cache: Cache, node: HearsayNode) => void): RunOptions => ({
   library: {
     createCache<V>(...[node, options]: Parameters<typeof createCache>) {
       const cache = createCache<V>(node, options);

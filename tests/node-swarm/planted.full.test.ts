@@ -6,13 +6,16 @@ import { OWNER_SEEDS } from "./draw-owners.ts";
 import type { History } from "./history.ts";
 import { cases, historyOf, isCaught, losesWrites, restart, set, wait } from "./planted.ts";
 import { furtherOwnerCases, mainOwnerCases } from "./planted-owners.ts";
+import { furtherRecoveryCases, mainRecoveryCases } from "./planted-recovery.ts";
 import { runHistory } from "./run.ts";
 import { seedOffset } from "./seed-tests.ts";
 import { shrink, testOf } from "./shrink.ts";
 
 fixedSeeds();
 
-test.each([...cases, ...mainOwnerCases, ...furtherOwnerCases])("%s", async (...planted) => {
+const all = [...cases, ...mainOwnerCases, ...furtherOwnerCases, ...mainRecoveryCases, ...furtherRecoveryCases];
+
+test.each(all)("%s", async (...planted) => {
   for (const seed of [seedOffset + 2, seedOffset + 3]) expect(await isCaught(planted, seed), `seed ${seed}`).toBe(true);
 });
 

@@ -3,11 +3,12 @@ import { expect, test } from "vitest";
 import { fixedSeeds } from "../seeds.ts";
 import { cases, isCaught } from "./planted.ts";
 import { mainOwnerCases } from "./planted-owners.ts";
+import { mainRecoveryCases } from "./planted-recovery.ts";
 import { seedOffset } from "./seed-tests.ts";
 
 fixedSeeds();
 
 // The histories force their bugs to show, so any seed will do. `planted.full.test.ts` checks that with further seeds.
-test.each([...cases, ...mainOwnerCases])("%s", async (...planted) => {
+test.each([...cases, ...mainOwnerCases, ...mainRecoveryCases])("%s", async (...planted) => {
   expect(await isCaught(planted, seedOffset + 1)).toBe(true);
 });

@@ -443,6 +443,8 @@ class Run implements Context {
     this.nodes.push(process);
     this.started.push(process);
     for (const checker of this.#checkers) checker.onStart?.(process);
+    // `ready()` polls, which would take most of the CPU time while the node is refused. `MemberChecker` demands its readiness.
+    if (machine.hasLostIdentity) return;
     void this.call(process, "ready", api.ready()).then((result) => {
       if (!result || process.ending) return;
       process.readyAt = this.pool.now();

@@ -5,9 +5,15 @@
 import type { Checker, Context, Process, Violation } from "../checker.ts";
 
 const NAME = "server";
+export const SERVER_JOB = "job";
 const JOB_EVERY_MS = 10_000;
 /** The time in which a write reaches all members of a calm pool: ms. */
 const GOSSIP_MS = 2000;
+
+/** Registers the server's only job under this name. */
+export function scheduleServerJob({ library, pool }: Context, { api, service }: Process, name: string): void {
+  library.schedule(api, name, { everyMs: JOB_EVERY_MS }, () => service!.lastRuns.set(SERVER_JOB, pool.now()));
+}
 
 export class IdleServerChecker implements Checker {
   readonly #run: Context;
@@ -20,14 +26,13 @@ export class IdleServerChecker implements Checker {
   }
 
   onStart(process: Process): void {
-    const { library, pool } = this.#run;
+    const { library } = this.#run;
     const { api } = process;
     const ring = api.ring();
     ring.onRelease(() => {});
     const cache = library.createCache<string>(api, { name: NAME, maxBytes: 2 ** 20 });
-    const lastRuns = new Map([[NAME, 0]]);
-    library.schedule(api, NAME, { everyMs: JOB_EVERY_MS }, () => lastRuns.set(NAME, pool.now()));
-    process.service = { ring, cache, lastRuns };
+    process.service = { ring, cache, lastRuns: new Map([[SERVER_JOB, 0]]) };
+    scheduleServerJob(this.#run, process, SERVER_JOB);
     void this.#subscribe(process).catch((error) => this.#run.call(process, "subscribe", Promise.reject(error)));
     this.#announce(process, "started");
   }
