@@ -5,7 +5,7 @@
 
 /** A waiting message, with its number of transmissions so far. */
 interface Waiting {
-  readonly bytes: Uint8Array;
+  bytes: Uint8Array;
   readonly id: number;
   /** When the message was queued: whole ms. */
   readonly queuedAt: number;
@@ -115,6 +115,15 @@ export class MessageQueue {
     }
     this.#finish(finished);
     return limit - left;
+  }
+
+  /** Gives waiting messages new bytes. `bytesOf` returns undefined for a message that stays unchanged. */
+  rewrite(bytesOf: (id: number) => Uint8Array | undefined): void {
+    for (const message of this.#waiting.slice(this.#head)) {
+      const bytes = bytesOf(message.id) ?? message.bytes;
+      this.#bytes += bytes.length - message.bytes.length;
+      message.bytes = bytes;
+    }
   }
 
   /** Drops the oldest messages until `retain` are left. */

@@ -1,9 +1,8 @@
 /** Creates the protocol machine of a pool from the node's settings and features, and the engine that runs it. */
 
-import type { SwimOptions } from "@hearsay/core";
 import { ExtendedSerf } from "@hearsay/mesh/extended-serf";
 import type { MeshEvent } from "@hearsay/mesh/types";
-import type { SerfConfig } from "@hearsay/serf";
+import type { SerfConfig, SerfOptions } from "@hearsay/serf";
 import type { Keyring } from "@hearsay/wire";
 import type { Logger } from "./api/api.ts";
 import type { NodeSettings } from "./api/settings.ts";
@@ -40,14 +39,14 @@ export interface Parts {
 
 export function makeMachine(
   { settings, features, binding, platform, keyring, recorder, saved }: Parts,
-  links: Pick<SwimOptions, "hasLossyLinks"> = {},
+  ofPool: Pick<SerfOptions, "hasLossyLinks" | "withholdsOldEvents">,
 ): PoolMachine {
   const rng = platform.newRng();
   const { time } = platform.scheduler;
   const context = { features, platform, rng, isEncrypted: isEncrypted(settings, keyring) };
   const write = (path: string, keys: readonly Uint8Array[]) => writeKeyringFile(path, keys, platform.disk);
   const options = {
-    ...links,
+    ...ofPool,
     name: settings.name,
     addr: binding.addr,
     port: binding.port,
@@ -97,6 +96,7 @@ export function makeEngine(parts: Parts, machine: PoolMachine, hooks: PoolHooks)
     swim: machine.swim,
     hasKey,
     join: (to, now, replay) => machine.join(to, now, { ignoreOldEvents: hooks.ignoreOldEvents && !replay }),
+    replayEvents: (now) => machine.run(now, () => machine.serf.replayEvents()),
     joined: (now) => machine.joined(now),
     leave: (now) => machine.leave(now),
     setAddress: (addr, now) => machine.setAddress(addr, now),

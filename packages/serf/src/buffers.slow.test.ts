@@ -5,40 +5,41 @@ import { eventHash } from "./event-hash.ts";
 import { Filters } from "./filters.ts";
 import { LeaveSequence } from "./leave.ts";
 import { QueryBuffer } from "./query-buffer.ts";
+import { bufferedEvent } from "./testing/events.ts";
 
 const bytes = (text: string) => encodeUtf8(text);
 
 describe("EventBuffer", () => {
   it("makes room for a large event by dropping as many small ones as necessary", () => {
     const buffer = new EventBuffer(512, 1000);
-    for (let time = 1; time <= 20; time++) buffer.add(time, "e", new Uint8Array(49), time);
+    for (let time = 1; time <= 20; time++) buffer.add(time, bufferedEvent("e", new Uint8Array(49)), time);
     expect([buffer.bytes, buffer.length]).toEqual([1000, 20]);
-    buffer.add(21, "large", new Uint8Array(895), 21);
+    buffer.add(21, bufferedEvent("large", new Uint8Array(895)), 21);
     expect([buffer.bytes, buffer.length]).toEqual([1000, 3]);
   });
 
   it("accepts each event once, by time, name and payload", () => {
     const buffer = new EventBuffer(512, 1e6);
-    expect(buffer.add(5, "deploy", bytes("v1"), 6)).toBe("new");
-    expect(buffer.add(5, "deploy", bytes("v1"), 6)).toBe("duplicate");
-    expect(buffer.add(5, "deploy", bytes("v2"), 6)).toBe("new");
-    expect(buffer.add(5, "restart", bytes("v1"), 6)).toBe("new");
-    expect(buffer.add(6, "deploy", bytes("v1"), 7)).toBe("new");
-    expect(buffer.add(7, "empty", null, 8)).toBe("new");
-    expect(buffer.add(7, "empty", new Uint8Array(0), 8)).toBe("duplicate");
+    expect(buffer.add(5, bufferedEvent("deploy", bytes("v1")), 6)).toBe("new");
+    expect(buffer.add(5, bufferedEvent("deploy", bytes("v1")), 6)).toBe("duplicate");
+    expect(buffer.add(5, bufferedEvent("deploy", bytes("v2")), 6)).toBe("new");
+    expect(buffer.add(5, bufferedEvent("restart", bytes("v1")), 6)).toBe("new");
+    expect(buffer.add(6, bufferedEvent("deploy", bytes("v1")), 7)).toBe("new");
+    expect(buffer.add(7, bufferedEvent("empty", null), 8)).toBe("new");
+    expect(buffer.add(7, bufferedEvent("empty", new Uint8Array(0)), 8)).toBe("duplicate");
     expect(buffer.length).toBe(5);
   });
 
   it("accepts times back to one buffer length, inclusive", () => {
     const buffer = new EventBuffer(512, 1e6);
-    expect(buffer.add(9489, "edge", null, 10001)).toBe("new");
-    expect(buffer.add(9488, "over", null, 10001)).toBe("too-old");
-    expect(buffer.add(1, "young", null, 512)).toBe("new");
+    expect(buffer.add(9489, bufferedEvent("edge", null), 10001)).toBe("new");
+    expect(buffer.add(9488, bufferedEvent("over", null), 10001)).toBe("too-old");
+    expect(buffer.add(1, bufferedEvent("young", null), 512)).toBe("new");
   });
 
   it("replaces a time by a later one in the same slot", () => {
     const buffer = new EventBuffer(4, 1e6);
-    for (let time = 1; time <= 10; time++) buffer.add(time, "e", bytes("x"), time + 1);
+    for (let time = 1; time <= 10; time++) buffer.add(time, bufferedEvent("e", bytes("x")), time + 1);
     expect(buffer.slots().map((slot) => slot.lTime)).toEqual([7, 8, 9, 10]);
     expect(buffer.length).toBe(4);
     expect(buffer.bytes).toBe(8);
@@ -47,46 +48,51 @@ describe("EventBuffer", () => {
   it("refuses events before the minimum time", () => {
     const buffer = new EventBuffer(512, 1e6);
     buffer.minTime = 10;
-    expect(buffer.add(9, "e", null, 11)).toBe("past");
-    expect(buffer.add(10, "e", null, 11)).toBe("new");
+    expect(buffer.add(9, bufferedEvent("e", null), 11)).toBe("past");
+    expect(buffer.add(10, bufferedEvent("e", null), 11)).toBe("new");
   });
 
   it("treats events seen before a restart as duplicates, and does not send them", () => {
     const buffer = new EventBuffer(4, 1e6);
     buffer.minTime = 3;
     buffer.restore(new Map([[5, new Set([eventHash("deploy", bytes("v1")), eventHash("empty", null)])]]));
-    expect(buffer.add(5, "deploy", bytes("v1"), 6)).toBe("duplicate");
-    expect(buffer.add(5, "empty", new Uint8Array(0), 6)).toBe("duplicate");
+    expect(buffer.add(5, bufferedEvent("deploy", bytes("v1")), 6)).toBe("duplicate");
+    expect(buffer.add(5, bufferedEvent("empty", new Uint8Array(0)), 6)).toBe("duplicate");
     expect(buffer.slots()).toEqual([]);
-    expect(buffer.add(5, "deploy", bytes("v2"), 6)).toBe("new");
-    expect(buffer.add(5, "deploy", bytes("v1"), 6)).toBe("duplicate");
-    expect(buffer.add(4, "deploy", bytes("v1"), 6)).toBe("new");
-    expect(buffer.add(2, "deploy", bytes("v1"), 6)).toBe("past");
+    expect(buffer.add(5, bufferedEvent("deploy", bytes("v2")), 6)).toBe("new");
+    expect(buffer.add(5, bufferedEvent("deploy", bytes("v1")), 6)).toBe("duplicate");
+    expect(buffer.add(4, bufferedEvent("deploy", bytes("v1")), 6)).toBe("new");
+    expect(buffer.add(2, bufferedEvent("deploy", bytes("v1")), 6)).toBe("past");
     expect([buffer.length, buffer.openFrom(6), buffer.openFrom(9)]).toEqual([2, 3, 5]);
     // Until the time is outside the window.
-    expect(buffer.add(5, "deploy", bytes("v1"), 9)).toBe("duplicate");
-    expect(buffer.add(5, "deploy", bytes("v1"), 10)).toBe("too-old");
+    expect(buffer.add(5, bufferedEvent("deploy", bytes("v1")), 9)).toBe("duplicate");
+    expect(buffer.add(5, bufferedEvent("deploy", bytes("v1")), 10)).toBe("too-old");
   });
 
   it("knows all of them until the latest is outside the window", () => {
     const buffer = new EventBuffer(4, 1e6);
     const seen = new Set([eventHash("e", null)]);
     buffer.restore(new Map([6, 3, 4].map((time) => [time, seen])));
-    expect([3, 4, 6].map((time) => buffer.add(time, "e", null, 7))).toEqual(["duplicate", "duplicate", "duplicate"]);
-    expect(buffer.add(6, "e", null, 10)).toBe("duplicate");
+    expect([3, 4, 6].map((time) => buffer.add(time, bufferedEvent("e", null), 7))).toEqual([
+      "duplicate",
+      "duplicate",
+      "duplicate",
+    ]);
+    expect(buffer.add(6, bufferedEvent("e", null), 10)).toBe("duplicate");
   });
 
   it("limits its bytes by evicting the oldest times", () => {
     const buffer = new EventBuffer(512, 1000);
-    for (let time = 1; time <= 20; time++) expect(buffer.add(time, "", new Uint8Array(100), time + 1)).toBe("new");
+    for (let time = 1; time <= 20; time++)
+      expect(buffer.add(time, bufferedEvent("", new Uint8Array(100)), time + 1)).toBe("new");
     expect(buffer.bytes).toBeLessThanOrEqual(1000);
     expect(buffer.slots()[0]?.lTime).toBe(11);
-    expect(buffer.add(21, "", new Uint8Array(1001), 22)).toBe("buffer-full");
+    expect(buffer.add(21, bufferedEvent("", new Uint8Array(1001)), 22)).toBe("buffer-full");
   });
 
   it("does not accept an evicted event again", () => {
     const buffer = new EventBuffer(512, 1000);
-    const add = (time: number) => buffer.add(time, "", new Uint8Array(100), 21);
+    const add = (time: number) => buffer.add(time, bufferedEvent("", new Uint8Array(100)), 21);
     for (let time = 1; time <= 20; time++) add(time);
     // A peer with a larger buffer sends all of them again in each exchange.
     const again = Array.from({ length: 20 }, (_, i) => add(i + 1));
@@ -96,7 +102,7 @@ describe("EventBuffer", () => {
 
   it("limits the events of one time", () => {
     const buffer = new EventBuffer(512, 1e6);
-    const verdicts = Array.from({ length: 600 }, (_, i) => buffer.add(1, `e${i}`, null, 2));
+    const verdicts = Array.from({ length: 600 }, (_, i) => buffer.add(1, bufferedEvent(`e${i}`, null), 2));
     expect(verdicts.filter((verdict) => verdict === "new")).toHaveLength(512);
     expect(verdicts.at(-1)).toBe("buffer-full");
   });

@@ -10,6 +10,7 @@ import { Filters } from "./filters.ts";
 import { LamportClock } from "./lamport.ts";
 import { Peers } from "./peers.ts";
 import { RecentMessages } from "./recent-messages.ts";
+import { bufferedEvent } from "./testing/events.ts";
 import { Solo } from "./testing/solo.ts";
 
 const hour = 3_600_000;
@@ -106,7 +107,7 @@ it("a window of coalesced events is due with 4096 of them", () => {
 
 it("the event buffer holds 32,768 events of all times", () => {
   const buffer = new EventBuffer(512, 1e9);
-  for (let i = 0; i < 65 * 512; i++) buffer.add(1 + Math.floor(i / 512), `e${i}`, null, 100);
+  for (let i = 0; i < 65 * 512; i++) buffer.add(1 + Math.floor(i / 512), bufferedEvent(`e${i}`, null), 100);
   expect([buffer.length, buffer.slots()[0]!.lTime]).toEqual([32_768, 2]);
 });
 

@@ -13,6 +13,7 @@ import {
   type Relay,
   type SerfState,
   SerfType,
+  type SlotEvent,
   type UserEvent,
 } from "./messages.ts";
 
@@ -39,12 +40,7 @@ export function encodeState(state: SerfState): Uint8Array {
   writer.text("Events").array(state.events.length);
   for (const slot of state.events) {
     writer.map(2).text("Events").array(slot.events.length);
-    for (const event of slot.events) {
-      writer.map(event.origin ? 3 : 2);
-      writer.text("Name").text(event.name);
-      if (event.origin) writeOrigin(writer, event.origin);
-      writer.text("Payload").bytes(event.payload);
-    }
+    for (const event of slot.events) writeSlotEvent(writer, event);
     writer.text("LTime").uint(slot.lTime);
   }
   writer.text("LTime").uint(state.lTime);
@@ -56,8 +52,18 @@ export function encodeState(state: SerfState): Uint8Array {
   return writer.finish();
 }
 
+function writeSlotEvent(writer: Writer, { name, payload, origin, ageMs, minAgeMs }: SlotEvent): void {
+  writer.map(2 + countDefined(ageMs, minAgeMs, origin));
+  if (ageMs !== undefined) writer.text("Age").uint(ageMs);
+  if (minAgeMs !== undefined) writer.text("MinAge").uint(minAgeMs);
+  writer.text("Name").text(name);
+  if (origin) writeOrigin(writer, origin);
+  writer.text("Payload").bytes(payload);
+}
+
 export function encodeUserEvent(event: UserEvent): Uint8Array {
-  const writer = begin(SerfType.userEvent).map(event.origin ? 5 : 4);
+  const writer = begin(SerfType.userEvent).map(4 + countDefined(event.ageMs, event.origin));
+  if (event.ageMs !== undefined) writer.text("Age").uint(event.ageMs);
   writer.text("CC").bool(event.coalesce);
   writer.text("LTime").uint(event.lTime);
   writer.text("Name").text(event.name);
@@ -124,6 +130,10 @@ export function encodeMemberRecord(record: MemberRecordMessage | null): Uint8Arr
   writer.text("Status").int(record.status);
   writer.text("Tags").value(record.tags);
   return writer.finish();
+}
+
+function countDefined(...fields: unknown[]): number {
+  return fields.filter((field) => field !== undefined).length;
 }
 
 function begin(type: number, initialBytes = 128): Writer {

@@ -7,7 +7,28 @@
 import { equalBytes } from "@hearsay/core";
 import { eventHash } from "./event-hash.ts";
 import type { EventOrigin } from "./event-origin.ts";
-import type { EventSlot } from "./messages.ts";
+
+/** When an event was sent, as far as this node knows. */
+export interface EventDate {
+  /** On this node's clock: ms. Too late by the event's time in transit. */
+  readonly sentAt: number;
+  /** False: the event has passed through a push/pull without an age, and may be much older. */
+  readonly isExact: boolean;
+}
+
+export interface BufferedEvent extends EventDate {
+  readonly name: string;
+  readonly payload: Uint8Array | null;
+  readonly origin?: EventOrigin | undefined;
+  /** The event is from before the start of this process, and was not delivered. */
+  isWithheld?: boolean;
+}
+
+/** All events of one Lamport time. */
+interface Slot {
+  readonly lTime: number;
+  readonly events: BufferedEvent[];
+}
 
 /** "new": deliver and rebroadcast the event. "past": the event is older than `minTime`. The others: do not keep it. */
 export type EventVerdict = "new" | "duplicate" | "past" | "too-old" | "buffer-full";
@@ -20,7 +41,7 @@ const maxEvents = 32_768;
 export class EventBuffer {
   readonly #size: number;
   /** By Lamport time modulo `#size`. Grows with the times, so that a pool with few events needs little memory. */
-  readonly #slots: (EventSlot | undefined)[] = [];
+  readonly #slots: (Slot | undefined)[] = [];
   readonly #maxBytes: number;
   #bytes = 0;
   #length = 0;
@@ -64,16 +85,11 @@ export class EventBuffer {
   }
 
   /**
-   * Checks an event and stores it if it is new. `clockTime` is the event clock after witnessing the event; `payload` is kept,
+   * Checks an event and stores it if it is new. `clockTime` is the event clock after witnessing the event; `event` is kept,
    * not copied.
    */
-  add(
-    lTime: number,
-    name: string,
-    payload: Uint8Array | null,
-    clockTime: number,
-    origin?: EventOrigin | undefined,
-  ): EventVerdict {
+  add(lTime: number, event: BufferedEvent, clockTime: number): EventVerdict {
+    const { name, payload } = event;
     const size = this.#size;
     if (lTime < this.minTime) return "past";
     if (clockTime > size && lTime < clockTime - size) return "too-old";
@@ -91,7 +107,6 @@ export class EventBuffer {
     if (!slot && lTime <= this.#forgottenTime) return "too-old";
     const bytes = eventBytes(name, payload);
     if (bytes > this.#maxBytes || (slot && slot.events.length >= maxEventsPerTime)) return "buffer-full";
-    const event = origin ? { name, payload, origin } : { name, payload };
     if (slot) slot.events.push(event);
     else this.#slots[index] = { lTime, events: [event] };
     this.#bytes += bytes;
@@ -108,7 +123,7 @@ export class EventBuffer {
   }
 
   /** The occupied slots, oldest time first. Borrowed: callers must not change them. */
-  slots(): EventSlot[] {
+  slots(): Slot[] {
     return this.#slots.filter((slot) => slot !== undefined).sort((a, b) => a.lTime - b.lTime);
   }
 
@@ -144,7 +159,7 @@ function eventBytes(name: string, payload: Uint8Array | null): number {
   return name.length + (payload?.length ?? 0);
 }
 
-function holds({ events }: EventSlot, name: string, payload: Uint8Array | null): boolean {
+function holds({ events }: Slot, name: string, payload: Uint8Array | null): boolean {
   return events.some((event) => event.name === name && samePayload(event.payload, payload));
 }
 

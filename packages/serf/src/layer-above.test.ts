@@ -120,7 +120,7 @@ describe("an event that crosses zones", () => {
     const clocks = { lTime: 1, eventLTime: 1, queryLTime: 1, statusLTimes: new Map(), leftMembers: [] };
     const state = solo.exchange(encodeState({ ...clocks, events: [] }));
     const { events } = readState(new Reader(state, 1), { maxNames: 9, maxEvents: 9 });
-    expect(events).toEqual([{ lTime: 3, events: [{ name: "x", payload: new Uint8Array(1), origin }] }]);
+    expect(events).toEqual([{ lTime: 3, events: [{ ageMs: 0, name: "x", payload: new Uint8Array(1), origin }] }]);
   });
 
   it("is delivered once, although two members may put it into the pool, also by a state exchange", () => {

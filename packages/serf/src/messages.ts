@@ -51,7 +51,18 @@ export interface SerfState {
 /** All events of one Lamport time. */
 export interface EventSlot {
   lTime: number;
-  events: { name: string; payload: Uint8Array | null; origin?: EventOrigin | undefined }[];
+  events: SlotEvent[];
+}
+
+/** An event in a push/pull. Serf and Hearsay up to 0.7.0 send no ages, and skip them. */
+export interface SlotEvent {
+  name: string;
+  payload: Uint8Array | null;
+  origin?: EventOrigin | undefined;
+  /** Time since the event was sent, without the time in transit: whole ms. On the wire `Age`. */
+  ageMs?: number | undefined;
+  /** Replaces `ageMs` if the event has passed through a push/pull without an age: the time since then. On the wire `MinAge`. */
+  minAgeMs?: number | undefined;
 }
 
 export interface UserEvent {
@@ -63,6 +74,8 @@ export interface UserEvent {
   coalesce: boolean;
   /** Only for events that cross zones. */
   origin?: EventOrigin | undefined;
+  /** How long the event has waited at members without peers: whole ms. On the wire `Age`, which Serf skips and passes on. */
+  ageMs?: number | undefined;
 }
 
 export const QueryFlag = { ack: 1, noBroadcast: 2 } as const;

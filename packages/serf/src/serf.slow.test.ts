@@ -219,7 +219,7 @@ describe("user events", () => {
     solo.clear();
     const slots = [{ lTime: 12, events: [{ name: "restart", payload: null }] }];
     const ours = stateOf(solo.exchange(state({ eventLTime: 13, events: slots })));
-    expect(ours.events).toEqual([{ lTime: 10, events: [{ name: "deploy", payload: encodeUtf8("v1") }] }]);
+    expect(ours.events).toEqual([{ lTime: 10, events: [{ ageMs: 0, name: "deploy", payload: encodeUtf8("v1") }] }]);
     expect(ours.eventLTime).toBe(11);
     expect(solo.events).toEqual([{ type: "user-event", name: "restart", payload: null, lTime: 12, coalesce: false }]);
     // The gossiped event is queued for rebroadcast; the event from the exchange is not.

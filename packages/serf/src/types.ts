@@ -27,6 +27,11 @@ export interface SerfOptions extends Omit<SwimOptions, "meta" | "delegateVersion
    * `seenEvents`. Without `seenEvents`, no user event up to the restored time is delivered.
    */
   readonly restored?: RestoredState;
+  /**
+   * Deliver no user event that was sent before `start`, until `Serf.replayEvents` is called. Has no effect if `restored` has an event
+   * time: such a node delivers the events that it has missed. Default false.
+   */
+  readonly withholdsOldEvents?: boolean;
   /** Maintain network coordinates and send this node's coordinate in acks. Default true. */
   readonly coordinates?: boolean;
   /**

@@ -3,12 +3,13 @@ import { Reader } from "@hearsay/wire";
 import { maxUserEventBytes } from "./config.ts";
 import { readUserEvent } from "./decode.ts";
 import { encodeUserEvent } from "./encode.ts";
-import { EventBuffer, type EventVerdict } from "./event-buffer.ts";
-import { type EventOrigin, SeenOrigins } from "./event-origin.ts";
+import { type BufferedEvent, EventBuffer, type EventVerdict } from "./event-buffer.ts";
+import { SeenOrigins } from "./event-origin.ts";
 import { EventTimes } from "./event-times.ts";
 import { LamportClock } from "./lamport.ts";
-import type { EventSlot, UserEvent } from "./messages.ts";
+import type { EventSlot, SlotEvent, UserEvent } from "./messages.ts";
 import { RecentMessages } from "./recent-messages.ts";
+import { StartFilter } from "./start-filter.ts";
 import type { SeenEvents, SerfDropReason, SerfUserEvent } from "./types.ts";
 
 interface UserEventListener {
@@ -26,6 +27,8 @@ export class UserEvents {
   /** Recently accepted events, from gossip or from this node. */
   readonly #recent = new RecentMessages();
   readonly #origins = new SeenOrigins();
+  /** Undefined: events from before the start are delivered, too. */
+  #startFilter: StartFilter | undefined;
 
   constructor(size: number, maxBytes: number, listener: UserEventListener) {
     this.buffer = new EventBuffer(size, maxBytes);
@@ -47,11 +50,31 @@ export class UserEvents {
     }
   }
 
+  /** Withholds the events that were sent before this time: ms. They are still buffered and rebroadcast. */
+  withholdBefore(startedAt: number): void {
+    this.#startFilter = new StartFilter(startedAt);
+  }
+
+  /** Delivers the withheld events that are still in the buffer, and withholds no further ones. */
+  replay(): void {
+    if (this.#startFilter === undefined) return;
+    this.#startFilter = undefined;
+    for (const { lTime, events } of this.buffer.slots()) {
+      for (const event of events) if (event.isWithheld) this.#deliver(lTime, event, false);
+    }
+  }
+
+  /** See `Serf.eventsFrom`. */
+  get openFrom(): number {
+    return Math.max(this.buffer.openFrom(this.clock.time), this.#startFilter?.openFrom ?? 0);
+  }
+
   /**
    * Delivers an event of this node locally, and returns the encoded message for gossip. The Lamport time must be from `times`.
    */
   originate(event: UserEvent, now: number): Uint8Array {
-    this.#take(event.lTime, event.name, event.payload?.slice() ?? null, event.coalesce, now, event.origin);
+    const { lTime, name, payload, coalesce, origin } = event;
+    this.#take(lTime, { name, payload: payload?.slice() ?? null, origin, sentAt: now, isExact: true }, coalesce, now);
     const message = encodeUserEvent(event);
     this.#recent.add(message);
     return message;
@@ -61,17 +84,31 @@ export class UserEvents {
   handleMessage(message: Uint8Array, now: number): void {
     if (this.#recent.has(message)) return;
     const reader = new Reader(message, 1);
-    const event = readUserEvent(reader);
+    const { lTime, name, payload, coalesce, origin, ageMs = 0 } = readUserEvent(reader);
     if (!reader.ok) {
       this.#listener.onDrop("serf-malformed");
       return;
     }
-    if (event.lTime >= this.clock.time) this.times.onNewTime(now);
-    const verdict = this.#take(event.lTime, event.name, event.payload, event.coalesce, now, event.origin);
+    if (lTime >= this.clock.time) this.times.onNewTime(now);
+    const verdict = this.#take(lTime, { name, payload, origin, sentAt: now - ageMs, isExact: true }, coalesce, now);
     if (verdict === "new") {
       this.#recent.add(message);
       this.#listener.passOn(message);
     } else if (verdict === "too-old") this.#listener.onDrop("serf-too-old");
+  }
+
+  /** The buffered events with their ages, for a push/pull. */
+  slots(now: number): EventSlot[] {
+    const withAge = ({ name, payload, origin, sentAt, isExact }: BufferedEvent): SlotEvent => {
+      const ageMs = Math.max(0, Math.floor(now - sentAt));
+      return isExact ? { name, payload, origin, ageMs } : { name, payload, origin, minAgeMs: ageMs };
+    };
+    return this.buffer.slots().map(({ lTime, events }) => ({ lTime, events: events.map(withAge) }));
+  }
+
+  /** See `StartFilter.onExchange`. */
+  onExchange(eventClock: number): void {
+    this.#startFilter?.onExchange(eventClock);
   }
 
   /**
@@ -82,7 +119,10 @@ export class UserEvents {
   mergeSlots(slots: readonly EventSlot[], now: number): void {
     // Sorted by time: the slots of a wrapped ring are out of order, and Serf replays them so.
     for (const slot of [...slots].sort((a, b) => a.lTime - b.lTime)) {
-      for (const { name, payload, origin } of slot.events) this.#take(slot.lTime, name, payload, false, now, origin);
+      for (const { name, payload, origin, ageMs, minAgeMs = 0 } of slot.events) {
+        const sentAt = now - (ageMs ?? minAgeMs);
+        this.#take(slot.lTime, { name, payload, origin, sentAt, isExact: ageMs !== undefined }, false, now);
+      }
     }
   }
 
@@ -91,14 +131,8 @@ export class UserEvents {
     return this.#origins.has(originId);
   }
 
-  #take(
-    lTime: number,
-    name: string,
-    payload: Uint8Array | null,
-    coalesce: boolean,
-    now: number,
-    origin: EventOrigin | undefined,
-  ): EventVerdict | "ltime" | "too-long" {
+  #take(lTime: number, event: BufferedEvent, coalesce: boolean, now: number): EventVerdict | "ltime" | "too-long" {
+    const { name, payload, origin } = event;
     // No configuration of Serf allows an event of this size.
     if (name.length + (payload?.length ?? 0) > maxUserEventBytes) {
       this.#listener.onDrop("serf-too-long");
@@ -108,16 +142,20 @@ export class UserEvents {
       this.#listener.onDrop("serf-ltime");
       return "ltime";
     }
-    const verdict = this.buffer.add(lTime, name, payload, this.clock.time, origin);
+    const verdict = this.buffer.add(lTime, event, this.clock.time);
     // Noted for events from before this node joined or restarted, too: a bridge may put them into the pool again.
     const isInPool = verdict !== "too-old" && verdict !== "buffer-full";
     const isFirst = origin === undefined || (isInPool && this.#origins.add(origin.id));
     if (verdict === "new" && isFirst) {
-      // The listener gets a copy, since it may change the payload. The buffer and the rebroadcast message use the original.
-      const copied = payload?.slice() ?? null;
-      const event = { type: "user-event", name, payload: copied, lTime, coalesce } as const;
-      this.#listener.onUserEvent(origin ? { ...event, origin } : event);
+      if (this.#startFilter?.admit(lTime, event) === false) event.isWithheld = true;
+      else this.#deliver(lTime, event, coalesce);
     } else if (verdict === "buffer-full") this.#listener.onDrop("serf-buffer-full");
     return verdict;
+  }
+
+  #deliver(lTime: number, { name, payload, origin }: BufferedEvent, coalesce: boolean): void {
+    // The listener gets a copy, since it may change the payload. The buffer and the rebroadcast message use the original.
+    const event = { type: "user-event", name, payload: payload?.slice() ?? null, lTime, coalesce } as const;
+    this.#listener.onUserEvent(origin ? { ...event, origin } : event);
   }
 }

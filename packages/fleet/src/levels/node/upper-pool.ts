@@ -67,7 +67,7 @@ export class UpperPool {
     const { features, platform, keyring } = options.host;
     const saved = new Map([[identityFeature.name, identity]]);
     const parts = { settings, features, binding, platform, logger, keyring, saved };
-    const machine = makeMachine(parts, bridgeLinks);
+    const machine = makeMachine(parts, { ...bridgeLinks, withholdsOldEvents: request.ignoreOldEvents });
     const keyringLog = new KeyringLog(machine, settings.signedClaims, (keyring?.size ?? 0) > 0, logger);
     this.machine = machine;
     this.#binding = binding;
