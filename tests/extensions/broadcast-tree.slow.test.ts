@@ -160,11 +160,14 @@ describe("events and queries reach all members once", () => {
   });
 });
 
-it("queries beyond the limit of a second reach all members later", () => {
+it("queries beyond the limit of a second reach all members later, within their time limit", () => {
   const events = new EventPool(3);
   for (let i = 0; i < 1500; i++) {
-    const request = { name: `${i}`, payload: null, timeoutMs: 5 };
-    events.pool.world.act(events.nodes[0]!, (machine, now) => machine.query(request, now));
+    const request = { name: `${i}`, payload: null, timeoutMs: 8000 };
+    // Closed at once, because a node has at most 1,024 open queries.
+    events.pool.world.act(events.nodes[0]!, (machine, now) =>
+      machine.endQuery(machine.query(request, now).handle, now),
+    );
     if (i % 100 === 0) events.pool.world.run(10);
   }
   events.pool.world.run(1000);

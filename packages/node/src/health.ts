@@ -123,6 +123,8 @@ function latenessReasons({ latenessMs }: HealthFacts): HealthReason[] {
 
 /** After many joins at once, a queue holds a message for each member for some seconds. */
 function queueReasons({ others: { alive, failed }, queues }: HealthFacts): HealthReason[] {
+  // In a pool of one, messages wait for the next member to join. That is no overload.
+  if (alive + failed === 0) return [];
   const long = Object.entries(queues).filter(([, length]) => length > Math.max(LONG_QUEUE, 2 * (alive + failed)));
   return long.map(([queue, length]) => ({
     code: "queue",

@@ -77,7 +77,7 @@ it("the age of the oldest message in each queue", () => {
   const solo = new Solo();
   const commands = [
     () => solo.serf.joined(solo.now),
-    () => solo.serf.query({ name: "q", payload: null }, solo.now),
+    () => solo.serf.query({ name: "q", payload: null, timeoutMs: 60_000 }, solo.now),
     () => solo.serf.userEvent("e", null, false, solo.now),
   ];
   for (const command of [...commands, ...commands]) {

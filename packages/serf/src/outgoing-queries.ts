@@ -32,6 +32,8 @@ interface OutgoingQueriesParts {
   /** Largest message that a packet can carry: bytes. */
   readonly maxMessageBytes: () => number;
   readonly onEvent: (event: SerfEvent) => void;
+  /** A query has ended: at its deadline, early, or by `end`. */
+  readonly onEnded: (queryId: number) => void;
   readonly onDrop: (reason: SerfDropReason) => void;
 }
 
@@ -52,7 +54,7 @@ export class OutgoingQueries {
 
   constructor(parts: OutgoingQueriesParts) {
     this.#parts = parts;
-    this.#asked = new PendingResponses(parts.onDrop);
+    this.#asked = new PendingResponses(parts.onDrop, parts.onEnded);
   }
 
   /** Number of open queries of this node. */

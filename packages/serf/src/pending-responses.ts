@@ -56,10 +56,13 @@ interface Open {
 export class PendingResponses {
   readonly #open = new Map<number, Open>();
   readonly #onDrop: (reason: SerfDropReason) => void;
+  readonly #onEnded: ((queryId: number) => void) | undefined;
   #nextHandle = 0;
   #deadline = Number.POSITIVE_INFINITY;
 
-  constructor(onDrop: (reason: SerfDropReason) => void) {
+  /** @param onEnded called when a query ends in any way */
+  constructor(onDrop: (reason: SerfDropReason) => void, onEnded?: (queryId: number) => void) {
+    this.#onEnded = onEnded;
     this.#onDrop = onDrop;
   }
 
@@ -101,9 +104,9 @@ export class PendingResponses {
 
   /** Closes a query. Its sink is not called again. */
   end(handle: number): void {
-    for (const [lTime, open] of this.#open) {
+    for (const open of this.#open.values()) {
       if (open.handle !== handle) continue;
-      this.#open.delete(lTime);
+      this.#remove(open.asked);
       this.#findDeadline();
       return;
     }
@@ -134,7 +137,7 @@ export class PendingResponses {
   handleTimeout(now: number): void {
     if (now < this.#deadline) return;
     const due = [...this.#open.values()].filter(({ asked }) => now >= asked.deadline);
-    for (const { asked } of due) this.#open.delete(asked.lTime);
+    for (const { asked } of due) this.#remove(asked);
     this.#findDeadline();
     for (const { sink } of due) sink.onDone();
   }
@@ -158,9 +161,14 @@ export class PendingResponses {
   }
 
   #finish({ asked, sink }: Open): void {
-    this.#open.delete(asked.lTime);
+    this.#remove(asked);
     this.#findDeadline();
     sink.onDone();
+  }
+
+  #remove({ lTime, id }: Asked): void {
+    this.#open.delete(lTime);
+    this.#onEnded?.(id);
   }
 
   #findDeadline(): void {

@@ -29,8 +29,8 @@ import type {
 
 interface QueryListener {
   onQuery(event: SerfQueryEvent): void;
-  /** Rebroadcast the message unchanged. */
-  passOn(message: Uint8Array): void;
+  /** Rebroadcast the message unchanged, until its time limit has passed. */
+  passOn(message: Uint8Array, queryId: number, timeoutMs: number): void;
   onDrop(reason: SerfDropReason): void;
   tags(): Tags;
   /** The member record for the response to a `_serf_conflict` query. */
@@ -90,7 +90,7 @@ export class Queries {
     // `witness` could refuse the time, since peers can use up its steps. The next query would then get the same time.
     this.clock.increment();
     this.buffer.add(query.lTime, query.id, this.clock.time);
-    this.#listener.passOn(message);
+    this.#listener.passOn(message, query.id, timeoutMsOf(query));
     this.#consider(query, now);
   }
 
@@ -133,7 +133,7 @@ export class Queries {
       return true;
     }
     // Also if the filters do not select this node: it may be on the way to the selected ones.
-    if ((query.flags & QueryFlag.noBroadcast) === 0) this.#listener.passOn(message);
+    if ((query.flags & QueryFlag.noBroadcast) === 0) this.#listener.passOn(message, query.id, timeoutMsOf(query));
     this.#consider(admitted, now);
     return true;
   }
@@ -163,7 +163,7 @@ export class Queries {
   }
 
   #deliver(query: Query, now: number): void {
-    const deadline = now + Math.min(Math.max(query.timeoutNs / 1e6, 0), maxQueryTimeoutMs);
+    const deadline = now + timeoutMsOf(query);
     this.answerableQueries.add(query, deadline, now);
     this.#listener.onQuery({
       type: "query",
@@ -213,4 +213,8 @@ export class Queries {
         this.#listener.onDrop("serf-internal-query");
     }
   }
+}
+
+function timeoutMsOf({ timeoutNs }: Query): number {
+  return Math.min(Math.max(timeoutNs / 1e6, 0), maxQueryTimeoutMs);
 }

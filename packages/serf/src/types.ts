@@ -42,8 +42,9 @@ export interface SerfOptions extends Omit<SwimOptions, "meta" | "delegateVersion
   /**
    * Takes over the transmission of a user event or query to all members, with the number of its broadcast: `Serf.onSent` reports the
    * end. Returns false to leave the message to the failure detector's gossip. Default: gossip for all.
+   * @param sendUntil only for a query: the time from which the message must not be sent, in ms
    */
-  readonly broadcast?: (message: Uint8Array, id: number, now: number) => boolean;
+  readonly broadcast?: (message: Uint8Array, id: number, now: number, sendUntil?: number) => boolean;
   /** Table of member names. Share one between the machines of a process to save memory. Default: a separate one. */
   readonly names?: NameTable;
 }
