@@ -1,11 +1,13 @@
+import fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { agentCoalescing, type CoalescedKind, EventCoalescer, MemberCoalescer } from "./coalesce.ts";
 
 const maxWaiting = 4096;
+const context = { self: "me", endpointOf: String };
 
 /** Each step: the event kinds of member `a` in one window, and the kind reported when the window closes. */
 function windows(...steps: [added: string, told: string][]): void {
-  const coalescer = new MemberCoalescer<string>(agentCoalescing);
+  const coalescer = new MemberCoalescer<string>(agentCoalescing, { ...context, endpointOf: () => "10.0.0.1:7946" });
   let now = 0;
   let version = 0;
   for (const [added, reported] of steps) {
@@ -20,7 +22,7 @@ function windows(...steps: [added: string, told: string][]): void {
 
 describe("the window", () => {
   test("closes when it has been quiet, or when the quantum is over", () => {
-    const coalescer = new MemberCoalescer<number>(agentCoalescing);
+    const coalescer = new MemberCoalescer<number>(agentCoalescing, context);
     expect(coalescer.deadline).toBe(Number.POSITIVE_INFINITY);
     expect(coalescer.takeDue(1e9)).toEqual([]);
     coalescer.add("member-join", "a", 1, 100);
@@ -49,8 +51,8 @@ describe("the window", () => {
 
 describe("members", () => {
   test("in a fixed order of kinds, by name within each, whatever the order they came in", () => {
-    const coalescer = new MemberCoalescer<string>(agentCoalescing);
-    const kinds = ["reap", "update", "failed", "leave", "join"];
+    const coalescer = new MemberCoalescer<string>(agentCoalescing, context);
+    const kinds = ["reap", "update", "join", "failed", "leave"];
     for (const kind of kinds) {
       for (const name of [`${kind}-2`, `${kind}-10`, `${kind}-1`]) {
         coalescer.add(`member-${kind}` as CoalescedKind, name, name, 0);
@@ -73,7 +75,7 @@ describe("members", () => {
 
   test("an update is reported once, not again in every later window", () => {
     windows(["join", "join"], ["update", "update"], ["failed", "failed"], ["join", "join"]);
-    const coalescer = new MemberCoalescer<string>(agentCoalescing);
+    const coalescer = new MemberCoalescer<string>(agentCoalescing, context);
     coalescer.add("member-update", "a", "a", 0);
     expect(coalescer.takeDue(1000)).toHaveLength(1);
     coalescer.add("member-join", "b", "b", 2000);
@@ -90,7 +92,78 @@ describe("members", () => {
   });
 
   test("a reaped member that returns is reported as joined", () => {
-    windows(["join", "join"], ["failed reap", "reap"], ["join", "join"], ["reap", "reap"], ["reap", "reap"]);
+    windows(
+      ["join", "join"],
+      ["leave reap", "leave reap"],
+      ["join", "join"],
+      ["reap", "failed reap"],
+      ["reap", "reap"],
+    );
+  });
+});
+
+describe("addresses", () => {
+  /** A member is `NAME@ADDRESS`. */
+  const nameOf = (member: string) => member.split("@")[0]!;
+  const endpointOf = (member: string) => member.split("@")[1]!;
+
+  /** The reports of the last window. A window is a list of `KIND MEMBER`. */
+  function lastReports(...all: string[][]): string[] {
+    const coalescer = new MemberCoalescer(agentCoalescing, { self: "me", endpointOf });
+    const reports = all.map((events) => {
+      for (const [word, member] of events.map((event) => event.split(" ")))
+        coalescer.add(`member-${word}` as CoalescedKind, nameOf(member!), member!, 0);
+      return coalescer.takeDue(1000);
+    });
+    return reports.at(-1)!.map(({ kind, members }) => `${kind.slice("member-".length)} ${members}`);
+  }
+
+  test("a move is a departure, a join and an update", () => {
+    expect(lastReports(["join a@1"], ["update a@2"])).toEqual(["failed a@1", "join a@2", "update a@2"]);
+    expect(lastReports(["join a@1"], ["leave a@1", "join a@2"])).toEqual(["leave a@1", "join a@2", "update a@2"]);
+  });
+
+  test("this node leaves its old address, and does not fail", () => {
+    expect(lastReports(["join me@1"], ["update me@2"])).toEqual(["leave me@1", "join me@2", "update me@2"]);
+  });
+
+  test("a replacement joins again when its predecessor departs from the same address", () => {
+    expect(lastReports(["join a@1"], ["join b@1"], ["failed a@1"])).toEqual(["failed a@1", "join b@1"]);
+    expect(lastReports(["join a@1"], ["join b@1", "failed a@1"])).toEqual(["failed a@1", "join b@1"]);
+  });
+
+  test.each([
+    ["addresses", endpointOf],
+    ["names", nameOf],
+    ["names with addresses", String],
+  ])("a set of %s that follows joins and departures has the living members after each window", (_, keyOf) => {
+    const step = fc.record({
+      word: fc.constantFrom("join", "update", "leave", "failed", "reap"),
+      name: fc.constantFrom("a", "b", "c"),
+      address: fc.nat(3),
+    });
+    const property = fc.property(fc.array(fc.array(step)), (all) => {
+      const coalescer = new MemberCoalescer(agentCoalescing, { self: "me", endpointOf });
+      const latest = new Map<string, string>();
+      const living = new Set<string>();
+      const listed = new Set<string>();
+      for (const steps of all) {
+        for (const { word, name, address } of steps) {
+          if (word === "join") living.add(name);
+          else if (word !== "update") living.delete(name);
+          if (living.has(name)) latest.set(name, `${name}@${address}`);
+          if (latest.has(name)) coalescer.add(`member-${word}`, name, latest.get(name)!, 0);
+        }
+        for (const { kind, members } of coalescer.takeDue(1000)) {
+          for (const member of members) {
+            if (kind === "member-join") listed.add(keyOf(member));
+            if (kind === "member-leave" || kind === "member-failed") listed.delete(keyOf(member));
+          }
+        }
+        expect(listed).toEqual(new Set([...living].map((name) => keyOf(latest.get(name)!))));
+      }
+    });
+    fc.assert(property, { numRuns: 300 });
   });
 });
 
@@ -125,7 +198,7 @@ describe("user events", () => {
 });
 
 test("a full window is due at once, and nothing of it is lost", () => {
-  const members = new MemberCoalescer<number>(agentCoalescing);
+  const members = new MemberCoalescer<number>(agentCoalescing, context);
   const events = new EventCoalescer(agentCoalescing);
   for (let i = 0; i < maxWaiting; i++) {
     expect(Math.min(members.deadline, events.deadline), "a window that has room waits").toBeGreaterThan(10);

@@ -57,12 +57,12 @@ test("a burst becomes one event, after at most three seconds", () => {
   vi.advanceTimersByTime(1001);
   told.length = 0;
   for (let i = 0; i < 4; i++) {
-    node.emit("member-join", memberRecord(`n${i}`));
+    node.emit("member-join", memberRecord(`n${i}`, { port: 8000 + i }));
     vi.advanceTimersByTime(900);
   }
   expect(told).toEqual(["member-join n0,n1,n2,n3"]);
-  node.emit("member-failed", memberRecord("n1"));
-  node.emit("member-leave", memberRecord("n0"));
+  node.emit("member-failed", memberRecord("n1", { port: 8001 }));
+  node.emit("member-leave", memberRecord("n0", { port: 8000 }));
   vi.advanceTimersByTime(1001);
   expect(told.slice(1)).toEqual(["member-leave n0", "member-failed n1"]);
 });
@@ -106,4 +106,18 @@ test("after close, no timers and listeners are left", () => {
     expect(node.listenerCount(event)).toBe(0);
   vi.advanceTimersByTime(5000);
   expect(told).toEqual([]);
+});
+
+test("a new port is a move, and the old one departs with a fitting status", () => {
+  node.emit("member-join", memberRecord("web", { port: 1 }));
+  pipeline.flush();
+  const events: AgentEvent[] = [];
+  pipeline.follow((event) => events.push(event));
+  node.emit("member-update", memberRecord("web", { port: 2 }));
+  pipeline.flush();
+  expect(events).toMatchObject([
+    { kind: "member-failed", members: [{ port: 1, status: "failed" }] },
+    { kind: "member-join", members: [{ port: 2, status: "alive" }] },
+    { kind: "member-update", members: [{ port: 2, status: "alive" }] },
+  ]);
 });
