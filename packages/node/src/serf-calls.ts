@@ -150,9 +150,29 @@ export class SerfCalls {
     signal: AbortSignal | undefined,
   ): Promise<KeyResult> {
     const what = operation === "list" ? "listing the keys" : `the operation to ${operation} a key`;
+    return this.#inKeyQueue(() => this.#askForKeys(operation, key), signal, what);
+  }
+
+  /**
+   * The operation `use`, after a repeated `install`: a member that has joined since the first one could not read the pool's messages after
+   * the switch. If a member refuses the key, no member switches, and the result is that of `install`.
+   * @param holdsKey whether this node has the key. A key that it lacks may be mistyped, and is not installed
+   * @throws NodeError as `PoolKeys`
+   */
+  async useKey(key: Uint8Array, holdsKey: () => boolean, signal: AbortSignal | undefined): Promise<KeyResult> {
+    const installAndUse = async () => {
+      if (holdsKey()) {
+        const installed = await this.#askForKeys("install", key);
+        if (installed.errors > 0) return installed;
+      }
+      return this.#askForKeys("use", key);
+    };
+    return this.#inKeyQueue(installAndUse, signal, "the operation to use a key");
+  }
+
+  #inKeyQueue(operation: () => Promise<KeyResult>, signal: AbortSignal | undefined, what: string): Promise<KeyResult> {
     this.#commands.requireOpen();
-    const run = () => this.#keyQueue.run(() => this.#askForKeys(operation, key), signal, what);
-    return abortable(run(), signal, what);
+    return abortable(this.#keyQueue.run(operation, signal, what), signal, what);
   }
 
   /** Converts a query event of the protocol machine. `respond` answers it by its Lamport time and id. */

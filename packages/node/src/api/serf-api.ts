@@ -155,7 +155,10 @@ export interface KeyOptions extends CallOptions {
 export interface PoolKeys {
   /** Adds a key with which all members can decrypt. */
   install(key: Uint8Array | string, options?: KeyOptions): Promise<KeyResult>;
-  /** Makes an installed key the primary key, with which members encrypt. */
+  /**
+   * Makes an installed key the primary key, with which members encrypt. Within a zone, a node that has the key first repeats `install`.
+   * If a member refuses that, no member switches.
+   */
   use(key: Uint8Array | string, options?: KeyOptions): Promise<KeyResult>;
   /** Removes a key that is not the primary key. Members then refuse messages encrypted with it. */
   remove(key: Uint8Array | string, options?: KeyOptions): Promise<KeyResult>;
