@@ -4,6 +4,7 @@
  */
 import { Dice } from "./dice.ts";
 import { AGED_SEEDS, drawAgedHistory } from "./draw-aged.ts";
+import { drawEventHistory, EVENT_SEEDS } from "./draw-events.ts";
 import { drawFirmwareHistory, FIRMWARE_SEEDS } from "./draw-firmware.ts";
 import { drawNewcomerHistory, drawOwnerHistory, NEWCOMER_SEEDS, OWNER_SEEDS } from "./draw-owners.ts";
 import { drawRecoveryHistory, RECOVERY_SEEDS } from "./draw-recovery.ts";
@@ -26,6 +27,7 @@ type Kind = () => { readonly now: readonly Step[]; readonly later?: readonly Ste
 export function drawHistory(seed: number): History {
   if (seed > RECOVERY_SEEDS) return drawRecoveryHistory(seed);
   if (seed > FIRMWARE_SEEDS) return drawFirmwareHistory(seed);
+  if (seed > EVENT_SEEDS) return drawEventHistory(seed);
   if (seed > REUNION_SEEDS) return drawReunionHistory(seed);
   if (seed > NEWCOMER_SEEDS) return drawNewcomerHistory(seed);
   if (seed > OWNER_SEEDS) return drawOwnerHistory(seed);

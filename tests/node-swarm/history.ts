@@ -67,6 +67,8 @@ export type Call = { readonly on: string } & (
   // Sends a request to the owner of each of some keys. The handler takes `ms`.
   | { readonly do: "ask-owners"; readonly ms: number }
   | { readonly do: "drain" }
+  | { readonly do: "event" }
+  | { readonly do: "query"; readonly timeoutMs: number }
   | ({ readonly do: "use" } & Use)
   // Hits each of some rate limit keys `count` times.
   | { readonly do: "hit"; readonly count: number }
@@ -155,6 +157,8 @@ export interface History {
   readonly owners?: { readonly parts: readonly Part[]; readonly saveMs: number };
   /** The pool rolls out this image, and uses no other feature. */
   readonly firmware?: Firmware;
+  /** The nodes send user events and queries, and use no other feature. */
+  readonly hasOnlyEvents?: true;
   readonly nodes: readonly NodeSpec[];
   readonly devices: readonly DeviceSpec[];
   readonly steps: readonly Step[];

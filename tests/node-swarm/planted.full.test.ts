@@ -5,6 +5,7 @@ import { drawHistory } from "./draw.ts";
 import { OWNER_SEEDS } from "./draw-owners.ts";
 import type { History } from "./history.ts";
 import { cases, historyOf, isCaught, losesWrites, restart, set, wait } from "./planted.ts";
+import { eventCases } from "./planted-events.ts";
 import { furtherOwnerCases, mainOwnerCases } from "./planted-owners.ts";
 import { furtherRecoveryCases, mainRecoveryCases } from "./planted-recovery.ts";
 import { runHistory } from "./run.ts";
@@ -13,7 +14,14 @@ import { shrink, testOf } from "./shrink.ts";
 
 fixedSeeds();
 
-const all = [...cases, ...mainOwnerCases, ...furtherOwnerCases, ...mainRecoveryCases, ...furtherRecoveryCases];
+const all = [
+  ...cases,
+  ...eventCases,
+  ...mainOwnerCases,
+  ...furtherOwnerCases,
+  ...mainRecoveryCases,
+  ...furtherRecoveryCases,
+];
 
 test.each(all)("%s", async (...planted) => {
   for (const seed of [seedOffset + 2, seedOffset + 3]) expect(await isCaught(planted, seed), `seed ${seed}`).toBe(true);

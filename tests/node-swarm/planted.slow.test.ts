@@ -2,6 +2,7 @@
 import { expect, test } from "vitest";
 import { fixedSeeds } from "../seeds.ts";
 import { cases, isCaught } from "./planted.ts";
+import { eventCases } from "./planted-events.ts";
 import { mainOwnerCases } from "./planted-owners.ts";
 import { mainRecoveryCases } from "./planted-recovery.ts";
 import { seedOffset } from "./seed-tests.ts";
@@ -9,6 +10,6 @@ import { seedOffset } from "./seed-tests.ts";
 fixedSeeds();
 
 // The histories force their bugs to show, so any seed will do. `planted.full.test.ts` checks that with further seeds.
-test.each([...cases, ...mainOwnerCases, ...mainRecoveryCases])("%s", async (...planted) => {
+test.each([...cases, ...eventCases, ...mainOwnerCases, ...mainRecoveryCases])("%s", async (...planted) => {
   expect(await isCaught(planted, seedOffset + 1)).toBe(true);
 });

@@ -10,6 +10,7 @@ import { counterHistory } from "../counter-history.ts";
 import type { OwnerLibrary } from "../owner-model/program.ts";
 import { type Checker, type Context, type Machine, type Process, RECOVERY_MS, type Violation } from "./checker.ts";
 import { ChannelChecker } from "./checkers/channels.ts";
+import { EventChecker } from "./checkers/events.ts";
 import { FileChecker } from "./checkers/files.ts";
 import { FirmwareChecker } from "./checkers/firmware.ts";
 import { IdleServerChecker } from "./checkers/idle-servers.ts";
@@ -118,7 +119,10 @@ class Run implements Context {
       MemoryChecker,
       ...(history.age ? [OldCounterChecker, OldKeyChecker, ListenerChecker] : []),
     ];
-    const only = (history.owners && OwnerChecker) ?? (history.firmware && FirmwareChecker);
+    const only =
+      (history.owners && OwnerChecker) ??
+      (history.firmware && FirmwareChecker) ??
+      (history.hasOnlyEvents && EventChecker);
     const several = history.servers ? [IdleServerChecker, OldKeyChecker] : usual;
     this.#checkers = [MemberChecker, ...(only ? [only] : several), RecoveryChecker].map((Kind) => new Kind(this));
   }

@@ -1,5 +1,6 @@
 /** Further seeds of the swarm, for the run before a release. */
 import { AGED_SEEDS } from "./draw-aged.ts";
+import { EVENT_SEEDS } from "./draw-events.ts";
 import { FIRMWARE_SEEDS } from "./draw-firmware.ts";
 import { NEWCOMER_SEEDS, OWNER_SEEDS } from "./draw-owners.ts";
 import { REUNION_SEEDS } from "./draw-reunions.ts";
@@ -10,4 +11,5 @@ testSeeds(AGED_SEEDS + 13, AGED_SEEDS + 80);
 testSeeds(OWNER_SEEDS + 13, OWNER_SEEDS + 120);
 testSeeds(NEWCOMER_SEEDS + 7, NEWCOMER_SEEDS + 30);
 testSeeds(REUNION_SEEDS + 11, REUNION_SEEDS + 60);
+testSeeds(EVENT_SEEDS + 9, EVENT_SEEDS + 200);
 testSeeds(FIRMWARE_SEEDS + 5, FIRMWARE_SEEDS + 80);

@@ -1,5 +1,6 @@
 /** The seeds of the swarm that CI runs. */
 import { AGED_SEEDS } from "./draw-aged.ts";
+import { EVENT_SEEDS } from "./draw-events.ts";
 import { FIRMWARE_SEEDS } from "./draw-firmware.ts";
 import { NEWCOMER_SEEDS, OWNER_SEEDS } from "./draw-owners.ts";
 import { REUNION_SEEDS } from "./draw-reunions.ts";
@@ -10,4 +11,5 @@ testSeeds(AGED_SEEDS + 1, AGED_SEEDS + 12);
 testSeeds(OWNER_SEEDS + 1, OWNER_SEEDS + 12);
 testSeeds(NEWCOMER_SEEDS + 1, NEWCOMER_SEEDS + 6);
 testSeeds(REUNION_SEEDS + 1, REUNION_SEEDS + 10);
+testSeeds(EVENT_SEEDS + 1, EVENT_SEEDS + 8);
 testSeeds(FIRMWARE_SEEDS + 1, FIRMWARE_SEEDS + 4);
