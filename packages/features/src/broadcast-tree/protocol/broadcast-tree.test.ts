@@ -254,3 +254,31 @@ test("queries are delayed by up to 10 ms at each member, so that not all answer 
   });
   expect([Math.max(...delays) > 8, Math.max(...delays) <= 10, Math.min(...delays) < 2]).toEqual([true, true, true]);
 });
+
+test("an unknown sender's broadcasts are passed on, and its other parts have no effect", () => {
+  const id = idOf(eventOf(1));
+  receive("unknown", { have: [id], ask: [id], graft: [id], prune: true });
+  expect(tree.nextDeadline()).toBe(Number.POSITIVE_INFINITY);
+  receive("unknown", { broadcasts: [eventOf(1)] });
+  expect(run(100, "broadcasts").sort()).toEqual(neighbours.map((name) => `0 ${name}`).sort());
+  expect(sent.map(({ to }) => to)).not.toContain("unknown");
+});
+
+test("a broadcast of this member is unconfirmed until a neighbour announces it, or until it expires", () => {
+  tree.broadcast(eventOf(1), 0, 0);
+  tree.broadcast(eventOf(2), 0, 0);
+  tree.broadcast(eventOf(3), 0, 0, 100);
+  receive(near, { have: [idOf(eventOf(1))], broadcasts: [eventOf(4)] });
+  expect(tree.unconfirmed(100)).toEqual([eventOf(2)]);
+});
+
+test("an expired broadcast is not offered, not sent on request, and not sent after a pause", () => {
+  tree.broadcast(eventOf(1), 0, 0, 1000);
+  run(1000, "ask");
+  expect(run(10_000, "ask")).toEqual([]);
+  receive(near, { graft: [idOf(eventOf(1))] });
+  tree.broadcast(eventOf(2), 2, now, now + 1000);
+  now += 1000;
+  expect(run(20_000, "broadcasts")).toEqual([]);
+  expect([outside, done.at(-1)]).toEqual([["0 1"], "11000 2"]);
+});
