@@ -117,3 +117,18 @@ test("images stay within maxBytes, evict no other image, and give way to no othe
   await expect(pool.until(pool.nodes[0]!.fetchFile("maps"))).rejects.toMatchObject({ code: "FILE_STORAGE" });
   expect((await statusAt(pool, 1)).warnings).toEqual([expect.stringContaining("holds the file firmware 1,")]);
 });
+
+test("devices without a period pass their stage with their first healthy report", async () => {
+  await using pool = await createTestPool({ nodes: [{ devices: true }] });
+  const device = await pool.addDevice({
+    periodMs: 0,
+    power: "battery",
+    rollouts: { firmware: { version: "1", apply() {} } },
+  });
+  await pool.until(device.wake());
+  await start(pool, 0, { forMs: 1000 });
+  await pool.advance("10s");
+  await pool.until(device.wake());
+  await pool.advance("5s");
+  expect(await statusAt(pool, 0)).toMatchObject({ phase: "complete" });
+});

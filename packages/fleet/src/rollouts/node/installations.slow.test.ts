@@ -3,41 +3,10 @@
 import { Rng } from "@hearsay/core";
 import { expect, test } from "vitest";
 import { capacityOf } from "../protocol/installations.ts";
-import { changeRollout, startRollout } from "./operator.ts";
-import type { RolloutStartOptions } from "./rollout-api.ts";
-import { statusOf } from "./status.ts";
-import { type FakeDevice, FakeFleet } from "./testing/fake-fleet.ts";
+import { changeRollout } from "./operator.ts";
+import type { FakeDevice } from "./testing/fake-fleet.ts";
 import { operatorOf } from "./testing/fake-records.ts";
-
-const minute = 60_000;
-
-async function rollOut(
-  { gateways = ["a"], devices = 10, periodMs = minute },
-  options: RolloutStartOptions,
-  install: (device: FakeDevice) => unknown = () => {},
-) {
-  const fleet = new FakeFleet(periodMs, (device) => ({
-    async apply(version) {
-      device.applied.push(version);
-      await install(device);
-      device.installed = version;
-    },
-  }));
-  for (const name of gateways) fleet.startGateway(name);
-  await fleet.addDevices(devices);
-  await fleet.run(periodMs + 20_000);
-  const records = fleet.records("desk");
-  await startRollout(operatorOf(records), "app", "2", { forMs: 2 * periodMs, ...options });
-  const status = () => statusOf(records, "app")!;
-  return {
-    fleet,
-    records,
-    status,
-    reached: () => fleet.devices.filter(({ applied }) => applied.length > 0),
-    stored: () => records.installations("app", records.rollout("app")!.plan),
-    untilEnd: () => fleet.until(() => status().phase !== "running"),
-  };
-}
+import { minute, rollOut } from "./testing/fleet-rollout.ts";
 
 /** The device stays silent until `FakeFleet.start` boots it. */
 function powerOff(device: FakeDevice): Promise<never> {
@@ -78,10 +47,7 @@ test("a good version completes through retries, changing gateways, and 1 % of th
   expect(stored().flatMap(({ open, closed }) => [...open, ...closed]).length).toBeLessThanOrEqual(2);
 });
 
-test.each([
-  [1, "complete"],
-  [3, "back"],
-])("all %i canaries fall silent after their success, and the gateway restarts: %s", async (atLeast, phase) => {
+test.each([1, 3])("all %i canaries fall silent after their success, and the gateway restarts", async (atLeast) => {
   const { fleet, reached, status, untilEnd } = await rollOut({}, { stages: [0.01, 1], atLeast });
   await fleet.until(() => status().devices?.healthy === atLeast);
   await fleet.run(2000);
@@ -89,7 +55,7 @@ test.each([
   fleet.crashGateway("a");
   fleet.startGateway("a");
   await untilEnd();
-  expect(status().phase).toBe(phase);
+  expect([status().phase, reached().length]).toEqual(["back", atLeast]);
 });
 
 test("healthy members pass no stage while the gateway of a bricked device is away", async () => {
@@ -100,7 +66,10 @@ test("healthy members pass no stage while the gateway of a bricked device is awa
   for (let i = 0; i < 30; i++) await fleet.run(10_000, 10_000).then(judge);
   expect(status()).toMatchObject({
     stage: 1,
-    warnings: ["devices that began to install 2, and are not accounted for: 2"],
+    warnings: [
+      expect.stringContaining("no gateway is alive"),
+      "devices that began to install 2, and are not accounted for: 2",
+    ],
   });
   fleet.startGateway("b");
   await untilEnd();

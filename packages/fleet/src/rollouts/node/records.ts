@@ -3,7 +3,7 @@
 import { filePrefix, rolloutPrefix } from "@hearsay/features/state/node/reserved-keys";
 import type { StatePort, StoredShared } from "@hearsay/features/state/node/state-port";
 import { decodeValue, encodeValue } from "@hearsay/features/state/node/value-codec";
-import { revisionOf } from "@hearsay/mesh/capabilities";
+import { Capability, capabilitiesOf, revisionOf } from "@hearsay/mesh/capabilities";
 import { finish, hashText } from "@hearsay/mesh/hash";
 import type { Member } from "@hearsay/node/api/api";
 import { NodeError } from "@hearsay/node/api/errors";
@@ -16,7 +16,20 @@ import { isVersion, type Marks, type Plan, phaseOf, readPlan, type Signature } f
 import { type Command, readCommands, type SignedRollout } from "../protocol/signed.ts";
 import { isRolloutName } from "./option-checks.ts";
 
-type Mark = "complete" | "paused" | "stopped" | "back" | "begun" | "causes" | `stage-${number}` | `signed-${Command}`;
+type Mark =
+  | "complete"
+  | "paused"
+  | "stopped"
+  | "back"
+  | "begun"
+  | "woken"
+  | "causes"
+  | `stage-${number}`
+  | `signed-${Command}`;
+
+/** The two records of a gateway, as their keys name them: the open installations, and the sample of canaries. */
+export const deviceLists = ["devices", "canaries"] as const;
+export type DeviceList = (typeof deviceLists)[number];
 
 type KnownMember = Pick<Member, "name" | "status"> & Partial<Pick<Member, "reservedTags">>;
 
@@ -42,10 +55,12 @@ export interface Records {
   noteCauses(name: string, plan: Plan, findings: Findings): Promise<void>;
   /** Whether a device has begun to install the version. It may have broken the device. */
   hasBegun(name: string, plan: Plan): boolean;
-  /** The records of all gateways that this roll-out has had. */
-  installations(name: string, plan: Plan): InstallationRecord[];
+  /** Whether a device of any stage has woken again with the version. */
+  hasWoken(name: string, plan: Plan): boolean;
+  /** The records of all gateways that this roll-out has had. Default: the open installations. */
+  installations(name: string, plan: Plan, list?: DeviceList): InstallationRecord[];
   /** Also saves the state file, if this node has one. */
-  writeInstallations(name: string, plan: Plan, record: InstallationRecord): Promise<void>;
+  writeInstallations(name: string, plan: Plan, record: InstallationRecord, list?: DeviceList): Promise<void>;
   /** The published versions that devices may still install in this roll-out: the new version first, then the plan's old version. */
   images(name: string, plan: Plan, marks: Marks): string[];
   /** Adds a version to `images`, if its file is published. */
@@ -67,6 +82,9 @@ export interface Records {
   gateways(): Gateway[];
   /** Whether this node reaches more than half of the members, so that it is not on the smaller side of a partition. */
   reachesMost(): boolean;
+  failedMembers(): string[];
+  /** Whether a living member serves devices, even if no device has checked in yet. */
+  hasLivingGateway(): boolean;
   writePlan(name: string, plan: Plan, signal: AbortSignal | undefined): Promise<void>;
   mark(
     name: string,
@@ -162,14 +180,15 @@ export function recordsOf(port: StatePort, members: () => readonly KnownMember[]
     },
 
     hasBegun: (name, plan) => read(port.getShared(markKey(name, plan.id, "begun"))) === true,
+    hasWoken: (name, plan) => read(port.getShared(markKey(name, plan.id, "woken"))) === true,
 
-    installations: (name, plan) =>
+    installations: (name, plan, list = "devices") =>
       onePerGateway(
-        entriesOf(name, plan, installationsPrefix).flatMap((entry) => readInstallationRecord(read(entry)) ?? []),
+        entriesOf(name, plan, listPrefix(list)).flatMap((entry) => readInstallationRecord(read(entry)) ?? []),
       ),
 
-    async writeInstallations(name, plan, record) {
-      const prefix = `${installationsPrefix}${finish(hashText(record.gateway)).toString(36)}-`;
+    async writeInstallations(name, plan, record, list = "devices") {
+      const prefix = `${listPrefix(list)}${finish(hashText(record.gateway)).toString(36)}-`;
       const keys = entriesOf(name, plan, prefix).map(({ key }) => key);
       // A new key cannot overwrite a record of the gateway's earlier process that has not arrived yet.
       if (keys.length === 0) keys.push(markKey(name, plan.id, prefix + records.now().toString(36)));
@@ -237,6 +256,14 @@ export function recordsOf(port: StatePort, members: () => readonly KnownMember[]
       return lead > 0;
     },
 
+    failedMembers: () => members().flatMap(({ name, status }) => (status === "failed" ? name : [])),
+
+    hasLivingGateway: () =>
+      members().some(
+        ({ status, reservedTags = {} }) =>
+          status === "alive" && capabilitiesOf(reservedTags).includes(Capability.devices),
+      ),
+
     writePlan: (name, plan, signal) => write(rolloutPrefix + name, plan, signal),
     mark: (name, plan, mark, value, signal) => write(markKey(name, plan.id, mark), value, signal),
 
@@ -272,7 +299,7 @@ export const hasStopped = (error: unknown): boolean =>
 
 const attemptPrefix = "attempt-";
 /** Ends like the key of an attempt, so that members of all releases take a change for no decision. */
-const installationsPrefix = "devices/attempt-";
+const listPrefix = (list: DeviceList) => `${list}/${attemptPrefix}`;
 const imagePrefix = "image-";
 
 /** Whether a change of this shared key can change what members should do. */

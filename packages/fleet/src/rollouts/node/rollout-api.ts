@@ -88,7 +88,8 @@ export interface RolloutFindings {
     readonly name: string;
     /**
      * `unhealthy`: fetching, `apply` or the check has failed. `stuck`: it has exceeded the time limit without a report, or cannot roll
-     * back. `failed`: it does not answer. `pending`: it does not have its version yet. `warning`: it has rolled back without a file.
+     * back. `failed`: it does not answer. `pending`: it does not have its version yet, or is a device that has not woken again with it.
+     * `warning`: it has rolled back without a file.
      */
     readonly state: "unhealthy" | "stuck" | "failed" | "pending" | "warning";
     /** The reason, for people. */

@@ -4,7 +4,15 @@
  */
 
 import type { Logger } from "@hearsay/node/api/api";
-import { addCounts, countDevices, type DeviceCount, isOlderGateway, usuallySilent } from "../protocol/device-count.ts";
+import {
+  addCounts,
+  countDevices,
+  countsWakeUps,
+  type DeviceCount,
+  isOlderGateway,
+  type Unaccounted,
+  usuallySilent,
+} from "../protocol/device-count.ts";
 import type { Findings } from "../protocol/findings.ts";
 import { GateWatch, judge, type StageCount, type Verdict } from "../protocol/gate.ts";
 import { compacted } from "../protocol/installations.ts";
@@ -12,12 +20,13 @@ import { countStage, type Participant, targetOf } from "../protocol/member.ts";
 import { applyTimeoutOf, type Marks, type Plan } from "../protocol/plan.ts";
 import { shareOf } from "../protocol/share.ts";
 import { cutoffOver } from "../protocol/stage.ts";
-import { hasStopped, type Records } from "./records.ts";
+import { judgeWakeUps, type WakeUps } from "../protocol/wake-ups.ts";
+import { type DeviceList, hasStopped, type Records } from "./records.ts";
 import { allFindings } from "./status.ts";
 
 /** Each judge waits this long for the one before it to write a mark: ms. */
 const TURN_MS = 2000;
-/** Wake-ups that the devices of a stage can miss after a change of the gateways, until they count as broken. */
+/** Periods for which a stage waits before it fails only because all its devices are silent. A fault of the network shows in that time. */
 const MISSED_WAKE_UPS = 3;
 /** Most judges that one waits for. Those before it may be unable to decide. */
 const MOST_TURNS = 10;
@@ -90,13 +99,16 @@ export class StageJudge {
     const blocked = devices.reduce((sum, { rollout }) => sum + (rollout?.isBlocked ? rollout.stage.pending : 0), 0);
     const withBlocked = { ...count, pending: count.pending - blocked, unhealthy: count.unhealthy + blocked };
     const observed = isFirst ? "widen" : gate.watch.observe(withBlocked, now, isExceeded, lacksMean);
-    const hasVanished = devices.length > 0 && insideOf(deviceStage) === 0 && this.#mayHaveBricked(plan, devices);
-    const settled = hasVanished ? "fail" : observed;
-    const isIncomplete = () => isLearning || !this.#countsAllInstallations(plan, devices);
+    const longestPeriodMs = Math.max(0, ...gateways.map(({ count: { longestPeriodMs: ms } }) => ms));
+    const wakeUps = judgeWakeUps(plan.gate, count, devices, records.hasWoken(this.#name, plan));
+    const isEmpty = devices.length > 0 && insideOf(deviceStage) === 0;
+    const hasVanished = isEmpty && this.#mayHaveBricked(plan, devices, longestPeriodMs > 0);
+    const settled = hasVanished ? "fail" : withWakeUps(observed, wakeUps);
+    const isIncomplete = () => isLearning || !this.#countsAllRecords(plan, devices);
     const verdict = settled !== "wait" && observed !== "fail" && isIncomplete() ? "wait" : settled;
     if (verdict !== gate.verdict) Object.assign(gate, { verdict, since: now });
-    const longestPeriodMs = Math.max(0, ...gateways.map(({ count: { longestPeriodMs: ms } }) => ms));
-    if (hasVanished && now - gate.since < Math.max(plan.gate.forMs, MISSED_WAKE_UPS * longestPeriodMs)) return;
+    const failsBySilence = hasVanished || (wakeUps === "none" && observed !== "fail");
+    if (failsBySilence && now - gate.since < Math.max(plan.gate.forMs, MISSED_WAKE_UPS * longestPeriodMs)) return;
     const counting = gateways.filter((one) => one.count.rollouts[this.#name] !== undefined);
     const judges = [...participants.filter((one) => one.isReachable), ...counting].map(({ name }) => name);
     if (verdict === "wait" || now - gate.since < TURN_MS * this.#turn(stage, new Set(judges))) return;
@@ -104,8 +116,11 @@ export class StageJudge {
     const subjects = devices.length === 0 ? "members" : participants.length === 0 ? "devices" : "members and devices";
     const andBlocked =
       blocked > 0 ? `, and ${blocked} cannot begin: the failures fill their gateway's limit of open installations` : "";
-    const reason = hasVanished
-      ? `the devices in stage ${marks.stage + 1} have not reported since they began to install it`
+    const silence = hasVanished
+      ? "have not reported since they began to install it"
+      : "have not woken again since they installed it";
+    const reason = failsBySilence
+      ? `the devices in stage ${marks.stage + 1} ${silence}`
       : isExceeded
         ? `the mean of ${aggregate.name} was ${Number(mean).toPrecision(3)} in stage ${marks.stage + 1}`
         : `${failed} of ${failed + count.healthy + count.pending} ${subjects} in stage ${marks.stage + 1} are unhealthy${andBlocked}`;
@@ -118,21 +133,27 @@ export class StageJudge {
     });
   }
 
-  /** Whether each record with open installations is in the count of a living gateway. Beside an older gateway, no record counts. */
-  #countsAllInstallations(plan: Plan, devices: readonly DeviceCount[]): boolean {
+  /** Whether each record with open entries is in the count of a living gateway. Beside a gateway that lacks a kind of record, that kind does not count. */
+  #countsAllRecords(plan: Plan, devices: readonly DeviceCount[]): boolean {
+    const isCounted = (list: DeviceList, counts: readonly (Unaccounted | undefined)[]) => {
+      const counted = new Set(counts.flatMap((count) => count?.gateways ?? []));
+      const records = compacted(this.#context.records.installations(this.#name, plan, list));
+      return records.every(({ gateway, open }) => open.length === 0 || counted.has(gateway));
+    };
     if (devices.some(isOlderGateway)) return true;
-    const counted = new Set(devices.flatMap(({ rollout }) => rollout?.unaccounted?.gateways ?? []));
-    const records = compacted(this.#context.records.installations(this.#name, plan));
-    return records.every(({ gateway, open }) => open.length === 0 || counted.has(gateway));
+    const installations = devices.map(({ rollout }) => rollout?.unaccounted);
+    const samples = devices.map(({ rollout }) => rollout?.unwoken?.sampled);
+    return isCounted("devices", installations) && (!devices.every(countsWakeUps) || isCounted("canaries", samples));
   }
 
   /**
    * For a stage of which the gateways know no device: whether the version may be the cause. The records lack the installations of older
-   * gateways, and the devices that fell silent after a success. A stage tolerates a few of the latter.
+   * gateways, and the devices that fell silent after a success. A stage tolerates a few of the latter, once a device has woken again.
    */
-  #mayHaveBricked(plan: Plan, devices: readonly DeviceCount[]): boolean {
+  #mayHaveBricked(plan: Plan, devices: readonly DeviceCount[], havePeriods: boolean): boolean {
     const { records } = this.#context;
     if (!records.hasBegun(this.#name, plan)) return false;
+    if (havePeriods && devices.every(countsWakeUps) && !records.hasWoken(this.#name, plan)) return true;
     const successes = records.installations(this.#name, plan).reduce((sum, record) => sum + record.successes, 0);
     return devices.some(isOlderGateway) || successes === 0 || successes > usuallySilent;
   }
@@ -173,6 +194,13 @@ export class StageJudge {
     const cutoff = cutoffOver(positions, devices, share, plan.gate, marks.cutoff);
     return records.mark(this.#name, plan, `stage-${stage}`, cutoff);
   }
+}
+
+/** The gate's verdict, as far as the wake-ups of the devices allow it. */
+function withWakeUps(verdict: Verdict, wakeUps: WakeUps): Verdict {
+  if (verdict === "fail" || wakeUps === "none") return "fail";
+  if (wakeUps === "none-yet") return "wait";
+  return wakeUps === "too-few" && verdict === "pass" ? "wait" : verdict;
 }
 
 function withStuck({ count, first }: Findings, stuck: ReadonlySet<string>): Findings {

@@ -4,6 +4,7 @@
  *
  * Each gateway has one record in a shared key. Together the records are an observed-remove set: each announcement gets a new id, and a
  * gateway that hears from the device closes the ids that it has seen. So a late or repeated report cannot close a later attempt.
+ * The sample of canaries that have not woken again has records of the same form, under other keys.
  */
 
 import { isCount } from "./device-count.ts";
@@ -30,9 +31,9 @@ const headBytes = 400;
 const attempts = 2 ** 16;
 
 /** The number of open installations that fit into a record of this size. */
-export function capacityOf(maxBytes: number): number {
+export function capacityOf(maxBytes: number, most = maxOpen): number {
   const fitting = Math.floor((maxBytes - headBytes) / (idBytes * (1 + closedPerOpen)));
-  return Math.min(Math.max(fitting, 1), maxOpen);
+  return Math.min(Math.max(fitting, 1), most);
 }
 
 export const deviceHash = (rolloutId: string, device: string): number => shareOf(rolloutId, device) * 2 ** 32;

@@ -25,6 +25,9 @@ interface Installation {
 /** The report of a device that has not succeeded yet. `untried`: the report shows no attempt, but may be older than the announcement. */
 export type Progress = "announced" | "tried" | "unhealthy" | "untried";
 
+/** A condition on the time for which a device with this period has been silent. */
+export type SilenceTest = (silentMs: number, periodMs: number) => boolean;
+
 export class Ledger {
   readonly #self: string;
   readonly #rolloutId: string;
@@ -68,6 +71,11 @@ export class Ledger {
   /** The ids of the device's open installations, at all gateways. */
   idsOf(device: string): number[] {
     return [...(this.#open.get(deviceHash(this.#rolloutId, device))?.keys() ?? [])];
+  }
+
+  /** When this process last learnt of an open installation of the device. */
+  heardAt(device: string): number {
+    return Math.max(...this.idsOf(device).map((id) => this.#get(id).heardAt));
   }
 
   /** Opens an installation, or takes it over from another gateway. Returns false if the record is full. */
@@ -135,6 +143,14 @@ export class Ledger {
     }
   }
 
+  /** Closes the installations whose devices have been silent for too long. */
+  closeSilent(isTooLong: SilenceTest, now: number): void {
+    for (const installations of this.#open.values()) {
+      for (const [id, { heardAt, periodMs }] of installations)
+        if (isTooLong(now - heardAt, periodMs)) this.#close([id]);
+    }
+  }
+
   /**
    * Counts the devices with an open installation that are in no gateway's memory.
    * @param answersFor whether this gateway counts the record of a gateway
@@ -144,6 +160,7 @@ export class Ledger {
     answersFor: (gateway: string) => boolean,
     isRemembered: (device: string) => boolean,
     now: number,
+    isLost: SilenceTest = isAway,
   ): Unaccounted {
     const gateways = new Set([this.#self]);
     const count = { pending: 0, lost: 0 };
@@ -151,7 +168,7 @@ export class Ledger {
       const counted = [...installations.values()].filter(({ gateway }) => answersFor(gateway));
       for (const { gateway } of counted) gateways.add(gateway);
       if (counted.length === 0 || counted.some(({ device }) => device !== undefined && isRemembered(device))) continue;
-      count[counted.every(({ heardAt, periodMs }) => isAway(now - heardAt, periodMs)) ? "lost" : "pending"]++;
+      count[counted.every(({ heardAt, periodMs }) => isLost(now - heardAt, periodMs)) ? "lost" : "pending"]++;
     }
     return { ...count, gateways: [...gateways].sort() };
   }

@@ -143,7 +143,7 @@ export class FakeFleet {
         // The wake-ups are spread over the period.
         const phase = (this.#periodMs * index) / this.devices.length;
         const cycles = (time: number) => Math.floor((time - phase) / this.#periodMs);
-        if (!device.isBroken && cycles(this.time.now()) > cycles(before)) void this.#wake(device);
+        if (!device.isBroken && cycles(this.time.now()) > cycles(before)) void this.wake(device);
       }
       await new Promise((resolve) => setImmediate(resolve));
     }
@@ -156,7 +156,7 @@ export class FakeFleet {
     }
   }
 
-  async #wake({ name, rollouts }: FakeDevice): Promise<void> {
+  async wake({ name, rollouts }: FakeDevice): Promise<void> {
     const exchange = async (report: Uint8Array) => {
       const [home] = rendezvous(name, this.#living());
       return home === undefined ? undefined : this.#gateways.get(home)!.onReport(name, report);
