@@ -3,6 +3,10 @@ import { Dice } from "./dice.ts";
 import type { DeviceSpec, History, NodeSpec, Step } from "./history.ts";
 
 export const FIRMWARE_SEEDS = 8_000_000;
+/** From here on, images pass their check, and three or all four canaries never wake again. */
+export const NEVER_WAKES_SEEDS = 8_100_000;
+/** From here on, the pool loses so many gateways for good that no member may decide. */
+export const LOST_GATEWAYS_SEEDS = 8_200_000;
 
 /** Four seeds in a row: a good image; one that bricks as many canaries as the plan allows; and two that brick more. */
 const IMAGES = [
@@ -23,6 +27,27 @@ const leave = (on: string): Step[] => [
 ];
 
 export function drawFirmwareHistory(seed: number): History {
+  const history = drawRestarts(seed);
+  if (seed > LOST_GATEWAYS_SEEDS) return { ...history, ...drawLostGateways(new Dice(seed)) };
+  if (seed <= NEVER_WAKES_SEEDS) return history;
+  return { ...history, firmware: { ...history.firmware!, bricks: 3 + (seed % 2), neverWakes: true } };
+}
+
+/** One of two gateways is lost, or two of three. */
+function drawLostGateways(dice: Dice): Pick<History, "nodes" | "steps"> {
+  const lost = dice.pick([["g1"], ["g1", "g2"]]);
+  return {
+    nodes: ["g0", ...lost].map((name) => ({ name, isGateway: true })),
+    steps: [
+      wait(22_000),
+      { do: "roll-out", on: "g0", version: "v1", hasFile: true },
+      wait(dice.below(20_000)),
+      ...lost.map((on): Step => ({ do: "stop", on, by: dice.pick(["crash", "power-cut"]), isFinal: true })),
+    ],
+  };
+}
+
+function drawRestarts(seed: number): History {
   const dice = new Dice(seed);
   // The desk never stops, so the pool's state survives.
   const nodes: NodeSpec[] = [{ name: "desk" }];

@@ -134,6 +134,8 @@ export const agedLimits = { maxSharedKeys: 32, maxKeysPerOwner: 64, maxEvents: 3
 export interface Firmware {
   /** The image bricks this number of devices: the first ones that install it. */
   readonly bricks: number;
+  /** These devices first pass their check, and then never wake again. Default: they fail during the installation. */
+  readonly neverWakes?: boolean;
   /** The option of the plan. */
   readonly healthy: number;
   readonly installMs: number;

@@ -17,6 +17,7 @@ From 500001 on, the pools are large. From 1000001 on, they are aged. From 200000
 From 4000001 on, the sender of a channel returns from a partition.
 From 7000001 on, members send user events and queries.
 From 8000001 on, gateways and publishers restart and are replaced during roll-outs to devices.
+From 8100001 on, canaries never wake again. From 8200001 on, the gateways lose their majority.
 From 20000001 on, pools recover from crash loops, lost machines, slow starts, long partitions and wrong clocks.
 Exit codes: 0 no violations, or only known ones; 1 violations; 64 wrong arguments`;
 

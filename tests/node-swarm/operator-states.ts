@@ -50,7 +50,21 @@ const delayedJob: OperatorState = {
   },
 };
 
-export const operatorStates: readonly OperatorState[] = [lostKey, delayedJob];
+const lostGateways = ({ started }: Context) =>
+  new Set(started.flatMap(({ machine }) => (machine.spec.isGateway && machine.isRetired ? machine.name : [])));
+
+/** docs/fleets/rollouts.md, "A halted roll-out". */
+const haltedRollout: OperatorState = {
+  code: "rollout-halted",
+  remedyText: "hearsay force-leave",
+  excuses: /^firmware: never ends/,
+  reporters: (run) => (lostGateways(run).size >= run.nodes.length ? run.nodes : []),
+  async remedy(run) {
+    for (const name of lostGateways(run)) await run.nodes[0]!.api.forceLeave(name);
+  },
+};
+
+export const operatorStates: readonly OperatorState[] = [lostKey, delayedJob, haltedRollout];
 
 /** A violation for each process whose health lacks the state or its remedy. */
 export function* missingReports(run: Context, state: OperatorState): Iterable<Violation> {

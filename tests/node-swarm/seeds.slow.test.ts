@@ -1,7 +1,7 @@
 /** The seeds of the swarm that CI runs. */
 import { AGED_SEEDS } from "./draw-aged.ts";
 import { EVENT_SEEDS } from "./draw-events.ts";
-import { FIRMWARE_SEEDS } from "./draw-firmware.ts";
+import { FIRMWARE_SEEDS, LOST_GATEWAYS_SEEDS, NEVER_WAKES_SEEDS } from "./draw-firmware.ts";
 import { NEWCOMER_SEEDS, OWNER_SEEDS } from "./draw-owners.ts";
 import { REUNION_SEEDS } from "./draw-reunions.ts";
 import { testSeeds } from "./seed-tests.ts";
@@ -13,3 +13,5 @@ testSeeds(NEWCOMER_SEEDS + 1, NEWCOMER_SEEDS + 6);
 testSeeds(REUNION_SEEDS + 1, REUNION_SEEDS + 10);
 testSeeds(EVENT_SEEDS + 1, EVENT_SEEDS + 8);
 testSeeds(FIRMWARE_SEEDS + 1, FIRMWARE_SEEDS + 4);
+testSeeds(NEVER_WAKES_SEEDS + 1, NEVER_WAKES_SEEDS + 2);
+testSeeds(LOST_GATEWAYS_SEEDS + 1, LOST_GATEWAYS_SEEDS + 1);

@@ -2,7 +2,7 @@
  * Firmware (docs/fleets/sleeping-devices.md): an image that bricks more canaries than the plan allows reaches no other device, and is
  * rolled back; any other image completes; a rollback works without the publisher.
  */
-import type { RolloutOptions } from "hearsay";
+import type { Device, RolloutOptions } from "hearsay";
 import { type Checker, type Context, type Machine, type Process, type Violation, valueFor } from "../checker.ts";
 import type { Call, Firmware } from "../history.ts";
 import { hasContent, publish } from "./files.ts";
@@ -21,6 +21,8 @@ export class FirmwareChecker implements Checker {
   readonly #installed = new Map<Machine, string>();
   /** The devices that have begun to install the new image. */
   readonly #reached = new Set<Machine>();
+  /** The devices that will not wake from their first sleep with the new image. */
+  readonly #doomed = new Set<Machine>();
   #hasStarted = false;
   #hasCompleted = false;
 
@@ -39,12 +41,23 @@ export class FirmwareChecker implements Checker {
       if (version !== OLD) {
         this.#reached.add(machine);
         if (this.#isBad && this.#reached.size > CANARIES) run.report("firmware: beyond the canaries", text);
-        if (this.#reached.size <= this.#firmware.bricks) return run.pool.crash(machine.place!, { powerCut: true });
+        const isBricked = this.#reached.size <= this.#firmware.bricks;
+        if (isBricked && !this.#firmware.neverWakes) return run.pool.crash(machine.place!, { powerCut: true });
         await run.sleep(this.#firmware.installMs);
+        if (isBricked) this.#doomed.add(machine);
       }
       this.#installed.set(machine, version);
     };
     return { [NAME]: { version: () => this.#installed.get(machine) ?? OLD, apply } };
+  }
+
+  onDeviceStart({ api, machine }: Process<Device>): void {
+    api.on("asleep", () => {
+      if (!this.#doomed.delete(machine)) return;
+      this.#run.note(`${machine.name} never wakes again`);
+      this.#installed.delete(machine);
+      this.#run.pool.crash(api, { powerCut: true });
+    });
   }
 
   onCall(call: Call, process: Process): void {
