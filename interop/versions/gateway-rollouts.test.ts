@@ -1,9 +1,9 @@
-/** Roll-outs to devices while the gateways are upgraded from 0.6.0, which keeps no record of installations. */
+/** Roll-outs to devices while the gateways are upgraded from 0.6.0, which keeps no record of installations, or from 0.7.0, which awaits no wake-up. */
 import { rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, it } from "vitest";
 import { homeGateway } from "../../packages/fleet/src/devices/node/home-gateway.ts";
-import { released, sixthRelease } from "../../scripts/released.mjs";
+import { released, seventhRelease, sixthRelease } from "../../scripts/released.mjs";
 import { type Agent, mendedMs, patient, waitFor } from "../harness.ts";
 import { reported, Site } from "../rollouts/rollout-site.ts";
 
@@ -46,9 +46,12 @@ async function beginCanary(site: Site, gateway: Agent, old: string) {
   return { finish, brick: () => stops[canary()]!("SIGKILL") };
 }
 
-describe.concurrent("with gateways of 0.6.0", () => {
-  it("a roll-out that 0.6.0 began completes after the upgrade, and rolls back without the publisher", async () => {
-    const old = await released(sixthRelease);
+describe.concurrent.each([
+  ["0.6.0", sixthRelease],
+  ["0.7.0", seventhRelease],
+])("with gateways of %s", (_, release) => {
+  it("a roll-out that the old gateway began completes after the upgrade, and rolls back without the publisher", async () => {
+    const old = await released(release);
     await using site = await Site.open();
     const first = await startGateway(site, old);
     const { finish } = await beginCanary(site, first, old);
@@ -63,7 +66,7 @@ describe.concurrent("with gateways of 0.6.0", () => {
   });
 
   it("an installation that a new gateway has recorded can end at an old gateway, while a new one has the record", async () => {
-    const old = await released(sixthRelease);
+    const old = await released(release);
     await using site = await Site.open();
     const first = await startGateway(site, undefined, { ...site.pool.place("gateway"), name: "first" });
     const { finish } = await beginCanary(site, first, old);
@@ -77,7 +80,9 @@ describe.concurrent("with gateways of 0.6.0", () => {
     expect(status.phase, JSON.stringify(status)).toBe("complete");
     expect(site.names.map((name) => site.read(name, "applied"))).toEqual(["2", "2"]);
   });
+});
 
+describe.concurrent("with gateways of 0.6.0", () => {
   it.each(["upgrade", "downgrade"])(
     "after the gateway's %s, the mark `begun` stops an image that bricked the canary",
     async (change) => {
