@@ -12,6 +12,7 @@ import {
   fourthRelease,
   releasedLibrary,
   secondRelease,
+  seventhRelease,
   sixthRelease,
   thirdRelease,
 } from "../../scripts/released.mjs";
@@ -25,6 +26,7 @@ const commits = {
   "0.4.0": fourthRelease,
   "0.5.0": fifthRelease,
   "0.6.0": sixthRelease,
+  "0.7.0": seventhRelease,
 };
 type Release = keyof typeof commits;
 const releases = Object.keys(commits) as Release[];
