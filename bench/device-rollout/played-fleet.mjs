@@ -103,7 +103,7 @@ export class PlayedFleet {
       socket.on("data", (/** @type {Buffer} */ data) => {
         const message = reader.push(data);
         if (!message) return;
-        if (typeof message === "object" && message.type === MessageType.user) resolve(message.payload.slice());
+        if ("type" in message && message.type === MessageType.user) resolve(message.payload.slice());
         socket.destroy();
       });
       socket.write(codec.encodeStream({ type: MessageType.user, payload }, true));
