@@ -140,6 +140,41 @@ test("owners can be lost one at a time, until half are silent; forceLeave from a
   expect([await read(0), reasonsOf(pool.nodes[0]!)]).toEqual([["new"], []]);
 });
 
+const restarts = [
+  { size: 3, lost: [2], restarted: [1], after: "1ms", away: "1s" },
+  { size: 3, lost: [2], restarted: [1], after: "30s", away: "90s" },
+  { size: 5, lost: [3, 4], restarted: [1], after: "20s", away: "3s" },
+  { size: 6, lost: [4, 5], restarted: [2, 3], after: "20s", away: "3s" },
+].flatMap((one) => ["leave", "crash"].map((fate) => ({ ...one, fate })));
+
+test.each(restarts)("owners that restart beside a lost machine restore the majority: %j", async (scenario) => {
+  const { size, lost, restarted, after, away, fate } = scenario;
+  const { pool, all, read, write, restart } = await logins(size);
+  for (const i of lost) pool.crash(i, { powerCut: true });
+  await pool.advance(after);
+  for (const round of [1, 2]) {
+    await all(restarted.map(async (i) => (fate === "leave" ? pool.nodes[i]!.leave() : pool.crash(i))));
+    await pool.advance(away);
+    for (const i of restarted) await restart(i);
+    await pool.advance("20s");
+    await write(0, round);
+    expect([await read(0), await read(1), reasonsOf(pool.nodes[0]!)]).toEqual([[round], [round], []]);
+  }
+});
+
+test("the seat of an owner that has left goes to no other name, because the owner can return on the other side", async () => {
+  const { pool, caches, open, read, write, remove, restart } = await logins(3);
+  pool.partition([2]);
+  await pool.advance("15s");
+  await pool.until(pool.nodes[1]!.leave());
+  caches[3] = open(await pool.add());
+  pool.partition([1, 2]);
+  await restart(1);
+  await pool.advance("40s");
+  await write(2, "new");
+  expect([await remove(0), await remove(3), await read(2)]).toEqual([["TIMED_OUT"], ["TIMED_OUT"], ["new"]]);
+});
+
 test("newcomers give a minority no majority", async () => {
   const { pool, caches, open, read, remove } = await logins(3);
   pool.partition([1, 2]);
