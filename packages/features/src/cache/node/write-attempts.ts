@@ -1,0 +1,114 @@
+/** The decisions between the attempts of one write: which operation goes to the owner, and what a refusal means. All times are monotonic ms. */
+
+import { READ_MS } from "./lane.ts";
+import { type Operation, WRITE_MS } from "./messages.ts";
+import type { Owners, Terms } from "./owners.ts";
+import { PROMPT_MS, SetFence } from "./set-fence.ts";
+import { versionBefore } from "./table.ts";
+
+/** Up to this size, the first attempt of a write shares a request with the reads. */
+const QUICK_BYTES = 16 * 1024;
+
+export interface Write {
+  readonly operation: Operation;
+  readonly beganAt: number;
+  readonly terms: Terms;
+}
+
+export interface Written {
+  /** The write that the owner has confirmed. */
+  readonly write: Write;
+  readonly hadValue: boolean;
+  /** The table's version after the write, or 0 if another write may have come between its start and its end. */
+  readonly version: number;
+}
+
+/** The neighbours of a write among this node's writes of its key. */
+export interface Neighbours {
+  readonly previous?: Written | undefined;
+  /** A later write, which replaces one that has to wait. */
+  next?(): Write | undefined;
+}
+
+export class WriteAttempts {
+  readonly #owners: Owners;
+  readonly #neighbours: Neighbours;
+  readonly #fence: SetFence;
+  #write: Write;
+  /** The number of backoffs so far. */
+  #waits = 0;
+  #wasSilent = false;
+  /** A `set` counts as older by this time. */
+  #marginMs = 0;
+
+  constructor(owners: Owners, write: Write, neighbours: Neighbours, now: number) {
+    this.#owners = owners;
+    this.#write = write;
+    this.#neighbours = neighbours;
+    this.#fence = new SetFence(this.#hasWaited(now) ? (neighbours.previous?.version ?? 0) : undefined);
+  }
+
+  get write(): Write {
+    return this.#write;
+  }
+
+  /** A write that has waited gives way to this node's next write of the key. */
+  skipToLatest(now: number): void {
+    if (this.#hasWaited(now)) this.#write = this.#neighbours.next?.() ?? this.#write;
+  }
+
+  /** Whether the next attempt shares a request with the reads. */
+  isQuick(leftMs: number): boolean {
+    const bytes = this.#write.operation.value?.length ?? 0;
+    return this.#waits === 0 && leftMs >= READ_MS && bytes <= QUICK_BYTES;
+  }
+
+  /** @param known the latest known version of the owner's table */
+  nextOperation(known: number): Operation {
+    const { operation } = this.#write;
+    return operation.verb === "set" ? this.#fence.attempt(operation, this.#waits === 0 ? known : 0) : operation;
+  }
+
+  /** Counts a backoff, and returns the number of the earlier ones. */
+  countWait(): number {
+    return this.#waits++;
+  }
+
+  /** Writes leave no trace while no owner exists. The margin reaches beyond the versions of a table that is created later. */
+  onNoOwner(now: number): void {
+    if (now - this.#write.beganAt > PROMPT_MS && this.#owners.areNone) this.#marginMs = WRITE_MS - PROMPT_MS;
+  }
+
+  /** The owner is silent, or does not hold the key yet. */
+  onDelay(isSilent: boolean): void {
+    this.#wasSilent ||= isSilent;
+    this.#fence.onWait();
+  }
+
+  /**
+   * The owner has refused a `set`, because the key has changed since the version that the `set` names.
+   * @param startEndsAt the time until which members that create the cache together may not know each other
+   */
+  onConflict(owner: string, version: number, now: number, startEndsAt: number): void {
+    const { beganAt, terms } = this.#write;
+    const hasWaited = this.#hasWaited(now);
+    const waitedMs = hasWaited ? now - beganAt + this.#marginMs : 0;
+    const wasDelayed = this.#wasSilent || (this.#waits > 0 && beganAt > startEndsAt);
+    if (hasWaited && this.#owners.isSuccessor(owner, terms)) this.#fence.giveUp();
+    else if (this.#owners.hasClock(owner)) this.#fence.onConflict(owner, version, waitedMs);
+    // An owner of 0.5.0 cannot tell when the key has changed.
+    else if (wasDelayed) this.#fence.giveUp();
+    else this.#fence.onConflict(owner, version, 0);
+  }
+
+  /** `Written.version` after the owner has confirmed `sent`. `Result` explains the token and the figure. */
+  versionAfter(sent: Operation, token: number, figure: number, now: number): number {
+    if (sent.verb === "set") return token;
+    const wasUndisturbed = token > 0 && token <= versionBefore(figure, now - this.#write.beganAt);
+    return wasUndisturbed ? figure : 0;
+  }
+
+  #hasWaited(now: number): boolean {
+    return this.#waits > 0 || now - this.#write.beganAt > PROMPT_MS;
+  }
+}
