@@ -25,6 +25,8 @@ export class Network {
   readonly paused = new Set<string>();
   /** For each message so far: its place among the messages of its kind since the last step. */
   readonly places: number[] = [];
+  /** The kinds of the messages that the order has held so far. */
+  readonly heldKinds = new Set<Message["kind"]>();
   readonly #order: Order;
   readonly #queue: Message[] = [];
   readonly #overtaken: Message[] = [];
@@ -81,6 +83,7 @@ export class Network {
     this.#counts.set(message.kind, place + 1);
     const delay = this.#order.get(this.places.push(place) - 1);
     if (delay) this.#delayed.add(message);
+    if (delay === "held") this.heldKinds.add(message.kind);
     return delay;
   }
 }
