@@ -13,7 +13,8 @@ const ROWS = ["deploy", "crash", "pause", "cut", "partition", "mixed"] as const;
 
 const wait = (ms: number): Step => ({ do: "wait", ms });
 
-export function drawOwnerHistory(seed: number): History {
+/** @param onlyParts replaces the drawn parts of the program */
+export function drawOwnerHistory(seed: number, onlyParts?: readonly Part[]): History {
   const dice = new Dice(seed);
   const row = ROWS[(seed - OWNER_SEEDS - 1) % ROWS.length]!;
   const hasStateFile = dice.chance(20);
@@ -21,7 +22,7 @@ export function drawOwnerHistory(seed: number): History {
     ...Array.from({ length: 3 + dice.below(2) }, (_, i) => ({ name: `n${i}`, ...(hasStateFile && { hasStateFile }) })),
     ...["g0", "g1"].slice(dice.below(3)).map((name) => ({ name, isGuest: true })),
   ];
-  const parts = dice.some(PARTS, 70);
+  const parts = onlyParts ?? dice.some(PARTS, 70);
   const script = new Script(dice, nodes, parts);
   script.traffic(1000);
   for (let i = 2 + dice.below(2); i > 0; i--) {

@@ -6,6 +6,7 @@ import { Dice } from "./dice.ts";
 import { AGED_SEEDS, drawAgedHistory } from "./draw-aged.ts";
 import { drawEventHistory, EVENT_SEEDS } from "./draw-events.ts";
 import { drawFirmwareHistory, FIRMWARE_SEEDS } from "./draw-firmware.ts";
+import { drawMajorityHistory, MAJORITY_SEEDS } from "./draw-majority.ts";
 import { drawNewcomerHistory, drawOwnerHistory, NEWCOMER_SEEDS, OWNER_SEEDS } from "./draw-owners.ts";
 import { drawRecoveryHistory, RECOVERY_SEEDS } from "./draw-recovery.ts";
 import { drawReunionHistory, REUNION_SEEDS } from "./draw-reunions.ts";
@@ -28,6 +29,7 @@ export function drawHistory(seed: number): History {
   if (seed > RECOVERY_SEEDS) return drawRecoveryHistory(seed);
   if (seed > FIRMWARE_SEEDS) return drawFirmwareHistory(seed);
   if (seed > EVENT_SEEDS) return drawEventHistory(seed);
+  if (seed > MAJORITY_SEEDS) return drawMajorityHistory(seed);
   if (seed > REUNION_SEEDS) return drawReunionHistory(seed);
   if (seed > NEWCOMER_SEEDS) return drawNewcomerHistory(seed);
   if (seed > OWNER_SEEDS) return drawOwnerHistory(seed);

@@ -154,9 +154,9 @@ export interface History {
   readonly hostGraceMs?: number;
   readonly age?: Age;
   /** Each node runs the program of `IdleServerChecker`. The only calls are `put` and `remove`. */
-  readonly servers?: Pick<Age, "isForgetful">;
+  readonly servers?: Pick<Age, "isForgetful"> & { readonly hasMajority?: boolean };
   /** Each node runs `OwnerProgram` with these settings, and uses no other feature. */
-  readonly owners?: { readonly parts: readonly Part[]; readonly saveMs: number };
+  readonly owners?: { readonly parts: readonly Part[]; readonly saveMs: number; readonly hasMajority?: boolean };
   /** The pool rolls out this image, and uses no other feature. */
   readonly firmware?: Firmware;
   /** The nodes send user events and queries, and use no other feature. */

@@ -64,7 +64,30 @@ const haltedRollout: OperatorState = {
   },
 };
 
-export const operatorStates: readonly OperatorState[] = [lostKey, delayedJob, haltedRollout];
+/** Whether the lost machines had half of the owners, or more owners than have run without a restart since. */
+function hasLostMajority({ history, started, nodes }: Context): boolean {
+  if (!(history.owners ?? history.servers)?.hasMajority) return false;
+  const latest = [...new Map(started.map((process) => [process.machine, process])).values()];
+  const lost = latest.filter(({ machine, ending }) => machine.isRetired && ending === "power-cut");
+  const founders = nodes.filter(({ machine }) => !machine.spec.isGuest);
+  const steady = founders.filter(({ startedAt }) => startedAt === started[0]!.startedAt);
+  return lost.length >= founders.length || lost.length > Math.max(1, steady.length);
+}
+
+/** docs/guides/cache.md, "A lost majority". The operator takes the names from the printed commands. */
+const lostMajority: OperatorState = {
+  code: "cache-minority",
+  remedyText: "forceLeave",
+  excuses: /^recovery: cache /,
+  reporters: (run) => (hasLostMajority(run) ? run.nodes : []),
+  remedy({ nodes }) {
+    const reasons = nodes.flatMap(({ api }) => api.health().reasons).filter(({ code }) => code === this.code);
+    const names = reasons.flatMap(({ message }): string[] => JSON.parse(/\[.*\]/.exec(message)?.[0] ?? "[]"));
+    return Promise.all(Array.from(new Set(names), (name) => nodes.at(-1)!.api.forceLeave(name)));
+  },
+};
+
+export const operatorStates: readonly OperatorState[] = [lostKey, delayedJob, haltedRollout, lostMajority];
 
 /** A violation for each process whose health lacks the state or its remedy. */
 export function* missingReports(run: Context, state: OperatorState): Iterable<Violation> {

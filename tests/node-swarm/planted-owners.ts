@@ -173,6 +173,14 @@ export const furtherOwnerCases: Case[] = [
   ],
   ["cache: older value", remembers, cached(set, use("n1", "get"), pause(use("n0", "delete")))],
   ["cache: older value", remembers, cached(set, use("n1", "get"), partition(use("n0", "clear")), use("n1", "get"))],
+  [
+    "cache: older value",
+    { library: { createCache: (node, options) => createCache(node, { ...options, majority: false }) } },
+    {
+      ...cached(set, partition([...use("n1", "fetch"), ...use("n0", "delete"), ...use("n1", "get")])),
+      owners: { parts: ["cache"], saveMs: 0, hasMajority: true },
+    },
+  ],
   ["cache: two loads", getsAndSets, cached(use("n0", "fetch", 1000), use("n1", "fetch", 1000))],
   ["cache: expired value", remembers, cached(use("n0", "set", 1000), use("n1", "get"))],
   ["cache: foreign value", inCache((cache) => patch(cache, "get", (real) => () => real("a"))), cached(set)],

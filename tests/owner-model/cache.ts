@@ -82,6 +82,8 @@ function* checkValue(timeline: Timeline, read: Span<"get" | "fetch">, writes: re
 
 /** Whether a partition may hide a write from a read. */
 function areApart(timeline: Timeline, write: Span, read: Span): boolean {
+  // Of the cases in "Two majorities", the histories have only this one.
+  if (read.life.hasMajority && !timeline.hasRestartedSide({ from: write.from, to: read.to })) return false;
   if (write.life !== read.life && timeline.isForgotten(write)) return true;
   if (!timeline.isSplit(write) || !timeline.isSplit(read)) return false;
   const [first, second] = timeline.splits.filter((split) => overlaps(split, { from: write.from, to: read.to }));

@@ -24,7 +24,12 @@ export type Activity =
   | { readonly is: "run"; readonly job: JobName; readonly tick: number; readonly wallNow: number };
 
 export type OwnerFact =
-  | { readonly type: "opened"; readonly member: string; readonly parts: readonly Part[] }
+  | {
+      readonly type: "opened";
+      readonly member: string;
+      readonly parts: readonly Part[];
+      readonly hasMajority?: boolean;
+    }
   | { readonly type: "joined" | "leaving" | "left" | "killed" }
   | { readonly type: "lists"; readonly alive: readonly string[] }
   | { readonly type: "declares"; readonly failed: string }

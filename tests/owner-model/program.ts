@@ -16,6 +16,8 @@ export interface Surroundings {
   readonly tags: Readonly<Record<string, string>>;
   /** The duration of the listener of `onRelease`. */
   readonly saveMs: number;
+  /** Whether the cache has the option `majority`. */
+  readonly hasMajority?: boolean;
   record(fact: OwnerFact): void;
   sleep(ms: number): Promise<unknown>;
   wallNow(): number;
@@ -36,8 +38,8 @@ export class OwnerProgram {
   constructor(node: HearsayNode, library: OwnerLibrary, host: Surroundings) {
     this.#node = node;
     this.#host = host;
-    const { parts, record } = host;
-    record({ type: "opened", member: node.name, parts });
+    const { parts, record, hasMajority = false } = host;
+    record({ type: "opened", member: node.name, parts, hasMajority });
     node.ready().then(
       () => record({ type: "joined" }),
       () => {},
@@ -46,7 +48,8 @@ export class OwnerProgram {
     for (const change of ["join", "failed", "leave", "suspect"] as const)
       node.on(`member-${change}`, () => this.recordMembers());
     if (parts.includes("documents")) this.#serveDocuments();
-    if (parts.includes("cache")) this.#cache = library.createCache(node, { name: "values", maxBytes: 2 ** 20 });
+    if (parts.includes("cache"))
+      this.#cache = library.createCache(node, { name: "values", maxBytes: 2 ** 20, majority: hasMajority });
     if (parts.includes("jobs")) for (const job of Object.keys(JOBS)) this.#schedule(library, job as JobName);
   }
 

@@ -13,6 +13,7 @@ const SILENCE_MS = 10_000;
 export interface Life {
   readonly member: string;
   readonly parts: readonly Part[];
+  readonly hasMajority?: boolean;
   readonly from: number;
   joinedAt: number;
   /** The start of its leave, or its crash. */
@@ -115,6 +116,19 @@ export class Timeline {
     });
   }
 
+  /** Whether new processes have replaced a whole side of a partition that overlaps the period. They do not know the other side. */
+  hasRestartedSide(period: Period): boolean {
+    return this.splits.some(({ cause: { members }, ...split }) => {
+      const until = Math.min(split.to, period.to);
+      const isRestarted = (isNamed: boolean) => {
+        const side = this.lives.filter(({ member }) => members.includes(member) === isNamed);
+        const hasSurvivor = side.some(({ joinedAt, stoppedAt }) => joinedAt <= split.from && stoppedAt >= until);
+        return !hasSurvivor && side.some(({ from, joinedAt }) => joinedAt > split.from && from <= until);
+      };
+      return overlaps(split, period) && (isRestarted(true) || isRestarted(false));
+    });
+  }
+
   /** Whether no member is paused, slow or behind a partition, nor was shortly before. */
   isResponsive(period: Period): boolean {
     const recent = withPast(period, AFTERMATH_MS);
@@ -136,7 +150,7 @@ export class Timeline {
   /** Whether the row "Calm" or "Deploy" applies. */
   isOrderly(period: Period): boolean {
     const isCut = this.during(withPast(period, AFTERMATH_MS), "cut").length > 0;
-    return !isCut && this.isResponsive(period) && !this.hasCrash(period);
+    return !isCut && this.isResponsive(period) && !this.hasCrash(period) && !this.#mayLackMajority(period);
   }
 
   /** The processes that are members for the whole period. */
@@ -164,6 +178,14 @@ export class Timeline {
         // The event of the failure can follow the take-over.
         this.#failures.some(({ failed, at }) => failed === life.member && at > from && at < period.to + 1000),
     );
+  }
+
+  /** Whether a crashed owner of a cache with `majority` has not been back for long. It may still count as a voter. */
+  #mayLackMajority(period: Period): boolean {
+    const { from } = withPast(period, AFTERMATH_MS);
+    const isBack = ({ member, to }: Life) =>
+      this.lives.some((next) => next.member === member && next.from >= to && next.joinedAt <= from);
+    return this.lives.some((life) => life.hasMajority && life.hasCrashed && life.to <= period.to && !isBack(life));
   }
 
   #read(events: readonly OwnerEvent[]): Life[] {

@@ -26,11 +26,12 @@ export class IdleServerChecker implements Checker {
   }
 
   onStart(process: Process): void {
-    const { library } = this.#run;
+    const { history, library } = this.#run;
     const { api } = process;
     const ring = api.ring();
     ring.onRelease(() => {});
-    const cache = library.createCache<string>(api, { name: NAME, maxBytes: 2 ** 20 });
+    const majority = history.servers!.hasMajority === true;
+    const cache = library.createCache<string>(api, { name: NAME, maxBytes: 2 ** 20, majority });
     process.service = { ring, cache, lastRuns: new Map([[SERVER_JOB, 0]]) };
     scheduleServerJob(this.#run, process, SERVER_JOB);
     void this.#subscribe(process).catch((error) => this.#run.call(process, "subscribe", Promise.reject(error)));
