@@ -38,6 +38,15 @@ spec:
       labels: { app: web }
     spec:
       terminationGracePeriodSeconds: 30
+      # One lost machine should cost one pod: a cache with the option `majority` needs two of three. A smaller cluster still runs all pods.
+      topologySpreadConstraints:
+        - topologyKey: kubernetes.io/hostname
+          maxSkew: 1
+          whenUnsatisfiable: ScheduleAnyway
+          labelSelector:
+            matchLabels: { app: web }
+          # The old pods of a rolling update do not count, because they are about to stop.
+          matchLabelKeys: [pod-template-hash]
       automountServiceAccountToken: false
       securityContext:
         runAsNonRoot: true

@@ -1,10 +1,10 @@
-/** A cache beside members of 0.4.0 and 0.5.0. */
+/** A cache beside members of 0.4.0, 0.5.0 and 0.7.0. */
 import { createRequire } from "node:module";
 import { join } from "node:path";
 import { createNode, type HearsayNode } from "hearsay";
 import { createCache } from "hearsay/cache";
 import { expect, onTestFinished, test } from "vitest";
-import { fifthRelease, fourthRelease, released, releasedLibrary } from "../../scripts/released.mjs";
+import { fifthRelease, fourthRelease, released, releasedLibrary, seventhRelease } from "../../scripts/released.mjs";
 
 test("members of 0.4.0 own no keys, and hold up no write, clear or leave", async () => {
   const nodes: HearsayNode[] = [];
@@ -67,4 +67,36 @@ test("a cache with the option majority serves beside an owner of 0.5.0, and repo
   await expect.poll(() => node.health().reasons.map(({ code }) => code), { timeout: 60_000 }).toContain("cache-mixed");
   for (const key of "abcdefgh")
     await expect.poll(() => cache.set(key, 1).then(() => cache.get(key)), { timeout: 60_000 }).toBe(1);
+});
+
+test("a cache with the option majority keeps its entries through an upgrade from 0.7.0 and a rollback", async () => {
+  const load = createRequire(join(await released(seventhRelease), "packages/hearsay/package.json"));
+  const current = { createNode, createCache };
+  const old: typeof current = { ...load("hearsay"), ...load("hearsay/cache") };
+  const servers: { node: HearsayNode; cache: ReturnType<typeof createCache> }[] = [];
+  const keys = [..."abcdefghijklmnop"];
+  const forAll = (call: (key: string) => Promise<unknown>) => Promise.all(keys.map(call));
+  async function start(library: typeof current, name: string) {
+    const seeds = servers.map(({ node }) => `127.0.0.1:${node.port}`);
+    const node = await library.createNode({ name, bind: "127.0.0.1:0", seeds });
+    onTestFinished(() => node.close());
+    servers.push({ node, cache: library.createCache(node, { name: "test", maxBytes: 1e6, majority: true }) });
+    await node.ready();
+  }
+  async function expectAll() {
+    for (const { cache } of servers) await expect.poll(() => forAll((key) => cache.get(key))).toEqual(keys);
+  }
+  for (const name of ["a", "b", "c"]) await start(old, name);
+  await expect
+    .poll(() => forAll((key) => servers[0]!.cache.set(key, key).then(() => servers[1]!.cache.get(key))))
+    .toEqual(keys);
+  for (const library of [current, current, current, old]) {
+    const { node } = servers.shift()!;
+    await node.leave({ timeoutMs: 20_000 });
+    await start(library, node.name);
+    await expectAll();
+    const deleted = keys.pop()!;
+    await servers.at(-1)!.cache.delete(deleted);
+    for (const { cache } of servers) expect(await cache.get(deleted)).toBeUndefined();
+  }
 });
