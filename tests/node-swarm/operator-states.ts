@@ -2,6 +2,7 @@
  * The documented states from which a pool does not recover by itself. Such a state excuses a missing recovery once: the run then demands
  * the health reason, applies the remedy, and demands the recovery again.
  */
+import type { Member } from "hearsay";
 import { type Context, type Process, RECOVERY_MS, type Violation } from "./checker.ts";
 import { SERVER_JOB, scheduleServerJob } from "./checkers/idle-servers.ts";
 
@@ -67,8 +68,10 @@ const haltedRollout: OperatorState = {
 /** Whether the lost machines had half of the owners, or more owners than have run without a restart since. */
 function hasLostMajority({ history, started, nodes }: Context): boolean {
   if (!(history.owners ?? history.servers)?.hasMajority) return false;
-  const latest = [...new Map(started.map((process) => [process.machine, process])).values()];
-  const lost = latest.filter(({ machine, ending }) => machine.isRetired && ending === "power-cut");
+  // The crash of a blocked process can lack a proof, like a power cut.
+  const isSilent = (member: Member | undefined) => member?.status === "failed" && member.cause === undefined;
+  const retired = new Set(started.flatMap(({ machine }) => (machine.isRetired ? machine.name : [])));
+  const lost = [...retired].filter((name) => nodes.some(({ api }) => isSilent(api.member(name))));
   const founders = nodes.filter(({ machine }) => !machine.spec.isGuest);
   const steady = founders.filter(({ startedAt }) => startedAt === started[0]!.startedAt);
   return lost.length >= founders.length || lost.length > Math.max(1, steady.length);
