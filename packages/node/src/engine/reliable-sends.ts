@@ -5,10 +5,15 @@
 
 import { Fifo, type Swim } from "@hearsay/core";
 import { LARGEST_SHARE } from "../network/stream-shares.ts";
+import { within } from "../time/pause.ts";
+import type { TimeSource } from "../time/scheduler.ts";
 
 /** Limits of one member's messages without a result. Five of the largest messages fit, and a receiver can buffer them all. */
 const MAX_MESSAGES = 16_384;
 const MAX_BYTES = 100 * 1024 * 1024;
+/** A flush ends if no message was written for this time: ms. */
+const STALLED_MS = 5000;
+const LONGEST_FLUSH_MS = 30_000;
 
 interface Message {
   readonly payload: Uint8Array;
@@ -25,14 +30,17 @@ interface Outbox {
 
 export class ReliableSends {
   readonly #swim: Swim;
+  readonly #time: TimeSource;
   readonly #run: (command: (now: number) => void) => void;
   /** By the member's name. No outbox is empty. */
   readonly #outboxes = new Map<string, Outbox>();
   readonly #results = new Set<Promise<boolean>>();
+  #lastWrittenAt = Number.NEGATIVE_INFINITY;
 
   /** @param run runs a command in the protocol machine */
-  constructor(swim: Swim, run: (command: (now: number) => void) => void) {
+  constructor(swim: Swim, time: TimeSource, run: (command: (now: number) => void) => void) {
     this.#swim = swim;
+    this.#time = time;
     this.#run = run;
   }
 
@@ -54,9 +62,16 @@ export class ReliableSends {
     return result;
   }
 
-  /** Resolves when all present messages have their results. */
-  async settled(): Promise<void> {
-    await Promise.all(this.#results);
+  /** For a node that has left, and takes no new messages: waits until all messages have their results, the sending stalls, or the time is over. */
+  async flush(): Promise<void> {
+    const began = this.#time.now();
+    const results = Promise.all(this.#results);
+    while (this.#results.size > 0) {
+      const stallsAt = Math.max(began, this.#lastWrittenAt) + STALLED_MS;
+      const leftMs = Math.min(stallsAt, began + LONGEST_FLUSH_MS) - this.#time.now();
+      if (leftMs <= 0) return;
+      await within(this.#time, Math.ceil(leftMs), results, () => []);
+    }
   }
 
   /** Gives up the waiting messages of a member that has failed or left. */
@@ -96,6 +111,7 @@ export class ReliableSends {
     outbox.started.delete(message);
     outbox.bytes -= message.payload.length;
     if (outbox.started.size === 0 && outbox.waiting.length === 0) this.#outboxes.delete(outbox.member);
+    if (isWritten) this.#lastWrittenAt = this.#time.now();
     message.resolve(isWritten);
   }
 }
