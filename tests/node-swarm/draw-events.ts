@@ -6,12 +6,12 @@ import type { History, Step } from "./history.ts";
 export const EVENT_SEEDS = 7_000_000;
 
 /** Every seed that this number divides has a larger pool, in which news of a join takes several gossip rounds. */
-const LARGER_SEEDS = 4;
+const LARGER_SEEDS = 8;
 
 export function drawEventHistory(seed: number): History {
   const dice = new Dice(seed);
   const isLarger = seed % LARGER_SEEDS === 0;
-  const names = Array.from({ length: isLarger ? 12 : 3 + dice.below(3) }, (_, i) => `n${i}`);
+  const names = Array.from({ length: isLarger ? 16 : 3 + dice.below(3) }, (_, i) => `n${i}`);
   const guests: string[] = [];
   const wait = (...choices: number[]): Step => ({ do: "wait", ms: dice.pick(choices) });
   const send = (on = dice.pick(names)): Step[] => [
@@ -25,7 +25,7 @@ export function drawEventHistory(seed: number): History {
   const script = (): Step[] => {
     const on = `script${guests.length}`;
     guests.push(on);
-    return [start(on), wait(5, 10), ...send(on), { do: "stop", on, by: "leave" }, wait(0, 2000)];
+    return [start(on), wait(3, 3, 10), ...send(on), { do: "stop", on, by: "leave" }, wait(0, 1000, 1000)];
   };
   const restart = (): Step[] => {
     const on = dice.pick(names);
@@ -39,7 +39,7 @@ export function drawEventHistory(seed: number): History {
   };
   const isolation = (): Step[] => {
     const on = dice.pick(names);
-    return [{ do: "partition", side: [on] }, wait(0, 0, 70_000), ...send(on), wait(4000, 5000, 15_000), ...heal()];
+    return [{ do: "partition", side: [on] }, wait(0, 70_000), ...send(on), wait(4000, 5000, 15_000), ...heal()];
   };
   const pause = (): Step[] => [{ do: "pause", on: dice.pick(names), ms: dice.pick([500, 4000]) }, ...send()];
   const loss = (): Step[] => {
@@ -47,8 +47,8 @@ export function drawEventHistory(seed: number): History {
     return [{ do: "link", on, loss: 0.3 }, ...send(), wait(2000), { do: "link", on }];
   };
 
-  const faults = isLarger ? [restart] : dice.some([restart, hiddenRestart, isolation, pause, loss, script], 60);
-  const steps = [...send(), ...Array.from({ length: isLarger ? 4 : 1 }, script).flat(), wait(2000)];
+  const faults = isLarger ? [restart] : [hiddenRestart, isolation, ...dice.some([restart, pause, loss, script], 40)];
+  const steps = [...send(), ...Array.from({ length: isLarger ? 8 : 1 }, script).flat(), wait(2000)];
   while (faults.length > 0) {
     const [fault] = faults.splice(dice.below(faults.length), 1);
     steps.push(...fault!(), ...send(), wait(0, 2000));
@@ -56,7 +56,7 @@ export function drawEventHistory(seed: number): History {
   return {
     seed,
     ...(dice.chance(25) && { signedClaims: "enforce" }),
-    ...(isLarger && dice.chance(50) && { maxSmallPool: 8 }),
+    ...(isLarger && dice.chance(25) && { maxSmallPool: 8 }),
     hasOnlyEvents: true,
     nodes: [...names.map((name) => ({ name })), ...guests.map((name) => ({ name, isGuest: true }))],
     devices: [],
