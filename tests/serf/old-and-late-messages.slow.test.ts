@@ -48,6 +48,21 @@ describe("two new processes that meet each other before their pool", () => {
   });
 });
 
+test("the event of a node that has just joined reaches all members without a retransmission", async () => {
+  await using pool = await createTestPool(16);
+  const events = pool.nodes.map(eventsOf);
+  await pool.advance("3s");
+  for (let count = 1; count <= 8; count++) {
+    const script = await pool.add();
+    await script.userEvent(`deploy ${count}`);
+    const leaving = script.leave();
+    await pool.advance(200);
+    expect(events.filter(({ length }) => length !== count)).toEqual([]);
+    await pool.until(leaving);
+    await pool.advance("1s");
+  }
+});
+
 test("a pool of one keeps no ended query, and does not warn of its waiting events", async () => {
   await using pool = await createTestPool(1);
   const node = pool.nodes[0]!;

@@ -91,7 +91,7 @@ it("the age of the oldest message in each queue", () => {
 
 it("a window of coalesced events is due with 4096 of them", () => {
   const settings = { quantumMs: 3000, quietMs: 1000 };
-  const members = new MemberCoalescer<number>(settings);
+  const members = new MemberCoalescer<number>(settings, { self: "me", endpointOf: String });
   const events = new EventCoalescer(settings);
   const add = (i: number) => {
     members.add("member-join", `n${i}`, i, 5);
