@@ -42,6 +42,8 @@ export interface Service {
   readonly ring?: Ring | undefined;
   hasDrained?: boolean;
   readonly cache?: Cache<string> | undefined;
+  /** Whether a key that this process owns has missed in the latest probe of the cache. */
+  missesOwnKey?: boolean;
   /** By job: when this process last began a run, by the pool's clock. 0: never. */
   readonly lastRuns: Map<string, number>;
 }

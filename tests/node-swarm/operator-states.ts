@@ -82,7 +82,8 @@ const lostMajority: OperatorState = {
   code: "cache-minority",
   remedyText: "forceLeave",
   excuses: /^recovery: cache /,
-  reporters: (run) => (hasLostMajority(run) ? run.nodes : []),
+  // An owner that has admitted replacements just before the verdicts keeps its majority.
+  reporters: (run) => (hasLostMajority(run) ? run.nodes.filter(({ service }) => service?.missesOwnKey) : []),
   remedy({ nodes }) {
     const reasons = nodes.flatMap(({ api }) => api.health().reasons).filter(({ code }) => code === this.code);
     const names = reasons.flatMap(({ message }): string[] => JSON.parse(/\[.*\]/.exec(message)?.[0] ?? "[]"));

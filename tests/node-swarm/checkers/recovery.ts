@@ -58,6 +58,12 @@ export class RecoveryChecker implements Checker {
     if (users.length === 0) return;
     const value = `probe ${++this.#probes}`;
     const codes = await Promise.all(KEYS.map((key, i) => users[i % users.length]!.cache.set(key, value).catch(codeOf)));
+    for (const { api, service } of this.#run.nodes) {
+      if (!service?.cache) continue;
+      const own = KEYS.filter((key) => api.owner(key)?.name === api.name);
+      const values = await Promise.all(own.map((key) => service.cache!.get(key).catch(codeOf)));
+      service.missesOwnKey = values.some((read) => read !== value);
+    }
     if (codes.some(Boolean)) yield { kind: "recovery: cache rejects", text: `the writes end with ${codes}` };
     for (const { name, cache } of users) {
       const values = await Promise.all(KEYS.map((key) => cache.get(key).catch(codeOf)));
