@@ -1,4 +1,5 @@
 /** Signed roll-outs with agents and devices of the releases. Version 0.2.0 checks no signatures. */
+import { rmSync, writeFileSync } from "node:fs";
 import { describe, expect, it } from "vitest";
 import { fourthRelease, released, secondRelease } from "../../scripts/released.mjs";
 import { mendedMs, patient, waitFor } from "../harness.ts";
@@ -18,8 +19,11 @@ describe.concurrent("with a release", () => {
     site.device("new-device", site.desk, [site.operator]);
     await site.untilCounted([old, guarded], 2);
     await site.publish("2");
+    // The warning ends with the roll-out.
+    writeFileSync(site.path(guarded.name, "hold"), "");
     await site.hearsay("rollout start", ["-require-files", "-stages=100%", "-for=1s", "app", "2"]);
     const { warnings } = await site.until(() => true);
+    rmSync(site.path(guarded.name, "hold"));
     expect(warnings).toEqual(
       checksSignatures ? [] : [expect.stringMatching(new RegExp(`version before 0.3.0.*: ${old.name}$`))],
     );
