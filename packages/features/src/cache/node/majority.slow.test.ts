@@ -175,6 +175,19 @@ test("the seat of an owner that has left goes to no other name, because the owne
   expect([await remove(0), await remove(3), await read(2)]).toEqual([["TIMED_OUT"], ["TIMED_OUT"], ["new"]]);
 });
 
+test("a lost majority names the missing owners, stays ready, and ends with reconnectTimeoutMs", async () => {
+  const { pool, open, read, write } = await logins(3, { config: { reconnectTimeoutMs: 30_000 } });
+  for (const i of [1, 2]) pool.crash(i, { powerCut: true });
+  await pool.advance("20s");
+  open(await pool.add());
+  await pool.advance("5s");
+  expect(reasonsOf(pool.nodes[0]!)[0]!.message).toMatch(/writes reject.*\["node-1","node-2"\].*forceLeave/);
+  expect([0, 3].map((i) => pool.nodes[i]!.health().ready)).toEqual([true, true]);
+  await pool.advance("45s");
+  await write(0, "new");
+  expect(await read(0)).toEqual(["new"]);
+});
+
 test("newcomers give a minority no majority", async () => {
   const { pool, caches, open, read, remove } = await logins(3);
   pool.partition([1, 2]);
