@@ -6,7 +6,7 @@
  *
  *   node bench/device-rollout.mjs [--devices 100000] [--period 300] [--reboot 20] [--for 60]
  *
- * Times are in seconds. With the defaults, a run takes about 40 minutes.
+ * Times are in seconds. With the defaults, a run can take an hour.
  */
 import { randomBytes } from "node:crypto";
 import { mkdtempSync, rmSync } from "node:fs";
