@@ -37,8 +37,9 @@ export interface DetectorOptions {
   /** Replaces single settings of phi accrual, for `HearsayNode.phi` and the detector `phi`. */
   readonly phi?: Partial<PhiSettings>;
   /**
-   * Flap damping: hold back the returns of members that fail and return again and again, until they have been stable for some
-   * minutes. `false`: report every return. An object replaces single settings. Default true.
+   * Flap damping: hold back the returns of members that fail and return again and again, until they have been stable for a
+   * minute. `false`: report every return. An object replaces single settings; the damping then lasts until the penalty has decayed
+   * to `reuseLimit`. Default true.
    */
   readonly flapDamping?: boolean | Partial<DampingSettings>;
 }

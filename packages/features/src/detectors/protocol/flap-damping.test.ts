@@ -19,8 +19,8 @@ function flapAt(damping: FlapDamping, times: readonly number[], name = "b") {
 
 const everySeconds = (seconds: number, count: number) => Array.from({ length: count }, (_, i) => i * seconds * second);
 
-const freshDamping = (stopping: readonly string[] = []) =>
-  new FlapDamping({}, { probeIntervalMs: second, isStopping: (name) => stopping.includes(name) });
+const freshDamping = (stopping: readonly string[] = [], settings = {}) =>
+  new FlapDamping(settings, { probeIntervalMs: second, isStopping: (name) => stopping.includes(name) });
 
 test("a member that flaps every 30 s is damped at its fifth return", () => {
   const damping = freshDamping();
@@ -59,14 +59,20 @@ test("failures while this node receives nothing, and shortly after, are no flaps
 });
 
 describe("a damped member", () => {
-  function damped() {
-    const damping = freshDamping();
+  function damped(settings = {}) {
+    const damping = freshDamping([], settings);
     flapAt(damping, everySeconds(30, 20));
     return { damping, lastReturn: 19 * 30 * second };
   }
 
-  test("is released when its penalty has decayed, at most ten minutes after its last return", () => {
-    const { damping, lastReturn } = damped();
+  test.each([
+    [{}, 1],
+    [{ halfLifeMs: 5 * minute }, 10],
+    [{ suppressLimit: 3 }, 10],
+    [{ reuseLimit: 2 }, 10],
+    [{ maxSuppressMs: 8 * minute }, 8],
+  ])("with the settings %j is released %i min after its last return", (settings, minutes) => {
+    const { damping, lastReturn } = damped(settings);
     let released: string[] = [];
     let now = lastReturn;
     // The first deadline may be too early: each flap moves the release.
@@ -74,7 +80,7 @@ describe("a damped member", () => {
       now = damping.nextDeadline();
       released = damping.release(now);
     }
-    expect(now).toBeCloseTo(lastReturn + 10 * minute, -3);
+    expect(now).toBeCloseTo(lastReturn + minutes * minute, -3);
     expect(released).toEqual(["b"]);
     expect(damping.isDamped("b")).toBe(false);
     expect(damping.nextDeadline()).toBe(Number.POSITIVE_INFINITY);
@@ -90,7 +96,21 @@ describe("a damped member", () => {
     expect(damping.onEvent(about("member-join"), lastReturn)).toBeUndefined();
   });
 
-  test("is damped again after its release only when it flaps again several times", () => {
+  test("keeps its penalty after its release, so its next flap damps it again", () => {
+    const { damping, lastReturn } = damped();
+    for (let now = lastReturn; now < lastReturn + minute; now += second) damping.onPacket(now);
+    expect(damping.release(lastReturn + minute)).toEqual(["b"]);
+    expect(flapAt(damping, [lastReturn + 2 * minute])).toEqual(["begun"]);
+  });
+
+  test("has a capped penalty, so one flap ten minutes after a long crash loop is reported", () => {
+    const damping = freshDamping();
+    flapAt(damping, everySeconds(1, 600));
+    expect(damping.release(20 * minute)).toEqual(["b"]);
+    expect(flapAt(damping, [20 * minute])).toEqual([undefined]);
+  });
+
+  test("needs several flaps for a new damping once its penalty has decayed", () => {
     const { damping } = damped();
     const later = 30 * minute;
     expect(damping.release(later)).toEqual(["b"]);
