@@ -96,6 +96,7 @@ class Harness {
       onAlive: () => true,
       askToRefute: () => {},
       doubtsDeaths: () => false,
+      wasSilent: () => false,
       onDoubtedDeath: () => {},
     });
     this.merger = new Merger(this.shared, this.claims, new Absence(this.shared, checks, () => {}), {
