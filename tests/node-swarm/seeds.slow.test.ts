@@ -4,6 +4,7 @@ import { EVENT_SEEDS } from "./draw-events.ts";
 import { FIRMWARE_SEEDS, LOST_GATEWAYS_SEEDS, NEVER_WAKES_SEEDS } from "./draw-firmware.ts";
 import { MAJORITY_SEEDS } from "./draw-majority.ts";
 import { NEWCOMER_SEEDS, OWNER_SEEDS } from "./draw-owners.ts";
+import { RECOVERY_SEEDS } from "./draw-recovery.ts";
 import { REUNION_SEEDS } from "./draw-reunions.ts";
 import { testSeeds } from "./seed-tests.ts";
 
@@ -17,3 +18,4 @@ testSeeds(EVENT_SEEDS + 1, EVENT_SEEDS + 8);
 testSeeds(FIRMWARE_SEEDS + 1, FIRMWARE_SEEDS + 4);
 testSeeds(NEVER_WAKES_SEEDS + 1, NEVER_WAKES_SEEDS + 2);
 testSeeds(LOST_GATEWAYS_SEEDS + 1, LOST_GATEWAYS_SEEDS + 1);
+testSeeds(RECOVERY_SEEDS + 1, RECOVERY_SEEDS + 5);
