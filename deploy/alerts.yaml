@@ -130,3 +130,13 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "The scheduled job {{ $labels.name }} has failed or is stuck"
+
+      # The excluded codes have rules of their own. A node that its program has taken out of the pool raises no alert.
+      - alert: HearsayHealthReason
+        expr: >-
+          hearsay_health_reason{code!~"ticket|messages-lost|job-failed|job-stuck|queue"}
+          unless ignoring (code) hearsay_health_reason{code=~"leaving|unhealthy"}
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} reports the health reason {{ $labels.code }}"

@@ -68,6 +68,13 @@ const CASES: Record<string, readonly Input[]> = {
     // A deploy replaces the node.
     ['hearsay_job_failing{name="report",node="b"}', "_x27 1x3", "0x30"],
   ],
+  HearsayHealthReason: [
+    ['hearsay_health_reason{code="cache-minority"}', "_x25 1x5", "1x20 stale _x4 1x4"],
+    ['hearsay_health_reason{code="job-failed"}', "1x30", "1x30"],
+    ['hearsay_health_reason{code="unhealthy",node="b"}', "1x30", "1x30"],
+    ['hearsay_health_reason{code="isolated",node="b"}', "1x30", "1x30"],
+    ['hearsay_health_reason{code="leaving",node="c"}', "1x30", "1x30"],
+  ],
 };
 
 /** Adds a healthy target, unless the case describes its own. */

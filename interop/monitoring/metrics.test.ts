@@ -180,6 +180,8 @@ describe.skipIf(prometheus === undefined)("metrics read by Prometheus", () => {
         expect(found.has(name), "these agents have no ticket").toBe(false);
         continue;
       }
+      // A healthy agent has no sample. tests/monitoring/lasting-reasons.slow.test.ts checks this metric.
+      if (name === "hearsay_health_reason") continue;
       const series = type === "histogram" ? `${name}_count` : name;
       // Only agents that have dropped a message have this one.
       const least = name === "hearsay_dropped_messages_total" ? 1 : agents.length;

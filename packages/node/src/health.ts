@@ -91,7 +91,8 @@ function blockingReasons({ failure, isLeaving, isUnhealthy, joinProblem }: Healt
 }
 
 function syncReasons({ isSyncing }: HealthFacts): HealthReason[] {
-  const message = "the node waits for the members, shared keys and counters of its pool";
+  const message =
+    "the node waits for the members, shared keys and counters of its pool; if that lasts, check the links to the other members";
   return isSyncing ? [{ code: "syncing", severity: "not-ready", message }] : [];
 }
 
@@ -109,7 +110,7 @@ function memberReasons({ others: { alive, failed } }: HealthFacts): HealthReason
   }
   // This node counts as alive.
   if (failed <= alive + 1) return [];
-  const message = `${failed} of ${failed + alive + 1} members have failed: a partition may have cut this node off; check the network`;
+  const message = `${failed} of ${failed + alive + 1} members have failed: a partition may have cut this node off; check the network, and call forceLeave for members that have ended for good`;
   return [{ code: "minority", severity: "warning", message }];
 }
 
@@ -129,6 +130,6 @@ function queueReasons({ others: { alive, failed }, queues }: HealthFacts): Healt
   return long.map(([queue, length]) => ({
     code: "queue",
     severity: "warning",
-    message: `${length} messages wait in the ${queue} queue: the pool cannot spread them as fast as they are sent`,
+    message: `${length} messages wait in the ${queue} queue: the pool cannot spread them as fast as they are sent; send fewer events, queries and changes of tags`,
   }));
 }

@@ -1,6 +1,8 @@
 /** The health of an agent: that of its node, with the failures of the agent, the warnings in its log, and jumps of the clock. */
-import type { BaseNode, Health, HealthReason } from "@hearsay/node/api/api";
+import type { BaseNode, Health, HealthReason, Logger } from "@hearsay/node/api/api";
 import { verdict } from "@hearsay/node/health";
+import { warnOfLastingReasons } from "@hearsay/node/log/lasting-reasons";
+import { systemTime } from "@hearsay/node/time/scheduler";
 import { ClockJumps } from "./clock-jumps.ts";
 import type { RecentConditions } from "./recent-conditions.ts";
 
@@ -13,6 +15,12 @@ export class HealthWatch {
   constructor(node: BaseNode, conditions: RecentConditions) {
     this.#node = node;
     this.#conditions = conditions;
+  }
+
+  /** The node warns of its own reasons, and the agent's other reasons come from warnings in its log. */
+  warnOfClockJumps(logger: Logger, ended: AbortSignal): void {
+    const reasons = () => this.#clock.reasons();
+    warnOfLastingReasons({ name: this.#node.name, time: systemTime, logger, reasons }, ended);
   }
 
   /** Called when the agent cannot continue. Its process is about to end. */

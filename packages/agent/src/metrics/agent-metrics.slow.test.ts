@@ -80,9 +80,14 @@ test("each number has the value that its name says; times are in seconds", async
     rpcConnections: 4,
     rpcRequests: 5,
     logLinesLost: 6,
+    reasons: [{ code: "clock-jump", severity: "warning", message: "" }] as const,
   };
   const node = await startNode("a");
   const textWith = (options: object) => agentMetricsText(node, numbers, options);
+  expect(textWith({}).match(/^(# TYPE )?hearsay_health_reason.*/gm)).toEqual([
+    "# TYPE hearsay_health_reason gauge",
+    'hearsay_health_reason{code="clock-jump"} 1',
+  ]);
   expect(textWith({})).not.toContain("agent_ipc");
   const cpu = vi.spyOn(process, "cpuUsage").mockReturnValue({ user: 1_500_000, system: 250_000 });
   const text = textWith({ serfNames: true });

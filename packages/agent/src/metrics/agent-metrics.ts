@@ -1,7 +1,8 @@
 /** The metrics of an agent: those of its node, and those of its event handlers, RPC clients, log and process. */
-import type { BaseNode } from "@hearsay/node/api/api";
+import type { BaseNode, HealthReason } from "@hearsay/node/api/api";
 import type { MetricsOptions } from "@hearsay/node/api/metric-api";
 import { counter, gauge, type MetricSpec, readMetrics } from "@hearsay/node/metrics/metric-table";
+import { healthMetric } from "@hearsay/node/metrics/node-metrics";
 import { metricsText } from "@hearsay/node/metrics/text";
 import { VERSION } from "../version.ts";
 
@@ -13,11 +14,18 @@ interface AgentNumbers {
   readonly rpcConnections: number;
   readonly rpcRequests: number;
   readonly logLinesLost: number;
+  /** The agent's health reasons, which include the reasons of its node. */
+  readonly reasons: readonly HealthReason[];
 }
 
 export function agentMetricsText(node: BaseNode, numbers: AgentNumbers, options: MetricsOptions): string {
   const specs = options.serfNames ? [...agentMetricSpecs, ...serfSpecs] : agentMetricSpecs;
-  return metricsText([...node.metrics(options), ...readMetrics(specs, { stats: numbers, measures: {} })]);
+  const ofNode = node.metrics(options).filter(({ name }) => name !== healthMetric.name);
+  return metricsText([
+    ...ofNode,
+    ...readMetrics([healthMetric], numbers),
+    ...readMetrics(specs, { stats: numbers, measures: {} }),
+  ]);
 }
 
 type Spec = MetricSpec<{ readonly stats: AgentNumbers; readonly measures: object }>;

@@ -6,7 +6,7 @@
 import type { Swim, SwimCounters } from "@hearsay/core";
 import { ConnectionTable } from "@hearsay/mesh/connection-table";
 import type { ExtendedSerf } from "@hearsay/mesh/extended-serf";
-import type { NodeStats } from "../api/api.ts";
+import type { HealthReason, NodeStats } from "../api/api.ts";
 import type { MemberlistStats } from "../api/memberlist-api.ts";
 import {
   Histogram,
@@ -99,6 +99,7 @@ export interface PoolNumbers {
 export interface NodeNumbers<OfFeature = unknown> {
   readonly stats: NodeStats;
   readonly measures: NodeMeasures & OfFeature;
+  readonly reasons: readonly HealthReason[];
   /** See `ZoneCounts`. */
   zones(): ByLabel;
 }

@@ -29,6 +29,7 @@ const members = ["eu", "eu", "us", undefined].map((zone, i) => ({
   status: i === 1 ? "failed" : "alive",
   tags: zone === undefined ? {} : { zone },
 })) as unknown as readonly Member[];
+const reasons = [{ code: "late", severity: "warning", message: "" }] as const;
 const stats = { drops: { 'a "b"\n': 3, empty: 4 }, encrypted: true };
 
 test("each metric has its own number", async () => {
@@ -36,6 +37,7 @@ test("each metric has its own number", async () => {
     stats: numbered<never>(stats),
     measures: numbered<NodeMeasures>(histograms),
     zones: () => zoneCounts(members),
+    reasons,
   };
   const text = [
     metricsText(nodeMetrics(numbers, true, features)),
@@ -55,7 +57,7 @@ test("each metric has its own number", async () => {
 
 test("a node without other zones has no metrics of them", () => {
   const measures = numbered<NodeMeasures>({ ...histograms, zones: 0, regions: 0, regionMembers: 0 });
-  const families = nodeMetrics({ stats: numbered(stats), measures, zones: () => ({}) }, false, features);
+  const families = nodeMetrics({ stats: numbered(stats), measures, zones: () => ({}), reasons }, false, features);
   const empty = families.filter(({ samples }) => samples.length === 0).map(({ name }) => name);
   expect(empty).toEqual([
     "hearsay_members_by_zone",

@@ -17,6 +17,14 @@ export interface FeatureMetrics extends FeatureLimits {
   readonly metricsAfter?: string;
 }
 
+export const healthMetric: MetricSpec<Pick<NodeNumbers, "reasons">> = {
+  name: "hearsay_health_reason",
+  type: "gauge",
+  label: "code",
+  help: "1 for each present health reason. A node without a reason has no sample.",
+  read: ({ reasons }) => Object.fromEntries(reasons.map(({ code }) => [code, 1])),
+};
+
 export function nodeMetrics(
   numbers: NodeNumbers,
   serfNames: boolean,
@@ -27,7 +35,12 @@ export function nodeMetrics(
 
 /** Created at each use, because most nodes never need the table. */
 export function nodeMetricSpecs(features: readonly FeatureMetrics[]): readonly MetricSpec<NodeNumbers>[] {
-  const specs: MetricSpec<NodeNumbers>[] = [...poolMetricSpecs(), ...serfLayerSpecs(), limitMetric(features)];
+  const specs: MetricSpec<NodeNumbers>[] = [
+    ...poolMetricSpecs(),
+    ...serfLayerSpecs(),
+    healthMetric,
+    limitMetric(features),
+  ];
   for (const { metrics, metricsAfter } of features) {
     const at = specs.findIndex(({ name }) => name === metricsAfter) + 1 || specs.length;
     specs.splice(at, 0, ...((metrics?.() ?? []) as MetricSpec<NodeNumbers>[]));
