@@ -9,6 +9,7 @@ import {
   fourthRelease,
   released,
   secondRelease,
+  seventhRelease,
   sixthRelease,
   thirdRelease,
 } from "../../scripts/released.mjs";
@@ -26,6 +27,11 @@ test.each([
   [
     "0.6.0",
     sixthRelease,
+    ["index", "client", "sim", "testing", "rate-limit", "socket.io", "dashboard", "app", "cache"],
+  ],
+  [
+    "0.7.0",
+    seventhRelease,
     ["index", "client", "sim", "testing", "rate-limit", "socket.io", "dashboard", "app", "cache"],
   ],
 ])("the entry points keep the types of %s", async (_version, commit, entries) => {

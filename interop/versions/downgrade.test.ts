@@ -10,6 +10,7 @@ import {
   fourthRelease,
   releasedLibrary,
   secondRelease,
+  seventhRelease,
   sixthRelease,
   thirdRelease,
 } from "../../scripts/released.mjs";
@@ -21,6 +22,7 @@ test.each([
   ["0.4.0", fourthRelease],
   ["0.5.0", fifthRelease],
   ["0.6.0", sixthRelease],
+  ["0.7.0", seventhRelease],
 ])("a node without peers keeps its data on the way to %s and back", async (version, commit) => {
   const folder = mkdtempSync(join(tmpdir(), "hearsay-way-back-"));
   onTestFinished(() => rmSync(folder, { recursive: true }));

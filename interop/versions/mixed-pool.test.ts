@@ -14,6 +14,7 @@ import {
   released,
   releasedLibrary,
   secondRelease,
+  seventhRelease,
   sixthRelease,
   thirdRelease,
 } from "../../scripts/released.mjs";
@@ -51,6 +52,7 @@ describe("members of all releases and of the current version", () => {
   let ofFourthRelease: Participant;
   let ofFifthRelease: Participant;
   let ofSixthRelease: Participant;
+  let ofSeventhRelease: Participant;
   let today: Participant[];
   const everyone = () => [
     ...old,
@@ -59,6 +61,7 @@ describe("members of all releases and of the current version", () => {
     ofFourthRelease,
     ofFifthRelease,
     ofSixthRelease,
+    ofSeventhRelease,
     ...today,
   ];
 
@@ -84,6 +87,9 @@ describe("members of all releases and of the current version", () => {
     );
     ofFifthRelease = await agentParticipant(await pool.hearsay({ ...options, checkout: await released(fifthRelease) }));
     ofSixthRelease = await agentParticipant(await pool.hearsay({ ...options, checkout: await released(sixthRelease) }));
+    ofSeventhRelease = await agentParticipant(
+      await pool.hearsay({ ...options, checkout: await released(seventhRelease) }),
+    );
     today = [
       await agentParticipant(await pool.hearsay(options)),
       await agentParticipant(await pool.hearsay(options)),
@@ -177,6 +183,7 @@ describe.each([
   ["0.4.0", fourthRelease],
   ["0.5.0", fifthRelease],
   ["0.6.0", sixthRelease],
+  ["0.7.0", seventhRelease],
 ])("three agents of %s, upgraded one by one", (_version, commit) => {
   it("keep names, members, shared keys and counters", async () => {
     const checkout = await released(commit);

@@ -23,6 +23,7 @@ const samples = [
   { version: "0.4.0", writtenAt: Date.parse("2026-12-28T00:28:00Z"), port: 53505, devicePort: 49570 },
   { version: "0.5.0", writtenAt: Date.parse("2026-12-29T12:59:00Z"), port: 55757, devicePort: 59811 },
   { version: "0.6.0", writtenAt: Date.parse("2026-12-30T04:20:00Z"), port: 58259, devicePort: 37605 },
+  { version: "0.7.0", writtenAt: Date.parse("2026-12-31T06:27:00Z"), port: 46638, devicePort: 56301 },
 ];
 const bind = "127.0.0.1:0";
 let folder: string;
