@@ -38,6 +38,16 @@ test("maps of types accept and refuse values, and the manual's example runs", ()
   expect(run(join(folder, "example.js"))).toMatchObject({ stdout: "1970\n", stderr: "", status: 0 });
 });
 
+test("a raw pool's callbacks get a typed node, and an awaited send fits a boolean", () => {
+  compile(project(root, "raw-pool.ts"), {
+    target: "es2022",
+    types: [],
+    skipLibCheck: true,
+    declaration: true,
+    noUncheckedIndexedAccess: true,
+  });
+});
+
 test.each([
   ["0.4.0", () => released(fourthRelease), true],
   ["0.5.0", () => released(fifthRelease), true],

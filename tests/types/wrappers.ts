@@ -6,6 +6,7 @@ import {
   createNode,
   type HearsayNode,
   type Memberlist,
+  type MemberlistDelegate,
   type NodeState,
   type SharedState,
   type StateChange,
@@ -96,3 +97,26 @@ export const memberlistDouble = (inner: Memberlist): Memberlist => ({
     inner.send(to, payload, options);
   },
 });
+
+export const sendLater = async (node: Memberlist, bytes: Uint8Array): Promise<void> =>
+  node.send("a", bytes, { reliable: true });
+
+export const sendAfter = (ready: Promise<void>, node: Memberlist, bytes: Uint8Array): Promise<void> =>
+  ready.then(() => node.send("a", bytes, { reliable: true }));
+export const sendToAll = (node: Memberlist, bytes: Uint8Array): Promise<ReturnType<Memberlist["send"]>[]> =>
+  Promise.all(node.alive().map(({ name }) => node.send(name, bytes, { reliable: true })));
+
+export function transport(node: Memberlist): { deliver(bytes: Uint8Array): Promise<void> } {
+  const deliver = async (bytes: Uint8Array) => node.send("a", bytes, { reliable: true });
+  return { deliver };
+}
+
+export const broadcastAll = (node: Memberlist, all: Uint8Array[]) => all.forEach(node.broadcast, node);
+
+export const delegateDouble = (inner: Required<MemberlistDelegate>): MemberlistDelegate => ({
+  onMessage: (payload, from) => inner.onMessage(payload, from),
+  localState: (join) => inner.localState(join),
+  mergeRemoteState: (state, join) => inner.mergeRemoteState(state, join),
+  acceptMerge: (members) => inner.acceptMerge(members),
+});
+export const stateSource = (delegate: MemberlistDelegate): { localState?: (join: boolean) => Uint8Array } => delegate;
