@@ -49,6 +49,10 @@ interface Call {
 
 const isCorrection = ({ hit }: Call) => hit[2] < 0;
 const timeoutOf = (batch: readonly Call[]) => Math.min(...batch.map((call) => call.timeoutMs));
+/** Since when a caller has waited for this batch. Infinity if all callers have their answers. */
+const waitingSince = (batch: readonly Call[]) =>
+  Math.min(...batch.filter((call) => !call.isAnswered).map((call) => call.beganAt));
+const keysOf = (batch: readonly Call[]) => new Set(batch.map(({ hit }) => hit[0]));
 const isRefund = ({ hit }: Call) => hit[2] < 0 && hit[2] !== RESET;
 
 export class RingCounts {
@@ -184,13 +188,10 @@ export class RingCounts {
     call.afterHolders = next;
     if (!this.#held.get(key)?.push(call)) this.#held.set(key, [call]);
     this.#enqueue(this.#misses, "", call, async (batch) => {
-      const keys = new Set(batch.map(({ hit }) => hit[0]));
-      // Half of the time limit is left for the caller's own request.
-      const timeoutMs = Math.ceil(timeoutOf(batch) / 2);
       // A member that has left meanwhile may have moved its counts to one that had answered already.
-      if (await this.#fetch(keys, timeoutMs)) await this.#fetch(keys, timeoutMs);
+      if (await this.#fetch(batch)) await this.#fetch(batch);
       const now = this.owners.time.now();
-      for (const key of keys) this.#release(key, now);
+      for (const key of keysOf(batch)) this.#release(key, now);
     });
   }
 
@@ -205,14 +206,17 @@ export class RingCounts {
   }
 
   /** Merges the counts of the keys' former owners. Resolves to whether one of these members has gone. */
-  async #fetch(keys: Iterable<string>, timeoutMs: number): Promise<boolean> {
+  async #fetch(batch: readonly Call[]): Promise<boolean> {
     const { owners } = this;
+    // Half of the time limit is left for the caller's own request.
+    const timeoutMs = Math.ceil(timeoutOf(batch) / 2);
+    const beganAt = waitingSince(batch);
     const byHolder = new Map<string, string[]>();
-    for (const key of keys)
+    for (const key of keysOf(batch))
       for (const name of owners.holdersOf(key)) if (!byHolder.get(name)?.push(key)) byHolder.set(name, [key]);
     const sentAt = owners.time.now();
     const ask = async ([name, asked]: [string, string[]]) => {
-      const counts = await owners.send(name, ["read", asked], owners.patienceFor(name, timeoutMs));
+      const counts = await owners.send(name, ["read", asked], owners.patienceFor(name, timeoutMs, beganAt));
       if (typeof counts === "string") return counts !== "unknown";
       const now = owners.time.now();
       for (const [i, key] of asked.entries()) {
@@ -229,7 +233,7 @@ export class RingCounts {
   async #send(owner: string, kind: "hits" | "forwarded", batch: readonly Call[]): Promise<void> {
     const { owners } = this;
     const { time, host } = owners;
-    const timeoutMs = owners.patienceFor(owner, timeoutOf(batch));
+    const timeoutMs = owners.patienceFor(owner, timeoutOf(batch), waitingSince(batch));
     const sentAt = time.now();
     const weight = this.#waiting < MAX_WAITING && batch.some(isCorrection) ? BATCH_WEIGHT + batch.length : 0;
     const answerAll = (now: number) => {
@@ -286,7 +290,7 @@ export class RingCounts {
     answer(batch.filter((call) => this.seen.has(call.hit[0], now) || !this.#isMiss(call, now)));
     const misses = batch.filter(({ isAnswered }) => !isAnswered);
     if (misses.length === 0 || !isOpen() || !this.owners.isSettled(now)) return;
-    await this.#fetch(new Set(misses.map(({ hit }) => hit[0])), Math.ceil(timeoutOf(misses) / 2));
+    await this.#fetch(misses);
     answer(misses);
   }
 
