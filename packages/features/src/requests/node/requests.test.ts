@@ -188,17 +188,17 @@ test("a connection ends when its peer restarts, and not by the next request", as
 
 test("a batch under way survives the removal of its key", async () => {
   const [old, fresh] = [1, 2].map((byte) => new Uint8Array(16).fill(byte)) as [Uint8Array, Uint8Array];
-  const { pool, a, b } = await setUp({ keys: [old, fresh] });
-  await pool.until(a.request("b", "echo"));
-  pool.partition([0]);
-  const call = a.request("b", "echo", "sealed with the old key");
-  // Both operations wait for `a`, and end with the pool.
-  void codeOf(pool.nodes[2]!.keys.use(fresh));
-  await pool.advance(400);
-  void codeOf(b.keys.remove(old));
+  const { pool, b } = await setUp({ keys: [fresh, old] });
+  const caller = await pool.add({ keys: [old, fresh] });
+  await pool.until(() => b.member(caller.name) !== undefined);
+  await pool.until(caller.request("b", "echo"));
+  pool.partition([3]);
+  const call = caller.request("b", "echo", "sealed with the old key");
+  const removal = b.keys.remove(old);
   await pool.advance(400);
   pool.heal();
   expect(await pool.until(call)).toBe("sealed with the old key");
+  expect((await pool.until(removal)).messages.b).toBeUndefined();
 });
 
 test("a short pause delays a request, and a slow handler keeps its connection", async () => {
