@@ -60,6 +60,8 @@ const event = (name: string) => node.emit("user-event", { name, lTime: 1, coales
 
 test("events are logged and passed to handlers and listeners", async () => {
   const agent = await start(handlers(`user=cat > ${path("seen")}; echo $SERF_USER_EVENT >> ${path("seen")}`));
+  // The agent's own join is coalesced for a second of real time, so it could arrive between the events below.
+  await expect.poll(() => text).toContain("Received event: member-join");
   const seen: string[] = [];
   const stop = agent.follow(({ kind }) => seen.push(kind));
   event("deploy");
