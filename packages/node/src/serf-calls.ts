@@ -155,7 +155,7 @@ export class SerfCalls {
 
   /**
    * The operation `use`, after a repeated `install`: a member that has joined since the first one could not read the pool's messages after
-   * the switch. If a member refuses the key, no member switches, and the result is that of `install`.
+   * the switch. If a member refuses the key, no member switches, and the call returns the result of `install`.
    * @param holdsKey whether this node has the key. A key that it lacks may be mistyped, and is not installed
    * @throws NodeError as `PoolKeys`
    */
