@@ -86,6 +86,7 @@ export class JobTable {
 
 export const scheduleFeature: Feature = {
   name: "schedule",
+  reasonsWithWarning: ["job-failed"],
   api(host) {
     const table = new JobTable(host);
     Object.defineProperty(host.node, tableKey, { value: table });
