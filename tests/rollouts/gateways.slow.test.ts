@@ -1,5 +1,5 @@
 /** The installations and images of a roll-out outlast gateways and publishers. Time is virtual, and disks are in memory. */
-import type { RolloutStartOptions } from "hearsay";
+import type { Device, RolloutStartOptions } from "hearsay";
 import { createTestPool, type TestNodeOptions, type TestPool } from "hearsay/testing";
 import { expect, test } from "vitest";
 import { valueFor } from "../node-swarm/checker.ts";
@@ -130,5 +130,29 @@ test("devices without a period pass their stage with their first healthy report"
   await pool.advance("10s");
   await pool.until(device.wake());
   await pool.advance("5s");
+  expect(await statusAt(pool, 0)).toMatchObject({ phase: "complete" });
+});
+
+test("a canary without a period may sleep through a gateway's restart, although other devices have periods", async () => {
+  await using pool = await createTestPool({ nodes: [{}, { devices: true }, {}] });
+  const outdated = new Set<Device>();
+  for (let i = 0; i < 3; i++) {
+    const rollouts = { firmware: { version: "1", apply: (): void => void outdated.delete(device) } };
+    const device: Device = await pool.addDevice({ periodMs: 0, awakeMs: 5000, power: "battery", rollouts });
+    outdated.add(device);
+  }
+  await pool.addDevice({ periodMs: 10_000, awakeMs: 3000, power: "battery" });
+  const wakeOutdated = async () => {
+    for (const device of outdated) await pool.until(device.wake());
+    await pool.advance("15s");
+  };
+  await wakeOutdated();
+  await start(pool, 0, { stages: [0.3, 1], forMs: 60_000 });
+  await pool.advance("15s");
+  await wakeOutdated();
+  expect(outdated.size).toBe(2);
+  pool.crash(1);
+  await pool.restart(1);
+  for (let round = 0; round < 18; round++) await wakeOutdated();
   expect(await statusAt(pool, 0)).toMatchObject({ phase: "complete" });
 });

@@ -102,7 +102,7 @@ export class StageJudge {
     const longestPeriodMs = Math.max(0, ...gateways.map(({ count: { longestPeriodMs: ms } }) => ms));
     const wakeUps = judgeWakeUps(plan.gate, count, devices, records.hasWoken(this.#name, plan));
     const isEmpty = devices.length > 0 && insideOf(deviceStage) === 0;
-    const hasVanished = isEmpty && this.#mayHaveBricked(plan, devices, longestPeriodMs > 0);
+    const hasVanished = isEmpty && this.#mayHaveBricked(plan, devices);
     const settled = hasVanished ? "fail" : withWakeUps(observed, wakeUps);
     const isIncomplete = () => isLearning || !this.#countsAllRecords(plan, devices);
     const verdict = settled !== "wait" && observed !== "fail" && isIncomplete() ? "wait" : settled;
@@ -150,10 +150,12 @@ export class StageJudge {
    * For a stage of which the gateways know no device: whether the version may be the cause. The records lack the installations of older
    * gateways, and the devices that fell silent after a success. A stage tolerates a few of the latter, once a device has woken again.
    */
-  #mayHaveBricked(plan: Plan, devices: readonly DeviceCount[], havePeriods: boolean): boolean {
+  #mayHaveBricked(plan: Plan, devices: readonly DeviceCount[]): boolean {
     const { records } = this.#context;
     if (!records.hasBegun(this.#name, plan)) return false;
-    if (havePeriods && devices.every(countsWakeUps) && !records.hasWoken(this.#name, plan)) return true;
+    // Only devices with a period enter the sample.
+    const awaitsWakeUp = records.installations(this.#name, plan, "canaries").length > 0;
+    if (awaitsWakeUp && devices.every(countsWakeUps) && !records.hasWoken(this.#name, plan)) return true;
     const successes = records.installations(this.#name, plan).reduce((sum, record) => sum + record.successes, 0);
     return devices.some(isOlderGateway) || successes === 0 || successes > usuallySilent;
   }
