@@ -105,7 +105,7 @@ function refusalReasons({ refusal }: HealthFacts): HealthReason[] {
 function memberReasons({ others: { alive, failed } }: HealthFacts): HealthReason[] {
   if (failed === 0) return [];
   if (alive === 0) {
-    const message = `no other member can be reached (${failed} failed): the node keeps trying; check its network`;
+    const message = `no other member can be reached (${failed} failed): the node keeps trying; check its network, and call forceLeave for members that have ended for good`;
     return [{ code: "isolated", severity: "warning", message }];
   }
   // This node counts as alive.
