@@ -64,7 +64,7 @@ test.skipIf(!existsSync(join(dist, "index.js")))("the library loads nothing of t
 
 test.skipIf(!existsSync(join(dist, "index.js")))("only hearsay/app loads the scheduled jobs", () => {
   const files = ["app.js", "index.js", ...[...loadedWith("index.js")].map((name) => `chunks/${name}.js`)];
-  expect(files.filter((file) => readFileSync(join(dist, file), "utf8").includes('"job-failed"'))).toEqual(["app.js"]);
+  expect(files.filter((file) => readFileSync(join(dist, file), "utf8").includes('"job-stuck"'))).toEqual(["app.js"]);
 });
 
 test.skipIf(!existsSync(join(dist, "index.js")))("nothing is imported from another package", () => {
