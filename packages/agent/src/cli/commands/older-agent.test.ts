@@ -33,7 +33,8 @@ test("the health of an older agent: its members and its queues are counted", asy
     expect(await reasons()).toEqual([]);
     members.push(memberRecord("n5", { status: "failed" }));
     expect(await reasons()).toMatchObject([{ code: "minority", message: expect.stringMatching(/^3 of 5 members/) }]);
-    members.length = 1;
+    // A pool of one has no reason `queue`.
+    members.length = 2;
     Object.assign(queues, {
       hearsay: { member_queue: "201" },
       serf: { intent_queue: "202", event_queue: "203", query_queue: "204" },
