@@ -23,7 +23,10 @@ test("links in the tarball, including those in the comments of its declarations"
   const files: string[] = JSON.parse(json)[0].files.map(({ path }: { path: string }) => path);
   const pages = files.filter((path) => /\.(md|d\.cts)$/.test(path));
   expect(pages).toEqual(expect.arrayContaining(["docs/agent/configuration.md", "dist/index.d.cts"]));
-  const isPacked = (path: string) => files.some((file) => file === path || file.startsWith(join(path, "/")));
+  const isPacked = (path: string) => {
+    const folder = join(path, "/");
+    return files.some((file) => file === path || file.startsWith(folder));
+  };
   const broken = pages.flatMap((page) => brokenLinks(page, isPacked));
   expect(broken, "add the target to `files` in package.json, or name it without a link").toEqual([]);
 }, 60_000);
