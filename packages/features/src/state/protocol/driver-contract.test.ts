@@ -104,6 +104,7 @@ test("a node describes what it holds", () => {
     ],
     sharedKeys: 2,
     sharedTombstones: 1,
+    sharedGc: { ms: 0, count: 0 },
     rumours: 0,
     heldWrites: 0,
     heartbeats: 0,
