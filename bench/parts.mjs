@@ -5,7 +5,7 @@
  *  @type {Readonly<Record<string, string>>} */
 export const parts = {
   crash: "bench/crash.mjs",
-  verdicts: "bench/verdict-matrix.mjs --sizes 20",
+  verdicts: "bench/verdict-matrix.mjs --sizes 20 --brief",
   hosts: "bench/hosts.mjs unplug",
   "hosts-100": "bench/hosts.mjs unplug --large",
   "hosts-default": "bench/hosts.mjs unplug --large --grace 0 --repeat 7",

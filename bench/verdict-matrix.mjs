@@ -1,7 +1,7 @@
 /**
  * Failure detection under load: whole nodes with default options, in virtual time. Needs `npm run build`.
  *
- *   node bench/verdict-matrix.mjs [--sizes 5,20,50] [--seeds 3] [--first-seed 1] [--only REGEX] [--limit 240]
+ *   node bench/verdict-matrix.mjs [--sizes 5,20,50] [--seeds 3] [--first-seed 1] [--brief] [--only REGEX] [--limit 240]
  *
  * A row has the median time until no running member lists the victim as alive. Wrong failures are the events `member-failed` about
  * running members, summed over the seeds. A member in a pause of 19 s does not count as running.
@@ -17,6 +17,7 @@ const { values: flags } = parseArgs({
     sizes: text("5,20,50"),
     seeds: text("3"),
     "first-seed": text("1"),
+    brief: { type: "boolean" },
     only: text(""),
     limit: text("240"),
   },
@@ -85,6 +86,16 @@ const situations = [
   ["frozen process", "two workers", "steady"],
   ...Object.keys(pauses).map((pause) => ["frozen process", "calm", pause]),
 ];
+
+/** The rows of `--brief`, which bench/README.md shows. */
+const briefRows = [
+  "lost machine, calm, steady",
+  "lost machine, busy, deploy",
+  "lost machine, saturated, steady",
+  "lost machine, blocking, steady",
+  "frozen process, calm, steady",
+];
+const isChosen = (row) => new RegExp(flags.only).test(row) && (!flags.brief || briefRows.includes(row));
 
 /** Each member has random numbers of its own, so that a change of the protocol leaves its stalls the same. */
 function randomOf(seed) {
@@ -179,7 +190,7 @@ const columns = ["members", "seconds", "wrong failures"];
 const print = (...cells) => console.log(`| ${cells.join(" | ")} |`);
 print("fault, load, change", ...columns);
 print("---", ...columns.map(() => "---:"));
-for (const situation of situations.filter((one) => new RegExp(flags.only).test(one.join(", ")))) {
+for (const situation of situations.filter((one) => isChosen(one.join(", ")))) {
   for (const size of flags.sizes.split(",").map(Number)) {
     print(situation.join(", "), size, ...(await cellsOf(situation, size)));
   }
