@@ -3,7 +3,7 @@
  * or asserts a figure that only one seed gives. The same shift repeats the failure.
  */
 import { afterAll, beforeAll, onTestFinished, TestRunner } from "vitest";
-import { Rng } from "../packages/core/src/rng.ts";
+import { Rng } from "../packages/core/src/util/rng.ts";
 
 const text = process.env.SEED_SHIFT || "0";
 if (!/^\d{1,6}$/.test(text)) throw new Error(`SEED_SHIFT must be a whole number from 0 to 999999, not "${text}"`);

@@ -2,6 +2,7 @@
 /** Plays thousands of members for one real member, the guest. The guest gets one ping a second, and two copies of each rumour. */
 import { hash } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
+import { MemberList } from "../../packages/core/dist/context/member-list.js";
 import {
   digestType,
   emptyBytes,
@@ -11,12 +12,11 @@ import {
   Rng,
   withProcessId,
 } from "../../packages/core/dist/index.js";
-import { aliveOf, deadOf } from "../../packages/core/dist/member.js";
-import { MemberList } from "../../packages/core/dist/member-list.js";
-import { freshCoordinate } from "../../packages/serf/dist/coordinate.js";
-import { encodeCoordinate } from "../../packages/serf/dist/coordinate-codec.js";
-import { encodeJoin, encodeLeave, encodeState } from "../../packages/serf/dist/encode.js";
-import { encodeTags } from "../../packages/serf/dist/tags.js";
+import { aliveOf, deadOf } from "../../packages/core/dist/model/member.js";
+import { freshCoordinate } from "../../packages/serf/dist/coordinates/coordinate.js";
+import { encodeCoordinate } from "../../packages/serf/dist/coordinates/coordinate-codec.js";
+import { encodeJoin, encodeLeave, encodeState } from "../../packages/serf/dist/model/encode.js";
+import { encodeTags } from "../../packages/serf/dist/model/tags.js";
 import { Door, exchange } from "./doors.mjs";
 import { Extensions, processIdOf } from "./extensions.mjs";
 

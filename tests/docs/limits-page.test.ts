@@ -1,16 +1,16 @@
 /** docs/reference/limits.md has the limits of the code. */
 import { readFileSync } from "node:fs";
 import { expect, it } from "vitest";
-import { maxOpenAnswers } from "../../packages/serf/src/answerable-queries.ts";
-import { maxQueryTimeoutMs } from "../../packages/serf/src/asking.ts";
-import { maxUserEventBytes, serfDefaults } from "../../packages/serf/src/config.ts";
-import { maxLTimeJump, maxSteps, windowMs } from "../../packages/serf/src/lamport.ts";
-import { maxFilters } from "../../packages/serf/src/messages.ts";
-import { maxWaitingEventBytes } from "../../packages/serf/src/outgoing-events.ts";
-import { maxPatternLength } from "../../packages/serf/src/pattern.ts";
-import { maxOpenQueries } from "../../packages/serf/src/pending-responses.ts";
-import { maxRelayFactor } from "../../packages/serf/src/responses.ts";
-import { maxTagBytes } from "../../packages/serf/src/tags.ts";
+import { maxWaitingEventBytes } from "../../packages/serf/src/events/outgoing-events.ts";
+import { maxUserEventBytes, serfDefaults } from "../../packages/serf/src/model/config.ts";
+import { maxLTimeJump, maxSteps, windowMs } from "../../packages/serf/src/model/lamport.ts";
+import { maxFilters } from "../../packages/serf/src/model/messages.ts";
+import { maxTagBytes } from "../../packages/serf/src/model/tags.ts";
+import { maxPatternLength } from "../../packages/serf/src/patterns/pattern.ts";
+import { maxOpenAnswers } from "../../packages/serf/src/queries/answerable-queries.ts";
+import { maxQueryTimeoutMs } from "../../packages/serf/src/queries/asking.ts";
+import { maxOpenQueries } from "../../packages/serf/src/queries/pending-responses.ts";
+import { maxRelayFactor } from "../../packages/serf/src/queries/responses.ts";
 import * as wire from "../../packages/wire/src/limits.ts";
 
 const rows = new Map(

@@ -1,8 +1,8 @@
 /** The first byte of a user message has one meaning, in all releases. */
 import { readdirSync, readFileSync } from "node:fs";
 import { expect, test } from "vitest";
-import * as table from "../../packages/core/src/extension-types.ts";
-import { SerfType } from "../../packages/serf/src/messages.ts";
+import * as table from "../../packages/core/src/model/extension-types.ts";
+import { SerfType } from "../../packages/serf/src/model/messages.ts";
 
 const { firstExtensionType, ...others } = table;
 const types = Object.fromEntries(
@@ -47,5 +47,5 @@ test("no type is defined outside the table", () => {
     .filter((path) => /(?<!\.test)\.ts$/.test(path))
     .filter((path) => /\w(Type|Byte) = 0x[ef][0-9a-f];/.test(readFileSync(new URL(path, packages), "utf8")));
   // The label is a header of memberlist's packets, outside any user message.
-  expect(defining.sort()).toEqual(["core/src/extension-types.ts", "wire/src/label.ts"]);
+  expect(defining.sort()).toEqual(["core/src/model/extension-types.ts", "wire/src/label.ts"]);
 });

@@ -9,10 +9,10 @@ import { type ExtendedNode, ExtendedPool } from "@hearsay/sim";
 import type { Facade } from "@hearsay/sim/facade";
 import { Reader } from "@hearsay/wire";
 import { expect, it } from "vitest";
-import { readQuery } from "../../packages/serf/src/decode.ts";
-import { encodeQuery } from "../../packages/serf/src/encode.ts";
-import { encodeKeyRequest, readSignedKeyRequest } from "../../packages/serf/src/key-messages.ts";
-import type { Query } from "../../packages/serf/src/messages.ts";
+import { readQuery } from "../../packages/serf/src/model/decode.ts";
+import { encodeQuery } from "../../packages/serf/src/model/encode.ts";
+import type { Query } from "../../packages/serf/src/model/messages.ts";
+import { encodeKeyRequest, readSignedKeyRequest } from "../../packages/serf/src/queries/key-messages.ts";
 import { identities, keyPairOf, signerOf } from "../identities.ts";
 
 const authority = signerOf("authority", 1);

@@ -3,10 +3,10 @@
 import { MessageType, type PacketMessage, processMessageType, withProcessId } from "@hearsay/core";
 import type { ExtendedPool } from "@hearsay/sim/pools/extended-pool";
 import { describe, expect, test } from "vitest";
-import { aliveOf } from "../../packages/core/src/member.ts";
+import { aliveOf } from "../../packages/core/src/model/member.ts";
 import type { TestNodeOptions } from "../../packages/hearsay/src/test-pool/api.ts";
 import { MemoryPool } from "../../packages/hearsay/src/test-pool/test-pool.ts";
-import { encodeLeave } from "../../packages/serf/src/encode.ts";
+import { encodeLeave } from "../../packages/serf/src/model/encode.ts";
 
 const plain: TestNodeOptions = { flapDamping: false };
 const observe: TestNodeOptions = { ...plain, signedClaims: "observe", identityFile: "/identity" };

@@ -10,10 +10,10 @@ import type { ExtendedSerf } from "@hearsay/mesh/extended-serf";
 import { AsyncQueue } from "@hearsay/node/async-queue";
 import type { SerfMember } from "@hearsay/serf";
 import { describe, expect, it } from "vitest";
-import { Checks } from "../../packages/core/src/checks.ts";
-import { MessageQueue } from "../../packages/core/src/message-queue.ts";
-import type { Shared } from "../../packages/core/src/shared.ts";
-import { Tombstones } from "../../packages/core/src/tombstones.ts";
+import { Tombstones } from "../../packages/core/src/claims/tombstones.ts";
+import { MessageQueue } from "../../packages/core/src/context/message-queue.ts";
+import type { Shared } from "../../packages/core/src/context/shared.ts";
+import { Checks } from "../../packages/core/src/suspicion/checks.ts";
 import { exceededLimits, limitedTables, tableSizes } from "../table-sizes.ts";
 
 function times(count: number, work: (i: number) => unknown): void {

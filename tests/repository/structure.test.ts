@@ -104,14 +104,14 @@ describe("names of features", () => {
   const mayNameAll = [
     /^hearsay\/(features|command-line)\.ts/, // The lists of features.
     /^hearsay\/(api|app|cache|index|dashboard|rate-limit|socket\.io)\.ts|^node\/api\/(api|errors)\.ts/, // The public types, with the error codes.
-    /^core\/extension-types\.ts/, // The table of message types and capability letters.
+    /^core\/model\/extension-types\.ts/, // The table of message types and capability letters.
     /^(sim|experiments|dashboard|hearsay\/(commands|test-pool))\//, // The simulator with its commands and test pool, and the pages.
   ];
 
   /** Files, the words that they may use, and the reason. */
   const exceptions: readonly (readonly [files: RegExp, words: RegExp, reason: string])[] = [
     [
-      /^(mesh\/extension|core\/(peer-choice|zoned-peers))\.ts|^features\/channels\//,
+      /^(mesh\/extension|core\/context\/(peer-choice|zoned-peers))\.ts|^features\/channels\//,
       /^bridge/,
       "a role in every scope over several zones",
     ],
@@ -134,7 +134,7 @@ describe("names of features", () => {
     [/^features\/requests\/node\/tracing\.ts/, /^channel/, "the channels of node:diagnostics_channel"],
     [/^(mesh|node|agent)\//, /^damp/, "the public field `Member.damped`, and the events that set it"],
     [
-      /^(core\/(evidence|swim)|serf\/serf|node\/(explain|local-port)|agent\/rpc\/evidence-text)\.ts/,
+      /^(core\/(model\/evidence|swim)|serf\/serf|node\/(explain|local-port)|agent\/rpc\/evidence-text)\.ts/,
       /^(phi|revoked|has crashed)/,
       "the public type `Evidence`, and its texts",
     ],
@@ -202,7 +202,7 @@ describe("names of features", () => {
   });
 });
 
-test("outside core, wire and serf, no folder has over 30 source files", () => {
-  const folders = allSources.filter(({ path }) => !serf.includes(layerOf(path))).map(({ path }) => dirname(path));
+test("outside wire, no folder has over 30 source files", () => {
+  const folders = allSources.filter(({ path }) => layerOf(path) !== "wire").map(({ path }) => dirname(path));
   expect([...new Set(folders)].filter((folder) => folders.filter((one) => one === folder).length > 30)).toEqual([]);
 });

@@ -18,7 +18,7 @@ import {
   encodeQueryResponse,
   encodeRelay,
   encodeUserEvent,
-} from "../../packages/serf/src/encode.ts";
+} from "../../packages/serf/src/model/encode.ts";
 import { openAll } from "../../packages/wire/testing/collector.ts";
 import { identities } from "../identities.ts";
 

@@ -14,7 +14,7 @@ import {
 } from "@hearsay/core";
 import { type ExtendedNode, ExtendedPool } from "@hearsay/sim";
 import { describe, expect, it } from "vitest";
-import { alwaysAccepted } from "../../packages/core/src/incarnations.ts";
+import { alwaysAccepted } from "../../packages/core/src/claims/incarnations.ts";
 import { encodeCounterMessage } from "../../packages/features/src/counters/protocol/counter-codec.ts";
 import { encodeReports } from "../../packages/features/src/detectors/protocol/crash/messages.ts";
 import { encodeClaimMessage } from "../../packages/features/src/identity/protocol/messages.ts";
@@ -22,8 +22,8 @@ import { encodeClaim, noNonce, signedBytes } from "../../packages/features/src/i
 import type { NodeWrite } from "../../packages/features/src/state/protocol/codec/messages.ts";
 import { forged } from "../../packages/features/src/state/protocol/testing/forge.ts";
 import { Sealer } from "../../packages/mesh/src/envelope.ts";
-import { encodeLeave, encodeQuery, encodeState } from "../../packages/serf/src/encode.ts";
-import { encodeKeyRequest } from "../../packages/serf/src/key-messages.ts";
+import { encodeLeave, encodeQuery, encodeState } from "../../packages/serf/src/model/encode.ts";
+import { encodeKeyRequest } from "../../packages/serf/src/queries/key-messages.ts";
 import { identities, signerOf } from "../identities.ts";
 
 const modes = ["off", "observe", "enforce"] as const;

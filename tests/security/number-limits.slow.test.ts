@@ -6,7 +6,7 @@ import { type MemberView, MessageType, type PushPullNode } from "@hearsay/core";
 import { type ExtendedNode, ExtendedPool } from "@hearsay/sim";
 import type { ExtendedSerf } from "@hearsay/sim/facade";
 import { describe, expect, it, vi } from "vitest";
-import { alwaysAccepted, refutationRoom } from "../../packages/core/src/incarnations.ts";
+import { alwaysAccepted, refutationRoom } from "../../packages/core/src/claims/incarnations.ts";
 import {
   encodeChannelMessage,
   generationLimit,
@@ -19,8 +19,8 @@ import { encodeReports } from "../../packages/features/src/detectors/protocol/cr
 import { maxCounter } from "../../packages/features/src/state/protocol/config/config.ts";
 import { forged } from "../../packages/features/src/state/protocol/testing/forge.ts";
 import { Sealer } from "../../packages/mesh/src/envelope.ts";
-import { encodeLeave, encodeQuery, encodeState, encodeUserEvent } from "../../packages/serf/src/encode.ts";
-import { maxLTime, maxLTimeJump, maxSteps } from "../../packages/serf/src/lamport.ts";
+import { encodeLeave, encodeQuery, encodeState, encodeUserEvent } from "../../packages/serf/src/model/encode.ts";
+import { maxLTime, maxLTimeJump, maxSteps } from "../../packages/serf/src/model/lamport.ts";
 import { identities } from "../identities.ts";
 
 const subjectName = "node-1";

@@ -5,8 +5,8 @@
 import { Rng } from "@hearsay/core";
 import { encodeUtf8 } from "@hearsay/wire";
 import { describe, expect, it } from "vitest";
-import { encodeLeave, encodeQuery, encodeRelay, encodeUserEvent } from "../../packages/serf/src/encode.ts";
-import { QueryFlag } from "../../packages/serf/src/messages.ts";
+import { encodeLeave, encodeQuery, encodeRelay, encodeUserEvent } from "../../packages/serf/src/model/encode.ts";
+import { QueryFlag } from "../../packages/serf/src/model/messages.ts";
 import { eventsOf, memberEvents, type SerfNode, SerfPool } from "../serf-pool.ts";
 
 /** Delivers a message to a node as if a peer had gossiped it. */

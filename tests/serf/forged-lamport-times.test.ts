@@ -1,8 +1,8 @@
 /** Forged Lamport times cause at most a short disturbance: no member's messages are refused permanently. */
 import { createCodec } from "@hearsay/wire";
 import { describe, expect, it } from "vitest";
-import { encodeJoin } from "../../packages/serf/src/encode.ts";
-import { maxLTimeJump } from "../../packages/serf/src/lamport.ts";
+import { encodeJoin } from "../../packages/serf/src/model/encode.ts";
+import { maxLTimeJump } from "../../packages/serf/src/model/lamport.ts";
 import { type SerfNode, SerfPool } from "../serf-pool.ts";
 
 const codec = createCodec();

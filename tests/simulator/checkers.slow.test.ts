@@ -19,8 +19,8 @@ import {
 } from "@hearsay/core";
 import { type Fault, runSwarm, type SwarmOptions, type SwarmResult, type SwarmSettings } from "@hearsay/sim";
 import { afterEach, describe, expect, it, vi } from "vitest";
-import { Claims } from "../../packages/core/src/claims.ts";
-import { MemberList } from "../../packages/core/src/member-list.ts";
+import { Claims } from "../../packages/core/src/claims/claims.ts";
+import { MemberList } from "../../packages/core/src/context/member-list.ts";
 
 type Settings = Partial<Omit<SwarmSettings, "config">> & { readonly config?: Partial<SwimConfig> };
 

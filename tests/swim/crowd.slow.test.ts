@@ -16,7 +16,7 @@ import { createAdapter } from "hearsay/socket.io";
 import { Server } from "socket.io";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { Crowd, GUEST } from "../../bench/crowd/crowd.mjs";
-import { MemberViews } from "../../packages/serf/src/member-views.ts";
+import { MemberViews } from "../../packages/serf/src/membership/member-views.ts";
 import { needsLoopbackAddresses } from "../needs.ts";
 
 const SIZE = 200;

@@ -1,7 +1,7 @@
 /** A node that is behind with its timers or its packets keeps working, and accuses no member of a packet that it has not read. */
 import { MessageType } from "@hearsay/core";
 import { expect, test } from "vitest";
-import { unreadHint } from "../../packages/core/src/blocked-packets.ts";
+import { unreadHint } from "../../packages/core/src/context/blocked-packets.ts";
 import { aliveOf, Solo } from "../solo.ts";
 
 function pair(config = {}): Solo {

@@ -1,5 +1,6 @@
 /** Limits that only a node with hundreds or thousands of members reaches. */
 import { expect, it } from "vitest";
+import { MemberMap } from "../../packages/core/src/context/member-store.ts";
 import {
   addressText,
   lanConfig,
@@ -9,7 +10,6 @@ import {
   Swim,
   type SwimConfig,
 } from "../../packages/core/src/index.ts";
-import { MemberMap } from "../../packages/core/src/member-store.ts";
 import { createCodec } from "../../packages/wire/src/index.ts";
 import { collector } from "../../packages/wire/testing/collector.ts";
 

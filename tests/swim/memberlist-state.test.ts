@@ -3,14 +3,14 @@
  * listed below with their reasons.
  */
 import { describe, expect, it } from "vitest";
-import { Absence } from "../../packages/core/src/absence.ts";
-import { Checks } from "../../packages/core/src/checks.ts";
-import { localOrigin } from "../../packages/core/src/claim.ts";
-import { Claims } from "../../packages/core/src/claims.ts";
+import { Claims } from "../../packages/core/src/claims/claims.ts";
+import { Shared } from "../../packages/core/src/context/shared.ts";
 import { lanConfig, type PushPullNode, Rng, type SwimEvent } from "../../packages/core/src/index.ts";
-import { Merger } from "../../packages/core/src/merge.ts";
-import { Patience } from "../../packages/core/src/patience.ts";
-import { Shared } from "../../packages/core/src/shared.ts";
+import { localOrigin } from "../../packages/core/src/model/claim.ts";
+import { Absence } from "../../packages/core/src/push-pull/absence.ts";
+import { Merger } from "../../packages/core/src/push-pull/merge.ts";
+import { Checks } from "../../packages/core/src/suspicion/checks.ts";
+import { Patience } from "../../packages/core/src/suspicion/patience.ts";
 import { fromHex, memberlistVectors, toHex } from "../../packages/core/src/testing/vectors.ts";
 import { createCodec } from "../../packages/wire/src/index.ts";
 

@@ -1,7 +1,7 @@
 /** The messages that count on the way from a failed probe to a verdict, and the messages that do not. */
 import { MessageType } from "@hearsay/core";
 import { expect, test } from "vitest";
-import { withProcessId } from "../../packages/core/src/process-id.ts";
+import { withProcessId } from "../../packages/core/src/model/process-id.ts";
 import { aliveOf, Solo } from "../solo.ts";
 
 const stateOf = (solo: Solo) => solo.swim.member("n2")!.state;

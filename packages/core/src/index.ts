@@ -1,17 +1,24 @@
-export { evictOldest, setNewest } from "./bounded.ts";
-export { emptyBytes, equalBytes } from "./bytes.ts";
-export type { Carrier, NewsKind } from "./carrier.ts";
-export type { ClaimGuard } from "./claim-guard.ts";
-export type { Codec, PacketSink, StreamError, StreamReader, Transmit } from "./codec.ts";
-export { lanConfig, localConfig, type ProfileName, profiles, type SwimConfig, wanConfig } from "./config.ts";
-export type { DropReason } from "./drop-reason.ts";
-export { reportDrop } from "./drop-report.ts";
-export { addressBytes, addressText, type Endpoint, formatEndpoint, mappedBytes, sameAddress } from "./endpoint.ts";
-export type { MemberView, SwimEvent } from "./events.ts";
-export type { Evidence, EvidenceType } from "./evidence.ts";
-export * from "./extension-types.ts";
-export { Fifo } from "./fifo.ts";
-export { fnvBasis, fnvBytes, fnvPrime, fnvText } from "./fnv.ts";
+export type { MemberStore } from "./context/member-store.ts";
+export { copiesPerZone, exchangesPerZone, probesPerZone, shareOutside, type Zone } from "./context/peer-choice.ts";
+export type { SwimCounters, SwimOptions } from "./context/shared.ts";
+export { ZonedPeers } from "./context/zoned-peers.ts";
+export type { Carrier, NewsKind } from "./model/carrier.ts";
+export type { ClaimGuard } from "./model/claim-guard.ts";
+export type { Codec, PacketSink, StreamError, StreamReader, Transmit } from "./model/codec.ts";
+export { lanConfig, localConfig, type ProfileName, profiles, type SwimConfig, wanConfig } from "./model/config.ts";
+export type { DropReason } from "./model/drop-reason.ts";
+export { reportDrop } from "./model/drop-report.ts";
+export {
+  addressBytes,
+  addressText,
+  type Endpoint,
+  formatEndpoint,
+  mappedBytes,
+  sameAddress,
+} from "./model/endpoint.ts";
+export type { MemberView, SwimEvent } from "./model/events.ts";
+export type { Evidence, EvidenceType } from "./model/evidence.ts";
+export * from "./model/extension-types.ts";
 export {
   confirmationsWanted,
   pushPullScale,
@@ -19,8 +26,8 @@ export {
   streamDelayMs,
   suspicionMinMs,
   suspicionTotalMs,
-} from "./formulas.ts";
-export { Lateness, minStallMs } from "./lateness.ts";
+} from "./model/formulas.ts";
+export { Lateness, minStallMs } from "./model/lateness.ts";
 export type {
   ConnectionMachine,
   ConnectionOutput,
@@ -30,20 +37,20 @@ export type {
   StreamFailure,
   StreamReply,
   StreamRequest,
-} from "./machine.ts";
-export type { Member } from "./member.ts";
-export type { MemberStore } from "./member-store.ts";
-export * from "./messages.ts";
-export { NameMap } from "./name-map.ts";
-export { NameTable } from "./name-table.ts";
-export { copiesPerZone, exchangesPerZone, probesPerZone, shareOutside, type Zone } from "./peer-choice.ts";
-export { isOtherProcess, namedVersionBytes, processIdIn, versionBytes, withProcessId } from "./process-id.ts";
-export { RateLimiter } from "./rate-limiter.ts";
-export { Rng } from "./rng.ts";
-export { settingWord, swimSettings } from "./settings.ts";
-export type { SwimCounters, SwimOptions } from "./shared.ts";
+} from "./model/machine.ts";
+export type { Member } from "./model/member.ts";
+export * from "./model/messages.ts";
+export { isOtherProcess, namedVersionBytes, processIdIn, versionBytes, withProcessId } from "./model/process-id.ts";
+export { settingWord, swimSettings } from "./model/settings.ts";
 export { Swim } from "./swim.ts";
-export { editDistance, wrap } from "./text.ts";
-export { TimerHeap } from "./timer-heap.ts";
-export { TokenBucket } from "./token-bucket.ts";
-export { ZonedPeers } from "./zoned-peers.ts";
+export { evictOldest, setNewest } from "./util/bounded.ts";
+export { emptyBytes, equalBytes } from "./util/bytes.ts";
+export { Fifo } from "./util/fifo.ts";
+export { fnvBasis, fnvBytes, fnvPrime, fnvText } from "./util/fnv.ts";
+export { NameMap } from "./util/name-map.ts";
+export { NameTable } from "./util/name-table.ts";
+export { RateLimiter } from "./util/rate-limiter.ts";
+export { Rng } from "./util/rng.ts";
+export { editDistance, wrap } from "./util/text.ts";
+export { TimerHeap } from "./util/timer-heap.ts";
+export { TokenBucket } from "./util/token-bucket.ts";

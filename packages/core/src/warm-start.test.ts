@@ -1,13 +1,13 @@
 /** Warm starts: a machine that begins with members that it knows. */
 import { createCodec } from "@hearsay/wire";
 import { describe, expect, it } from "vitest";
-import { emptyBytes } from "./bytes.ts";
-import { lanConfig, type SwimConfig } from "./config.ts";
-import type { Member } from "./member.ts";
-import { MemberMap } from "./member-store.ts";
-import { MemberState } from "./messages.ts";
-import { Rng } from "./rng.ts";
+import { MemberMap } from "./context/member-store.ts";
+import { lanConfig, type SwimConfig } from "./model/config.ts";
+import type { Member } from "./model/member.ts";
+import { MemberState } from "./model/messages.ts";
 import { Swim } from "./swim.ts";
+import { emptyBytes } from "./util/bytes.ts";
+import { Rng } from "./util/rng.ts";
 
 function known(count: number, since = 0): MemberMap {
   const members = Array.from({ length: count }, (_, i): Member => {

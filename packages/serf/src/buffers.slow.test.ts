@@ -1,10 +1,10 @@
 import { encodeUtf8, Writer } from "@hearsay/wire";
 import { describe, expect, it } from "vitest";
-import { EventBuffer } from "./event-buffer.ts";
-import { eventHash } from "./event-hash.ts";
-import { Filters } from "./filters.ts";
-import { LeaveSequence } from "./leave.ts";
-import { QueryBuffer } from "./query-buffer.ts";
+import { EventBuffer } from "./events/event-buffer.ts";
+import { eventHash } from "./events/event-hash.ts";
+import { LeaveSequence } from "./membership/leave.ts";
+import { Filters } from "./queries/filters.ts";
+import { QueryBuffer } from "./queries/query-buffer.ts";
 import { bufferedEvent } from "./testing/events.ts";
 
 const bytes = (text: string) => encodeUtf8(text);

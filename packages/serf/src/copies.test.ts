@@ -1,10 +1,10 @@
 /** What a node has stored or still has to send does not change with the objects of its program, or of a message. */
 import { Reader, Writer } from "@hearsay/wire";
 import { expect, it } from "vitest";
-import { readMemberRecord, readUserEvent } from "./decode.ts";
-import { encodeMemberRecord, encodeQuery } from "./encode.ts";
-import { encodeKeyRequest } from "./key-messages.ts";
-import { SerfType } from "./messages.ts";
+import { readMemberRecord, readUserEvent } from "./model/decode.ts";
+import { encodeMemberRecord, encodeQuery } from "./model/encode.ts";
+import { SerfType } from "./model/messages.ts";
+import { encodeKeyRequest } from "./queries/key-messages.ts";
 import { key, ring } from "./testing/ring.ts";
 import { Solo } from "./testing/solo.ts";
 

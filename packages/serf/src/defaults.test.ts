@@ -2,14 +2,14 @@
 import { type MemberView, Rng } from "@hearsay/core";
 import { Writer } from "@hearsay/wire";
 import { expect, it } from "vitest";
-import { EventCoalescer, MemberCoalescer } from "./coalesce.ts";
-import { encodeJoin, encodeQuery, encodeUserEvent } from "./encode.ts";
-import { EventBuffer } from "./event-buffer.ts";
-import { EventTimes } from "./event-times.ts";
-import { Filters } from "./filters.ts";
-import { LamportClock } from "./lamport.ts";
-import { Peers } from "./peers.ts";
-import { RecentMessages } from "./recent-messages.ts";
+import { EventCoalescer, MemberCoalescer } from "./events/coalesce.ts";
+import { EventBuffer } from "./events/event-buffer.ts";
+import { EventTimes } from "./events/event-times.ts";
+import { RecentMessages } from "./events/recent-messages.ts";
+import { encodeJoin, encodeQuery, encodeUserEvent } from "./model/encode.ts";
+import { LamportClock } from "./model/lamport.ts";
+import { Peers } from "./model/peers.ts";
+import { Filters } from "./queries/filters.ts";
 import { bufferedEvent } from "./testing/events.ts";
 import { Solo } from "./testing/solo.ts";
 

@@ -3,7 +3,7 @@ import { readFileSync } from "node:fs";
 import { expect, test } from "vitest";
 
 const page = readFileSync(new URL("../../../docs/reference/drop-reasons.md", import.meta.url), "utf8");
-const source = readFileSync(new URL("./types.ts", import.meta.url), "utf8");
+const source = readFileSync(new URL("./model/types.ts", import.meta.url), "utf8");
 
 test("drop reasons", () => {
   const body = /export type SerfDropReason =(.*?);/s.exec(source)![1]!;

@@ -1,7 +1,7 @@
 /** Which state exchanges deliver user events from before a join, while several are running (Serf's `ignoreOld`). */
 import type { StreamRequest } from "@hearsay/core";
 import { expect, test } from "vitest";
-import { encodeState } from "./encode.ts";
+import { encodeState } from "./model/encode.ts";
 import { Solo } from "./testing/solo.ts";
 
 /** A push/pull state with the event clock `clock`, and one event for each earlier time from `first` on. */

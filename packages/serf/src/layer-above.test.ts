@@ -1,9 +1,9 @@
 /** The methods and options for the layer above Serf: other ways to send messages, and events that cross zones. */
 import { Reader } from "@hearsay/wire";
 import { describe, expect, it } from "vitest";
-import { readState, readUserEvent } from "./decode.ts";
-import { encodeJoin, encodeQuery, encodeState, encodeUserEvent } from "./encode.ts";
-import { type EventSlot, SerfType } from "./messages.ts";
+import { readState, readUserEvent } from "./model/decode.ts";
+import { encodeJoin, encodeQuery, encodeState, encodeUserEvent } from "./model/encode.ts";
+import { type EventSlot, SerfType } from "./model/messages.ts";
 import { Solo } from "./testing/solo.ts";
 
 const from = { address: "10.0.0.2", port: 7946 };

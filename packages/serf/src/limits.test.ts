@@ -1,6 +1,6 @@
 /** Each limit for received messages admits the largest value, and not one more. */
 import { expect, test } from "vitest";
-import { encodeJoin, encodeLeave, encodeQuery, encodeUserEvent } from "./encode.ts";
+import { encodeJoin, encodeLeave, encodeQuery, encodeUserEvent } from "./model/encode.ts";
 import { Solo } from "./testing/solo.ts";
 
 const maxUserEventBytes = 9216;

@@ -1,8 +1,8 @@
 /** Calls that the Serf machine passes on to the failure detector or to its parts, and the times of its wake-ups. */
 import { encodeUtf8 } from "@hearsay/wire";
 import { describe, expect, it } from "vitest";
-import { LeaveSequence } from "./leave.ts";
-import { SerfType } from "./messages.ts";
+import { LeaveSequence } from "./membership/leave.ts";
+import { SerfType } from "./model/messages.ts";
 import { Solo } from "./testing/solo.ts";
 
 const maxOpenQueries = 1024;

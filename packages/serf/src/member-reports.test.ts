@@ -1,10 +1,10 @@
 /** What a node reports about its members: in events, in its numbers, and to the others. */
 import { Reader } from "@hearsay/wire";
 import { describe, expect, it } from "vitest";
-import { readLeave } from "./decode.ts";
-import { encodeLeave } from "./encode.ts";
-import { SerfError } from "./errors.ts";
-import { SerfType } from "./messages.ts";
+import { readLeave } from "./model/decode.ts";
+import { encodeLeave } from "./model/encode.ts";
+import { SerfError } from "./model/errors.ts";
+import { SerfType } from "./model/messages.ts";
 import { Solo } from "./testing/solo.ts";
 
 it("each event has the member as it is after the change", () => {

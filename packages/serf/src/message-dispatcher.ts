@@ -1,12 +1,12 @@
 /** Passes each received Serf message to the part that handles its type. memberlist carries Serf messages as user messages. */
 import { type Endpoint, firstExtensionType } from "@hearsay/core";
-import type { Intents } from "./intents.ts";
-import { SerfType } from "./messages.ts";
-import type { OutgoingQueries } from "./outgoing-queries.ts";
-import type { Queries } from "./queries.ts";
-import type { Responses } from "./responses.ts";
-import type { SerfDropReason } from "./types.ts";
-import type { UserEvents } from "./user-events.ts";
+import type { UserEvents } from "./events/user-events.ts";
+import type { Intents } from "./membership/intents.ts";
+import { SerfType } from "./model/messages.ts";
+import type { SerfDropReason } from "./model/types.ts";
+import type { OutgoingQueries } from "./queries/outgoing-queries.ts";
+import type { Queries } from "./queries/queries.ts";
+import type { Responses } from "./queries/responses.ts";
 
 /**
  * Largest accepted Serf message: bytes. All senders use packets. Memberlist also accepts user messages by stream, which could

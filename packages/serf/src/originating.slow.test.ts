@@ -5,14 +5,14 @@
 import { createCodec, encodeUtf8, Keyring, Reader } from "@hearsay/wire";
 import { describe, expect, it } from "vitest";
 import { fixedNonce, nodeCipher } from "../../wire/testing/node-cipher.ts";
-import { readQuery, readQueryResponse, readRelay, readUserEvent } from "./decode.ts";
-import { encodeMemberRecord, encodeQuery, encodeQueryResponse, encodeUserEvent } from "./encode.ts";
-import { eventHash } from "./event-hash.ts";
-import { encodeKeyRequest, encodeKeyResponse, readKeyRequest, readKeyResponse } from "./key-messages.ts";
-import { SerfType } from "./messages.ts";
+import { eventHash } from "./events/event-hash.ts";
+import { readQuery, readQueryResponse, readRelay, readUserEvent } from "./model/decode.ts";
+import { encodeMemberRecord, encodeQuery, encodeQueryResponse, encodeUserEvent } from "./model/encode.ts";
+import { SerfType } from "./model/messages.ts";
+import type { QueryRequest, QueryTicket, SerfEvent } from "./model/types.ts";
+import { encodeKeyRequest, encodeKeyResponse, readKeyRequest, readKeyResponse } from "./queries/key-messages.ts";
 import { key, ring } from "./testing/ring.ts";
 import { Solo } from "./testing/solo.ts";
-import type { QueryRequest, QueryTicket, SerfEvent } from "./types.ts";
 
 const maxOpenQueries = 1024;
 const load: QueryRequest = { name: "load", payload: encodeUtf8("15m") };

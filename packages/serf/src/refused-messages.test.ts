@@ -1,7 +1,7 @@
 /** Queries, user events and relays that a member refuses: each is counted under its own reason, and has no effect. */
 import { describe, expect, it } from "vitest";
-import { encodeQuery, encodeRelay, encodeUserEvent } from "./encode.ts";
-import { SerfType } from "./messages.ts";
+import { encodeQuery, encodeRelay, encodeUserEvent } from "./model/encode.ts";
+import { SerfType } from "./model/messages.ts";
 import { Solo } from "./testing/solo.ts";
 
 const query = (lTime: number, id = 1) =>

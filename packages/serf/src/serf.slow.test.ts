@@ -1,6 +1,6 @@
 import { encodeUtf8, Reader, Writer } from "@hearsay/wire";
 import { describe, expect, it } from "vitest";
-import { readJoin, readLeave, readMemberRecord, readQueryResponse, readRelay, readState } from "./decode.ts";
+import { readJoin, readLeave, readMemberRecord, readQueryResponse, readRelay, readState } from "./model/decode.ts";
 import {
   encodeJoin,
   encodeLeave,
@@ -9,9 +9,9 @@ import {
   encodeRelay,
   encodeState,
   encodeUserEvent,
-} from "./encode.ts";
-import { type Query, QueryFlag, type SerfState, SerfType } from "./messages.ts";
-import { encodeTags } from "./tags.ts";
+} from "./model/encode.ts";
+import { type Query, QueryFlag, type SerfState, SerfType } from "./model/messages.ts";
+import { encodeTags } from "./model/tags.ts";
 import { Solo } from "./testing/solo.ts";
 
 const limits = { maxNames: 1000, maxEvents: 1000 };

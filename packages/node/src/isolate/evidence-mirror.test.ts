@@ -1,6 +1,6 @@
 import { Rng } from "@hearsay/core";
 import { expect, test } from "vitest";
-import { EvidenceLog } from "../../../core/src/evidence-log.ts";
+import { EvidenceLog } from "../../../core/src/context/evidence-log.ts";
 import type { NodeStats, WallEvidence } from "../api/api.ts";
 import { EvidenceMirror } from "./evidence-mirror.ts";
 import { Mirror } from "./mirror.ts";

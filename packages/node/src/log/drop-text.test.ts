@@ -18,8 +18,8 @@ function union(path: string, type: string): string[] {
 const counted = (path: string, pattern: RegExp) =>
   [...pattern.exec(read(path))![1]!.matchAll(/(\w+): 0/g)].map((m) => m[1]!);
 
-const core = union("../../../core/src/drop-reason.ts", "DropReason");
-const serf = union("../../../serf/src/types.ts", "SerfDropReason");
+const core = union("../../../core/src/model/drop-reason.ts", "DropReason");
+const serf = union("../../../serf/src/model/types.ts", "SerfDropReason");
 const extended = union("../../../mesh/src/types.ts", "ExtensionDropReason");
 const state = union("../../../features/src/state/protocol/types.ts", "StateDropReason").map(
   (reason) => `state: ${reason}`,

@@ -1,5 +1,5 @@
 /** User events for tests of the event buffer. */
-import type { BufferedEvent } from "../event-buffer.ts";
+import type { BufferedEvent } from "../events/event-buffer.ts";
 
 export function bufferedEvent(name: string, payload: Uint8Array | null): BufferedEvent {
   return { name, payload, sentAt: 0, isExact: true };

@@ -1,5 +1,5 @@
 /** In-memory keyring for tests, with Serf's error messages. */
-import type { KeyringPort } from "../types.ts";
+import type { KeyringPort } from "../model/types.ts";
 
 /** A key of sixteen bytes, different for each `n`. */
 export function key(n: number): Uint8Array {

@@ -1,8 +1,8 @@
 /** Test driver for a single Serf machine: the test passes in messages, reads what the machine sends, and advances the time. */
 import { type Endpoint, lanConfig, type PacketSink, Rng, type SwimConfig, type Transmit } from "@hearsay/core";
 import { createCodec } from "@hearsay/wire";
+import type { SerfEvent, SerfOptions } from "../model/types.ts";
 import { Serf } from "../serf.ts";
-import type { SerfEvent, SerfOptions } from "../types.ts";
 
 export interface SentMessage {
   /** `address:port`. */

@@ -41,7 +41,7 @@ export function churn(inputs: PlanInputs): Churn {
 }
 
 export function churnGroup(c: Churn): FigureGroup {
-  const source = "queueing: each update takes m places; core/src/broadcast-queue.ts";
+  const source = "queueing: each update takes m places; core/src/context/broadcast-queue.ts";
   return {
     key: "churn",
     title: "Changes that the pool can carry (half joins, half crashes)",
@@ -52,7 +52,7 @@ export function churnGroup(c: Churn): FigureGroup {
         value: c.capacityChangesPerSecond,
         unit: "per second",
         formula: "updates/(1 for a join, 2 + confirmations for a crash)",
-        source: "core/src/claims.ts",
+        source: "core/src/claims/claims.ts",
       },
       {
         key: "capacityUpdatesPerSecond",

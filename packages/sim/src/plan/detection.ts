@@ -184,7 +184,7 @@ export function detectionGroup(d: Detection): FigureGroup {
     "first declares it dead",
     d.firstDead,
     "+ suspicion: min, if confirmed in time",
-    `${papers.lifeguard} IV-B; core/src/suspicion.ts`,
+    `${papers.lifeguard} IV-B; core/src/suspicion/suspicion.ts`,
   );
   add(
     "everyone",

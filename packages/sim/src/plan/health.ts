@@ -2,14 +2,14 @@
  * Effect of packet loss on probing. Lifeguard's health score (section IV-A, LHA-Probe) is modelled as a Markov chain,
  * which gives the rates of probes and of suspicions. A successful probe removes a point; points are added
  *
- *   by a probe that fails    one for each missing nack, or one if nacks are off (`core/src/probe.ts`)
- *   by a suspicion           one, when the member refutes it (`core/src/refutations.ts`)
+ *   by a probe that fails    one for each missing nack, or one if nacks are off (`core/src/probe/probe.ts`)
+ *   by a suspicion           one, when the member refutes it (`core/src/claims/refutations.ts`)
  *
  * A probe at score s lasts up to s + 1 periods. The score falls by single points only, so in equilibrium the flow upwards
  * past a score equals the flow downwards. This gives the share of each score from those below it.
  *
  * The probes that a suspicion causes at once (`Prober.onSuspected`) are left out: they are few unless most packets are lost.
- * The wait for the pool's lag (`core/src/patience.ts`) is left out, too: it makes more probes overlap.
+ * The wait for the pool's lag (`core/src/suspicion/patience.ts`) is left out, too: it makes more probes overlap.
  * At 30 % loss without pings over TCP, the model therefore gives about a tenth too few suspicions.
  */
 import { chanceWithin, type ProbeChances, probeChances } from "./chance.ts";
@@ -24,7 +24,7 @@ export interface Health {
   readonly suspicions: number;
 }
 
-/** When a relay sends its nack, as a share of the probe timeout (`core/src/relay.ts`). */
+/** When a relay sends its nack, as a share of the probe timeout (`core/src/probe/relay.ts`). */
 const nackShare = 0.8;
 /** Above this score, longer probes no longer change the outcome. */
 const longest = 24;
@@ -96,7 +96,7 @@ function nackChance({ config, loss, latencyMs }: PlanInputs, { relay }: ProbeCha
 
 /**
  * Mean number of probe intervals that a probe takes. A probe that lasts to its end finishes at about the time of a tick;
- * in half of the cases the tick comes first and starts no new probe (`onTick` in `core/src/probe.ts`).
+ * in half of the cases the tick comes first and starts no new probe (`onTick` in `core/src/probe/probe.ts`).
  */
 function intervals(score: number, { packetsFail }: Level): number {
   return 1 + packetsFail * (score + 0.5);

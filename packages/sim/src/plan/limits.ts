@@ -83,7 +83,7 @@ export function limitsOf(inputs: PlanInputs): Limit[] {
     unit: "bytes",
     beyond: "joins and changes of meta no longer fit beside a ping, then into no packet at all",
     formula: "alive + 2 <= packet - ping - 2",
-    source: "core/src/gossip.ts fill",
+    source: "core/src/gossip/gossip.ts fill",
   });
   add({
     key: "broadcast-size",
@@ -94,7 +94,7 @@ export function limitsOf(inputs: PlanInputs): Limit[] {
     unit: "bytes",
     beyond: "the broadcast fits into no packet and is never sent",
     formula: "payload + 3 <= packet - 2",
-    source: "core/src/gossip.ts fill",
+    source: "core/src/gossip/gossip.ts fill",
   });
   if (config.maxPacketBytes > frameBytes) {
     add({
@@ -120,7 +120,7 @@ export function limitsOf(inputs: PlanInputs): Limit[] {
       ? "the queues of random gossip grow without end (Hearsay nodes need it mainly for suspicions, and carry more)"
       : "queues grow without end, news arrives late or never",
     formula: "updates/s x transmissions <= packets/s x updates in a packet",
-    source: "core/src/broadcast-queue.ts",
+    source: "core/src/context/broadcast-queue.ts",
   });
   add({
     key: "transmissions",
@@ -131,7 +131,7 @@ export function limitsOf(inputs: PlanInputs): Limit[] {
     unit: "count",
     beyond: "each broadcast misses a member on average, which then waits for a push/pull",
     formula: "ln n/(1 - loss) <= mult x ceil(log10(n + 1))",
-    source: `${papers.demers} 1.4; core/src/formulas.ts`,
+    source: `${papers.demers} 1.4; core/src/model/formulas.ts`,
   });
   add({
     key: "probe-timeout",
@@ -178,7 +178,7 @@ export function limitsOf(inputs: PlanInputs): Limit[] {
     unit: "bytes/s",
     beyond: "a member sends more than its budget (-budget)",
     formula: "probes + gossip + 2 x list/(interval x scale)",
-    source: "core/src/push-pull.ts",
+    source: "core/src/push-pull/push-pull.ts",
   });
   if (config.pushPullIntervalMs > 0) {
     add({
@@ -213,7 +213,7 @@ export function limitsOf(inputs: PlanInputs): Limit[] {
       unit: "count",
       beyond: "each burst of newcomers brings early push/pulls on top",
       formula: "joins/s x interval x scale/2 <= n/16",
-      source: "core/src/push-pull.ts onJoined",
+      source: "core/src/push-pull/push-pull.ts onJoined",
     });
   }
   add({
@@ -225,7 +225,7 @@ export function limitsOf(inputs: PlanInputs): Limit[] {
     unit: "count",
     beyond: "newcomers are refused",
     formula: "n <= maxMembers",
-    source: "core/src/config.ts",
+    source: "core/src/model/config.ts",
   });
   add({
     key: "udp-buffer",

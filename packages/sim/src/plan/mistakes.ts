@@ -59,7 +59,7 @@ export function mistakesGroup({ config }: PlanInputs, m: Mistakes): FigureGroup 
   const health = `${papers.swim} 3.1; ${papers.lifeguard} IV-A; sim/src/plan/health.ts`;
   const unheard = config.buddy ? "(gossip and pings lost)" : "(gossip lost; no buddy system)";
   const probe = `${papers.swim} 3.1`;
-  const stream = `${papers.rfc6298} 2.1; core/src/probe.ts`;
+  const stream = `${papers.rfc6298} 2.1; core/src/probe/probe.ts`;
   return {
     key: "mistakes",
     title: "Mistakes about a healthy member, by this loss alone",

@@ -3,7 +3,7 @@
  * 1987, 1.3; Pittel 1987), but for members that do not gossip in step. A member that has had the update for `a` ms sends
  * on a schedule that depends only on `a`:
  *
- *   age 0 … 5 % of an interval      the first packets (gossip on demand, `core/src/gossip.ts`)
+ *   age 0 … 5 % of an interval      the first packets (gossip on demand, `core/src/gossip/gossip.ts`)
  *   an interval ± 10 % later each   the next, until the transmissions are used up
  *   all the time                    pings and acks carry it too, and use transmissions up
  *

@@ -31,7 +31,7 @@ export function wholeNodesGroup(inputs: PlanInputs, { pushPullEveryMs }: Bandwid
       value: (2 * nodes * idBytes * 1000) / pushPullEveryMs,
       unit: "bytes/s",
       formula: `2 x n x ${idBytes} bytes/(interval x scale)`,
-      source: "core/src/process-id.ts",
+      source: "core/src/model/process-id.ts",
     },
     {
       key: "joinIdPackets",

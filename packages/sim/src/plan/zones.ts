@@ -1,7 +1,7 @@
 /**
  * Members in several zones: the traffic between the zones, if peers are chosen among all members, if members have the tag `zone`, and
  * with levels, where each zone has a pool of its own. A member of a flat pool sends `1 - 1/zones` of its packets to other zones. With
- * the tag, all members of a zone together send a fixed number of them (`core/src/peer-choice.ts`).
+ * the tag, all members of a zone together send a fixed number of them (`core/src/context/peer-choice.ts`).
  */
 import { copiesPerZone, exchangesPerZone, probesPerZone } from "@hearsay/core";
 import { bridgeConfig } from "@hearsay/fleet/levels/protocol/bridge-config";
@@ -107,7 +107,7 @@ export function regionsGroup({ regions }: PlanInputs, plan: RegionsPlan): Figure
     source,
   });
   const levels = "fleet/src/levels";
-  const peers = "core/src/peer-choice.ts";
+  const peers = "core/src/context/peer-choice.ts";
   return {
     key: "regions",
     title: `Levels with ${regions} regions, traffic between them of all bridges together`,
@@ -119,7 +119,7 @@ export function regionsGroup({ regions }: PlanInputs, plan: RegionsPlan): Figure
 }
 
 export function zonesGroup({ zones }: PlanInputs, plan: ZonesPlan): FigureGroup {
-  const source = "core/src/peer-choice.ts";
+  const source = "core/src/context/peer-choice.ts";
   const levels = "fleet/src/levels";
   const figure = (key: keyof ZonesPlan, title: string, unit: Figure["unit"], formula: string, from = source) => ({
     key,

@@ -1,6 +1,6 @@
 import { type Member, Rng } from "@hearsay/core";
 import { expect, it } from "vitest";
-import { MemberMap, type MemberStore } from "../../../core/src/member-store.ts";
+import { MemberMap, type MemberStore } from "../../../core/src/context/member-store.ts";
 import { KnownMembers } from "./known-members.ts";
 
 const vsn = Uint8Array.of(1, 5, 2, 0, 0, 0);

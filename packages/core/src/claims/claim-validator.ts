@@ -1,0 +1,83 @@
+/**
+ * Claim validator: refuses the claims that no member list may contain, and counts each under its drop reason.
+ *
+ * Stricter than memberlist: an unknown member with incarnation 0 is refused, a claim cannot use up the range of incarnations
+ * (`incarnations.ts`), and the number of members is limited.
+ */
+
+import type { Shared } from "../context/shared.ts";
+import { type Accusation, isSamePlace, type ValidAlive } from "../model/claim.ts";
+import type { DropReason } from "../model/drop-reason.ts";
+import { addressText, type Endpoint } from "../model/endpoint.ts";
+import type { Member } from "../model/member.ts";
+import type { Alive } from "../model/messages.ts";
+import { emptyBytes, equalBytes } from "../util/bytes.ts";
+import { IncarnationLimits } from "./incarnations.ts";
+
+export class ClaimValidator {
+  readonly limits: IncarnationLimits;
+  readonly #s: Shared;
+
+  constructor(shared: Shared) {
+    this.#s = shared;
+    this.limits = new IncarnationLimits(shared);
+  }
+
+  /** The claim of an alive message; undefined if the message is refused. Port 0, which old peers send, becomes this node's port. */
+  validAlive(message: Alive, known: Member | undefined, from: Endpoint | undefined): ValidAlive | undefined {
+    const s = this.#s;
+    if (!hasSaneVersions(message)) return this.#refuse("version-vector", from);
+    if (!hasAddress(message)) return this.#refuse("address-length", from);
+    if (!this.#allowsIncarnation(message, known, from)) return this.#refuse("incarnation-wrap", from);
+    const claim = message.port === 0 ? { ...message, port: s.options.bindPort ?? s.options.port } : message;
+    const isNewAddress = claim.node !== s.name && !(known && isSamePlace(known, claim));
+    if (isNewAddress && !s.accepts(addressText(claim.addr), from)) return undefined;
+    return claim;
+  }
+
+  /** Whether the claim may add an unknown member to the list. */
+  allowsNewMember({ incarnation }: Alive, from: Endpoint | undefined): boolean {
+    const s = this.#s;
+    if (incarnation > 0 && s.members.length < s.config.maxMembers) return true;
+    s.drop(incarnation === 0 ? "incarnation-zero" : "member-limit", from);
+    return false;
+  }
+
+  /** Whether the member could refute an accusation with this incarnation. */
+  allowsAccusation({ incarnation }: Accusation, member: Member, from: Endpoint | undefined): boolean {
+    const isAboutSelf = member.name === this.#s.name;
+    const isRefutable = isAboutSelf
+      ? this.limits.allowsOwn(incarnation)
+      : this.limits.allowsAccusation(incarnation, member.incarnation);
+    if (isRefutable) return true;
+    if (isAboutSelf) this.limits.refuteToSender(incarnation, from);
+    this.#s.drop("incarnation-wrap", from);
+    return false;
+  }
+
+  #allowsIncarnation({ node, incarnation, meta }: Alive, known: Member | undefined, from?: Endpoint): boolean {
+    const { name, options } = this.#s;
+    if (node !== name) {
+      if (this.limits.allowsAlive(incarnation, known?.incarnation ?? 0)) return true;
+      return options.guard?.needsProof?.(node) ?? false;
+    }
+    if (this.limits.allowsOwn(incarnation)) return true;
+    if (known && !equalBytes(meta ?? emptyBytes, known.meta)) this.limits.refuteToSender(incarnation, from);
+    return false;
+  }
+
+  #refuse(reason: DropReason, from: Endpoint | undefined): undefined {
+    this.#s.drop(reason, from);
+  }
+}
+
+function hasSaneVersions({ vsn }: Alive): boolean {
+  if (!vsn || vsn.length < 3) return true;
+  const lowest = vsn[0]!;
+  const highest = vsn[1]!;
+  return lowest > 0 && lowest <= highest;
+}
+
+function hasAddress(message: Alive): message is ValidAlive {
+  return message.addr?.length === 4 || message.addr?.length === 16;
+}

@@ -1,0 +1,269 @@
+/**
+ * Merge of a push/pull's node list (memberlist state.go mergeState). First, the protocol versions are checked; a member that
+ * does not fit refuses the whole list. Then each entry is applied like a gossiped claim. A dead member counts as suspect, so
+ * that it can refute; `second-hand-deaths.ts` decides about it.
+ *
+ * A joiner learns the suspects of its seed, which memberlist drops: they may be alive and own keys. It does not gossip them as alive.
+ *
+ * A node that was alone does not gossip the living members of a long list that it has asked for: they know each other. memberlist
+ * gossips them, which costs N log N bytes for each join.
+ */
+
+import type { Claims } from "../claims/claims.ts";
+import { type Shared, Urgency } from "../context/shared.ts";
+import { type ClaimOrigin, type ClaimOutcome, isSamePlace } from "../model/claim.ts";
+import { addressText, type Endpoint, sameAddress } from "../model/endpoint.ts";
+import { aliveOf, isDeadOrLeft, type Member } from "../model/member.ts";
+import { type Alive, MemberState, MessageType, type PushPull, type PushPullNode } from "../model/messages.ts";
+import { processIdIn } from "../model/process-id.ts";
+import { emptyBytes, equalBytes } from "../util/bytes.ts";
+import type { Absence } from "./absence.ts";
+import { checkVersions } from "./version-check.ts";
+
+/** Longest list that a node gossips after its first join. It fits about one packet, and helps members that join at the same time. */
+const maxGossipedList = 16;
+
+export interface MergeResult {
+  /** Why the list was refused; undefined if it was merged. */
+  readonly refused: string | undefined;
+  /** Number of members that became alive. */
+  readonly learned: number;
+  /** A member is alive for one side and dead for the other. It will refute, so another exchange is worthwhile. */
+  readonly disagreed: boolean;
+  /** The peer's entry about this node, if it has one. */
+  readonly own?: PushPullNode | undefined;
+}
+
+/** The exchange that has brought a list. The event `remote-state` explains the fields. */
+export interface ListOrigin {
+  readonly from: Endpoint;
+  readonly join: boolean;
+  readonly initiator: boolean;
+  readonly joinId: number;
+}
+
+/** The state of one merge. */
+interface MergeRun {
+  readonly origin: ListOrigin;
+  /** The alive entries that this node gossips if they change its list. */
+  readonly news: "all" | "known-members" | "none";
+  learned: number;
+  disagreed: boolean;
+}
+
+interface MergeListener {
+  /** The peer's list has an entry about this node. */
+  onOwnEntry(node: PushPullNode, from: Endpoint): void;
+  /** The peer itself advertises this node's address. */
+  onAddressClash(member: Member): void;
+  /** The peer's list has this member as dead. */
+  onListedDead(name: string, incarnation: number): void;
+  /** Whether this node hears no peer, or did so a moment ago (`push-pull.ts`). */
+  wasSilent(): boolean;
+}
+
+export class Merger {
+  readonly #s: Shared;
+  readonly #claims: Claims;
+  readonly #absence: Absence;
+  readonly #listener: MergeListener;
+  /** Whether this node has merged a list without gossiping it. */
+  #hasWithheld = false;
+
+  constructor(shared: Shared, claims: Claims, absence: Absence, listener: MergeListener) {
+    this.#s = shared;
+    this.#claims = claims;
+    this.#absence = absence;
+    this.#listener = listener;
+  }
+
+  /** This node's member list, itself included, in probe order. */
+  localNodes(): PushPullNode[] {
+    const { members, name, unrefuted } = this.#s;
+    const nodes = this.#absence.verifiedOf(members.all());
+    // An unhealthy node lists itself as suspect: a peer that has forgotten it must not learn that it is alive.
+    if (unrefuted < 0 || isDeadOrLeft(this.#s.self)) return nodes;
+    return nodes.map((node) => (node.name === name ? { ...node, state: MemberState.suspect } : node));
+  }
+
+  merge(remote: PushPull, origin: ListOrigin): MergeResult {
+    const s = this.#s;
+    const { from, join, initiator, joinId } = origin;
+    const refused = this.#checkList(remote, origin);
+    if (refused !== undefined) return { refused, learned: 0, disagreed: false };
+    for (const reason of remote.refusals ?? []) s.drop(reason, from);
+    this.#absence.onList(remote.nodes, initiator);
+    if (initiator && join) s.joinedAt ??= s.now;
+    if (initiator && !s.hasMetMembers) this.#inheritTombstones(remote.nodes);
+
+    const run: MergeRun = { origin, news: this.#newsIn(remote, origin), learned: 0, disagreed: false };
+    this.#hasWithheld ||= run.news === "none";
+    for (let i = 0; i < remote.nodes.length; i++) this.#mergeEntry(remote.nodes, i, run);
+
+    if (remote.nodes.length === 1) this.#checkSender(remote.nodes[0]!);
+    if (remote.userState.length > 0) {
+      s.events.push({ type: "remote-state", payload: remote.userState, join, initiator, joinId });
+    }
+    const own = remote.nodes.find(({ name }) => name === s.name);
+    return { refused: undefined, learned: run.learned, disagreed: run.disagreed, own };
+  }
+
+  /**
+   * Called after the merge of a reply to a join that this node sent while it was alone. If another seed has replied in between, the two
+   * seeds may be in different pools, and this seed has not received the other's list. So the members that it lacks are gossiped.
+   */
+  gossipMissing(remote: PushPull): void {
+    const s = this.#s;
+    if (!this.#hasWithheld || s.options.carrier?.covers(remote.nodes)) return;
+    const listed = new Set(remote.nodes.map(({ name }) => name));
+    for (const member of s.members.all())
+      if (member.state === MemberState.alive && member.name !== s.name && !listed.has(member.name))
+        s.broadcast(aliveOf(member), Urgency.join, 0, "join");
+  }
+
+  /**
+   * Whether suspects are left out of both lists of an exchange. A node that merges a suspect confirms the suspicion. Slow members
+   * exchange lists after each silence, and would so confirm each other's false suspicions.
+   */
+  skipsSuspects(): boolean {
+    return this.#listener.wasSilent();
+  }
+
+  /** Reports and returns the reason for refusing a whole list; undefined if there is none. */
+  #checkList({ nodes }: PushPull, { from, join }: ListOrigin): string | undefined {
+    const s = this.#s;
+    const mismatch = checkVersions(s.members.all(), nodes);
+    const reason = mismatch ?? (join ? s.options.acceptMerge?.(nodes) : undefined);
+    if (reason === undefined) return undefined;
+    s.drop(mismatch === undefined ? "merge-refused" : "version-mismatch", from);
+    s.events.push({ type: "merge-refused", peer: from, reason });
+    return reason;
+  }
+
+  /** A joiner has missed the gossip about the latest leaves and deaths. */
+  #inheritTombstones(nodes: readonly PushPullNode[]): void {
+    for (const node of nodes)
+      if (node.state === MemberState.dead || node.state === MemberState.left) this.#claims.tombstones.add(node);
+  }
+
+  #newsIn({ nodes }: PushPull, { initiator }: ListOrigin): MergeRun["news"] {
+    const { members, options } = this.#s;
+    const isCovered = options.carrier?.covers(nodes);
+    const isFirstList = initiator && members.length <= 1;
+    if (isFirstList && nodes.length > maxGossipedList) return "none";
+    return isCovered ? "known-members" : "all";
+  }
+
+  #mergeEntry(nodes: readonly PushPullNode[], i: number, run: MergeRun): void {
+    const s = this.#s;
+    const node = nodes[i]!;
+    const member = s.members.get(node.name);
+    if (member && this.#repeats(node, member)) return;
+    const move = this.#moveAt(nodes, i);
+    if (move === "opens") return;
+    if (node.state === MemberState.suspect && node.name !== s.name) {
+      if (!member) this.#learnSuspect(node, run);
+      if (!member || this.skipsSuspects()) return;
+    }
+
+    const { from } = run.origin;
+    if (member && disagree(node, member)) run.disagreed = true;
+    if (node.name === s.name && this.#claims.validator.limits.isWithin(node.incarnation, 0))
+      this.#listener.onOwnEntry(node, from);
+    const isNews = member ? run.news !== "none" : run.news === "all";
+    const outcome = this.#apply(node, { kind: move === "closes" ? "move" : "list", from, isNews });
+    if (outcome === "joined") run.learned++;
+    if (node.state === MemberState.dead) this.#listener.onListedDead(node.name, node.incarnation);
+  }
+
+  /** Whether an entry about another living member contains nothing new. This is true of nearly all entries. */
+  #repeats(node: PushPullNode, member: Member): boolean {
+    return (
+      node.state === MemberState.alive &&
+      member.state === MemberState.alive &&
+      node.incarnation <= member.incarnation &&
+      node.port === member.port &&
+      equalBytes(node.addr ?? emptyBytes, member.addr) &&
+      equalBytes(node.vsn ?? emptyBytes, member.vsn) &&
+      node.name !== this.#s.name
+    );
+  }
+
+  #apply(node: PushPullNode, origin: ClaimOrigin): ClaimOutcome {
+    const { name, incarnation, vsn } = node;
+    switch (node.state) {
+      case MemberState.alive:
+        return this.#claims.applyAlive(claimOf(node), origin);
+      case MemberState.suspect:
+      case MemberState.dead:
+        return this.#claims.applySuspect({ incarnation, node: name, from: this.#s.name }, origin);
+      case MemberState.left:
+        return this.#claims.applyDead({ incarnation, node: name, from: name, processId: processIdIn(vsn) }, origin);
+      default:
+        return "ignored";
+    }
+  }
+
+  /** A joiner adds an unknown suspect to its list, unless the suspect is the sender: an unhealthy node lists itself as suspect. */
+  #learnSuspect(node: PushPullNode, run: MergeRun): void {
+    const { from, join, initiator } = run.origin;
+    const isSender = node.port === from.port && addressText(node.addr ?? emptyBytes) === from.address;
+    if (!join || !initiator || isSender) return;
+    const origin: ClaimOrigin = { kind: "list", from, isNews: false };
+    if (this.#claims.applyAlive(claimOf(node), origin) !== "joined") return;
+    run.learned++;
+    this.#apply(node, origin);
+    const suspicion = this.#claims.suspicions.get(node.name);
+    if (suspicion) suspicion.isInherited = true;
+  }
+
+  /** A list of one entry is about its sender. If the sender has this node's address, replies and probes cannot reach it. */
+  #checkSender({ name, addr, port }: PushPullNode): void {
+    const s = this.#s;
+    if (name === s.name || !addr || port !== s.options.port || !sameAddress(addr, s.addr)) return;
+    const member = s.members.get(name);
+    if (member && !isDeadOrLeft(member)) this.#listener.onAddressClash(member);
+  }
+
+  /**
+   * Whether an entry is one of the three that move a member's name to a new address (`reclaim.ts`). Only memberlist needs the
+   * first two ("opens"), which are skipped here. The third ("closes") changes the address, so that the member does not seem to
+   * leave and join.
+   */
+  #moveAt(nodes: readonly PushPullNode[], i: number): "opens" | "closes" | undefined {
+    const { name } = nodes[i]!;
+    if (nodes[i - 1]?.name !== name && nodes[i + 1]?.name !== name) return undefined;
+    const first = [i - 2, i - 1, i].find((start) => isMoveAt(nodes, start));
+    if (first === undefined || !this.#acceptsMove(nodes[first]!, nodes[first + 1]!, nodes[first + 2]!))
+      return undefined;
+    return i === first + 2 ? "closes" : "opens";
+  }
+
+  #acceptsMove(old: PushPullNode, leave: PushPullNode, moved: PushPullNode): boolean {
+    if (moved.name === this.#s.name) return false;
+    const member = this.#s.members.get(moved.name);
+    if (!member) return true;
+    const leavesListedAddress = isSamePlace(member, old) && leave.incarnation >= member.incarnation;
+    return leavesListedAddress || isSamePlace(member, moved) || this.#claims.moves.isNameFree(member);
+  }
+}
+
+/** Whether the entries from `first` on are a move: one name as alive, as left, and as alive again. */
+function isMoveAt(nodes: readonly PushPullNode[], first: number): boolean {
+  return [MemberState.alive, MemberState.left, MemberState.alive].every((state, offset) => {
+    const node = nodes[first + offset];
+    return node?.state === state && node.name === nodes[first]!.name;
+  });
+}
+
+function claimOf({ incarnation, name, addr, port, meta, vsn }: PushPullNode): Alive {
+  return { type: MessageType.alive, incarnation, node: name, addr, port, meta, vsn };
+}
+
+/** Whether a member is alive for the peer and dead here, or the other way round. */
+function disagree(node: PushPullNode, member: Member): boolean {
+  if (node.state === MemberState.alive || node.state === MemberState.suspect) {
+    return member.state === MemberState.dead && node.incarnation <= member.incarnation;
+  }
+  return node.state === MemberState.dead && !isDeadOrLeft(member) && node.incarnation >= member.incarnation;
+}

@@ -1,0 +1,188 @@
+/**
+ * The queries that this node sends: those of the application, key operations, and votes on a name conflict. Each is broadcast,
+ * and also handled by this node itself. They differ in the receiver of the responses (`QuerySink`).
+ */
+import { emptyBytes, type Rng, type Swim } from "@hearsay/core";
+import { encodeUtf8 } from "@hearsay/wire";
+import type { SerfConfig } from "../model/config.ts";
+import { SerfError } from "../model/errors.ts";
+import type { KeyGuard, KeyOperation, QueryRequest, QueryTicket, SerfDropReason, SerfEvent } from "../model/types.ts";
+import { buildQuery, defaultQueryTimeoutMs, maxQueryTimeoutMs } from "./asking.ts";
+import { encodeKeyRequest } from "./key-messages.ts";
+import { KeyTally, keyQueryNames } from "./key-operation.ts";
+import { conflictQueryName, NameVote, voteIntervalMs } from "./name-vote.ts";
+import { PendingResponses, type QuerySink } from "./pending-responses.ts";
+import type { Queries } from "./queries.ts";
+
+/** First Serf protocol version with queries. */
+const queryProtocol = 4;
+
+const pingQueryName = "_serf_ping";
+
+interface OutgoingQueriesParts {
+  readonly name: string;
+  /** Serf protocol version of this node. */
+  readonly protocol: number;
+  readonly config: SerfConfig;
+  readonly gossipIntervalMs: number;
+  readonly rng: Rng;
+  readonly swim: Pick<Swim, "addr" | "aliveCount" | "endpoint" | "members">;
+  readonly queries: Queries;
+  readonly keyGuard?: KeyGuard | undefined;
+  /** Largest message that a packet can carry: bytes. */
+  readonly maxMessageBytes: () => number;
+  readonly onEvent: (event: SerfEvent) => void;
+  /** A query has ended: at its deadline, early, or by `end`. */
+  readonly onEnded: (queryId: number) => void;
+  readonly onDrop: (reason: SerfDropReason) => void;
+}
+
+interface Asker extends QuerySink {
+  /** Called before the first response. */
+  onAsked?(ticket: QueryTicket): void;
+  /** The payload with a signature of the encoded query. */
+  signed?(message: Uint8Array): Uint8Array;
+}
+
+export class OutgoingQueries {
+  readonly #parts: OutgoingQueriesParts;
+  readonly #asked: PendingResponses;
+  /** Whether a key operation of this node is running. */
+  #keysBusy = false;
+  #voting = false;
+  #votedAt = Number.NEGATIVE_INFINITY;
+
+  constructor(parts: OutgoingQueriesParts) {
+    this.#parts = parts;
+    this.#asked = new PendingResponses(parts.onDrop, parts.onEnded);
+  }
+
+  /** Number of open queries of this node. */
+  get open(): number {
+    return this.#asked.length;
+  }
+
+  /** The earliest deadline of an open query: ms; Infinity if there is none. */
+  get deadline(): number {
+    return this.#asked.deadline;
+  }
+
+  /** As `Serf.query`. */
+  query(request: QueryRequest, now: number): QueryTicket {
+    const { onEvent } = this.#parts;
+    // The events carry the handle that this method returns. They are read only after it has returned.
+    let handle = 0;
+    return this.#ask(request, now, {
+      onAck: (from) => onEvent({ type: "query-ack", handle, from }),
+      onResponse: (from, payload) => onEvent({ type: "query-response", handle, from, payload }),
+      onDone: () => onEvent({ type: "query-done", handle }),
+      onAsked: (ticket) => {
+        handle = ticket.handle;
+      },
+    });
+  }
+
+  end(handle: number): void {
+    this.#asked.end(handle);
+  }
+
+  /** As `Serf.keys`. */
+  keys(operation: KeyOperation, key: Uint8Array | undefined, now: number): number {
+    if (this.#keysBusy) throw new SerfError("key-operation-busy", "a key operation of this node is under way");
+    let handle = 0;
+    const tally = new KeyTally(new Set(this.#aliveNames()), (result) => {
+      this.#keysBusy = false;
+      this.#parts.onEvent({ type: "key-result", handle, result });
+    });
+    const request = { name: keyQueryNames[operation], payload: encodeKeyRequest(key ?? emptyBytes), endEarly: true };
+    const { keyGuard } = this.#parts;
+    this.#ask(request, now, {
+      ...(keyGuard ? { signed: (message) => encodeKeyRequest(key ?? emptyBytes, keyGuard.sign(message)) } : {}),
+      onResponse: (from, payload) => tally.onResponse(from, payload),
+      onDone: () => tally.onDone(),
+      onAsked: (ticket) => {
+        handle = ticket.handle;
+        this.#keysBusy = true;
+      },
+    });
+    return handle;
+  }
+
+  /**
+   * Asks the pool which address it knows for this node's name, at most once per `voteIntervalMs`. The event `name-vote` reports
+   * the result.
+   */
+  voteOnName(now: number): void {
+    const { config, protocol, swim, name, onEvent } = this.#parts;
+    if (!config.resolveConflicts || this.#voting || now - this.#votedAt < voteIntervalMs) return;
+    if (protocol < queryProtocol) return;
+    const vote = new NameVote(swim.endpoint.address, swim.endpoint.port, (responses, matching, keep) => {
+      this.#voting = false;
+      onEvent({ type: "name-vote", responses, matching, keep });
+    });
+    this.#votedAt = now;
+    try {
+      this.#ask({ name: conflictQueryName, payload: encodeUtf8(name) }, now, vote);
+      this.#voting = true;
+    } catch (error) {
+      // Too many open queries, or the name fits no packet: the same as a vote without responses.
+      if (!(error instanceof SerfError)) throw error;
+    }
+  }
+
+  /** Handles a response, type byte first. */
+  handleResponse(message: Uint8Array, now: number): void {
+    this.#asked.handleMessage(message, now);
+  }
+
+  handleTimeout(now: number): void {
+    this.#asked.handleTimeout(now);
+  }
+
+  /** Broadcasts a query, and handles it on this node as every member does. */
+  #ask(request: QueryRequest, now: number, sink: Asker): QueryTicket {
+    const { protocol, queries, swim, config, gossipIntervalMs, rng, name } = this.#parts;
+    if (protocol < queryProtocol) {
+      throw new SerfError("unsupported", `Feature not supported: queries need Serf protocol ${queryProtocol} or later`);
+    }
+    const lTime = queries.clock.time;
+    this.#asked.requireCapacity(lTime);
+    const alive = swim.aliveCount;
+    const byDefault = defaultQueryTimeoutMs(gossipIntervalMs, config.queryTimeoutMult, alive);
+    const timeoutMs = Math.min(Math.max(0, request.timeoutMs || byDefault), maxQueryTimeoutMs);
+    const id = rng.uint32() & 0x7fff_ffff;
+    const stamp = { lTime, id, addr: swim.addr, port: swim.endpoint.port, sourceNode: name, timeoutMs };
+    const limits = { limit: config.querySizeLimit, packetLimit: this.#parts.maxMessageBytes() };
+    const plain = buildQuery(request, stamp, limits);
+    const payload = sink.signed?.(plain.message);
+    const { query, message } = payload ? buildQuery({ ...request, payload }, stamp, limits) : plain;
+    const relayed = query.relayFactor > 0;
+    const asked = { lTime, id, deadline: now + timeoutMs, alive, relayed, ...this.#expectation(request) };
+    const ticket = this.#asked.add(asked, sink);
+    sink.onAsked?.(ticket);
+    queries.handleOwn(query, message, now);
+    this.#asked.settle(ticket);
+    return ticket;
+  }
+
+  /**
+   * The members whose responses end the query early. With tag filters the query runs until its deadline, since this node may
+   * not know the latest tags of others.
+   */
+  #expectation(request: QueryRequest): { expected?: ReadonlySet<string>; ackSuffices?: boolean } {
+    const byTag = Object.keys(request.filterTags ?? {}).length > 0;
+    if (!request.endEarly || byTag) return {};
+    const names = request.filterNodes ?? [];
+    const alive = this.#aliveNames().filter((name) => names.length === 0 || names.includes(name));
+    return { expected: new Set(alive), ackSuffices: request.name === pingQueryName };
+  }
+
+  /** Names of the members that the detector holds alive or suspect, this node included. */
+  #aliveNames(): string[] {
+    const names: string[] = [];
+    for (const { name, state } of this.#parts.swim.members()) {
+      if (state === "alive" || state === "suspect") names.push(name);
+    }
+    return names;
+  }
+}
