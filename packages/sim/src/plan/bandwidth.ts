@@ -172,7 +172,7 @@ export function bandwidthGroup(inputs: PlanInputs, b: Bandwidth): FigureGroup {
       b.gossipBytesPerSecond,
       "bytes/s",
       "changes/s x updates x transmissions x bytes",
-      "core/src/gossip/gossip.ts, broadcast-queue.ts",
+      "core/src/gossip/gossip.ts; core/src/context/broadcast-queue.ts",
     ),
     figure(
       "atRestBytesPerSecond",
@@ -188,7 +188,7 @@ export function bandwidthGroup(inputs: PlanInputs, b: Bandwidth): FigureGroup {
       b.pushPullBytesPerSecond,
       "bytes/s",
       "2 x list/(interval x scale)",
-      "core/src/push-pull/push-pull.ts; formulas.ts pushPullScale",
+      "core/src/push-pull/push-pull.ts; core/src/model/formulas.ts pushPullScale",
     ),
     figure(
       "totalBytesPerSecond",
@@ -211,7 +211,7 @@ export function bandwidthGroup(inputs: PlanInputs, b: Bandwidth): FigureGroup {
 }
 
 export function pushPullGroup(b: Bandwidth): FigureGroup {
-  const source = "core/src/push-pull/push-pull.ts; formulas.ts pushPullScale";
+  const source = "core/src/push-pull/push-pull.ts; core/src/model/formulas.ts pushPullScale";
   const every = Number.isFinite(b.pushPullEveryMs) ? b.pushPullEveryMs : null;
   return {
     key: "pushPull",

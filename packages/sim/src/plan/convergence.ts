@@ -96,7 +96,7 @@ export function convergenceGroup(inputs: PlanInputs, c: Convergence): FigureGrou
         value: cost.broadcastPackets,
         unit: "count",
         formula: "n x transmissions, less those aboard pings and acks",
-        source: "core/src/model/formulas.ts retransmitLimit; gossip.ts",
+        source: "core/src/model/formulas.ts retransmitLimit; core/src/gossip/gossip.ts",
       },
     ],
   };

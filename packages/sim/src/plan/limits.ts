@@ -236,7 +236,7 @@ export function limitsOf(inputs: PlanInputs): Limit[] {
     unit: "bytes",
     beyond: "the system drops packets while a process stands still",
     formula: "packets/s at full load x 1 s x (packet + 800) <= 4 MiB",
-    source: "node/src/sockets.ts; socket(7) SO_RCVBUF",
+    source: "node/src/network/sockets.ts; socket(7) SO_RCVBUF",
   });
   if (config.gossipToTheDeadMs > 0 && news.everyoneBadMs !== null) {
     add({
