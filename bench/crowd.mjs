@@ -4,9 +4,9 @@
  * Measures what one real member costs in a pool of thousands, beside a Serf agent. This process plays all other members on loopback
  * sockets; bench/README.md lists what they leave out. Needs Linux and `serf`. Prints Markdown.
  *
- *   node bench/crowd.mjs [--sizes 1000,10000] [--guests serf,agent,node,ring,isolate,isolate-ring] [--seconds 10]
+ *   node bench/crowd.mjs [--sizes 1000,10000] [--guests floor,serf,agent,node,ring,isolate,isolate-ring] [--seconds 10] [--warm]
  *
- * `--seconds` is the duration of the churn.
+ * `--seconds` is the duration of the churn. `--warm` measures the churn again, after V8 has optimised its code.
  */
 import { once } from "node:events";
 import { mkdtempSync, rmSync } from "node:fs";
@@ -18,20 +18,23 @@ import { parseArgs } from "node:util";
 import { root, runMain, SetupError } from "../scripts/bootstrap.mjs";
 import { median } from "./compare.mjs";
 import { Crowd } from "./crowd/crowd.mjs";
-import { cpuMs, residentMB, startAgent, startProgram } from "./crowd/guests.mjs";
+import { cpuMs, residentMB, startAgent, startFloor, startProgram } from "./crowd/guests.mjs";
 
 /** @import { Guest } from "./crowd/guests.mjs" */
 /** By the title of the row. @typedef {Record<string, number | undefined>} Figures */
 
 /** Joins and leaves together. */
 const CHANGES_PER_SECOND = 20;
+/** The changes of five minutes of churn, at a higher rate. */
+const WARM_UP = { changes: 6000, perSecond: 250, pauseMs: 5000 };
 const LISTING_LIMIT_MS = 60_000;
 
 const { values: flags } = parseArgs({
   options: {
     sizes: { type: "string", default: "1000,10000" },
-    guests: { type: "string", default: "serf,agent,node,ring,isolate,isolate-ring" },
+    guests: { type: "string", default: "floor,serf,agent,node,ring,isolate,isolate-ring" },
     seconds: { type: "string", default: "10" },
+    warm: { type: "boolean" },
   },
 });
 const seconds = Number(flags.seconds);
@@ -39,6 +42,7 @@ const library = pathToFileURL(join(root, "dist/index.js")).href;
 
 /** @type {{ id: string, title: string, start(folder: string): Promise<Guest> }[]} */
 const kinds = [
+  { id: "floor", title: "bare Node.js", start: startFloor },
   { id: "serf", title: "Serf", start: (folder) => startAgent("serf", [], folder) },
   {
     id: "agent",
@@ -139,25 +143,55 @@ async function measure(guest, crowd, size) {
   const joinMs = await cost(async () => {
     turnMs = await guest.join(crowd.seed);
   }, 2000);
-  return {
+  const joined = {
     "join: CPU ms": joinMs,
     "join: longest turn of the program, CPU ms": turnMs,
     "resident memory after the join, MB": residentMB(guest),
+  };
+  if (guest.onlyJoins) return joined;
+  const churnCost = async () =>
+    (await cost(() => churn(crowd, seconds * CHANGES_PER_SECOND, CHANGES_PER_SECOND))) / seconds;
+  const cold = {
+    ...joined,
     "one push/pull: CPU ms": await medianOf(5, () => cost(() => crowd.pushPull())),
-    "churn: CPU ms a second": (await cost(() => churn(crowd))) / seconds,
+    "churn: CPU ms a second": await churnCost(),
     "`alive(tags)` after a change, ms": guest.time && (await medianOf(11, () => afterJoin("alive"))),
     "`owner()` after a change, ms": guest.time && (await medianOf(11, () => afterJoin("owner"))),
     "a quarter fails: CPU ms": await cost(() => crowd.fail(size / 4)),
   };
+  if (!flags.warm) return cold;
+  await warmUp(crowd, size);
+  await untilListed(guest, crowd);
+  return {
+    ...cold,
+    "warm churn: CPU ms a second": await churnCost(),
+    "resident memory at the end, MB": residentMB(guest),
+  };
 }
 
-/** @param {Crowd} crowd */
-async function churn(crowd) {
+/** Replaces the failed members, and sends many changes.
+ *  @param {Crowd} crowd
+ *  @param {number} size */
+async function warmUp(crowd, size) {
+  while (crowd.aliveCount <= size) {
+    crowd.join();
+    await sleep(1);
+  }
+  await churn(crowd, WARM_UP.changes, WARM_UP.perSecond);
+  // The guest may have dropped packets at this rate.
+  await crowd.pushPull();
+  await sleep(WARM_UP.pauseMs);
+}
+
+/** @param {Crowd} crowd
+ *  @param {number} changes
+ *  @param {number} perSecond */
+async function churn(crowd, changes, perSecond) {
   const began = performance.now();
-  for (let i = 1; i <= seconds * CHANGES_PER_SECOND; i++) {
+  for (let i = 1; i <= changes; i++) {
     if (i % 2 === 1) crowd.join();
     else crowd.leave();
-    await sleep(Math.max(0, began + (i * 1000) / CHANGES_PER_SECOND - performance.now()));
+    await sleep(Math.max(0, began + (i * 1000) / perSecond - performance.now()));
   }
 }
 
@@ -192,11 +226,12 @@ function ratios(own, other) {
  *  @param {Map<string, Figures>} columns */
 function printTable(size, columns) {
   const all = [...columns.values()];
+  const titles = [...new Set(all.flatMap(Object.keys))];
   const cell = (/** @type {number | undefined} */ value) => value?.toFixed(value < 10 ? 1 : 0) ?? "";
   const rows = [
     [`${size.toLocaleString("en-US")} members`, ...columns.keys()],
     ["---", ...all.map(() => "---:")],
-    ...Object.keys(all[0] ?? {}).map((row) => [row, ...all.map((figures) => cell(figures[row]))]),
+    ...titles.map((row) => [row, ...all.map((figures) => cell(figures[row]))]),
   ];
   console.log(`${rows.map((cells) => `| ${cells.join(" | ")} |`).join("\n")}\n`);
 }

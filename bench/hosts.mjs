@@ -5,17 +5,14 @@
  *   node bench/hosts.mjs unplug [--large] [--repeat 20]    until all know of an unplugged host, beside Serf. Needs root, `ip`, `nft` and `serf`
  *   node bench/hosts.mjs routing [--repeat 3]    failed requests after one of three hosts is unplugged. Needs root, `ip` and `nft`
  *   node bench/hosts.mjs pauses                  wrong failures of stopped, blocked and starved processes
- *   node bench/hosts.mjs rest [--seconds 30]     packets and CPU time at rest, beside memberlist. Needs Go
- *   node bench/hosts.mjs agents                  CPU time of agents that have rested for six minutes, beside Serf. Needs `serf`
  */
-import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { parseArgs } from "node:util";
-import { root, runMain, SetupError } from "../scripts/bootstrap.mjs";
+import { runMain, SetupError } from "../scripts/bootstrap.mjs";
 import { build } from "../scripts/build.mjs";
 import { findPeers } from "../scripts/peers.mjs";
-import { median, memberlistProgram } from "./compare.mjs";
-import { hearsay, openNetwork, Process, until, untilComplete } from "./hosts/processes.mjs";
+import { median } from "./compare.mjs";
+import { hearsay, inTurn, openNetwork, Process, until, untilComplete } from "./hosts/processes.mjs";
 
 /** @typedef {import("./hosts/processes.mjs").Host} Host */
 /** @typedef {Awaited<ReturnType<typeof openNetwork>>} Network */
@@ -27,7 +24,6 @@ const { values: flags, positionals } = parseArgs({
     grace: { type: "string", default: "500" },
     large: { type: "boolean" },
     repeat: { type: "string" },
-    seconds: { type: "string", default: "30" },
   },
 });
 const hostGraceMs = Number(flags.grace);
@@ -38,17 +34,6 @@ const row = (/** @type {unknown[]} */ ...cells) => console.log(`| ${cells.join("
 function head(/** @type {string[]} */ ...titles) {
   row(...titles);
   row(...titles.map((_, i) => (i === 0 ? "---" : "---:")));
-}
-
-/** Starts the processes one after the other, so that none starves during its join. */
-async function inTurn(/** @type {(() => Process)[]} */ starts) {
-  const pool = [];
-  for (const start of starts) {
-    const started = start();
-    await until("a process has started", () => started.isReady);
-    pool.push(started);
-  }
-  return pool;
 }
 
 /**
@@ -171,24 +156,22 @@ async function routing() {
 /** Members on loopback addresses, which count as different hosts.
  *  @param {number} net
  *  @param {number} size
- *  @param {number} perProcess
  *  @param {(i: number) => object} optionsOf */
-async function onLoopback(net, size, perProcess, optionsOf) {
+async function onLoopback(net, size, optionsOf) {
   const members = range(size).map((i) => ({
     name: `node-${String(i).padStart(5, "0")}`,
     bind: `127.${net}.0.${i}:7946`,
     ...optionsOf(i),
     seeds: i === 0 ? [] : [`127.${net}.0.0:7946`],
   }));
-  const groups = range(size / perProcess).map((i) => members.slice(i * perProcess, (i + 1) * perProcess));
-  const pool = await inTurn(groups.map((group) => () => hearsay(group)));
+  const pool = await inTurn(members.map((member) => () => hearsay([member])));
   await untilComplete(pool);
   return pool;
 }
 
 async function pauses() {
   const pools = await Promise.all(
-    [0, hostGraceMs].map((ms, side) => onLoopback(230 + side, 6, 1, (i) => ({ hostGraceMs: ms, isolate: i === 5 }))),
+    [0, hostGraceMs].map((ms, side) => onLoopback(230 + side, 6, (i) => ({ hostGraceMs: ms, isolate: i === 5 }))),
   );
   head("fault", "failures, option off", "failures, option on");
   /** @param {string} title
@@ -219,69 +202,9 @@ async function pauses() {
   });
 }
 
-async function rest() {
-  const program = await memberlistProgram();
-  const seconds = Number(flags.seconds);
-  const shapes = [];
-  for (const [i, [size = 0, perProcess = 0]] of [
-    [100, 100],
-    [10, 1],
-  ].entries()) {
-    const net = 232 + 3 * i;
-    const go = (/** @type {number} */ first) => () => {
-      const n = first === 0 ? 1 : perProcess - Number(first === 1 && perProcess > 1);
-      const seed = first === 0 ? [] : [`--seed=127.${net}.0.0:7946`];
-      return new Process([program, "members", `--net=${net}`, `--first=${first}`, `--n=${n}`, ...seed]);
-    };
-    const memberlist = await inTurn(range(perProcess === 1 ? size : 2).map(go));
-    const off = await onLoopback(net + 1, size, perProcess, () => ({}));
-    const on = await onLoopback(net + 2, size, perProcess, () => ({ hostGraceMs }));
-    shapes.push({ title: `${size} members, ${perProcess} in a process`, size, memberlist, off, on });
-  }
-  // The gossip about the joins ends, and V8 compiles the code that runs at rest.
-  await sleep(seconds * 1000);
-  const results = shapes.map(async ({ title, size, memberlist, off, on }) => {
-    const sum = (/** @type {number[]} */ values) => values.reduce((a, b) => a + b) / size / seconds;
-    const cpu = () => [memberlist, off, on].map((pool) => sum(pool.map(({ cpuUs }) => cpuUs)));
-    const packets = () =>
-      Promise.all([off, on].map(async (pool) => sum(await Promise.all(pool.map((one) => one.run("packets"))))));
-    const [sent, used] = [await packets(), cpu()];
-    await sleep(seconds * 1000);
-    const us = cpu().map((total, i) => Math.round(total - Number(used[i])));
-    const rates = (await packets()).map((total, i) => (total - Number(sent[i])).toFixed(1));
-    return [title, ...us, (Number(us[2]) / Number(us[0])).toFixed(2), ...rates];
-  });
-  head("pool", "CPU µs, memberlist", "option off", "option on", "ratio", "packets, option off", "option on");
-  for (const cells of await Promise.all(results)) row(...cells);
-}
-
-/** V8 needs minutes to compile the code that runs at rest, and that takes CPU time itself. */
-async function agents() {
-  const { serf } = await findPeers();
-  if (!serf) throw new SetupError("this needs HashiCorp's serf: set HEARSAY_SERF to its path");
-  const own = [process.execPath, join(root, "dist/bin.js"), "agent"];
-  /** @type {Process[][]} */
-  const pools = [];
-  for (const [side, line] of [[serf, "agent"], own, [...own, `-host-grace=${hostGraceMs}ms`]].entries()) {
-    const start = (/** @type {number} */ i) => () => {
-      const address = `127.238.${side}.${i + 1}`;
-      const joins = i === 0 ? [] : [`-join=127.238.${side}.1`];
-      return new Process([...line, `-node=node-${i}`, `-bind=${address}`, `-rpc-addr=${address}:7373`, ...joins]);
-    };
-    pools.push(await inTurn(range(4).map(start)));
-  }
-  await sleep(360_000);
-  const cpu = () => pools.map((pool) => pool.reduce((sum, { cpuUs }) => sum + cpuUs, 0) / pool.length);
-  const before = cpu();
-  await sleep(60_000);
-  const us = cpu().map((total, i) => Math.round((total - Number(before[i])) / 60));
-  head("pool", "CPU µs, Serf", "option off", "option on", "ratio");
-  row("4 agents", ...us, (Number(us[2]) / Number(us[0])).toFixed(2));
-}
-
 await runMain(async () => {
-  const part = new Map(Object.entries({ unplug, routing, pauses, rest, agents })).get(positionals[0] ?? "");
-  if (!part) throw new SetupError("name a part: unplug, routing, pauses, rest or agents");
+  const part = new Map(Object.entries({ unplug, routing, pauses })).get(positionals[0] ?? "");
+  if (!part) throw new SetupError("name a part: unplug, routing or pauses");
   await build();
   await part();
   // Ends the members, too.

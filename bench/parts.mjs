@@ -13,12 +13,12 @@ export const parts = {
   "hosts-pauses": "bench/hosts.mjs pauses",
   "hosts-faults": "bench/hosts-sim.mjs faults",
   "hosts-heavy-loss": "bench/hosts-sim.mjs loss --percent 20 --seeds 1",
-  "hosts-rest": "bench/hosts.mjs rest",
-  "hosts-agents": "bench/hosts.mjs agents",
 
+  rest: "bench/rest.mjs",
   memberlist: "bench/run.mjs cluster",
   thousand: "bench/thousand.mjs --n 0",
-  crowd: "bench/crowd.mjs",
+  crowd: "bench/crowd.mjs --sizes 10000 --warm",
+  "crowd-1000": "bench/crowd.mjs --sizes 1000",
   "pool-costs": "bench/pool-costs.mjs",
 
   "channels-ten": "bench/channels.mjs --subscribers 10 --ms 400",
@@ -43,7 +43,7 @@ export const parts = {
 };
 
 /** The block `headline`. Each entry shows one row of a part: `row` is its first cell, and `ours` and `other` name the columns of Hearsay
- *  and of the other program. `program` names that program if its column does not. `table` is the index among the part's tables. */
+ *  and of the other program. `program` names that program if its column does not. */
 export const headlines = [
   {
     title: "Crashed process, until 100 members know, ms",
@@ -74,36 +74,32 @@ export const headlines = [
     other: "memberlist",
   },
   {
-    title: "One real agent among 10,000: join, CPU ms",
+    title: "One real agent among 10,000: cold join, CPU ms",
     part: "crowd",
-    table: 1,
     row: "join: CPU ms",
     ours: "agent",
     other: "Serf",
   },
   {
-    title: "The same agent's memory, MB",
+    title: "The same agent's memory after the join, MB",
     part: "crowd",
-    table: 1,
     row: "resident memory after the join, MB",
     ours: "agent",
     other: "Serf",
   },
   {
-    title: "Idle process, CPU µs a second",
-    part: "hosts-rest",
-    row: "10 members, 1 in a process",
-    ours: "option off",
-    other: "CPU µs, memberlist",
-    program: "memberlist",
+    title: "Idle agent among five, warm, CPU µs a second",
+    part: "rest",
+    row: "warm: CPU µs",
+    ours: "agent",
+    other: "Serf",
   },
   {
     title: "The same with `hostGraceMs: 500`",
-    part: "hosts-rest",
-    row: "10 members, 1 in a process",
-    ours: "option on",
-    other: "CPU µs, memberlist",
-    program: "memberlist",
+    part: "rest",
+    row: "warm: CPU µs",
+    ours: "agent, grace",
+    other: "Serf",
   },
   {
     title: "Pub/sub, awaited 100-byte messages a second",

@@ -51,8 +51,8 @@ function headline() {
 }
 
 /** @param {(typeof headlines)[number]} entry */
-function headlineRow({ title, part, table = 0, row, ours, other, program = other }) {
-  const lines = saved(part)?.tables[table];
+function headlineRow({ title, part, row, ours, other, program = other }) {
+  const lines = saved(part)?.tables[0];
   if (!lines) return [title, "no current result", ""];
   const [heads = [], ...body] = lines.map(cellsOf);
   const cells = body.find(([first]) => first === row) ?? [];

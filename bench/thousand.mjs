@@ -27,7 +27,6 @@ const { values: flags } = parseArgs({
 });
 const processes = 4;
 const settleS = Number(flags.settle);
-const restS = Math.min(20, settleS);
 /** Members that join the formed pool and are killed, one after another. */
 const trials = 3;
 /** The next trial waits until the pool uses less than this number of cores. */
@@ -104,10 +103,7 @@ async function measure(perProcess, open) {
   if (Number.isNaN(formingMs)) return end(forming);
 
   await sleep(settleS * 1000);
-  const rest = {
-    "at rest: CPU µs per node and second": ((await coresIn(restS * 1000)) * 1e6) / size,
-    "at rest: resident memory of all processes, MB": sum(pool.map(({ residentMb }) => residentMb)),
-  };
+  const memoryMb = sum(pool.map(({ residentMb }) => residentMb));
 
   void pool[0]?.run("say");
   const messageMs = await timeUntil(() => sum(pool.map(({ heard }) => heard)) >= size);
@@ -136,7 +132,7 @@ async function measure(perProcess, open) {
   await sleep(settleS * 1000);
   return end({
     ...forming,
-    ...rest,
+    "at rest: resident memory of all processes, MB": memoryMb,
     "one message: until all have it, ms": messageMs,
     "one join: until all list it, ms": typical(joinsMs),
     "one crash: until all know, ms": typical(crashesMs),

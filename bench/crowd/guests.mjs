@@ -13,6 +13,7 @@ import { GUEST } from "./crowd.mjs";
 /**
  * @typedef {object} Guest
  * @property {ChildProcess} child
+ * @property {boolean} [onlyJoins] the guest fetches the list, and takes no further part in the pool
  * @property {(seed: string) => Promise<number | undefined>} join a program resolves to its longest turn: ms
  * @property {() => Promise<number>} aliveCount
  * @property {(call: "alive" | "owner") => Promise<number>} [time] resolves to the duration of a call: ms
@@ -70,7 +71,26 @@ export async function startAgent(command, args, folder) {
  *  @returns {Promise<Guest>} */
 export async function startProgram(library, folder, { hasRing = false, isolate = false } = {}) {
   const options = { name: GUEST, bind: `${HOST}:0`, snapshotPath: join(folder, "snapshot"), isolate };
-  const child = fork(new URL("program.mjs", import.meta.url), [JSON.stringify({ library, options, hasRing })]);
+  const { child, ask } = await forkGuest("program.mjs", [JSON.stringify({ library, options, hasRing })]);
+  return { child, join: (seed) => ask("join", seed), aliveCount: () => ask("aliveCount"), time: ask };
+}
+
+/** @returns {Promise<Guest>} */
+export async function startFloor() {
+  const { child, ask } = await forkGuest("../floor/join.mjs", []);
+  return {
+    child,
+    onlyJoins: true,
+    join: (seed) => ask("join", seed).then(() => undefined),
+    aliveCount: () => ask("aliveCount"),
+  };
+}
+
+/** Starts a script that answers each command with a number.
+ *  @param {string} script
+ *  @param {string[]} args */
+async function forkGuest(script, args) {
+  const child = fork(new URL(script, import.meta.url), args);
   const ended = new AbortController();
   child.once("exit", () => ended.abort(new Error("the guest has ended")));
   const next = async () => Number((await once(child, "message", { signal: ended.signal }))[0]);
@@ -80,7 +100,7 @@ export async function startProgram(library, folder, { hasRing = false, isolate =
     return next();
   };
   await next();
-  return { child, join: (seed) => ask("join", seed), aliveCount: () => ask("aliveCount"), time: ask };
+  return { child, ask };
 }
 
 /** The CPU time of all threads so far: ms. @param {Guest} guest */

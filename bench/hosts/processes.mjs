@@ -102,6 +102,17 @@ export async function until(what, isMet) {
     if (performance.now() - began > 90_000) throw new SetupError(`waited 90 s in vain until ${what}`);
 }
 
+/** Starts the processes one after the other, so that none starves during its join. */
+export async function inTurn(/** @type {(() => Process)[]} */ starts) {
+  const pool = [];
+  for (const start of starts) {
+    const started = start();
+    await until("a process has started", () => started.isReady);
+    pool.push(started);
+  }
+  return pool;
+}
+
 /** Waits until each member lists all others as alive. */
 export function untilComplete(/** @type {readonly Process[]} */ pool) {
   const all = pool.flatMap(({ names }) => names);
