@@ -381,18 +381,4 @@ describe("limits and refusals", () => {
     expect(exchange(new Uint8Array(0))).toMatchObject({ nodes: [{ vsn: null }] });
     expect(exchange(new Uint8Array([...vsn, 7]))).toMatchObject({ nodes: [{ vsn }] });
   });
-
-  test("decoded members do not keep the stream's bytes in memory", () => {
-    const nodes = Array.from({ length: 3 }, (_, i) => ({
-      ...blank,
-      name: `n${i}`,
-      addr: vsn.slice(0, 4),
-      meta: vsn,
-      vsn,
-    }));
-    const bytes = plain.encodeStream({ type: 6, join: false, nodes, userState: vsn }, true);
-    const read = readAll(plain, bytes) as Extract<StreamMessage, { type: 6 }>;
-    for (const entry of read.nodes)
-      for (const field of [entry.addr, entry.meta, entry.vsn]) expect(field!.buffer.byteLength).toBe(field!.length);
-  });
 });

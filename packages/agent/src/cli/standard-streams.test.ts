@@ -3,7 +3,7 @@ import { once } from "node:events";
 import { existsSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { fileURLToPath } from "node:url";
+import { fileURLToPath, pathToFileURL } from "node:url";
 import { expect, test } from "vitest";
 import { needs } from "../../../../tests/needs.ts";
 
@@ -38,3 +38,24 @@ test.skipIf(!existsSync(built))(
     }
   },
 );
+
+test.each([
+  ["an uncaught exception", 'throw new Error("planted")', 1],
+  ["an unhandled rejection", 'Promise.reject(new Error("planted"))', 1],
+  ["process.exit", "process.exit(3)", 3],
+  ["an empty event loop", "", 0],
+])("an agent that ends by %s loses no log line", (_, ending, code) => {
+  const program = `
+    import { batchedWriters } from "${pathToFileURL(built)}";
+    const { out } = batchedWriters();
+    process.on("exit", () => out("last"));
+    setTimeout(() => {
+      for (let i = 0; i < 300; i++) out(i + "\\n");
+      ${ending};
+    });`;
+  const { stdout, status } = spawnSync(process.execPath, ["--input-type=module", "--eval", program], {
+    encoding: "utf8",
+  });
+  expect(stdout.split("\n")).toEqual([...Array.from({ length: 300 }, (_, i) => String(i)), "last"]);
+  expect(status).toBe(code);
+});

@@ -148,10 +148,9 @@ export class Merger {
 
   #newsIn({ nodes }: PushPull, { initiator }: ListOrigin): MergeRun["news"] {
     const { members, options } = this.#s;
-    const isCovered = options.carrier?.covers(nodes);
     const isFirstList = initiator && members.length <= 1;
     if (isFirstList && nodes.length > maxGossipedList) return "none";
-    return isCovered ? "known-members" : "all";
+    return options.carrier?.covers(nodes) ? "known-members" : "all";
   }
 
   #mergeEntry(nodes: readonly PushPullNode[], i: number, run: MergeRun): void {
