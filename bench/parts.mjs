@@ -33,6 +33,7 @@ export const parts = {
 
   requests: "bench/requests.mjs",
   overload: "bench/overload.mjs",
+  spread: "bench/spread.mjs",
   events: "bench/events.mjs",
   "event-rate": "bench/event-rate.mjs",
   files: "bench/content-speed.mjs",

@@ -92,11 +92,12 @@ export type ExtendedNode = SimNode<ExtendedSerf, ExtendedEvent>;
 /** A simulated pool of complete Hearsay nodes with the extensions to Serf, to study phi accrual and mixed pools. */
 export class ExtendedPool extends PoolOfSerfs<ExtendedSerf, ExtendedEvent> {
   readonly #extensions: NonNullable<ExtendedPoolOptions["extensions"]>;
-  readonly #optionsOf = machineOptions();
+  readonly #optionsOf: ReturnType<typeof machineOptions>;
 
   constructor({ extensions = () => ({}), ...options }: ExtendedPoolOptions) {
     super(options);
     this.#extensions = extensions;
+    this.#optionsOf = machineOptions(options.config);
   }
 
   protected make(options: SerfOptions): ExtendedSerf {

@@ -1,4 +1,7 @@
 /** A simulated pool of complete Hearsay nodes with the extensions to Serf, to study phi accrual and mixed pools. */
+import type { SwimConfig } from "@hearsay/core";
+import { heartbeatDefaults } from "@hearsay/features/detectors/protocol/phi/heartbeats";
+import { inheritedGossip } from "@hearsay/features/state/protocol/config/config";
 import { SeenPeers } from "@hearsay/mesh/capable-peers";
 import type { ExtensionClass } from "@hearsay/mesh/extension";
 import type { NameTable, SerfOptions, Tags } from "@hearsay/serf";
@@ -23,8 +26,13 @@ export interface ExtendedPoolOptions extends SerfPoolOptions {
 /** Wall-clock time at world time 0: ms since 1970, in 2026. */
 const wallOffsetMs = 1_790_000_000_000;
 
-/** Makes the options for the machines of a world: Hearsay nodes with these settings, or plain Serf nodes without settings. */
-export function machineOptions(): (options: SerfOptions, settings?: Partial<ExtensionSettings>) => ExtendedOptions {
+/**
+ * Makes the options for the machines of a world: Hearsay nodes with these settings, or plain Serf nodes without settings.
+ * @param config the settings of SWIM that the user has given, without the values of a profile
+ */
+export function machineOptions(
+  config?: Partial<SwimConfig>,
+): (options: SerfOptions, settings?: Partial<ExtensionSettings>) => ExtendedOptions {
   let counterGeneration = 0;
   // Each pool has a table of names.
   const seen = new Map<NameTable | undefined, SeenPeers>();
@@ -33,13 +41,16 @@ export function machineOptions(): (options: SerfOptions, settings?: Partial<Exte
     const generation = wallOffsetMs + ++counterGeneration;
     const seenPeers = seen.get(options.names) ?? new SeenPeers();
     seen.set(options.names, seenPeers);
-    return { ...options, seenPeers, extensions: { wallOffsetMs, generation, counterGeneration, ...settings } };
+    const state = { ...inheritedGossip(config), ...heartbeatDefaults(settings.detector ?? "swim"), ...settings.state };
+    return { ...options, seenPeers, extensions: { wallOffsetMs, generation, counterGeneration, ...settings, state } };
   };
 }
 
 /** Makes these machines. */
-export function extendedMachines(): (options: SerfOptions, settings?: Partial<ExtensionSettings>) => HearsayMachine {
-  const optionsOf = machineOptions();
+export function extendedMachines(
+  config?: Partial<SwimConfig>,
+): (options: SerfOptions, settings?: Partial<ExtensionSettings>) => HearsayMachine {
+  const optionsOf = machineOptions(config);
   return (options, settings) => new HearsayMachine(optionsOf(options, settings));
 }
 
@@ -55,11 +66,12 @@ export function runIn<T, R>(
 
 export class ExtendedPool extends PoolOfSerfs<HearsayMachine, ExtendedEvent> {
   readonly #extensions: (name: string) => Partial<ExtensionSettings> | undefined;
-  readonly #machine = extendedMachines();
+  readonly #machine: ReturnType<typeof extendedMachines>;
 
   constructor({ extensions = () => ({}), ...options }: ExtendedPoolOptions) {
     super(options);
     this.#extensions = extensions;
+    this.#machine = extendedMachines(options.config);
   }
 
   protected make(options: SerfOptions): HearsayMachine {

@@ -2,8 +2,10 @@
  * Simulated zones that bridges connect: an ordinary pool in each zone, and the upper pool of the bridges. The members run the same
  * `Levels` as real nodes. This class is their driver.
  */
+
 import { addressText, type Endpoint, lanConfig, type Member, Rng, type SwimConfig } from "@hearsay/core";
 import { encodeOwners } from "@hearsay/features/state/protocol/codec/encode";
+import { inheritedGossip } from "@hearsay/features/state/protocol/config/config";
 import { StateExtension } from "@hearsay/features/state/protocol/extension";
 import { bridgeConfig, bridgeLinks } from "@hearsay/fleet/levels/protocol/bridge-config";
 import { Levels } from "@hearsay/fleet/levels/protocol/levels";
@@ -37,7 +39,7 @@ export interface LevelsPoolOptions extends WorldOptions {
   /** Other settings for the bridges of a zone, to compare them. Default: the settings of real bridges. */
   readonly bridgesOf?: (zone: number) => Partial<Pick<SerfOptions, "config" | "hasLossyLinks">>;
   readonly levels?: Partial<Pick<LevelsOptions, "bridges">>;
-  /** Settings of replicated state. Default: `stateDefaults`. */
+  /** Settings of replicated state. Default: `stateDefaults`, with the interval and the fan-out of `config`. */
   readonly state?: ExtensionSettings["state"];
   /** Region of each zone. Default: none. */
   readonly regionOf?: (zone: number) => string | undefined;
@@ -96,7 +98,7 @@ export class LevelsPool {
     const optionsOf = machineOptions();
     const settings: Partial<ExtensionSettings> = {
       hasLevels: true,
-      ...(options.state ? { state: options.state } : {}),
+      state: { ...inheritedGossip(options.config), ...options.state },
     };
     const layer = (isSerf: (name: string) => boolean) =>
       serfLayer(
@@ -106,8 +108,8 @@ export class LevelsPool {
       );
     const places = Array.from({ length: options.zones }, (_, zone) => zone);
     this.#layers = places.map((zone) => layer((name) => this.#isSerf(zone, Number(name.slice(name.indexOf("-") + 1)))));
-    // Bridges have all extensions of real ones.
-    const whole = { ...settings, isWhole: true };
+    // Bridges have all extensions of real ones, and the WAN pool ignores `config`.
+    const whole = { ...settings, state: options.state ?? {}, isWhole: true };
     this.#upperLayer = serfLayer(
       (given: SerfOptions) => new HearsayMachine({ ...optionsOf(given, whole), flapDamping: {} }),
       {},

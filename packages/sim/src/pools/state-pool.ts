@@ -3,7 +3,7 @@
  * members, or all nodes stay members forever. All messages are sent as real bytes.
  */
 import { Rng, type SwimConfig, type SwimOptions } from "@hearsay/core";
-import { type StateConfig, stateDefaults } from "@hearsay/features/state/protocol/config/config";
+import { inheritedGossip, type StateConfig, stateDefaults } from "@hearsay/features/state/protocol/config/config";
 import type { ReplicatedState } from "@hearsay/features/state/protocol/replicated-state";
 import type { StateEvent } from "@hearsay/features/state/protocol/types";
 import type { SimNode } from "../world/sim-node.ts";
@@ -36,7 +36,7 @@ export class StatePool {
   /** Yields the progress: 0 … 1. */
   static *create(options: StatePoolOptions): Generator<number, StatePool, void> {
     const { nodes, contents, swim } = options;
-    const config = { ...stateDefaults, ...options.config };
+    const config = { ...stateDefaults, ...inheritedGossip(options.swim), ...options.config };
     const rng = new Rng(options.seed).fork("state-pool");
     let states: readonly ReplicatedState[] = [];
     const { optionsOf, announcementOf, make } = swimLayer(undefined, 0);

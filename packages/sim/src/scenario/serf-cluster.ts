@@ -20,7 +20,7 @@ export class SerfCluster extends Cluster<HearsayMachine, ExtendedEvent, SerfOpti
     notify: UpdateListener,
     extensions: (name: string) => Partial<ExtensionSettings> = () => ({}),
   ) {
-    const make = extendedMachines();
+    const make = extendedMachines(settings.config);
     const isExtended = settings.layer === "hearsay";
     super(
       settings,

@@ -2,7 +2,7 @@
 
 import { optionError } from "@hearsay/node/api/errors";
 import { checkNames, checkPath, checkSetting, inOptionWords } from "@hearsay/node/options/option-checks";
-import { checkedConfig, type StateConfig, stateDefaults } from "../protocol/config/config.ts";
+import { checkedConfig, type GossipSettings, type StateConfig, stateDefaults } from "../protocol/config/config.ts";
 import type { KeysOptions } from "./state-api.ts";
 
 /** Serf protocol version from which on all tags are sent, and with them the capabilities of a member. */
@@ -17,6 +17,8 @@ export interface StateSettings {
 export interface WithState {
   /** Undefined: the node has no replicated state. */
   readonly state: StateSettings | undefined;
+  /** The defaults that replicated state takes from the option `config`. */
+  readonly inheritedGossip: GossipSettings;
 }
 
 /**

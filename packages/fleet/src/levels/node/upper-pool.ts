@@ -9,6 +9,7 @@ import { identityFeature, type SavedIdentity } from "@hearsay/features/identity/
 import type { WithIdentity } from "@hearsay/features/identity/node/identity-options";
 import { KeyringLog } from "@hearsay/features/identity/node/keyring-log";
 import { isAdmitted } from "@hearsay/features/identity/protocol/ticket";
+import type { WithState } from "@hearsay/features/state/node/state-options";
 import { zoneOf } from "@hearsay/mesh/scope-names";
 import type { MeshEvent } from "@hearsay/mesh/types";
 import type { Logger } from "@hearsay/node/api/api";
@@ -25,7 +26,7 @@ import { bridgeLabel } from "./levels-options.ts";
 import type { WithLevels } from "./levels-tables.ts";
 import { identityAbove } from "./zone-identity.ts";
 
-export type LevelsNodeSettings = NodeSettings & WithLevels & WithIdentity & WithDetectors;
+export type LevelsNodeSettings = NodeSettings & WithLevels & WithIdentity & WithDetectors & WithState;
 
 interface UpperPoolOptions {
   readonly host: Host<LevelsNodeSettings>;
@@ -143,6 +144,7 @@ function upperSettings({ host: { settings }, request }: UpperPoolOptions): Level
     readyAlone: false,
     takenPort: undefined,
     config: bridgeConfig(settings.config),
+    inheritedGossip: {},
     snapshotPath: undefined,
     signedClaims: settings.signedClaims && identityAbove(settings.signedClaims),
     detector: "swim",

@@ -3,7 +3,7 @@
  * are in docs/internals/experiments-detection.md.
  */
 
-import type { StateConfig } from "../../../state/protocol/config/config.ts";
+import { type StateConfig, stateDefaults } from "../../../state/protocol/config/config.ts";
 import type { PhiSettings } from "./phi-config.ts";
 
 export type Detector = "swim" | "phi" | "cut";
@@ -36,10 +36,19 @@ const heartbeatIntervalMs = 1000;
  * - Each member retransmits a heartbeat often enough that few members miss it. With 4 transmissions 2 % miss one, and one in a
  *   million misses four in a row.
  * - The budget is twice the default. At 64 heartbeats a second, each of up to 65 members sends one every second.
+ * - The thresholds assume the default interval and fan-out, so replicated state does not inherit SWIM's.
  */
 export function heartbeatDefaults(detector: Detector): Partial<StateConfig> {
   if (detector !== "phi") return { heartbeatIntervalMs };
-  return { heartbeatIntervalMs, heartbeatSpread: "gossip", heartbeatMult: 2, heartbeatBudgetPerSecond: 64 };
+  const { gossipIntervalMs, gossipNodes } = stateDefaults;
+  return {
+    gossipIntervalMs,
+    gossipNodes,
+    heartbeatIntervalMs,
+    heartbeatSpread: "gossip",
+    heartbeatMult: 2,
+    heartbeatBudgetPerSecond: 64,
+  };
 }
 
 /**
