@@ -116,9 +116,9 @@ describe("members of all releases and of the current version", () => {
   });
 
   it("are told apart by the command in docs/production/upgrading.md", async () => {
-    const text = await runCli("hearsay", ["members", `-rpc-addr=${seed.rpc}`, "-tag", "hs=[1-7].*"]);
+    const text = await runCli("hearsay", ["members", `-rpc-addr=${seed.rpc}`, "-tag", "hs=[1-8].*"]);
     expect(text.match(/^\S+/gm)).toEqual(
-      [...old, ofSecondRelease, ofThirdRelease, ofFourthRelease, ofFifthRelease, ofSixthRelease]
+      [...old, ofSecondRelease, ofThirdRelease, ofFourthRelease, ofFifthRelease, ofSixthRelease, ofSeventhRelease]
         .map(({ name }) => name)
         .sort(),
     );

@@ -376,7 +376,7 @@ describe("the capability tag", () => {
     const tags = { t: "x".repeat(512 - 1 - 1 - 2 - 3 - 8) };
     const used = (value: typeof tags) => announcedTags(value, {})[capabilityTag];
     const long = Array.from({ length: 20 }, (_, i) => ({ t: tags.t + "x".repeat(i) })).filter(
-      (value) => used(value) === "8sca",
+      (value) => used(value) === "9sca",
     );
     expect(used({ t: "x" })).toBe(`8${all}`);
     expect(announcedTags({ t: "x" }, { usesPhi: true })[capabilityTag]).toBe(`8${all.replace("q", "")}`);

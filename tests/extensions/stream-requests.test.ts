@@ -96,11 +96,11 @@ test("a member announces what it begins or ceases to do", () => {
     return lettersOf(machine);
   };
   const { now } = network;
-  expect(lettersOf(machine)).toBe("8scalbguedwqkhtzx");
-  expect(after(() => machine.setCanBridge(false, now))).toBe("8scalguedwqkhtz");
-  expect(after(() => machine.setCanBridge(true, now))).toBe("8scalbguedwqkhtzx");
-  expect(after(() => machine.usePhi(now))).toBe("8scalbguedwkhtzx");
-  expect(after(() => machine.setTags({}, now))).toBe("8scalbguedwkhtx");
+  expect(lettersOf(machine)).toBe("9scalbguedwqkhtzx");
+  expect(after(() => machine.setCanBridge(false, now))).toBe("9scalguedwqkhtz");
+  expect(after(() => machine.setCanBridge(true, now))).toBe("9scalbguedwqkhtzx");
+  expect(after(() => machine.usePhi(now))).toBe("9scalbguedwkhtzx");
+  expect(after(() => machine.setTags({}, now))).toBe("9scalbguedwkhtx");
   expect(machine.serf.local().tags.zone).toBeUndefined();
 });
 
@@ -220,7 +220,7 @@ test("requests of strangers get no answer, and drops of the extensions are count
 });
 
 test("a member that learns its zone goes on without one if its tags have no space for the name", () => {
-  const tagsWith = (zone: string, length: number) => ({ zone, x: "x".repeat(length), [capabilityTag]: "8sca" });
+  const tagsWith = (zone: string, length: number) => ({ zone, x: "x".repeat(length), [capabilityTag]: "9sca" });
   const length = Array.from({ length: 512 }, (_, i) => i).findLast((i) => fits(tagsWith("auto", i)))!;
   expect(fits(tagsWith("auto-n0", length))).toBe(false);
   const zonesAfter = (more: object) => {

@@ -3,8 +3,8 @@ import { Capability, capabilityTag, revisionOf, withCapabilities } from "./capab
 
 test("letters have one order on the wire, whichever extension announces them", () => {
   const letters = Object.values(Capability).reverse().join("");
-  expect(withCapabilities({}, letters)).toEqual({ [capabilityTag]: "8scaiplbgueyrdwqkohtfvzxjn" });
-  expect(withCapabilities({ role: "web" }, "tcs")).toEqual({ role: "web", [capabilityTag]: "8sct" });
+  expect(withCapabilities({}, letters)).toEqual({ [capabilityTag]: "9scaiplbgueyrdwqkohtfvzxjn" });
+  expect(withCapabilities({ role: "web" }, "tcs")).toEqual({ role: "web", [capabilityTag]: "9sct" });
 });
 
 test.each([

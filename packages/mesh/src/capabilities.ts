@@ -22,7 +22,7 @@ export function isShell(tags: Tags | undefined): boolean {
 }
 
 /** The revision of the protocol that this code speaks. packages/core/README.md lists the abilities of each revision. */
-export const protocolRevision = 8;
+export const protocolRevision = 9;
 /** Longest accepted value of the tag: characters. */
 const maxLength = 64;
 
