@@ -1,4 +1,4 @@
-/** Three Socket.IO servers with real clients, on nodes with real sockets. */
+/** Three Socket.IO servers with real clients, on nodes with real sockets. Runs alone: a server has 500 ms to deliver its messages at a close. */
 import { once } from "node:events";
 import { readFileSync } from "node:fs";
 import { createServer } from "node:http";
@@ -9,7 +9,7 @@ import { createAdapter } from "hearsay/socket.io";
 import { Server } from "socket.io";
 import { type Socket as Client, io as connect } from "socket.io-client";
 import { afterEach, describe, expect, test } from "vitest";
-import { closedAddress, loopback } from "../../../../../tests/loopback.ts";
+import { closedAddress, loopback } from "../../tests/loopback.ts";
 
 const cleanUps: (() => unknown)[] = [];
 const errors: unknown[] = [];
@@ -194,7 +194,7 @@ test("the only running server asks its own clients and serves its ring, and stay
 });
 
 test("the samples of docs/guides/socket-io.md", async () => {
-  const page = readFileSync(new URL("../../../../../docs/guides/socket-io.md", import.meta.url), "utf8");
+  const page = readFileSync(new URL("../../docs/guides/socket-io.md", import.meta.url), "utf8");
   const samples = [...page.matchAll(/^```js\n(.*?)^```/gms)].map(([, text]) => text!.replace(/^import .*/gm, ""));
   const a = await serve({ name: "a" });
   const node = await createNode({ name: "b", bind: `${loopback}:0`, seeds: [`${loopback}:${a.node.port}`] });
