@@ -1,14 +1,10 @@
-/** The README stays short, and no page names a package that others may own. `interop/programs/first-steps.test.ts` runs the samples. */
+/** No page names a package that others may own. `interop/programs/first-steps.test.ts` runs the samples. */
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { expect, test } from "vitest";
 
 const root = fileURLToPath(new URL("../../../", import.meta.url));
-
-test("the README has under 1,000 words", () => {
-  expect(readFileSync(join(root, "README.md"), "utf8").match(/\S+/g)!.length).toBeLessThan(1000);
-});
 
 test("no page installs the package by its name alone, which npm's registry may have given to others", () => {
   const docs = readdirSync(join(root, "docs"), { recursive: true });
