@@ -1,22 +1,32 @@
 // @ts-check
 /**
- * A Socket.IO server for `load.full.test.ts`. It keeps a third of 100,000 rooms, and connects 1,000 clients a second, each of which
- * joins a new room, gets a message, and disconnects a second later. The clients' connections are in memory, because real ones would
- * take more CPU time than the servers. Prints its figures every five seconds. Arguments: name, gossip address, seeds.
+ * A Socket.IO server for `load.full.test.ts`. It keeps a third of 100,000 rooms, and connects up to 500 clients a second, each of
+ * which joins a new room, gets a message, and disconnects 500 clients later. The clients' connections are in memory, because real ones
+ * would take more CPU time than the servers. Prints its figures every 5,000 events. Arguments: name, gossip address, seeds.
  */
-import { EventEmitter } from "node:events";
+import { EventEmitter, once } from "node:events";
+import { createServer } from "node:http";
+import { setTimeout as sleep } from "node:timers/promises";
 import { createNode } from "hearsay";
 import { createAdapter } from "hearsay/socket.io";
 import { Server } from "socket.io";
 
-const PER_SECOND = 1000;
+const CLIENTS_PER_ROUND = 25;
+const SHORTEST_ROUND_MS = 50;
+const EVENTS_PER_SAMPLE = 5000;
+const OPEN_CLIENTS = 500;
 const [name = "", bind = "", ...seeds] = process.argv.slice(2);
 const node = await createNode({ name, bind, seeds });
 const adapter = createAdapter(node, { routing: "rooms" });
-const io = new Server({ adapter, connectionStateRecovery: { maxDisconnectionDuration: 2000 } });
+const io = new Server(createServer(), {
+  adapter,
+  connectionStateRecovery: { maxDisconnectionDuration: 2000 },
+  // Events are kept for at least this long, so their log reaches its limit in bytes at any rate.
+  pingTimeout: 3_600_000,
+});
 io.of("/").adapter.on("error", (error) => console.error(error.message));
 let joins = 0;
-/** Events that the server has logged. A client that has disconnected during a slow join gets no event. */
+/** Events that the server has logged. */
 let events = 0;
 
 class Connection extends EventEmitter {
@@ -41,24 +51,34 @@ function connect() {
 
 io.once("connection", (socket) => socket.join(Array.from({ length: 33_334 }, (_, i) => `${name} kept ${i}`)));
 connect();
-while ((await io.of("/").adapter.serverCount()) < 3) await new Promise((resolve) => setTimeout(resolve, 100));
-await new Promise((resolve) => setTimeout(resolve, 100));
+while ((await io.of("/").adapter.serverCount()) < 3) await sleep(100);
+await sleep(100);
 
+const rounds = new EventEmitter();
 io.on("connection", async (socket) => {
   await socket.join(`room of ${socket.id}`);
   io.to(`room of ${socket.id}`).emit("welcome", "x".repeat(4000));
   joins++;
-  if (socket.connected) events++;
+  if (joins % CLIENTS_PER_ROUND === 0) rounds.emit("joined");
+  if (!socket.connected) return;
+  events++;
+  if (events % EVENTS_PER_SAMPLE === 0) printSample();
 });
 const began = performance.now();
 /** @type {Connection[]} */
 const open = [];
-let connects = 0;
-setInterval(() => {
-  for (; connects < ((performance.now() - began) / 1000) * PER_SECOND; connects++) open.push(connect());
-  for (const connection of open.splice(0, open.length - PER_SECOND)) connection.close();
-}, 10);
-setInterval(() => {
+// The load follows the machine: a join waits for the other servers, and the server rests at least as long as it has worked.
+for (;;) {
+  const roundBegan = performance.now();
+  const before = performance.eventLoopUtilization();
+  for (let i = 0; i < CLIENTS_PER_ROUND; i++) open.push(connect());
+  for (const connection of open.splice(0, open.length - OPEN_CLIENTS)) connection.close();
+  await once(rounds, "joined");
+  const { active, idle } = performance.eventLoopUtilization(before);
+  await sleep(Math.max(0, active - idle, roundBegan + SHORTEST_ROUND_MS - performance.now()));
+}
+
+function printSample() {
   globalThis.gc?.();
   const { heapUsed, external } = process.memoryUsage();
   console.log(
@@ -69,4 +89,4 @@ setInterval(() => {
       MiB: (heapUsed + external) / 2 ** 20,
     }),
   );
-}, 5000);
+}

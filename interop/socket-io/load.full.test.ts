@@ -9,7 +9,9 @@ const program = fileURLToPath(new URL("churn-server.mjs", import.meta.url));
 /** The logs of calls and events are full after this many events. */
 const FILLED = 20_000;
 
-test("100,000 rooms, and 1,000 connects and joins a second on each server, take level memory", async () => {
+test("100,000 rooms, and 45,000 connects and joins on each server, take level memory", {
+  timeout: 900_000,
+}, async () => {
   const addresses = [await closedAddress(), await closedAddress(), await closedAddress()];
   const problems: string[] = [];
   const runs = addresses.map(async (address, i) => {
@@ -18,10 +20,11 @@ test("100,000 rooms, and 1,000 connects and joins a second on each server, take 
     createInterface(child.stderr!).on("line", (line) => problems.push(line));
     const samples: { seconds: number; joins: number; events: number; MiB: number }[] = [];
     for await (const line of createInterface(child.stdout!)) {
-      if (samples.push(JSON.parse(line)) > 2 && samples.at(-1)!.events > FILLED + 25_000) break;
+      samples.push(JSON.parse(line));
+      if (samples.at(-1)!.events >= FILLED + 25_000) break;
     }
     child.stdout!.resume();
-    return samples.filter(({ events }) => events > FILLED);
+    return samples.filter(({ events }) => events >= FILLED);
   });
   for (const samples of await Promise.all(runs)) {
     const [first, last] = [samples[0]!, samples.at(-1)!];
