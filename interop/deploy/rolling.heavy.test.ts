@@ -1,12 +1,12 @@
 /** Rolling deploys of `deploy/app` behind the real nginx, under traffic: five with `FULL=true`, otherwise one without time limits. */
 import { once } from "node:events";
-import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import { findHttpPeers } from "../../scripts/peers.mjs";
 import { needs } from "../../tests/needs.ts";
 import { mendedMs, Pool, sleep, waitFor } from "../harness.ts";
 import { Projects } from "../package/projects.ts";
+import { Nginx } from "./nginx.ts";
 import { clientAddress, installApplication, key, Traffic } from "./traffic.ts";
 
 const { nginx } = findHttpPeers();
@@ -34,14 +34,8 @@ test("a deploy cuts no request of 2 s, loses no session or count, and each stop 
   const servers = [];
   for (const port of PORTS) servers.push(await start(port));
 
-  const shipped = readFileSync(join(folder, "nginx.conf"), "utf8")
-    .replaceAll("127.0.0.1", address)
-    .replace("listen 8080", `listen ${address}:8080`);
-  const paths = ["client_body", "proxy", "fastcgi", "uwsgi", "scgi"].map((kind) => `${kind}_temp_path ${kind};`);
-  const config = `daemon off; master_process off; pid pid; error_log error.log; events {} http { access_log off; ${paths.join(" ")}\n${shipped} }`;
-  writeFileSync(join(folder, "main.conf"), config);
-  pool.run([nginx!, "-p", folder, "-e", "error.log", "-c", "main.conf"]);
-  await untilReady(`http://${address}:8080`);
+  const proxy = new Nginx(nginx!, folder, address);
+  await untilReady(`http://${address}:8080`, () => proxy.errors);
 
   using traffic = new Traffic(`http://${address}:8080`);
   const blocked = Array.from({ length: BLOCKED }, (_, i) => clientAddress(i));
@@ -50,24 +44,27 @@ test("a deploy cuts no request of 2 s, loses no session or count, and each stop 
   for (let stops = 1; stops <= DEPLOYS * PORTS.length; stops++) {
     const i = stops % PORTS.length;
     await sleep(500);
+    // The step of docs/production/container-platforms.md. The requests of 2 s and the WebSockets stay open.
+    await proxy.reload(PORTS[i]);
     const signalledAt = performance.now();
     servers[i]!.kill("SIGTERM");
     const end = await once(servers[i]!, "close");
     if (isFull) console.log(`stop ${stops}: ${Math.round(performance.now() - signalledAt)} ms`, traffic.counts);
     expect(end, errors + output).toEqual([0, null]);
     await expect.poll(leavesSeen, { timeout: mendedMs }).toBe(2 * stops);
+    // The new process gets requests as soon as its port is open.
+    await proxy.reload();
     servers[i] = await start(PORTS[i]!);
     await traffic.untilConnected();
   }
   await traffic.finish();
 
   if (isFull) console.log(traffic.counts);
-  const ofNginx = readFileSync(join(folder, "error.log"), "utf8").replace(/.*Connection refused.*\n/g, "");
-  expect([traffic.faults, traffic.counts.notRecovered, errors], ofNginx + output).toEqual([[], 0, ""]);
+  expect([traffic.faults, traffic.counts.notRecovered, errors], proxy.errors + output).toEqual([[], 0, ""]);
   expect(traffic.counts.recovered).toBeGreaterThanOrEqual(DEPLOYS * CLIENTS);
   expect(output).not.toContain("member-failed");
 });
 
-function untilReady(url: string): Promise<unknown> {
-  return waitFor(async () => (await fetch(`${url}/readyz`).catch(() => undefined))?.ok === true);
+function untilReady(url: string, explain?: () => string): Promise<unknown> {
+  return waitFor(async () => (await fetch(`${url}/readyz`).catch(() => undefined))?.ok === true, mendedMs, explain);
 }
