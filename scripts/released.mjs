@@ -26,16 +26,21 @@ export const fifthRelease = "da2821abe0fc45df5c5c8a6ee62c77232010e4e4";
 export const sixthRelease = "00e29da84e2b6a18cdd45b849d6417384968e0fc";
 /** The seventh release. */
 export const seventhRelease = "3fedbdf3199fd3a9d8772dafaa7a6a828875b827";
-/** All releases, oldest first. */
-export const releases = [
-  firstRelease,
-  secondRelease,
-  thirdRelease,
-  fourthRelease,
-  fifthRelease,
-  sixthRelease,
-  seventhRelease,
-];
+/** The commits of all releases by their versions, oldest first.
+ *  @type {Readonly<Record<string, string>>} */
+export const releases = {
+  "0.1.0": firstRelease,
+  "0.2.0": secondRelease,
+  "0.3.0": thirdRelease,
+  "0.4.0": fourthRelease,
+  "0.5.0": fifthRelease,
+  "0.6.0": sixthRelease,
+  "0.7.0": seventhRelease,
+};
+/** Versions and commits for tests that loop over releases: the first and the last two, or all with `FULL=true`. */
+export const testedReleases = Object.entries(releases).filter(
+  (_, i, all) => process.env.FULL === "true" || i === 0 || i >= all.length - 2,
+);
 
 /**
  * Returns the path of the built checkout, at once if it is cached. Throws SetupError.
@@ -48,7 +53,7 @@ export async function released(commit = firstRelease) {
 
 /** Builds all releases. A failure is left to the tests that need the release: they try again and report it. */
 export async function buildReleases() {
-  await Promise.allSettled(releases.map((commit) => released(commit)));
+  await Promise.allSettled(Object.values(releases).map((commit) => released(commit)));
 }
 
 /**

@@ -1,10 +1,9 @@
 /**
- * A pool of Serf agents and agents of all releases, upgraded one by one. The hosts have a private and a public network, and the seeds
+ * A pool of Serf agents and agents of the releases, upgraded one by one. The hosts have a private and a public network, and the seeds
  * are on the public one, so each upgraded agent has to find out from the older ones that its private address works.
- * Without `FULL=true`, only the last two releases take part.
  */
 import { expect, it } from "vitest";
-import { released, releases } from "../../scripts/released.mjs";
+import { released, testedReleases } from "../../scripts/released.mjs";
 import {
   type Agent,
   all,
@@ -22,8 +21,7 @@ import { key, networks, Site } from "./sample-pool.ts";
 it.skipIf(!hasSerf || !canNetns)(
   "an upgrade gives no warning, changes no address and leaves every member ready",
   async () => {
-    const commits = process.env.FULL === "true" ? releases : releases.slice(-2);
-    const checkouts = await Promise.all(commits.map((commit) => released(commit)));
+    const checkouts = await Promise.all(testedReleases.map(([, commit]) => released(commit)));
     await using site = new Site(2 + checkouts.length);
     await using pool = new Pool("upgrade");
     networks.privateBesidePublic(site);

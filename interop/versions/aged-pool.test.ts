@@ -1,4 +1,4 @@
-/** Old data beside the builds of all releases: counters of many former processes, deletions, expired keys, and large own maps. */
+/** Old data beside the builds of the releases: counters of many former processes, deletions, expired keys, and large own maps. */
 import { execFileSync } from "node:child_process";
 import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -6,30 +6,11 @@ import { basename, join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { createNode, type HearsayNode, type NodeOptions } from "hearsay";
 import { beforeAll, describe, expect, test, vi } from "vitest";
-import {
-  fifthRelease,
-  firstRelease,
-  fourthRelease,
-  releasedLibrary,
-  secondRelease,
-  seventhRelease,
-  sixthRelease,
-  thirdRelease,
-} from "../../scripts/released.mjs";
+import { releases as commits, releasedLibrary, testedReleases } from "../../scripts/released.mjs";
 import { counterHistory, formerMember, oldCounter } from "../../tests/counter-history.ts";
 import { loopback } from "../../tests/loopback.ts";
 
-const commits = {
-  "0.1.0": firstRelease,
-  "0.2.0": secondRelease,
-  "0.3.0": thirdRelease,
-  "0.4.0": fourthRelease,
-  "0.5.0": fifthRelease,
-  "0.6.0": sixthRelease,
-  "0.7.0": seventhRelease,
-};
-type Release = keyof typeof commits;
-const releases = Object.keys(commits) as Release[];
+const releases = testedReleases.map(([version]) => version);
 const COUNTERS = 20;
 const HOUR_MS = 3_600_000;
 const forgetful = { state: { tombstoneGraceMs: 4000, maxDriftMs: 1000 } };
@@ -53,7 +34,7 @@ class MixedPool {
     writeFileSync(join(this.folder, `${name}.state.log`), counterHistory(processes, COUNTERS));
   }
 
-  async start(version: Release | "current", name: string = version): Promise<HearsayNode> {
+  async start(version: string, name = version): Promise<HearsayNode> {
     const create = version === "current" ? createNode : (await releasedLibrary(commits[version])).createNode;
     const [ignore, warn] = [() => {}, (_: object, text: string) => void this.warnings.push(`${name}: ${text}`)];
     const identityFile = join(this.folder, `${name}.identity`);
@@ -101,7 +82,7 @@ const setAll = (node: HearsayNode, keys: string[]) => Promise.all(keys.map((key)
 
 // Loading a release blocks the event loop of the nodes that run.
 beforeAll(async () => {
-  for (const commit of Object.values(commits)) await releasedLibrary(commit);
+  for (const [, commit] of testedReleases) await releasedLibrary(commit);
 });
 
 // The pools share one event loop, so only the tests that mostly sleep run concurrently.

@@ -4,26 +4,9 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { createNode, type NodeOptions } from "hearsay";
 import { expect, onTestFinished, test } from "vitest";
-import {
-  fifthRelease,
-  firstRelease,
-  fourthRelease,
-  releasedLibrary,
-  secondRelease,
-  seventhRelease,
-  sixthRelease,
-  thirdRelease,
-} from "../../scripts/released.mjs";
+import { releasedLibrary, testedReleases } from "../../scripts/released.mjs";
 
-test.each([
-  ["0.1.0", firstRelease],
-  ["0.2.0", secondRelease],
-  ["0.3.0", thirdRelease],
-  ["0.4.0", fourthRelease],
-  ["0.5.0", fifthRelease],
-  ["0.6.0", sixthRelease],
-  ["0.7.0", seventhRelease],
-])("a node without peers keeps its data on the way to %s and back", async (version, commit) => {
+test.each(testedReleases)("a node without peers keeps its data on the way to %s and back", async (version, commit) => {
   const folder = mkdtempSync(join(tmpdir(), "hearsay-way-back-"));
   onTestFinished(() => rmSync(folder, { recursive: true }));
   const path = (name: string) => join(folder, name);

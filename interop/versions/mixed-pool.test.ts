@@ -9,13 +9,13 @@ import { createNode } from "hearsay";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import {
   fifthRelease,
-  firstRelease,
   fourthRelease,
   released,
   releasedLibrary,
   secondRelease,
   seventhRelease,
   sixthRelease,
+  testedReleases,
   thirdRelease,
 } from "../../scripts/released.mjs";
 import { type Agent, mendedMs, Pool, runCli, waitFor } from "../harness.ts";
@@ -177,14 +177,7 @@ describe("members of all releases and of the current version", () => {
   });
 });
 
-describe.each([
-  ["0.1.0", firstRelease],
-  ["0.3.0", thirdRelease],
-  ["0.4.0", fourthRelease],
-  ["0.5.0", fifthRelease],
-  ["0.6.0", sixthRelease],
-  ["0.7.0", seventhRelease],
-])("three agents of %s, upgraded one by one", (_version, commit) => {
+describe.each(testedReleases)("three agents of %s, upgraded one by one", (_version, commit) => {
   it("keep names, members, shared keys and counters", async () => {
     const checkout = await released(commit);
     const directory = await mkdtemp(join(tmpdir(), "hearsay-versions-"));
