@@ -1,0 +1,43 @@
+/** The seeds of the swarm that the tests run, and the tier of each. */
+import { LARGE_SEEDS } from "./draw.ts";
+import { AGED_SEEDS } from "./draw-aged.ts";
+import { EVENT_SEEDS } from "./draw-events.ts";
+import { FIRMWARE_SEEDS, LOST_GATEWAYS_SEEDS, NEVER_WAKES_SEEDS } from "./draw-firmware.ts";
+import { MAJORITY_SEEDS } from "./draw-majority.ts";
+import { NEWCOMER_SEEDS, OWNER_SEEDS } from "./draw-owners.ts";
+import { RECOVERY_SEEDS } from "./draw-recovery.ts";
+import { REUNION_SEEDS } from "./draw-reunions.ts";
+
+/** Seeds of one kind of history, counted from `base`. */
+interface Series {
+  readonly base: number;
+  /** The full tier adds the seeds from 1 to this one that CI leaves out. */
+  readonly last: number;
+  /** Seeds that have found a fault, the largest pool, and seeds that differ in their calls and faults. */
+  readonly inCi: readonly number[];
+}
+
+const series: readonly Series[] = [
+  // 14 has a long leave, and 40 measures memory.
+  { base: 0, last: 120, inCi: [1, 2, 3, 4, 6, 8, 9, 12, 13, 14, 26, 30, 40] },
+  // In 44, a joiner gets the claim of a new process, and the keys of the earlier one.
+  { base: LARGE_SEEDS, last: 6, inCi: [3, 4, 5, 44] },
+  // 8 has a deploy with the counters of 8,000 former processes.
+  { base: AGED_SEEDS, last: 80, inCi: [3, 4, 5, 7, 8] },
+  { base: OWNER_SEEDS, last: 120, inCi: [1, 2, 3, 4, 5, 6] },
+  { base: NEWCOMER_SEEDS, last: 30, inCi: [1, 2] },
+  { base: REUNION_SEEDS, last: 60, inCi: [1, 2, 3, 4] },
+  { base: MAJORITY_SEEDS, last: 100, inCi: [1, 2, 3] },
+  { base: EVENT_SEEDS, last: 200, inCi: [1, 2, 3, 8] },
+  { base: FIRMWARE_SEEDS, last: 80, inCi: [1, 4] },
+  { base: NEVER_WAKES_SEEDS, last: 30, inCi: [2] },
+  { base: LOST_GATEWAYS_SEEDS, last: 12, inCi: [1] },
+  // These fail if a merge deletes keys that a peer merely lacks, or if flap damping outlasts a crash loop by minutes.
+  { base: RECOVERY_SEEDS, last: 60, inCi: [1, 2, 3, 4, 5] },
+];
+
+export const ciSeeds = series.flatMap(({ base, inCi }) => inCi.map((n) => base + n));
+
+export const furtherSeeds = series
+  .flatMap(({ base, last }) => Array.from({ length: last }, (_, i) => base + i + 1))
+  .filter((seed) => !ciSeeds.includes(seed));
