@@ -6,6 +6,7 @@
  */
 import { EventEmitter, once } from "node:events";
 import { createServer } from "node:http";
+import { performance } from "node:perf_hooks";
 import { setTimeout as sleep } from "node:timers/promises";
 import { createNode } from "hearsay";
 import { createAdapter } from "hearsay/socket.io";
