@@ -195,10 +195,31 @@ it.each([
   ["partition", "nodes=4 splitMs=300000 shares=0.5 repeat=5 healMs=1000", /Runs that did not converge: \d/],
   ["aggregate", "nodes=30 epochRounds=10 epochs=2 loss=0.5 buckets=8", /still off by 1 %/],
 ])("%s concludes in the extreme case %s", (name, text, conclusion) => {
+  expect(conclusionsOf(name, text)).toMatch(conclusion);
+});
+
+function conclusionsOf(name: string, text: string): string {
   const experiment = experiments.find((one) => one.name === name)!;
   const report = new Report(name, 1, {});
   run(experiment, report, settingsOf(experiment, settingsFrom(experiment, text)));
-  expect(report.conclusions.join(" ")).toMatch(conclusion);
+  return report.conclusions.join(" ");
+}
+
+it("detect concludes that phi accrual raises fewer false suspicions than SWIM, and sends more packets", () => {
+  const text = conclusionsOf("detect", "nodes=16 loss=0.2 slow=0 repeat=1");
+  const figuresOf = (label: string) => {
+    const [, swim, phi] = new RegExp(`${label}.*?: (\\S+) with SWIM, (\\S+) with phi`).exec(text)!;
+    return { swim: Number(swim), phi: Number(phi) };
+  };
+  const suspicions = figuresOf("False suspicions");
+  const packets = figuresOf("Packets");
+  expect(suspicions.phi).toBeLessThan(suspicions.swim);
+  expect(packets.phi).toBeGreaterThan(packets.swim);
+});
+
+it("levels concludes that one of two zones learns of the other's broken link within two minutes", () => {
+  const text = conclusionsOf("levels", "zones=2 members=8 broadcasts=1");
+  expect(Number(/([\d.]+) s to learn of an unreachable zone/.exec(text)?.[1])).toBeLessThan(120);
 });
 
 it("SWIM's median detection times are within a probe interval of the theory", () => {

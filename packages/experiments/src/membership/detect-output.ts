@@ -45,20 +45,30 @@ export class DetectOutput {
     }
   }
 
-  conclude(): void {
+  /** @param failure the kind of failure, as the subject of a sentence */
+  conclude(failure: string): void {
     const { rows } = this.#times;
-    const falses = groups(this.#falses.rows, "detector").map(
-      ([name, some]) => `${total(some, "declared")} with ${name}`,
-    );
     this.#report.conclusions.push(
       ...groups(rows, "detector").map(
         ([name, some]) =>
-          `With ${name}, a crash takes ${duration(some, "everyoneS", "s")} to be known to all of ${range(some, "nodes")} nodes, ` +
+          `With ${name}, ${failure} takes ${duration(some, "everyoneS", "s")} to be known to all of ${range(some, "nodes")} nodes, ` +
           `at ${range(some, "lossPercent")} % loss (medians).`,
       ),
       ...shortfall(rows, "missed", "Crashes that did not become known to all"),
-      ...(this.#quietMs > 0 ? [`Healthy members declared dead, summed over all runs: ${falses.join(", ")}.`] : []),
+      ...(this.#quietMs > 0 ? this.#quietConclusions() : []),
     );
+  }
+
+  #quietConclusions(): string[] {
+    const byDetector = (summarise: typeof total | typeof range, key: string) =>
+      groups(this.#falses.rows, "detector")
+        .map(([name, some]) => `${summarise(some, key)} with ${name}`)
+        .join(", ");
+    return [
+      `False suspicions, summed over all observers and runs: ${byDetector(total, "suspicions")}.`,
+      `Healthy members declared dead, summed over all runs: ${byDetector(total, "declared")}.`,
+      `Packets a second for each node: ${byDetector(range, "packetsPerS")}.`,
+    ];
   }
 
   #falsesRow(measuredCase: Case, quiet: readonly Quiet[], expected: Theory | undefined): Row {

@@ -80,7 +80,7 @@ function* run(report: Report, settings: Settings): Generator<Progress, void, voi
     }
     output.add(each, measured, detector === "swim" ? theory(nodes, loss, read.number("probeIntervalMs")) : undefined);
   }
-  output.conclude();
+  output.conclude(read.text("crashOf") === "host" ? "a lost machine" : "a crashed process");
 }
 
 /**

@@ -60,6 +60,14 @@ describe("the experiment", () => {
     expect(gossip[1]! / gossip[0]!).toBeGreaterThan(2);
   });
 
+  it("concludes that all-to-all sends N/2 times the messages of a master, and that only the master is indispensable", () => {
+    const text = whole.conclusions.join(" ");
+    const [central, allToAll] = [...text.matchAll(/40 nodes send ([\d.]+) messages/g)].map(([, rate]) => Number(rate));
+    expect(allToAll).toBe(40 * 39);
+    expect(allToAll! / central!).toBeCloseTo(40 / 2, 0);
+    expect(text).toContain("0 of 3 with central, 3 of 3 with all-to-all, 3 of 3 with gossip, 3 of 3 with swim");
+  });
+
   it("detects every crash at all members, first at some, near the theoretical time", () => {
     for (const each of table(whole, "detection").rows) {
       expect(each.incomplete).toBe(0);

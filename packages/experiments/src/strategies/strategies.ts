@@ -26,6 +26,14 @@ import { behaviour, faultNames, measureFault } from "./strategies-trouble.ts";
 /** Members per crash in one cluster: at most one in this number crashes. */
 const membersPerCrash = 20;
 
+/** How the traffic of the whole cluster depends on its size N, in theory. */
+const growth: Readonly<Record<StrategyName, string>> = {
+  central: "grows with N",
+  "all-to-all": "grows with N^2",
+  gossip: "their bytes grow with N^2",
+  swim: "grows with N",
+};
+
 export const strategies: Experiment = {
   name: "strategies",
   summary: "Central master, all-to-all heartbeats, gossiped heartbeats and SWIM: cost, detection, mistakes, trouble",
@@ -43,6 +51,8 @@ class Strategies {
   readonly #sizes: readonly number[];
   readonly #losses: readonly number[];
   readonly #intervalMs: number;
+  /** For each strategy, the failures after the loss of node 0 that any node has detected, such as "0 of 3". */
+  readonly #noticedLater = new Map<StrategyName, string>();
   /** Estimated number of packets, up to now and in total: for the progress. */
   #done = 0;
   readonly #total: number;
@@ -89,9 +99,9 @@ class Strategies {
       { key: "busiestMessages", title: "busiest node: messages/s in and out", digits: 1 },
       { key: "busiestBytes", title: "busiest node: bytes/s", digits: 0 },
     ]);
-    const detection = report.table("detection", "Detection time when a member other than the central server crashes", [
+    const detection = report.table("detection", "Detection time of a lost machine other than the central server", [
       ...who,
-      { key: "crashes", title: "crashes" },
+      { key: "crashes", title: "lost machines" },
       { key: "firstMs", title: "first detection, ms" },
       { key: "firstWorstMs", title: "worst" },
       { key: "everyoneMs", title: "all know, ms" },
@@ -103,7 +113,9 @@ class Strategies {
       title: "messages/s in and out",
       scale: "log",
     });
-    const known = report.plot("detection", "Until everyone knows of a crash (median)", size, { title: "seconds" });
+    const known = report.plot("detection", "Until everyone knows of a lost machine (median)", size, {
+      title: "seconds",
+    });
     this.#theory(busiest, known);
     for (const nodes of this.#sizes) {
       for (const strategy of this.#names) {
@@ -216,6 +228,10 @@ class Strategies {
         const seed = this.#rng.fork(`trouble ${fault}`).uint32();
         const cluster = yield* this.#warm(strategy, troubleNodes, seed, 0, doing);
         const facts = yield* measureFault(cluster, fault, faultMs, doing);
+        if (fault === "node 0 dies") {
+          const later = facts.crashes.slice(1);
+          this.#noticedLater.set(strategy, `${later.filter(({ known }) => known > 0).length} of ${later.length}`);
+        }
         table.rows.push({
           fault,
           strategy,
@@ -258,12 +274,17 @@ class Strategies {
     for (const strategy of this.#names) {
       const cost = rowsOf("cost", strategy).at(-1)!;
       const detection = rowsOf("detection", strategy).slice(-1);
+      const poolMessages = Number(cost.messages) * Number(cost.nodes);
       this.report.conclusions.push(
-        `With ${strategy}, the busiest of ${cost.nodes} nodes handles ${figure(cost.busiestMessages)} messages/s, and the median crash takes ` +
-          `${duration(detection, "everyoneMs", "ms")} to be known to all.`,
-        ...shortfall(detection, "incomplete", "Crashes that did not become known to all"),
+        `With ${strategy}, ${cost.nodes} nodes send ${figure(poolMessages)} messages/s together (${growth[strategy]}), and the busiest ` +
+          `node handles ${figure(cost.busiestMessages)}. A lost machine takes ${duration(detection, "everyoneMs", "ms")} to be known to all (median).`,
+        ...shortfall(detection, "incomplete", "Lost machines that did not become known to all"),
       );
     }
+    const noticed = this.#names.map((name) => `${this.#noticedLater.get(name)} with ${name}`);
+    this.report.conclusions.push(
+      `Failures detected after the loss of node 0 (the master, if there is one): ${noticed.join(", ")}.`,
+    );
     const alarms = this.#names.map((name) => `${rowsOf("false-alarms", name).at(-1)!.episodes} with ${name}`);
     const { lossNodes, lossMs } = this.#sizesOfTrouble;
     this.report.conclusions.push(
@@ -277,6 +298,7 @@ class Strategies {
     const silence = silenceMs(this.#intervalMs, Number(missed)) / 1000;
     const arrivals = (Number(phi) * Math.LN10).toFixed(1);
     this.report.notes.push(
+      "Each crash here is the loss of a whole machine. Hearsay detects a crashed process sooner, because its host refuses connections.",
       `Each node sends one heartbeat or probe every ${this.#intervalMs / 1000} s. Central and all-to-all declare a node dead ` +
         `after a silence of ${silence} s (${missed} missed heartbeats plus half an interval). Gossip does so after ${arrivals} mean ` +
         `intervals without news (phi ${phi} under the exponential model t / (mean ln 10); Cassandra's 8 is 18.4). SWIM does so if a ` +
