@@ -4,6 +4,7 @@ import { plan, planInputs } from "@hearsay/sim";
 import type { ExtendedPool } from "@hearsay/sim/pools/extended-pool";
 import { expect, test } from "vitest";
 import { createTestPool } from "../../packages/hearsay/src/test-pool/test-pool.ts";
+import { limitsOf } from "../../packages/sim/src/plan/limits.ts";
 import { memoryInUse } from "./memory-in-use.ts";
 
 /** Frequent push/pulls keep the run short. */
@@ -40,4 +41,21 @@ test.each([10, 100])("%i whole nodes have the planned traffic and memory", async
   expect(deviation(udp, bandwidth.atRestBytesPerSecond)).toBeLessThan(0.03);
   expect(deviation(tcp, bandwidth.pushPullBytesPerSecond)).toBeLessThan(0.1);
   expect(deviation(freedBytes / size, memory.perNodeBytes)).toBeLessThan(0.25);
+});
+
+async function suspicionsAfterPauses(pauseMs: number): Promise<number> {
+  await using pool = await createTestPool(5);
+  let suspicions = 0;
+  for (const node of pool.nodes) node.on("member-suspect", () => suspicions++);
+  for (let i = 0; i < 12; i++) {
+    await pool.advance("5s");
+    pool.pause(0, pauseMs);
+  }
+  return suspicions;
+}
+
+test("pauses cause suspicions only beyond the planner's limit for a push/pull", async () => {
+  const { available } = limitsOf(planInputs(5)).find(({ key }) => key === "push-pull-pause")!;
+  expect(await suspicionsAfterPauses(0.9 * available)).toBe(0);
+  expect(await suspicionsAfterPauses(2 * available)).toBeGreaterThan(0);
 });

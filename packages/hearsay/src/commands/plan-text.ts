@@ -8,6 +8,8 @@ export const DEFAULT_COLUMNS = 120;
 /** The largest pools that have run on real sockets (`bench/README.md`): of real nodes, and of played members around one real node. */
 const LARGEST_RUN = { real: 2000, played: 10_000 } as const;
 const LABEL_COLUMNS = 10;
+/** The summary mentions the pause of a push/pull from this length on: ms. */
+const NOTABLE_PAUSE_MS = 50;
 
 export function planText(plan: Plan, profile: string, columns = DEFAULT_COLUMNS): string {
   const notes = new Notes();
@@ -50,22 +52,39 @@ function heading(inputs: PlanInputs, profile: string): string {
 
 /** The summary at the top of a plan. */
 function answerLines(plan: Plan, columns: number): string[] {
-  const { bandwidth, memory, convergence, detection, groups } = plan;
+  const { detection, groups } = plan;
   const allKnowMs = (group: string) => groups.find(({ key }) => key === group)?.figures[0]?.value;
   const crash = duration(allKnowMs("processCrash")!);
   const loss = duration(allKnowMs("hostLoss") ?? detection.everyone.medianMs);
   const answers = {
     Fits: fitText(plan),
-    Cost: `A member sends ${bytes(bandwidth.totalBytesPerSecond)}/s before compression, and needs ${bytes(memory.perNodeBytes)} of heap.`,
-    News:
-      convergence.everyoneMs === null
-        ? "Most broadcasts miss some members."
-        : `A broadcast reaches all members in ${duration(convergence.everyoneMs)}.`,
+    Cost: costText(plan),
+    News: newsText(plan, allKnowMs("userEvent")!),
     Verdict: `All members know of a crashed process after ${crash}, and of a lost machine after ${loss}.`,
     Tested: `${grouped(LARGEST_RUN.real)} real members have run together, and one real member among ${grouped(LARGEST_RUN.played)} played ones.`,
   };
   return Object.entries(answers).flatMap(([label, text]) =>
     wrap(text, columns - LABEL_COLUMNS).map((line, i) => (i === 0 ? `${label}:` : "").padEnd(LABEL_COLUMNS) + line),
+  );
+}
+
+function costText({ bandwidth, memory, limits }: Plan): string {
+  const cost = `A member sends ${bytes(bandwidth.totalBytesPerSecond)}/s before compression, and needs ${bytes(memory.perNodeBytes)} of heap.`;
+  const pauseMs = limits.find(({ key }) => key === "push-pull-pause")?.used ?? 0;
+  return pauseMs < NOTABLE_PAUSE_MS ? cost : `${cost} Each push/pull blocks its event loop for ${duration(pauseMs)}.`;
+}
+
+function newsText({ inputs, convergence }: Plan, eventMs: number): string {
+  const conditions = [
+    ...(inputs.zones > 1 ? ["they have the tag zone"] : []),
+    ...(inputs.loss > 0 ? ["no packet is lost"] : []),
+  ];
+  const proviso = conditions.length > 0 ? `, if ${conditions.join(" and ")}` : "";
+  const gossip =
+    convergence.everyoneMs === null ? "usually misses some members" : `takes ${duration(convergence.everyoneMs)}`;
+  return (
+    `A user event reaches all members in ${significant(eventMs)} ms${proviso}. ` +
+    `Random gossip, which carries suspicions and the events of Serf agents, ${gossip}.`
   );
 }
 

@@ -52,6 +52,7 @@ test("a plan as text", async () => {
 test.each([
   ["-nodes=2000", "Yes"],
   ["-nodes=10000", "Probably"],
+  ["-nodes=10000 -name-bytes=32 -meta=30", "Probably"],
   ["-nodes=10001", "Unknown"],
   ["-nodes=100 -budget=100", "No"],
 ])("the plan of %s begins with the answer %s", async (flags, answer) => {

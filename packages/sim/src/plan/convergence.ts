@@ -48,7 +48,7 @@ export function convergenceGroup(inputs: PlanInputs, c: Convergence): FigureGrou
   const cost = bandwidth(inputs);
   return {
     key: "convergence",
-    title: `A broadcast of ${inputs.broadcastBytes} bytes reaches`,
+    title: `By random gossip, a broadcast of ${inputs.broadcastBytes} bytes reaches`,
     figures: [
       {
         key: "halfMs",

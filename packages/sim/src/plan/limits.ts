@@ -41,11 +41,9 @@ export interface Limit {
 
 /**
  * Time to process and answer a push/pull: ms for each MB of the uncompressed list. Measured with one whole node among 10,000 played
- * members: a turn of about 300 ms for 2.2 MB, with Node.js 20 on a shared core of an AMD EPYC.
+ * members: turns of about 150 ms for 1.1 MB, 300 ms for 1.8 MB and 850 ms for 6 MB, with Node.js 20 on a Xeon core at 2 GHz.
  */
 const mergeMsPerMB = 140;
-/** Share of the probe timeout from which a pause counts as a stall (`swim.ts`). */
-const stallShare = 0.5;
 /**
  * Receive buffer of the UDP socket (Linux doubles the 2 MiB that the driver requests), and the memory that each packet
  * takes in it in addition to its payload: bytes.
@@ -186,11 +184,12 @@ export function limitsOf(inputs: PlanInputs): Limit[] {
       title: "the pause that a push/pull makes",
       setting: "nodes",
       used: (sizes.pushPull / 1e6) * mergeMsPerMB,
-      available: stallShare * config.probeTimeoutMs,
+      // A prober accepts an ack until the end of its probe interval, so a shorter pause only delays the ack.
+      available: config.probeIntervalMs,
       unit: "ms",
-      beyond: "each push/pull stalls the event loop, and the probe of that moment ends without a verdict",
-      formula: `list x ${mergeMsPerMB} ms/MB (measured) <= 0.5 x probe timeout`,
-      source: "sim/src/plan/limits.ts; core/src/swim.ts onStall",
+      beyond: "a push/pull blocks a member for a whole probe, so healthy members are suspected",
+      formula: `list x ${mergeMsPerMB} ms/MB (measured) <= T`,
+      source: `sim/src/plan/limits.ts; ${papers.swim} 3.1`,
     });
     add({
       key: "stream-size",

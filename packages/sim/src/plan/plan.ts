@@ -8,6 +8,7 @@ import { isLargePool, type PlanInputs } from "./inputs.ts";
 import { breakingPoint, type Limit, limitsOf } from "./limits.ts";
 import { type Memory, memory, memoryGroup } from "./memory.ts";
 import { type Mistakes, mistakes, mistakesGroup } from "./mistakes.ts";
+import { userEventGroup } from "./user-events.ts";
 import { largePoolGroup, wholeNodesGroup } from "./whole-nodes.ts";
 import { type RegionsPlan, regionsGroup, regionsPlan, type ZonesPlan, zonesGroup, zonesPlan } from "./zones.ts";
 
@@ -73,6 +74,7 @@ export function plan(inputs: PlanInputs): Plan {
       ...(isLargePool(inputs) ? [largePoolGroup(inputs)] : []),
       ...(zones ? [zonesGroup(inputs, zones)] : []),
       ...(regions ? [regionsGroup(inputs, regions)] : []),
+      userEventGroup(inputs),
       convergenceGroup(inputs, news),
       processCrashGroup(inputs),
       ...(inputs.hostGraceMs ? [hostLossGroup(inputs)] : []),
