@@ -11,7 +11,6 @@ import { checkSample, commands, samples } from "./questions.ts";
 const smallSizes: Record<string, string> = {
   strategies: "-nodes=6 -crashes=1 -loss-nodes=4 -loss=5s -trouble-nodes=5 -fault=5s",
   spread: "-nodes=10 -repeat=1",
-  churn: "-nodes=8 -rates=1 -run=5s",
   state: "-nodes=4 -repeat=1 -rest=5s",
   "state-partition": "-nodes=4 -writes=10 -watch=1s",
   detect: "-nodes=4 -loss=0 -crashes=1 -quiet=1s",

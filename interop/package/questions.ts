@@ -18,10 +18,13 @@ export const commands = [...new Set(withCommand.map(({ code }) => code))].map((l
 ]);
 
 function parseQuestion(section: string) {
-  const match = /^(.*?)\n(.*?)```(sh|js)\n(.*?)\n```\n\nDetails: \[/s.exec(section);
-  if (!match) throw new Error(`"${section.split("\n")[0]}" needs a command or a sample, followed by "Details:"`);
+  const match = /^(.*?)\n(.*?)(?:```(sh|js)\n(.*?)\n```\n\n)?(?:Tours?: [^`]*)?Details: \[/s.exec(section);
+  if (!match) throw new Error(`"${section.split("\n")[0]}" must end with "Details:"`);
   const [, title = "", answer = "", language, code = ""] = match;
-  return { title, language, code, quotes: [...answer.matchAll(/"(.*?)"/g)].map(([, words]) => words!) };
+  if (answer.includes("```")) throw new Error(`"${title}": a command or a sample must be the end of the answer`);
+  const quotes = [...answer.matchAll(/"(.*?)"/g)].map(([, words]) => words!);
+  if (quotes.length > 0 && language !== "sh") throw new Error(`"${title}" quotes output, but has no command`);
+  return { title, language, code, quotes };
 }
 
 /** Runs a sample in a project. Each `console.log` must print the comment at the end of its line. */
