@@ -46,6 +46,7 @@ describe("known values", () => {
       "pushPull",
       "wholeNodes",
       "largePool",
+      "userEvent",
       "convergence",
       "processCrash",
       "detection",
