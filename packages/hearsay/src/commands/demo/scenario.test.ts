@@ -64,7 +64,7 @@ test("one round", async () => {
   expect(waits).toEqual([4000, 2000]);
 });
 
-test("until a signal, each round kills another agent", async () => {
+test("until a signal, each round kills another agent, but never the agent with the dashboard", async () => {
   const waits: number[] = [];
   using _ = withoutWaits(waits);
   const stop = new AbortController();
@@ -76,7 +76,7 @@ test("until a signal, each round kills another agent", async () => {
   };
   await expect(runScenario({ pool, view, signal: stop.signal }, false)).rejects.toThrow("aborted");
   expect(story.filter((line) => line.startsWith("killed"))).toEqual(
-    ["carol", "bob", "alice", "carol"].map((name) => `killed ${name}`),
+    ["carol", "bob", "carol", "bob"].map((name) => `killed ${name}`),
   );
   expect(waits.slice(0, 3)).toEqual([4000, 9000, 7000]);
 });

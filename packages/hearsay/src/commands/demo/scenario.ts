@@ -43,9 +43,11 @@ export async function runScenario(demo: Demo, once: boolean): Promise<void> {
   view.say(`After ${seconds(joined)} all five see all five. From now on each pings one other member every second.`);
   await sleep(4000, undefined, { signal });
 
+  // The first agent serves the dashboard, so it stays alive.
+  const victims = agents.slice(1);
   for (let round = 1; ; round++) {
     view.round(round);
-    const victim = agents[(round * 2) % agents.length]!;
+    const victim = victims[round % victims.length]!;
     await crash(demo, victim);
     await sleep(once ? 2000 : 9000, undefined, { signal });
     await restart(demo, victim);
