@@ -42,7 +42,7 @@ await runMain(async () => {
       page.setDefaultTimeout(120_000);
       await page.goto(url);
       await page.locator(".headline", { hasText: "all is quiet" }).waitFor();
-      await (isTour ? threeFaults(page) : halfInformed(page));
+      await (isTour ? halfMerged(page) : halfInformed(page));
       await page.evaluate(() => scrollTo(0, 0));
       await page.mouse.move(0, 0);
       await saveScreenshot(page, join(folder, `${name}.png`));
@@ -61,6 +61,7 @@ async function halfInformed(page) {
   await page.getByRole("combobox", { name: "Speed" }).selectOption("100 times slower");
   await page.getByRole("slider", { name: "Selected member" }).press("Home");
   await page.getByRole("button", { name: "Infect 0" }).click();
+  await page.getByRole("slider", { name: "Selected member" }).press("Escape");
   await page.waitForFunction(() => {
     const [count, label] = document.querySelector(".ring-count")?.children ?? [];
     return label?.textContent === "have the rumour" && Number(count?.textContent) > 45;
@@ -68,9 +69,9 @@ async function halfInformed(page) {
   await page.getByRole("button", { name: "Stop time" }).click();
 }
 
-/** Goes to the end of the tour that compares three faults. @param {Page} page */
-async function threeFaults(page) {
-  await page.getByRole("button", { name: "A crash, a pause, a lost machine" }).click();
-  for (let step = 1; step <= 2; step++) await page.getByRole("button", { name: "Next" }).click();
-  await page.getByRole("button", { name: "End the tour" }).waitFor();
+/** Goes to the step of the merge tour in which the higher version wins. @param {Page} page */
+async function halfMerged(page) {
+  await page.getByRole("button", { name: "A merge: the higher version wins" }).click();
+  for (let step = 1; step <= 3; step++) await page.getByRole("button", { name: "Next" }).click();
+  await page.getByText("4 of 6 · time has stopped").waitFor();
 }

@@ -63,6 +63,67 @@ describe.skipIf(!hasChromium)("the lab", () => {
     });
   });
 
+  /** For each step: the counts in the middle of the ring. */
+  const tallies = {
+    merge: [/^6$/, /^6 × v1$/, /^5 × v1,1 × v2$/, /[2-6] × v2$/, /^6 × v2$/, /^6 × v2$/],
+    partition: [/^12 × A$/, /^12 × A$/, /^12 × A,8 × B$/, /^20 × B$/, /^20 × B$/],
+  };
+  const laptop = { width: 1366, height: 768 };
+  const phone = { width: 390, height: 844 };
+
+  async function expectOnScreen({ page }: Visit, selector: string): Promise<void> {
+    const screen = page.viewportSize()!;
+    for (const part of await page.locator(selector).all()) {
+      const { x, y, width, height } = (await part.boundingBox())!;
+      const outside = Math.max(-x, -y, x + width - screen.width, y + height - screen.height);
+      expect(outside, String(part)).toBeLessThan(1);
+    }
+  }
+
+  async function takeTour(id: keyof typeof tallies, input: "mouse" | "keyboard", viewport: typeof laptop) {
+    await using visit = await Visit.open(`${url}#tour=${id}`, { viewport, reducedMotion: "reduce" });
+    const { page } = visit;
+    await page.locator(".tour:focus").waitFor();
+    if (input === "keyboard") await page.keyboard.press("Tab");
+    for (const [i, tally] of tallies[id].entries()) {
+      if (i > 0) await (input === "mouse" ? press(visit, "Next") : page.keyboard.press("Enter"));
+      await page.getByText(`${i + 1} of ${tallies[id].length} · time has stopped`).waitFor();
+      expect((await page.locator(".ring-count strong").allTextContents()).join()).toMatch(tally);
+      await expectOnScreen(visit, ".tour, .ring, .member-list");
+    }
+    if (input === "mouse") {
+      const { x, y, width, height } = (await page.locator(".ring").boundingBox())!;
+      await page.mouse.click(x + width / 2, y + height - 44);
+    } else for (const key of ["Tab", "Tab", "End"]) await page.keyboard.press(key);
+    const members = id === "merge" ? 6 : 20;
+    const chosen = input === "mouse" ? members / 2 : members - 1;
+    const rows = page
+      .getByRole("region", { name: `The list of member ${chosen}` })
+      .getByRole("row", { name: /alive v\d/ });
+    await expect.poll(() => rows.count()).toBe(members);
+    expect(await visit.findings()).toEqual([]);
+    expect(visit.problems).toEqual([]);
+  }
+
+  test("the merge tour runs by keyboard on a laptop", () => takeTour("merge", "keyboard", laptop));
+  test("the partition tour runs by mouse on a phone", () => takeTour("partition", "mouse", phone));
+  fullTest("the merge tour runs by mouse on a phone", () => takeTour("merge", "mouse", phone));
+  fullTest("the partition tour runs by keyboard on a laptop", () => takeTour("partition", "keyboard", laptop));
+
+  test("the whole picture stays in view beside the first and the last setting, in each layout", async () => {
+    await using visit = await Visit.open(url, { reducedMotion: "reduce" });
+    const { page } = visit;
+    await press(visit, "Infect a member");
+    for (const viewport of [laptop, { width: 1024, height: 768 }, phone]) {
+      await page.setViewportSize(viewport);
+      await page.evaluate(() => scrollTo(0, 0));
+      for (const setting of [page.locator(".setup input").first(), page.locator(".setup input").last()]) {
+        await setting.evaluate((element) => element.scrollIntoView({ block: "nearest" }));
+        await expectOnScreen(visit, ".ring");
+      }
+    }
+  });
+
   fullTest("the keyboard chooses a member and acts on it", async () => {
     await visiting({ colorScheme: "dark" }, async (visit) => {
       const ring = visit.page.getByRole("slider", { name: "Selected member" });
@@ -116,7 +177,7 @@ describe.skipIf(!hasChromium)("the lab", () => {
       await setSpeed(visit, "10 times faster");
       for (const mode of ["Push", "Pull", "Push-pull", "Heartbeats", "Master"]) {
         const isEpidemic = mode.startsWith("P");
-        await visit.page.getByRole("radio", { name: new RegExp(`^${mode} `) }).check();
+        await visit.page.getByRole("radio", { name: mode, exact: true }).check();
         // A new pool repeats the last action.
         if (mode === "Push" || mode === "Heartbeats")
           await press(visit, isEpidemic ? "Infect a member" : "Kill a member");
@@ -175,11 +236,11 @@ describe.skipIf(!hasChromium)("the lab", () => {
     await visiting({ viewport: { width: 1280, height: 800 } }, async (visit) => {
       const { page } = visit;
       await press(visit, "A crash, a pause, a lost machine");
-      await page.getByText(/^All others hold member 3 dead after \d+ ms/).waitFor();
+      await page.getByText(/^All others list member 3 as dead after \d+ ms/).waitFor();
       expect(await visit.findings()).toEqual([]);
       await page.getByText("1 of 3 · time has stopped").waitFor();
       for (let step = 2; step <= 3; step++) await press(visit, "Next");
-      await page.getByText("Lost machine: all hold it dead after").waitFor();
+      await page.getByText("Lost machine: all list it as dead after").waitFor();
       for (const part of [".ring", ".legend", ".tour", ".comparison"]) {
         const { y, height } = (await page.locator(part).boundingBox())!;
         expect([part, y > -1, y + height <= 800]).toEqual([part, true, true]);

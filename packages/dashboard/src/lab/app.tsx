@@ -7,11 +7,13 @@ import { Curve, CurveKey } from "./curve.tsx";
 import { Comparison, Figures } from "./figures.tsx";
 import type { Lab } from "./lab.ts";
 import { Legend } from "./legend.tsx";
+import { MemberList } from "./member-list.tsx";
 import { narrate } from "./narration.ts";
 import { PoolView } from "./pool-view.tsx";
 import { Repeat } from "./repeat.tsx";
 import { fitted, Setup } from "./setup.tsx";
 import { TourCard } from "./tour-card.tsx";
+import { showTourLink, useTourLink } from "./tour-link.ts";
 import { type Tour, tours } from "./tours.ts";
 import { Transport } from "./transport.tsx";
 import { useLab } from "./use-lab.ts";
@@ -20,29 +22,42 @@ import type { Verb } from "./verbs.ts";
 
 export function App(): JSX.Element {
   const lab = useLab();
-  const [selected, select] = useState<number | undefined>(undefined);
+  const [selected, setSelected] = useState<number | undefined>(undefined);
   const [tried, setTried] = useState<ReadonlySet<Verb>>(new Set());
   const [visit, setVisit] = useState<{ readonly tour: Tour; readonly step: number } | undefined>(undefined);
 
   const { frame, settings } = lab;
+  const select = (member: number | undefined) => {
+    setSelected(member);
+    lab.choose(member);
+  };
   const act = (verb: Verb, action: LabAction) => {
     setTried(new Set([...tried, verb]));
     // Only complete nodes tell a crash from a lost machine.
     if (verb === "crash" && !settings.crashReports) lab.change(fitted(settings, { crashReports: true }), false);
     lab.act(action);
   };
-  const goTo = (tour: Tour, step: number | undefined) => {
-    setVisit(step === undefined ? undefined : { tour, step });
-    select(undefined);
-    if (step === undefined) lab.aim(undefined);
-    else show(lab, tour, step, visit?.tour === tour && step === visit.step + 1);
-  };
-  const change = (changes: Partial<LabSettings>) => {
+  const endTour = () => {
     setVisit(undefined);
+    showTourLink(undefined);
+    select(undefined);
+    lab.chosenSpeed = undefined;
+    lab.aim(undefined);
+  };
+  const goTo = (tour: Tour, step: number) => {
+    setVisit({ tour, step });
+    showTourLink(tour);
+    select(tour.steps[step]!.chosen);
+    show(lab, tour, step, visit?.tour === tour && step === visit.step + 1);
+  };
+  const unknownTour = useTourLink((tour) => goTo(tour, 0));
+  const change = (changes: Partial<LabSettings>) => {
+    if (visit) endTour();
     lab.change(changes);
   };
   const chosen = selected !== undefined && selected < settings.members ? selected : undefined;
   const story = frame?.story;
+  const chart = visit?.tour.chart ?? "curve";
   const said = frame === undefined || lab.isStarting ? starting : narrate(settings, frame);
 
   return (
@@ -50,56 +65,68 @@ export function App(): JSX.Element {
       <header class="top">
         <h1>How gossip spreads through a pool of machines</h1>
         <p class="prose">
-          Each dot is a machine that knows the others. There is no master. Infect one with a rumour, and watch it reach
-          all.
+          Each dot is a machine that knows the others. There is no master. Infect a member, and watch the rumour spread.
         </p>
+        {unknownTour !== undefined && !visit && (
+          <p role="alert">The lab has no tour “{unknownTour}”. Choose a tour from the list at the end of this page.</p>
+        )}
       </header>
       <main class="lab">
-        {visit && <TourCard lab={lab} {...visit} onStep={(step) => goTo(visit.tour, step)} />}
-        <section class="said" aria-label="What happens">
-          <p class="headline">{said.headline}</p>
-          <Announced text={said.headline} />
-          {!visit && <p class="prose">{said.detail}</p>}
-        </section>
-        <div class="pool">
-          <PoolView
-            lab={lab}
-            selected={chosen}
-            onSelect={select}
-            onCut={(members) => visit || act("cut", { type: "cut", members })}
-          />
-          <Legend settings={settings} story={story} />
-          {/* During a tour, only its steps change the pool and the time. */}
-          {!visit && (
-            <>
-              <VerbBar lab={lab} selected={chosen} tried={tried} onAct={act} />
-              <p class="small muted hint">
-                Click a dot to choose it. Draw a line across the ring to cut the network there.
+        <div class="bench">
+          {visit && (
+            <TourCard
+              lab={lab}
+              {...visit}
+              onStep={(step) => (step === undefined ? endTour() : goTo(visit.tour, step))}
+            />
+          )}
+          <section class="said" aria-label="What happens">
+            <p class="headline">{said.headline}</p>
+            <Announced text={said.headline} />
+            {!visit && <p class="prose">{said.detail}</p>}
+          </section>
+          <div class="pool">
+            <PoolView
+              lab={lab}
+              selected={chosen}
+              onSelect={select}
+              onCut={(members) => visit || act("cut", { type: "cut", members })}
+            />
+            <Legend settings={settings} frame={frame} />
+            {/* During a tour, only its steps change the pool and the time. */}
+            {!visit && (
+              <>
+                <VerbBar lab={lab} selected={chosen} tried={tried} onAct={act} />
+                <p class="small muted hint">
+                  Click a dot to see its member list. Draw a line across the ring to cut the network.
+                </p>
+                <Transport lab={lab} />
+              </>
+            )}
+          </div>
+          {chosen !== undefined && <MemberList lab={lab} chosen={chosen} />}
+          <Setup lab={{ settings, change }} />
+          <div class="measured">
+            {frame && chart === "comparison" && <Comparison frame={frame} />}
+            {frame && story && chart === "curve" && (
+              <section aria-label="Measured and expected">
+                <Curve settings={settings} story={story} now={frame.now} />
+                <CurveKey story={story} />
+                {!visit && <Figures settings={settings} story={story} />}
+              </section>
+            )}
+            {story === undefined && visit === undefined && (
+              <p>
+                Or take a tour of a minute:{" "}
+                <button type="button" onClick={() => goTo(tours[0]!, 0)}>
+                  {tours[0]!.title}
+                </button>
               </p>
-              <Transport lab={lab} />
-            </>
-          )}
-        </div>
-        <div class="measured">
-          {frame && visit?.tour.compares && <Comparison frame={frame} />}
-          {frame && story && !visit?.tour.compares && (
-            <section aria-label="Measured and expected">
-              <Curve settings={settings} story={story} now={frame.now} />
-              <CurveKey story={story} />
-              {!visit && <Figures settings={settings} story={story} />}
-            </section>
-          )}
-          {story === undefined && visit === undefined && (
-            <p>
-              Or take a tour of a minute:{" "}
-              <button type="button" onClick={() => goTo(tours[0]!, 0)}>
-                {tours[0]!.title}
-              </button>
-            </p>
-          )}
+            )}
+          </div>
         </div>
         <section class="tours" aria-labelledby="tours-title">
-          <h2 id="tours-title">Nine short tours</h2>
+          <h2 id="tours-title">Ten short tours</h2>
           <ol>
             {tours.map((tour) => (
               <li key={tour.id}>
@@ -110,7 +137,6 @@ export function App(): JSX.Element {
             ))}
           </ol>
         </section>
-        <Setup lab={{ settings, change }} />
         <Repeat lab={lab} />
       </main>
     </>
@@ -122,7 +148,7 @@ const starting = { headline: "The simulator starts …", detail: "Large pools ta
 /** Shows a step of a tour. A step without a pool of its own needs the state of the steps before it. */
 function show(lab: Lab, tour: Tour, step: number, isNext: boolean): void {
   const first = isNext ? step : tour.steps.findLastIndex(({ pool }, i) => i <= step && pool !== undefined);
-  lab.chosenSpeed = undefined;
+  lab.chosenSpeed = tour.steps[step]!.speed;
   for (const [i, { pool, actions = [], until }] of tour.steps.slice(first, step + 1).entries()) {
     if (pool !== undefined) lab.change({ ...defaultSettings, ...pool }, false);
     for (const action of actions) lab.act(action);

@@ -122,6 +122,7 @@ test("actions concern the chosen member", async () => {
   await browser.press("Pause 99");
   await browser.press("Cut");
   expect(sent()).toEqual([
+    { type: "choose", member: 99 },
     { type: "act", action: { type: "infect", member: 99 } },
     { type: "act", action: { type: "kill", member: 99 } },
     { type: "act", action: { type: "pause", member: 99, ms: 6000 } },
@@ -225,6 +226,17 @@ test("the list of tours shows which one runs", async () => {
   expect(running()).toEqual([]);
 });
 
+test("an address opens its tour, or says that the lab has no such tour", async () => {
+  await browser.visit("#tour=marge");
+  expect(browser.role("alert").textContent).toContain("no tour “marge”");
+  for (const { id, title } of tours) {
+    await browser.visit(`#tour=${id}`);
+    expect(all(browser.page, "#tour-title, [role=alert]").map(({ textContent }) => textContent)).toEqual([title]);
+  }
+  await browser.press("End");
+  expect(browser.location.hash).toBe("");
+});
+
 test("a click on a dot chooses it or no longer does, a line cuts the network, and a broken-off one does nothing", async () => {
   await browser.enter("Members", "0");
   sent();
@@ -243,6 +255,7 @@ test("a click on a dot chooses it or no longer does, a line cuts the network, an
   // Member 0 is at the top.
   expect(await point(["down", 3, -265], ["up", 3, -265])).toBe("member 0, running");
   expect(await point(["down", 0, -270], ["up", 0, -270])).toBe("none");
+  expect(sent()).toEqual([0, undefined].map((member) => ({ type: "choose", member })));
   await point(["down", -290, -200], ["move", 290, -200]);
   const line = ["setLineDash 8,6", "beginPath", "moveTo -290 -200", "lineTo 290 -200", "stroke"];
   expect(browser.drawn().map((call) => call.trim())).toEqual(expect.arrayContaining(line));

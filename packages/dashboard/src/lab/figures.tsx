@@ -5,9 +5,13 @@ import { isDeath } from "./narration.ts";
 import type { Frame, StoryFrame } from "./protocol.ts";
 import { spanText, timeText } from "./text.ts";
 
-const ofRumour = { half: "Half have it", most: "99 % have it", all: "All have it" };
-const ofDeath = { firstSuspects: "First suspicion", firstKnows: "First declares it dead", all: "All know" };
-const ofReturn = { firstSuspects: "First suspicion", firstClear: "First cleared it", clear: "All cleared it" };
+const ofRumour = { half: "Half know", most: "99 % know", all: "All know" };
+const ofDeath = { firstSuspects: "First suspicion", firstKnows: "First verdict", all: "All know" };
+const ofReturn = {
+  firstSuspects: "First suspicion",
+  firstClear: "First refutation arrives",
+  clear: "All have the refutation",
+};
 const ofPool = { firstSuspects: "First suspicion", firstKnows: "First false verdict", clear: "All cleared" };
 
 /** Where the expected times come from. */
@@ -82,7 +86,7 @@ export function Comparison({ frame: { earlier = [], story, now } }: { readonly f
   const rows = [...earlier, ...(story ? [story] : [])].flatMap(({ subject, milestones }) => {
     if (subject.kind !== "member") return [];
     const [end, result, colour] = isDeath(subject)
-      ? [milestones.all, "all hold it dead", "dead"]
+      ? [milestones.all, "all list it as dead", "dead"]
       : [milestones.clear, "all have cleared it", "refuted"];
     const ms = end ?? now - story!.startedAt;
     return {

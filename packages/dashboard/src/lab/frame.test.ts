@@ -1,6 +1,6 @@
 import { defaultSettings, Session } from "@hearsay/experiments/lab/index";
 import { expect, test } from "vitest";
-import { frameOf } from "./frame.ts";
+import { frameOf, listFrame } from "./frame.ts";
 
 const look = (session: Session, withScenario = false) => frameOf(session, new Float64Array(), withScenario);
 
@@ -40,4 +40,23 @@ test("a frame stays as it is while the session goes on, and has the scenario onl
   expect(frame).toEqual(before);
   expect(frame.scenario).toBeUndefined();
   expect(look(session, true).scenario).toContain("partition 0,1");
+});
+
+test("a long list begins with its changed row, also if the member is chosen after the change", () => {
+  const session = new Session({ ...defaultSettings, members: 120 });
+  session.act({ type: "accuse", by: 5, member: 110 });
+  session.run(2000);
+  const row = { member: 110, status: "alive", version: 2, before: { status: "dead", version: 1 } };
+  const { rows, length } = listFrame(session, 0)!;
+  expect([rows.length, length, rows[0]]).toEqual([100, 120, { ...row, hasJustChanged: true }]);
+  expect(rows.filter(({ hasJustChanged }) => hasJustChanged)).toHaveLength(1);
+  session.run(5000);
+  expect(listFrame(session, 0)!.rows[0]).toEqual({ ...row, hasJustChanged: false });
+});
+
+test("only a living member of a SWIM pool has a list", () => {
+  const session = new Session({ ...defaultSettings, members: 5 });
+  session.act({ type: "kill", member: 1 });
+  expect([0, 1, 5].map((owner) => listFrame(session, owner)?.length)).toEqual([5, undefined, undefined]);
+  expect(listFrame(new Session({ ...defaultSettings, mode: "push" }), 0)).toBeUndefined();
 });

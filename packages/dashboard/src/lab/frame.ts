@@ -1,9 +1,20 @@
 /** Describes a session as a frame for the page. */
-import { type Session, type StoryPoint, type Theory, theoryOf } from "@hearsay/experiments/lab/index";
-import type { Frame, StoryFrame } from "./protocol.ts";
+import {
+  type ListRow,
+  Process,
+  type Session,
+  type StoryPoint,
+  type Theory,
+  theoryOf,
+} from "@hearsay/experiments/lab/index";
+import type { Frame, ListFrame, StoryFrame } from "./protocol.ts";
 
 /** Most points of a measured curve: more would not be visible. */
 const mostPoints = 400;
+/** Largest pool whose dots show versions, and whose lists are visible without scrolling. */
+const smallPool = 6;
+/** Most rows of a member list that the page shows. */
+const mostRows = 100;
 
 type Story = NonNullable<Session["story"]>;
 
@@ -18,12 +29,37 @@ export function frameOf(session: Session, messages: Float64Array, withScenario: 
     processes: Uint8Array.from({ length: settings.members }, (_, member) => session.process(member)),
     sides: session.sides.slice(),
     stages: story === undefined ? new Uint8Array(settings.members) : story.stages.slice(),
+    values: session.values,
+    versions: versionsOf(session),
     messages,
     story: story && storyFrame(session, story),
     earlier: session.earlier.map(({ subject, milestones }) => ({ subject, milestones })),
     script: session.script.slice(),
     scenario: withScenario ? session.scenario() : undefined,
   };
+}
+
+export function listFrame(session: Session, owner: number): ListFrame | undefined {
+  const { lists } = session;
+  const { members } = session.settings;
+  if (lists === undefined || owner >= members || session.process(owner) === Process.dead) return undefined;
+  const rows = Array.from({ length: members }, (_, member) => lists.row(owner, member)).filter(
+    ({ status }) => status !== "unknown",
+  );
+  if (members > smallPool) rows.sort((a, b) => rankOf(a) - rankOf(b));
+  return { owner, rows: rows.slice(0, mostRows), length: rows.length };
+}
+
+function rankOf({ hasJustChanged, status, before }: ListRow): number {
+  if (hasJustChanged) return 0;
+  if (status !== "alive") return 1;
+  return before === undefined ? 3 : 2;
+}
+
+function versionsOf({ lists, story, settings: { members } }: Session): number[] | undefined {
+  if (lists === undefined || story?.subject.kind !== "member" || members > smallPool) return undefined;
+  const { member } = story.subject;
+  return Array.from({ length: members }, (_, observer) => lists.row(observer, member).version);
 }
 
 function storyFrame(session: Session, story: Story): StoryFrame {

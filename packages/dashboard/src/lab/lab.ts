@@ -62,7 +62,7 @@ export class Lab {
 
   /** Whether time stands at the moment of the last `aim`. */
   get hasArrived(): boolean {
-    return this.frame?.goal?.isReached === true && this.#pending.every(({ type }) => type === "run" || type === "look");
+    return this.frame?.goal?.isReached === true && this.#pending.every(({ type }) => /run|look|choose/.test(type));
   }
 
   /** Lets time run up to a moment; undefined: without an end. */
@@ -89,7 +89,7 @@ export class Lab {
   }
 
   act(action: LabAction): void {
-    if (action.type !== "heal") this.#last = action;
+    if (action.type !== "heal" && action.type !== "write") this.#last = action;
     this.#send({ type: "act", action });
     this.play();
   }
@@ -115,6 +115,11 @@ export class Lab {
   seek(to: number): void {
     if (this.#pending.some(({ type }) => type === "seek")) this.#nextSeek = to;
     else this.#send({ type: "seek", to });
+  }
+
+  /** Asks for the list of a member in all further frames. */
+  choose(member: number | undefined): void {
+    this.#send({ type: "choose", member });
   }
 
   /** Brings the scenario up to date. */

@@ -1,32 +1,55 @@
 /** Explains the shapes and colours that the present pool and story can have. Each colour has one meaning, for dots and messages. */
 import { isEpidemic, type LabSettings } from "@hearsay/experiments/lab/index";
 import type { JSX } from "preact";
+import { labelsOf } from "./labels.ts";
 import { knowsColour, stageWords } from "./marks.ts";
-import type { StoryFrame } from "./protocol.ts";
+import type { Frame } from "./protocol.ts";
+
+const smallDot = "M8 3a5 5 0 1 0 0 10A5 5 0 0 0 8 3";
+const largeDot = "M8 2a6 6 0 1 0 0 12A6 6 0 0 0 8 2";
+const diamond = "M8 1l7 7-7 7-7-7z";
 
 interface LegendProps {
   readonly settings: LabSettings;
-  readonly story: StoryFrame | undefined;
+  readonly frame: Frame | undefined;
 }
 
-export function Legend({ settings: { mode }, story }: LegendProps): JSX.Element {
+export function Legend({ settings: { mode }, frame }: LegendProps): JSX.Element {
+  const story = frame?.story;
+  const labels = frame && labelsOf(frame);
   const [knows, suspects] = story ? stageWords[story.subject.kind] : [];
   const isSwim = mode === "swim";
   const isVerdict = story !== undefined && story.subject.kind !== "rumour";
-  const members = [
-    ["idle", "M8 3a5 5 0 1 0 0 10A5 5 0 0 0 8 3", "runs"],
-    ["suspect", "M8 1l7 7-7 7-7-7z", isSwim && suspects],
-    [knowsColour(story), "M8 2a6 6 0 1 0 0 12A6 6 0 0 0 8 2", knows],
-    ["down", "M3 3l10 10M13 3 3 13", "is down"],
-    ["down", "M5 3v10M11 3v10", "stands still"],
+  const values = [
+    ["idle", smallDot, "has no value"],
+    ["hollow", largeDot, "has the first write"],
+    ["informed", largeDot, labels?.newer && "has the last write"],
   ] as const;
+  const stages = [
+    [labels ? "hollow" : "idle", smallDot, "runs"],
+    ["informed", largeDot, labels?.newer && "has the higher version"],
+    ["suspect", diamond, isSwim && suspects],
+    [knowsColour(story), largeDot, (!labels || story?.knows !== 0) && knows],
+    ["down", "M3 3l10 10M13 3 3 13", (!labels || labels.texts.includes("")) && "is down"],
+    ["down", "M5 3v10M11 3v10", !labels && "is paused"],
+  ] as const;
+  const members = frame?.values ? values : stages;
   const messages = [
-    ["muted", isSwim ? "ping or ack" : isEpidemic(mode) ? mode !== "push" && "question" : "heartbeat"],
+    [
+      "muted",
+      isSwim
+        ? frame?.values
+          ? "ping, ack or key"
+          : "ping or ack"
+        : isEpidemic(mode)
+          ? mode !== "push" && "question"
+          : "heartbeat",
+    ],
     ["relay", isSwim && isVerdict && "indirect ping"],
     ["informed", story && !isVerdict && "rumour"],
     ["suspect", isSwim && isVerdict && "suspicion"],
-    ["dead", isVerdict && "“It is dead”"],
-    ["refuted", isSwim && isVerdict && "“I am alive”"],
+    ["dead", isVerdict && "verdict"],
+    ["refuted", isSwim && isVerdict && "refutation"],
   ] as const;
   return (
     <section class="legend small" aria-label="Legend">
@@ -34,7 +57,7 @@ export function Legend({ settings: { mode }, story }: LegendProps): JSX.Element 
         {members
           .filter(([, , text]) => text)
           .map(([colour, path, text]) => (
-            <li key={path}>
+            <li key={colour + path}>
               <svg viewBox="0 0 16 16" aria-hidden="true" class={colour}>
                 <path d={path} />
               </svg>

@@ -13,9 +13,9 @@ export interface Marks {
 /** What the stages `knows` and `suspects` mean in each kind of story. */
 export const stageWords = {
   rumour: ["has the rumour", undefined],
-  member: ["holds it dead", "suspects it"],
-  pool: ["holds a living member dead", "suspects one"],
-  accused: ["healthy, but held dead", "healthy, but suspected"],
+  member: ["lists the member as dead", "suspects the member"],
+  pool: ["lists a living peer as dead", "suspects a living peer"],
+  accused: ["healthy, but declared dead", "healthy, but suspected"],
 } as const;
 
 /** Members that know have the colour of the messages that told them. */
@@ -39,9 +39,10 @@ export function marksOf({ mode }: LabSettings, { script, now, story, goal, proce
     member === undefined || roles.has(member) || roles.set(member, role);
   if (mode === "central") name(0, "master");
   for (const action of done.slice(-mostActions).reverse()) {
-    if ("member" in action)
+    if (action.type === "write") name(action.member, `wrote ${action.value}`);
+    else if ("member" in action)
       name(action.member, processes[action.member] === Process.paused ? "paused" : roleWords[action.type]);
-    if (action.type === "accuse") name(action.by, "lies");
+    if (action.type === "accuse") name(action.by, action.version === undefined ? "lies" : `sent v${action.version}`);
     if (action.type === "slow") for (const member of action.members) name(member, "slow");
   }
   const { by, helpers = [] } = goal?.relay ?? {};

@@ -27,8 +27,8 @@ function told(subject: Subject, story: Partial<StoryFrame>, settings: Partial<La
 const slow = "2 members are slow: they receive and answer everything late, and blame the others.";
 const spreads = "The message spreads like a rumour.";
 const waits = "A suspicion waits for some seconds: a member that is alive refutes it.";
-const notDead = "It is not dead. When it runs again, it learns of the suspicion and refutes it.";
-const objects = "They believe what another member has said, and pass it on. Member 7 objects when it learns of this.";
+const notDead = "The member is alive, and refutes the suspicion when it runs again.";
+const objects = "These members accept the false claim, and pass it on. Member 7 refutes the claim on receiving it.";
 
 test.each<[Subject, Partial<StoryFrame>, Partial<LabSettings>, Told]>([
   [
@@ -38,7 +38,7 @@ test.each<[Subject, Partial<StoryFrame>, Partial<LabSettings>, Told]>([
     [
       "5 of 2,000 members have the rumour.",
       "5 have the rumour",
-      "Member 3 sent it to 3 random members. Each of them does the same.",
+      "Member 3 sent the rumour to 3 random members. Each receiver does the same.",
     ],
   ],
   [
@@ -48,7 +48,7 @@ test.each<[Subject, Partial<StoryFrame>, Partial<LabSettings>, Told]>([
     [
       "5 of 2,000 members have the rumour.",
       "5 have the rumour",
-      "Every member without it asks one random member in each round.",
+      "Every member without the rumour asks one random member in each round.",
     ],
   ],
   [
@@ -58,7 +58,7 @@ test.each<[Subject, Partial<StoryFrame>, Partial<LabSettings>, Told]>([
     [
       "All 2,000 members have the rumour after 95 ms.",
       "2000 have the rumour",
-      "Each member sent it to 3 random members at a time. The expected time was 90 ms.",
+      "Each member sent the rumour to 3 random members at a time. The expected time was 90 ms.",
     ],
   ],
   [
@@ -68,7 +68,7 @@ test.each<[Subject, Partial<StoryFrame>, Partial<LabSettings>, Told]>([
     [
       "All 2,000 members have the rumour after 5 rounds.",
       "2000 have the rumour",
-      "Members without it asked 3 random members in each round.",
+      "Members without the rumour asked 3 random members in each round.",
     ],
   ],
   [
@@ -77,7 +77,7 @@ test.each<[Subject, Partial<StoryFrame>, Partial<LabSettings>, Told]>([
     {},
     [
       "Member 7 is dead. No other member knows it yet.",
-      "0 hold it dead",
+      "0 list member 7 as dead",
       "The next member that pings it gets no answer.",
     ],
   ],
@@ -87,17 +87,17 @@ test.each<[Subject, Partial<StoryFrame>, Partial<LabSettings>, Told]>([
     { mode: "heartbeats" },
     [
       "Member 7 is dead. No other member knows it yet.",
-      "0 hold it dead",
-      "Its heartbeats stay away. After six of them it counts as dead.",
+      "0 list member 7 as dead",
+      "A member is declared dead after six missed heartbeats.",
     ],
   ],
-  [member("killed"), { suspects: 1 }, {}, ["1 member suspects member 7.", "1 suspects it", waits]],
-  [member("killed"), { suspects: 2 }, {}, ["2 members suspect member 7.", "2 suspect it", waits]],
+  [member("killed"), { suspects: 1 }, {}, ["1 member suspects member 7.", "1 suspects member 7", waits]],
+  [member("killed"), { suspects: 2 }, {}, ["2 members suspect member 7.", "2 suspect member 7", waits]],
   [
     member("killed"),
     { knows: 3, suspects: 9 },
     {},
-    ["Member 7 is declared dead.", "3 hold it dead", `3 of 2,000 others know. ${spreads}`],
+    ["Member 7 is declared dead.", "3 list member 7 as dead", `3 of 2,000 others know. ${spreads}`],
   ],
   [
     member("killed"),
@@ -105,41 +105,49 @@ test.each<[Subject, Partial<StoryFrame>, Partial<LabSettings>, Told]>([
     { mode: "heartbeats" },
     [
       "Member 7 is declared dead.",
-      "3 hold it dead",
-      "3 of 2,000 others know. Each of them misses its heartbeats for itself.",
+      "3 list member 7 as dead",
+      "3 of 2,000 others know. Each member detects the missing heartbeats by itself.",
     ],
   ],
   [
     member("killed"),
     { knows: 3 },
     { mode: "central" },
-    ["Member 7 is declared dead.", "3 hold it dead", "3 of 2,000 others know. The master tells them."],
+    ["Member 7 is declared dead.", "3 list member 7 as dead", "3 of 2,000 others know. The master tells them."],
   ],
   [
     member("killed"),
     { knows: 2000, milestones: { all: 4000 } },
     {},
-    ["All 2,000 others know that member 7 is dead, after 4 s.", "2000 hold it dead", ""],
+    ["All 2,000 others know that member 7 is dead, after 4 s.", "2000 list member 7 as dead", ""],
   ],
   [
     member("paused"),
     {},
     {},
-    ["Member 7 is paused and answers nothing.", "0 hold it dead", "To the others, this looks like a death."],
+    [
+      "Member 7 is paused and answers nothing.",
+      "0 list member 7 as dead",
+      "To the others, the pause looks like a death.",
+    ],
   ],
-  [member("restarted"), {}, {}, ["Member 7 is back.", "0 hold it dead", "It joins the pool again."]],
-  [member("paused"), { suspects: 1 }, {}, ["1 member suspects member 7.", "1 suspects it", notDead]],
+  [member("restarted"), {}, {}, ["Member 7 is back.", "0 list member 7 as dead", "The member joins the pool again."]],
+  [member("paused"), { suspects: 1 }, {}, ["1 member suspects member 7.", "1 suspects member 7", notDead]],
   [
     member("paused"),
     { knows: 1 },
     {},
-    ["1 member holds member 7 dead.", "1 holds it dead", "It learns of this, and says that it is alive."],
+    [
+      "1 member lists member 7 as dead.",
+      "1 lists member 7 as dead",
+      "The member learns of the verdict, and refutes it.",
+    ],
   ],
   [
     member("paused"),
     { knows: 2 },
     { mode: "central" },
-    ["2 members hold member 7 dead.", "2 hold it dead", "Its next heartbeat corrects this."],
+    ["2 members list member 7 as dead.", "2 list member 7 as dead", "Its next heartbeat corrects this."],
   ],
   [
     member("paused"),
@@ -147,8 +155,8 @@ test.each<[Subject, Partial<StoryFrame>, Partial<LabSettings>, Told]>([
     {},
     [
       "Member 7 is cleared: all others know that it is alive.",
-      "0 hold it dead",
-      "It took 5 s. The refutation has a higher incarnation number than the suspicion.",
+      "0 list member 7 as dead",
+      "The recovery took 5 s. The refutation has a higher incarnation number than the suspicion.",
     ],
   ],
   [
@@ -157,31 +165,50 @@ test.each<[Subject, Partial<StoryFrame>, Partial<LabSettings>, Told]>([
     { mode: "heartbeats" },
     [
       "Member 7 is cleared: all others know that it is alive.",
-      "0 hold it dead",
-      "It took 5 s. Its heartbeats arrive again.",
+      "0 list member 7 as dead",
+      "The recovery took 5 s. Its heartbeats arrive again.",
     ],
   ],
-  [member("accused"), {}, {}, ["No member holds member 7 dead.", "0 hold it dead", "The false claim is on its way."]],
+  [
+    member("accused"),
+    {},
+    {},
+    [
+      "No member lists member 7 as dead.",
+      "0 list member 7 as dead",
+      "The false claim has not changed any member list.",
+    ],
+  ],
   [
     member("accused"),
     {},
     { signedClaims: true },
     [
-      "No member holds member 7 dead.",
-      "0 hold it dead",
+      "No member lists member 7 as dead.",
+      "0 list member 7 as dead",
       "Only the member itself can sign a claim about itself, and this one had no signature.",
     ],
   ],
-  [member("accused"), { knows: 1 }, {}, ["1 member holds member 7 dead. It is alive.", "1 holds it dead", objects]],
-  [member("accused"), { knows: 9 }, {}, ["9 members hold member 7 dead. It is alive.", "9 hold it dead", objects]],
+  [
+    member("accused"),
+    { knows: 1 },
+    {},
+    ["1 member lists member 7 as dead, although it is alive.", "1 lists member 7 as dead", objects],
+  ],
+  [
+    member("accused"),
+    { knows: 9 },
+    {},
+    ["9 members list member 7 as dead, although it is alive.", "9 list member 7 as dead", objects],
+  ],
   [
     member("accused"),
     { suspects: 2 },
     { signedClaims: true },
     [
       "2 members suspect member 7.",
-      "2 suspect it",
-      "Without its signature, they do not believe that it is dead. They ask it, and it answers.",
+      "2 suspect member 7",
+      "An unsigned verdict counts only as a suspicion, which the accused member refutes.",
     ],
   ],
   [
@@ -190,8 +217,8 @@ test.each<[Subject, Partial<StoryFrame>, Partial<LabSettings>, Told]>([
     {},
     [
       "All members list member 7 as alive again.",
-      "0 hold it dead",
-      "Its objection has a higher incarnation number than the lie.",
+      "0 list member 7 as dead",
+      "The refutation has a higher incarnation number than the lie.",
     ],
   ],
   [
@@ -200,8 +227,8 @@ test.each<[Subject, Partial<StoryFrame>, Partial<LabSettings>, Told]>([
     {},
     [
       "One link is broken. No member is suspected.",
-      "0 hold one dead",
-      "All other ways between the members still work.",
+      "0 list a living peer as dead",
+      "All other links between the members still work.",
     ],
   ],
   [
@@ -210,19 +237,19 @@ test.each<[Subject, Partial<StoryFrame>, Partial<LabSettings>, Told]>([
     {},
     [
       "1 member suspects a healthy member.",
-      "1 suspects a member",
-      "It learns of the suspicion from the others, and refutes it.",
+      "1 suspects a living peer",
+      "The suspected member learns of the suspicion from the others, and refutes it.",
     ],
   ],
-  [pool("cut"), {}, {}, ["The network is cut.", "0 hold one dead", "No member has noticed it yet."]],
+  [pool("cut"), {}, {}, ["The network is cut.", "0 list a living peer as dead", "No member has noticed it yet."]],
   [
     pool("cut"),
     { knows: 4, suspects: 5 },
     {},
     [
       "The network is cut. Each side suspects the other one.",
-      "4 hold one dead",
-      "4 of 2,000 members have given up at least one member of the other side. Both sides go on working.",
+      "4 list a living peer as dead",
+      "4 of 2,000 members list at least one member of the other side as dead. Both sides go on working.",
     ],
   ],
   [
@@ -231,7 +258,7 @@ test.each<[Subject, Partial<StoryFrame>, Partial<LabSettings>, Told]>([
     {},
     [
       "The network works again, and the two sides look for each other.",
-      "4 hold one dead",
+      "4 list a living peer as dead",
       "9 of 2,000 members still miss at least one other. One contact is enough to merge the lists.",
     ],
   ],
@@ -239,11 +266,15 @@ test.each<[Subject, Partial<StoryFrame>, Partial<LabSettings>, Told]>([
     pool("healed"),
     { milestones: { clear: 2700 } },
     {},
-    ["The pool is whole again after 2.7 s.", "0 hold one dead", "Every member lists every other one as alive."],
+    [
+      "The pool is whole again after 2.7 s.",
+      "0 list a living peer as dead",
+      "Every member lists every other one as alive.",
+    ],
   ],
   [accused, {}, {}, ["No healthy member is suspected.", "0 wrongly suspected", slow]],
   [accused, { suspects: 1 }, {}, ["1 healthy member is suspected.", "1 wrongly suspected", slow]],
-  [accused, { knows: 2, suspects: 5 }, {}, ["2 healthy members are held dead.", "2 wrongly held dead", slow]],
+  [accused, { knows: 2, suspects: 5 }, {}, ["2 healthy members are declared dead.", "2 wrongly declared dead", slow]],
   [
     accused,
     { milestones: { firstSuspects: 9 } },
@@ -255,7 +286,7 @@ test.each<[Subject, Partial<StoryFrame>, Partial<LabSettings>, Told]>([
 });
 
 test.each<[LabMode, string]>([
-  ["swim", "Each second, every member pings a random other one to see whether it still answers."],
+  ["swim", "Each second, every member pings a random peer to see whether it still answers."],
   ["heartbeats", "Every member sends a heartbeat to every other one."],
   ["central", "Every member sends its heartbeats to the master, member 0."],
   ["push", "No member has a rumour yet."],

@@ -1,5 +1,6 @@
 /** Says in one or two sentences what happens in the pool. */
 import { isEpidemic, type LabMode, type LabSettings, type Subject } from "@hearsay/experiments/lab/index";
+import { tallyOf } from "./labels.ts";
 import type { Frame, StoryFrame } from "./protocol.ts";
 import { countText, spanText, timeText } from "./text.ts";
 
@@ -11,7 +12,8 @@ interface Narration {
 /** Whether the story follows a member that is dead indeed. */
 export const isDeath = (subject: Subject): boolean => subject.kind === "member" && /killed|crashed/.test(subject.cause);
 
-export function narrate(settings: LabSettings, { story }: Frame): Narration {
+export function narrate(settings: LabSettings, { story, values }: Frame): Narration {
+  if (values !== undefined) return ofKey(values);
   if (story === undefined) return ofRest(settings);
   switch (story.subject.kind) {
     case "rumour":
@@ -30,12 +32,22 @@ export function narrate(settings: LabSettings, { story }: Frame): Narration {
 function ofRest({ mode, members }: LabSettings): Narration {
   const headline = `${countText(members)} members, and all is quiet.`;
   if (mode === "swim") {
-    return { headline, detail: "Each second, every member pings a random other one to see whether it still answers." };
+    return { headline, detail: "Each second, every member pings a random peer to see whether it still answers." };
   }
   if (mode === "heartbeats") return { headline, detail: "Every member sends a heartbeat to every other one." };
   if (mode === "central") return { headline, detail: "Every member sends its heartbeats to the master, member 0." };
   const asks = "Every member asks others for rumours. There is none yet.";
   return { headline, detail: mode === "push" ? "No member has a rumour yet." : asks };
+}
+
+function ofKey(values: readonly string[]): Narration {
+  const shares = tallyOf(values).map(
+    ([value, count]) => `${count} ${count === 1 ? "member reads" : "members read"} ${value}`,
+  );
+  return {
+    headline: `${shares.join(", and ")}.`,
+    detail: "Each member keeps the write with the latest timestamp.",
+  };
 }
 
 function ofRumour(settings: LabSettings, story: StoryFrame): Narration {
@@ -48,8 +60,8 @@ function ofRumour(settings: LabSettings, story: StoryFrame): Narration {
     const expected = planned === undefined ? "" : ` The expected time was ${spanText(settings, planned)}.`;
     const passed =
       mode === "pull"
-        ? `Members without it asked ${others} in each round.`
-        : `Each member sent it to ${others} at a time.`;
+        ? `Members without the rumour asked ${others} in each round.`
+        : `Each member sent the rumour to ${others} at a time.`;
     return {
       headline: `All ${countText(audience)} members have the rumour after ${spanText(settings, milestones.all)}.`,
       detail: `${passed}${expected}`,
@@ -57,14 +69,14 @@ function ofRumour(settings: LabSettings, story: StoryFrame): Narration {
   }
   const how =
     mode === "pull"
-      ? `Every member without it asks ${others} in each round.`
-      : `Member ${source} sent it to ${others}. Each of them does the same.`;
+      ? `Every member without the rumour asks ${others} in each round.`
+      : `Member ${source} sent the rumour to ${others}. Each receiver does the same.`;
   return { headline: `${countText(knows)} of ${countText(audience)} members have the rumour.`, detail: how };
 }
 
 /** How the others learn of a death without gossip. */
 const spreading: Partial<Record<LabMode, string>> = {
-  heartbeats: "Each of them misses its heartbeats for itself.",
+  heartbeats: "Each member detects the missing heartbeats by itself.",
   central: "The master tells them.",
 };
 
@@ -99,22 +111,22 @@ function ofDeath(settings: LabSettings, story: StoryFrame, member: number): Narr
       ? "The next member that pings it gets no answer."
       : theory === undefined
         ? "The master would tell the others, but the master is dead."
-        : "Its heartbeats stay away. After six of them it counts as dead.";
+        : "A member is declared dead after six missed heartbeats.";
   return { headline: `Member ${member} is dead. No other member knows it yet.`, detail: waiting };
 }
 
 function ofReturn({ mode }: LabSettings, story: StoryFrame, member: number, isPaused: boolean): Narration {
   const { knows, suspects, milestones } = story;
   if (knows > 0) {
-    const headline = `${countText(knows)} ${knows === 1 ? "member holds" : "members hold"} member ${member} dead.`;
+    const headline = `${countText(knows)} ${knows === 1 ? "member lists" : "members list"} member ${member} as dead.`;
     const refutes =
-      mode === "swim" ? "It learns of this, and says that it is alive." : "Its next heartbeat corrects this.";
+      mode === "swim" ? "The member learns of the verdict, and refutes it." : "Its next heartbeat corrects this.";
     return { headline, detail: refutes };
   }
   if (suspects > 0) {
     return {
       headline: `${countText(suspects)} ${suspects === 1 ? "member suspects" : "members suspect"} member ${member}.`,
-      detail: "It is not dead. When it runs again, it learns of the suspicion and refutes it.",
+      detail: "The member is alive, and refutes the suspicion when it runs again.",
     };
   }
   if (milestones.clear !== undefined) {
@@ -124,12 +136,12 @@ function ofReturn({ mode }: LabSettings, story: StoryFrame, member: number, isPa
         : "Its heartbeats arrive again.";
     return {
       headline: `Member ${member} is cleared: all others know that it is alive.`,
-      detail: `It took ${timeText(milestones.clear)}. ${reason}`,
+      detail: `The recovery took ${timeText(milestones.clear)}. ${reason}`,
     };
   }
   return {
     headline: isPaused ? `Member ${member} is paused and answers nothing.` : `Member ${member} is back.`,
-    detail: isPaused ? "To the others, this looks like a death." : "It joins the pool again.",
+    detail: isPaused ? "To the others, the pause looks like a death." : "The member joins the pool again.",
   };
 }
 
@@ -137,27 +149,27 @@ function ofFalseClaim({ signedClaims }: LabSettings, story: StoryFrame, member: 
   const { knows, suspects, milestones } = story;
   if (knows > 0) {
     return {
-      headline: `${countText(knows)} ${knows === 1 ? "member holds" : "members hold"} member ${member} dead. It is alive.`,
-      detail: `They believe what another member has said, and pass it on. Member ${member} objects when it learns of this.`,
+      headline: `${countText(knows)} ${knows === 1 ? "member lists" : "members list"} member ${member} as dead, although it is alive.`,
+      detail: `These members accept the false claim, and pass it on. Member ${member} refutes the claim on receiving it.`,
     };
   }
   if (suspects > 0) {
     return {
       headline: `${countText(suspects)} ${suspects === 1 ? "member suspects" : "members suspect"} member ${member}.`,
-      detail: "Without its signature, they do not believe that it is dead. They ask it, and it answers.",
+      detail: "An unsigned verdict counts only as a suspicion, which the accused member refutes.",
     };
   }
   if (milestones.firstKnows !== undefined) {
     return {
       headline: `All members list member ${member} as alive again.`,
-      detail: "Its objection has a higher incarnation number than the lie.",
+      detail: "The refutation has a higher incarnation number than the lie.",
     };
   }
   return {
-    headline: `No member holds member ${member} dead.`,
+    headline: `No member lists member ${member} as dead.`,
     detail: signedClaims
       ? "Only the member itself can sign a claim about itself, and this one had no signature."
-      : "The false claim is on its way.",
+      : "The false claim has not changed any member list.",
   };
 }
 
@@ -166,12 +178,12 @@ function ofPool({ knows, suspects, audience, milestones }: StoryFrame, cause: "c
     if (knows + suspects === 0) {
       return {
         headline: "One link is broken. No member is suspected.",
-        detail: "All other ways between the members still work.",
+        detail: "All other links between the members still work.",
       };
     }
     return {
       headline: `${countText(knows + suspects)} ${knows + suspects === 1 ? "member suspects" : "members suspect"} a healthy member.`,
-      detail: "It learns of the suspicion from the others, and refutes it.",
+      detail: "The suspected member learns of the suspicion from the others, and refutes it.",
     };
   }
   if (cause === "healed") {
@@ -189,14 +201,14 @@ function ofPool({ knows, suspects, audience, milestones }: StoryFrame, cause: "c
   }
   return {
     headline: `The network is cut. Each side ${knows === audience ? "has declared members dead" : "suspects the other one"}.`,
-    detail: `${countText(knows)} of ${countText(audience)} members have given up at least one member of the other side. Both sides go on working.`,
+    detail: `${countText(knows)} of ${countText(audience)} members list at least one member of the other side as dead. Both sides go on working.`,
   };
 }
 
 function ofAccused({ knows, suspects, milestones }: StoryFrame, slow: number): Narration {
   const headline =
     knows > 0
-      ? `${countText(knows)} healthy ${knows === 1 ? "member is" : "members are"} held dead.`
+      ? `${countText(knows)} healthy ${knows === 1 ? "member is" : "members are"} declared dead.`
       : suspects > 0
         ? `${countText(suspects)} healthy ${suspects === 1 ? "member is" : "members are"} suspected.`
         : milestones.firstSuspects === undefined
@@ -214,10 +226,10 @@ export function countOf(settings: LabSettings, story: StoryFrame | undefined): r
   const { subject, knows, suspects } = story;
   if (subject.kind === "rumour" || isEpidemic(settings.mode))
     return [knows, knows === 1 ? "has the rumour" : "have the rumour"];
-  if (subject.kind === "accused") return knows > 0 ? [knows, "wrongly held dead"] : [suspects, "wrongly suspected"];
-  const isPool = subject.kind === "pool";
+  if (subject.kind === "accused") return knows > 0 ? [knows, "wrongly declared dead"] : [suspects, "wrongly suspected"];
+  const whom = subject.kind === "member" ? `member ${subject.member}` : "a living peer";
   const counted = (count: number, verb: string, rest: string) =>
     [count, `${verb}${count === 1 ? "s" : ""} ${rest}`] as const;
-  if (knows === 0 && suspects > 0) return counted(suspects, "suspect", isPool ? "a member" : "it");
-  return counted(knows, "hold", isPool ? "one dead" : "it dead");
+  if (knows === 0 && suspects > 0) return counted(suspects, "suspect", whom);
+  return counted(knows, "list", `${whom} as dead`);
 }

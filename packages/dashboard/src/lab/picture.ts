@@ -2,6 +2,7 @@
 import { Content, Process, Stage } from "@hearsay/experiments/lab/index";
 import type { Colours } from "./colours.ts";
 import type { Flight } from "./flights.ts";
+import { type Labels, labelsOf } from "./labels.ts";
 import { knowsColour, type Marks } from "./marks.ts";
 import type { Frame } from "./protocol.ts";
 import { type Layout, type Point, ringLayout } from "./ring-layout.ts";
@@ -23,6 +24,8 @@ export interface Scene {
 
 /** Space around the ring for numbers: px. */
 const margin = 30;
+/** The same around dots with labels, which are larger. */
+const labelMargin = 44;
 /** Distance between the two sides of a partition: px. */
 const gap = 30;
 const pulseMs = 700;
@@ -35,6 +38,8 @@ export class Picture {
   readonly #context: CanvasRenderingContext2D;
   colours: Colours;
   #size = 0;
+  #ringRadius = 0;
+  #labels: Labels | undefined;
   #ring: Layout = this.layout;
   #stages: Uint8Array = new Uint8Array(0);
   /** Picture time of each member's last change of stage: ms. */
@@ -52,6 +57,7 @@ export class Picture {
 
   draw(scene: Scene): void {
     const { frame, isCalm } = scene;
+    this.#labels = labelsOf(frame);
     this.#fit(frame.stages.length);
     this.#notice(frame, scene.clock);
     this.#spread(frame.sides, isCalm);
@@ -59,7 +65,9 @@ export class Picture {
     const scale = this.#canvas.width / this.#size;
     context.setTransform(scale, 0, 0, scale, this.#canvas.width / 2, this.#canvas.height / 2);
     context.clearRect(-this.#size, -this.#size, 2 * this.#size, 2 * this.#size);
-    if (!isCalm) for (const flight of scene.flights) this.#drawFlight(flight, scene.clock);
+    // In a still picture, the many messages of a partition would distract from the values.
+    const hidesMessages = isCalm || (scene.isStopped && frame.values !== undefined);
+    if (!hidesMessages) for (const flight of scene.flights) this.#drawFlight(flight, scene.clock);
     this.#drawLinks(scene.marks);
     this.#drawMembers(scene);
     this.#drawNames(scene);
@@ -70,9 +78,11 @@ export class Picture {
     const size = this.#canvas.clientWidth;
     const pixels = Math.round(size * devicePixelRatio);
     if (this.#canvas.width !== pixels) this.#canvas.width = this.#canvas.height = pixels;
-    if (size === this.#size && this.#ring.places.length === 2 * members) return;
+    const ringRadius = Math.max(40, size / 2 - (this.#labels ? labelMargin : margin));
     this.#size = size;
-    this.#ring = ringLayout(members, Math.max(40, size / 2 - margin));
+    if (ringRadius === this.#ringRadius && this.#ring.places.length === 2 * members) return;
+    this.#ringRadius = ringRadius;
+    this.#ring = ringLayout(members, ringRadius);
     this.layout = this.#ring;
   }
 
@@ -166,7 +176,7 @@ export class Picture {
   }
 
   get #radius(): number {
-    return Math.min(9, Math.max(1.6, this.layout.spacing * 0.36));
+    return Math.min(this.#labels ? 17 : 9, Math.max(1.6, this.layout.spacing * 0.36));
   }
 
   #placeOf(member: number): Point {
@@ -197,7 +207,9 @@ export class Picture {
     for (let member = 0; member < frame.stages.length; member++) {
       const point = this.#placeOf(member);
       const process = frame.processes[member];
-      const stage = frame.stages[member];
+      // Dots that show the shared key show nothing else.
+      const stage = frame.values ? Stage.unaware : frame.stages[member];
+      const label = this.#labels?.texts[member];
       const age = (clock - this.#changedAt[member]!) / pulseMs;
       if (!isCalm && !isStopped && age < 1 && radius > smallestShape && process !== Process.dead) {
         context.strokeStyle = stageColours[stage!]!;
@@ -212,12 +224,31 @@ export class Picture {
         context.strokeStyle = colours.ink;
         context.lineWidth = Math.max(1.5, radius * 0.45);
         this.#cross(point, radius);
+      } else if (label) {
+        this.#labelledDot(point, label, stage, stageColours[stage!]!);
       } else {
         context.fillStyle = stageColours[stage!]!;
-        this.#dot(point, radius, stage);
+        this.#dot(point, this.#labels ? radius / 2 : radius, stage);
         if (process === Process.paused) this.#bars(point, radius);
       }
     }
+  }
+
+  #labelledDot(point: Point, label: string, stage: number | undefined, stageColour: string): void {
+    const context = this.#context;
+    const { informed, ink, paper } = this.colours;
+    const isPlain = stage === Stage.unaware;
+    const isSolid = isPlain && label === this.#labels?.newer;
+    context.fillStyle = isSolid ? informed : paper;
+    context.strokeStyle = isPlain ? ink : stageColour;
+    context.lineWidth = isPlain ? 1.5 : 3;
+    this.#dot(point, this.#radius * (isPlain ? 1.15 : 1), stage);
+    context.stroke();
+    context.font = "700 15px system-ui, sans-serif";
+    context.textAlign = "center";
+    context.textBaseline = "middle";
+    context.fillStyle = isSolid ? paper : ink;
+    context.fillText(label, point.x, point.y + 1);
   }
 
   /** Members that suspect are diamonds. */
@@ -262,7 +293,8 @@ export class Picture {
   #drawNames({ frame: { sides }, marks, selected }: Scene): void {
     const context = this.#context;
     const radius = this.#radius;
-    const ring = this.#size / 2 - margin;
+    const ring = this.#ringRadius;
+    const outside = ring + radius + (this.#labels ? 19 : 13);
     const taken: (Point & { readonly width: number })[] = [];
     const write = (text: string, direction: Point, distance: number, isInside: boolean) => {
       const length = Math.hypot(direction.x, direction.y) || 1;
@@ -281,11 +313,11 @@ export class Picture {
       context.beginPath();
       context.arc(x, y, radius + 5, 0, 2 * Math.PI);
       context.stroke();
-      if (!marks.roles.has(selected)) write(String(selected), { x, y }, ring + radius + 13, false);
+      if (!marks.roles.has(selected)) write(String(selected), { x, y }, outside, false);
     }
     for (const [member, role] of marks.roles) {
       const point = this.#placeOf(member);
-      write(String(member), point, ring + radius + 13, false);
+      write(String(member), point, outside, false);
       if (role !== "") write(role, point, Math.hypot(point.x, point.y) - radius - 8, true);
     }
     const across = this.#across;
@@ -303,6 +335,8 @@ export class Picture {
       y: middle * across.y + along * across.x,
     });
     this.#drawCut(end(-ring - margin), end(ring + margin));
+    // With labels, the middle of the ring has the numbers of members.
+    if (this.#labels) return;
     write(`side of ${far.length}`, across, 0.85 * ring, true);
     write(`side of ${near.length}`, { x: -across.x, y: -across.y }, 0.85 * ring, true);
   }

@@ -8,6 +8,7 @@ import { useEffect, useRef } from "preact/hooks";
 import { placeForKey } from "../slider-keys.ts";
 import { onSchemeChange, readColours } from "./colours.ts";
 import type { Lab } from "./lab.ts";
+import { labelsOf, tallyOf } from "./labels.ts";
 import { marksOf } from "./marks.ts";
 import { countOf } from "./narration.ts";
 import { Picture } from "./picture.ts";
@@ -97,28 +98,35 @@ export function PoolView({ lab, selected, onSelect, onCut }: PoolViewProps): JSX
     onSelect(member < 0 ? undefined : member);
   };
   const [count, counted] = countOf(settings, frame?.story);
+  const labels = frame && labelsOf(frame);
   return (
-    <div
-      class="ring"
-      role="slider"
-      tabIndex={0}
-      aria-label="Selected member"
-      aria-valuemin={0}
-      aria-valuemax={last}
-      aria-valuenow={selected ?? 0}
-      aria-valuetext={selected === undefined ? "none" : memberText(frame, selected)}
-      onKeyDown={onKeyDown}
-    >
-      <canvas
-        ref={canvas}
-        onPointerDown={onPointerDown}
-        onPointerMove={onPointerMove}
-        onPointerUp={onPointerUp}
-        onPointerCancel={() => (line.current = undefined)}
-      />
-      <div class="ring-count" aria-hidden="true">
-        <strong>{countText(count)}</strong>
-        <span>{counted}</span>
+    <div class="stage">
+      <div
+        class="ring"
+        role="slider"
+        tabIndex={0}
+        aria-label="Selected member"
+        aria-valuemin={0}
+        aria-valuemax={last}
+        aria-valuenow={selected ?? 0}
+        aria-valuetext={selected === undefined ? "none" : memberText(frame, selected)}
+        onKeyDown={onKeyDown}
+      >
+        <canvas
+          ref={canvas}
+          onPointerDown={onPointerDown}
+          onPointerMove={onPointerMove}
+          onPointerUp={onPointerUp}
+          onPointerCancel={() => (line.current = undefined)}
+        />
+        <div class={labels ? "ring-count tally" : "ring-count"} aria-hidden="true">
+          {labels ? (
+            tallyOf(labels.texts).map(([text, members]) => <strong key={text}>{`${members} × ${text}`}</strong>)
+          ) : (
+            <strong>{countText(count)}</strong>
+          )}
+          <span>{labels?.title ?? counted}</span>
+        </div>
       </div>
     </div>
   );
@@ -129,5 +137,7 @@ function memberText(frame: Frame | undefined, member: number): string {
   const state = process === Process.dead ? "dead" : process === Process.paused ? "paused" : "running";
   const stage = frame?.stages[member];
   const view = stage === Stage.knows ? ", informed" : stage === Stage.suspects ? ", suspects another member" : "";
-  return `member ${member}, ${state}${view}`;
+  const labels = frame && labelsOf(frame);
+  const label = labels?.texts[member] ? `, ${labels.title}: ${labels.texts[member]}` : "";
+  return `member ${member}, ${state}${view}${label}`;
 }

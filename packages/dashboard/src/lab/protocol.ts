@@ -2,6 +2,7 @@
 import type {
   LabAction,
   LabSettings,
+  ListRow,
   Milestones,
   Moment,
   Relay,
@@ -23,6 +24,8 @@ export type Request =
   | { readonly type: "skip" }
   /** Computes the state at another time of the same session. */
   | { readonly type: "seek"; readonly to: number }
+  /** The following frames have the list of this member. */
+  | { readonly type: "choose"; readonly member: number | undefined }
   /** Asks for a frame, which then has the scenario. */
   | { readonly type: "look" };
 
@@ -44,12 +47,26 @@ export interface StoryFrame {
   readonly theory: Theory | undefined;
 }
 
+export interface ListFrame {
+  readonly owner: number;
+  /** A long list is cut off, and begins with its changed rows. */
+  readonly rows: readonly ListRow[];
+  /** Number of rows in the whole list. */
+  readonly length: number;
+}
+
 export interface Frame {
   readonly now: number;
   /** By member: `Process`, side of a cut, and `Stage` in the story. */
   readonly processes: Uint8Array;
   readonly sides: Uint8Array;
   readonly stages: Uint8Array;
+  /** By member: its value of the shared key, while the session follows that key. */
+  readonly values?: readonly string[] | undefined;
+  /** By member: its version of the story's member. Only in small pools. */
+  readonly versions?: readonly number[] | undefined;
+  /** The list of the chosen member, if that member has a list. */
+  readonly list?: ListFrame | undefined;
   /** `messageColumns` numbers for each message since the last frame: from, to, content, and the times of departure and arrival in
    *  ms. A lost message has no arrival: NaN. When there are too many, they are a random sample. */
   readonly messages: Float64Array;

@@ -27,14 +27,14 @@ const modes: readonly (readonly [LabMode, string, string])[] = [
   [
     "central",
     "Master",
-    "All heartbeats go to member 0, the master. It reports dead members to the others. Kill it, and deaths stay unknown.",
+    "All heartbeats go to member 0, the master, which reports dead members to the others. Without the master, deaths stay unknown.",
   ],
 ];
 
 const switches = [
-  ["lifeguard", "Lifeguard", "slow members doubt themselves first"],
+  ["lifeguard", "Lifeguard", "slow members accuse later"],
   ["indirectPings", "Indirect pings", "three others try before a suspicion"],
-  ["signedClaims", "Signed claims", "only a member speaks for itself"],
+  ["signedClaims", "Signed claims", "a false verdict is only a suspicion"],
   ["crashReports", "Crash reports", "a refused connection reveals a crash"],
 ] as const;
 
@@ -54,24 +54,7 @@ export function Setup({ lab }: { readonly lab: Pick<Lab, "settings" | "change"> 
   return (
     <section class="setup" aria-labelledby="setup-title">
       <h2 id="setup-title">Change the pool</h2>
-      <p class="muted">Your last action is repeated in the new pool, so you can compare.</p>
-      <fieldset class="modes">
-        <legend>Protocol</legend>
-        {modes.map(([value, title, about]) => (
-          <label key={value} class="mode">
-            <input
-              type="radio"
-              name="mode"
-              checked={mode === value}
-              onChange={() => lab.change(forMode(settings, value))}
-            />
-            <span>
-              <strong>{title}</strong>
-              <span class="small muted">{about}</span>
-            </span>
-          </label>
-        ))}
-      </fieldset>
+      <p class="small muted">A change repeats your last action.</p>
       <div class="sliders">
         <Choice
           label="Members"
@@ -103,6 +86,23 @@ export function Setup({ lab }: { readonly lab: Pick<Lab, "settings" | "change"> 
           onChange={(value) => lab.change({ loss: value })}
         />
       </div>
+      <fieldset class="modes" aria-describedby="mode-about">
+        <legend>Protocol</legend>
+        {modes.map(([value, title]) => (
+          <label key={value} class="mode">
+            <input
+              type="radio"
+              name="mode"
+              checked={mode === value}
+              onChange={() => lab.change(forMode(settings, value))}
+            />
+            {title}
+          </label>
+        ))}
+      </fieldset>
+      <p id="mode-about" class="small muted">
+        {modes.find(([value]) => value === mode)![2]}
+      </p>
       {mode === "swim" && (
         <div class="switches">
           {switches.map(([key, title, about]) => (

@@ -73,6 +73,7 @@ test("the lab", async () => {
       chosen.push(`${key}${isLeft ? " (left to the browser)" : ""}: ${ring.getAttribute("aria-valuetext")}`);
     }
     lines.push("", "# Keys on the ring", ...chosen);
+    lines.push("", "# The list of the chosen member", ...browser.labelled("list-title"));
     await browser.press("Pause 1");
     await until(() => browser.labelled("What happens").join().includes("9 members suspect member 1"));
     say("The suspicion");
@@ -96,6 +97,8 @@ test("the lab", async () => {
     await browser.wait(1000);
     say("A cut through the ring");
     draw("The two sides");
+    // The versions in a list after a partition depend on the seed.
+    fire(ring, "keydown", { key: "Escape" });
     await browser.press("Heal");
     await browser.wait(2000);
     lines.push("", "# After a while", ...withoutFigures(browser.lines("main")));

@@ -5,7 +5,7 @@
 import { Process, Stage } from "@hearsay/experiments/lab/index";
 import { h } from "preact";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
-import { Browser } from "../../test/browser.ts";
+import { all, Browser } from "../../test/browser.ts";
 import { startSimulator } from "../../test/simulator.ts";
 import { App } from "./app.tsx";
 import type { Frame, StoryFrame } from "./protocol.ts";
@@ -27,6 +27,19 @@ const firstSuspicion: Claim = ({ knows, suspects, firstBy }, { stages }) =>
   knows === 0 && suspects === 1 && stages[firstBy![Stage.suspects]!] === Stage.suspects;
 const asksThree: Claim = ({ knows, suspects }, { goal }) => knows + suspects === 0 && goal!.relay!.helpers.length === 3;
 const isAtLink = (member: number | undefined) => member === 1 || member === 3;
+/** The marked rows in the chosen member's list. */
+const marked = ({ list }: Frame) =>
+  list!.rows
+    .filter(({ hasJustChanged }) => hasJustChanged)
+    .map(
+      ({ member, before, status, version }) => `${member}: ${before!.status} ${before!.version} > ${status} ${version}`,
+    )
+    .join();
+/** The values of the shared key, by member. */
+const reads =
+  (expected: string): Claim =>
+  (_, { values }) =>
+    values!.map((value) => value || "-").join("") === expected;
 
 /** For each step: its claim, and the words that its picture must have. */
 const claims: Readonly<Record<string, readonly (readonly [Claim, ...words: string[]])[]>> = {
@@ -37,6 +50,14 @@ const claims: Readonly<Record<string, readonly (readonly [Claim, ...words: strin
     [({ knows, milestones }, _, before) => knows === 40 && milestones.all! > before.milestones.all!],
   ],
   rounds: [[allKnow(20)], [fewMoreRounds(200)], [fewMoreRounds(2000)]],
+  merge: [
+    [(_, { list }) => list!.rows.filter(({ status, version }) => status === "alive" && version === 1).length === 6],
+    [(_, frame) => marked(frame) === "3: alive 1 > suspect 1", "v1", "paused"],
+    [({ suspects }, frame) => suspects === 5 && marked(frame) === "3: alive 1 > alive 2", "v1", "v2"],
+    [(_, frame) => marked(frame) === "3: suspect 1 > alive 2", "v2"],
+    [(...state) => isCleared(...state) && state[1].versions!.join("") === "222222", "v2"],
+    [({ milestones }, frame) => milestones.firstKnows === undefined && marked(frame) === "", "v2", "sent v1"],
+  ],
   death: [
     [(story) => story === undefined],
     [asksThree, "machine lost", "gets no ack"],
@@ -63,8 +84,10 @@ const claims: Readonly<Record<string, readonly (readonly [Claim, ...words: strin
     [({ knows }, _, before) => knows !== 1 && 5 * knows < before.knows, "slow"],
   ],
   partition: [
-    [({ knows, suspects }) => knows === 0 && suspects > 1, "side of 16", "side of 24"],
-    [allKnow(40), "side of 16", "side of 24"],
+    [reads("-----AAAAAAAAAAAA---"), "A", "wrote A"],
+    [allKnow(20), "A"],
+    [reads("BBBBBAAAAAAAAAAAABBB"), "A", "B", "wrote A", "wrote B"],
+    [reads("B".repeat(20)), "B"],
     [(...state) => isCleared(...state) && !state[1].sides.includes(1)],
   ],
   master: [[allKnow(39), "master"], [allKnow(38), "master"], [({ knows }) => knows === 0], [allKnow(38)]],
@@ -109,7 +132,17 @@ test("every step stops at the state that it describes", async () => {
         list!.split(/\D+/),
       );
       expect(drawnWords(), text).toEqual(expect.arrayContaining([...named, ...words]));
-      if (story)
+      if (frame().values ?? frame().versions) {
+        // The middle of the ring counts the labels of the dots.
+        const labels = drawnWords().filter((word) => /^(A|B|v\d)$/.test(word));
+        const counts = [...new Set(labels)]
+          .sort()
+          .map((label) => `${labels.filter((one) => one === label).length} × ${label}`);
+        expect(
+          all(browser.page, ".tally strong").map(({ textContent }) => textContent),
+          text,
+        ).toEqual(counts);
+      } else if (story)
         expect(textOf(".ring-count strong").replace(",", ""), text).toBe(String(story.knows || story.suspects));
       if (story?.knows === story?.audience) expect(textOf(".headline"), text).not.toContain("suspects");
       before = story;

@@ -19,6 +19,7 @@ const marks: Readonly<Record<LabAction["type"], string>> = {
   "cut-link": "link cut",
   heal: "healed",
   accuse: "false claim",
+  write: "key written",
 };
 
 export function Transport({ lab }: { readonly lab: Lab }): JSX.Element {

@@ -31,16 +31,16 @@ test("a dead member can only be restarted, where there is gossip", () => {
       return `${label}: ${hint}${action ? ` (${action().type})` : ""}`;
     });
   expect(texts("swim")).toEqual([
-    "Infect 0: it is dead",
-    "Restart 0: it joins again (restart)",
-    "Crash 0: it is dead",
-    "Pause 0: it is dead",
+    "Infect 0: the member is dead",
+    "Restart 0: and join again (restart)",
+    "Crash 0: the member is dead",
+    "Pause 0: the member is dead",
   ]);
   expect(texts("central")).toEqual([
     "Infect 0: only with gossip",
     "Restart 0: only with gossip",
     "Crash 0: only with SWIM",
-    "Pause 0: it is dead",
+    "Pause 0: the member is dead",
   ]);
 });
 

@@ -32,21 +32,21 @@ export function offerOf(verb: Verb, settings: LabSettings, frame: Frame, selecte
   switch (verb) {
     case "infect": {
       const carries = mode === "swim" || isEpidemic(mode);
-      const hint = !carries ? "only with gossip" : isDead ? "it is dead" : "with a rumour";
+      const hint = !carries ? "only with gossip" : isDead ? "the member is dead" : "with a rumour";
       const can = carries && !isDead;
       return offer("infect", `Infect ${target}`, hint, can && (() => ({ type: "infect", member: member() })));
     }
     case "kill":
       if (isDead) {
         const can = mode === "swim" || isEpidemic(mode);
-        const hint = can ? "it joins again" : "only with gossip";
+        const hint = can ? "and join again" : "only with gossip";
         return offer("restart", `Restart ${target}`, hint, can && (() => ({ type: "restart", member: member() })));
       }
       return offer("kill", `Kill ${target}`, "its machine fails", () => ({ type: "kill", member: member() }));
     case "crash": {
       const size = Math.min(members, mostHearsayNodes);
       const effect = settings.crashReports ? "its process ends" : `in a new pool of ${size}`;
-      const hint = mode !== "swim" ? "only with SWIM" : isDead ? "it is dead" : effect;
+      const hint = mode !== "swim" ? "only with SWIM" : isDead ? "the member is dead" : effect;
       const can = mode === "swim" && !isDead;
       // The new pool may lack the selected member.
       const label = `Crash ${selected !== undefined && selected >= size ? "a member" : target}`;
@@ -54,7 +54,7 @@ export function offerOf(verb: Verb, settings: LabSettings, frame: Frame, selecte
     }
     case "pause": {
       const ms = pauseMs(settings);
-      const hint = isDead ? "it is dead" : `for ${spanText(settings, ms)}`;
+      const hint = isDead ? "the member is dead" : `for ${spanText(settings, ms)}`;
       return offer("pause", `Pause ${target}`, hint, !isDead && (() => ({ type: "pause", member: member(), ms })));
     }
     case "cut": {

@@ -1,6 +1,6 @@
 /** The simulator in a worker thread: one session, driven by the requests of the page. */
 import { Goal, hasHearsayNodes, type LabSettings, Session, type TimedAction } from "@hearsay/experiments/lab/index";
-import { frameOf } from "./frame.ts";
+import { frameOf, listFrame } from "./frame.ts";
 import { MessageLog } from "./message-log.ts";
 import type { Frame, Request } from "./protocol.ts";
 import { runFor } from "./run-for.ts";
@@ -13,6 +13,7 @@ const port = self as unknown as {
 const messages = new MessageLog();
 let session: Session | undefined;
 let goal: Goal | undefined;
+let chosen: number | undefined;
 
 let done = Promise.resolve();
 /** One request after another: the first one for a pool of complete nodes has to wait for its code. */
@@ -29,8 +30,10 @@ async function answer(data: Request): Promise<void> {
   else if (data.type === "skip") goal?.run(Number.POSITIVE_INFINITY);
   else if (data.type === "act") session.act(data.action);
   else if (data.type === "seek") session = seek(session, data.to);
+  else if (data.type === "choose") chosen = data.member;
+  const list = chosen === undefined ? undefined : listFrame(session, chosen);
   const frame = frameOf(session, messages.take(), data.type !== "run");
-  port.postMessage({ ...frame, goal: goal && { isReached: goal.isReached, relay: goal.relay } });
+  port.postMessage({ ...frame, list, goal: goal && { isReached: goal.isReached, relay: goal.relay } });
 }
 
 async function create(settings: LabSettings, script: readonly TimedAction[]): Promise<Session> {

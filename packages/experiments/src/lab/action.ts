@@ -18,8 +18,10 @@ export type LabAction =
   | { readonly type: "cut"; readonly members: readonly number[] }
   /** Cuts the link between two members. */
   | { readonly type: "cut-link"; readonly members: readonly [number, number] }
-  /** Member `by` falsely tells some others that the member is dead. */
-  | { readonly type: "accuse"; readonly by: number; readonly member: number }
+  /** Member `by` falsely tells some others that the member is dead. An outdated message has an earlier `version`. */
+  | { readonly type: "accuse"; readonly by: number; readonly member: number; readonly version?: number }
+  /** The member writes the lab's shared key. Only complete Hearsay nodes have that key. */
+  | { readonly type: "write"; readonly member: number; readonly value: string }
   | { readonly type: "heal" };
 
 /** The same action in a pool of another size. */
@@ -42,7 +44,7 @@ function distinct(size: number, a: number, b: number): [number, number] {
 }
 
 /** What a scenario can repeat. */
-export type ScenarioAction = Exclude<LabAction, { readonly type: "accuse" }>;
+export type ScenarioAction = Exclude<LabAction, { readonly type: "accuse" | "write" }>;
 
 /** The text of every rumour: the scenario's command needs none, but a named one is easier to find in a transcript. */
 const rumour = "rumour";

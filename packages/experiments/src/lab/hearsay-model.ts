@@ -3,8 +3,11 @@
  * than the other pools' code, so the page loads them only if they are used.
  */
 import type { Signer } from "@hearsay/features/identity/protocol/signer";
+import { StateExtension } from "@hearsay/features/state/protocol/extension";
+import { runIn } from "@hearsay/sim/pools/extended-pool";
 import { SerfCluster } from "@hearsay/sim/scenario/serf-cluster";
 import { Digest } from "@hearsay/sim/world/digest";
+import type { LabAction } from "./action.ts";
 import type { MakeModel } from "./model.ts";
 import { PoolModel } from "./pool-model.ts";
 
@@ -14,8 +17,31 @@ export const hearsayModel: MakeModel = (settings, listener) => {
     settings.signedClaims
       ? ({ identity: { mode: "enforce", label: "", signer: signerOf(name, ++starts) } } as const)
       : {};
-  return new PoolModel(settings, listener, "hearsay", (pool, notify) => new SerfCluster(pool, notify, extensions));
+  return new HearsayModel(settings, listener, "hearsay", (pool, notify) => new SerfCluster(pool, notify, extensions));
 };
+
+const sharedKey = "lab";
+
+class HearsayModel extends PoolModel<SerfCluster> {
+  override act(action: LabAction): void {
+    if (action.type === "write") this.#write(action.member, action.value);
+    else super.act(action);
+  }
+
+  valueAt(member: number): string | undefined {
+    const { replica } = this.pool.world.nodes[member]!.machine.scope.get(StateExtension);
+    const bytes = replica.getShared(sharedKey)?.value;
+    return bytes && String.fromCharCode(...bytes);
+  }
+
+  #write(member: number, value: string): void {
+    if (!this.pool.runs(member)) return;
+    const { world } = this.pool;
+    runIn(world, world.nodes[member]!, StateExtension, ({ replica }, now) =>
+      replica.setShared(sharedKey, ascii(value), now),
+    );
+  }
+}
 
 /**
  * Signatures for simulated members. Anybody could compute them, but no simulated member does: browsers have Ed25519 only as

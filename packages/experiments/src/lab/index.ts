@@ -1,6 +1,7 @@
 /** The lab's pools for the page in a browser. Pure, and without the simulator's other parts, so that a small bundle has them. */
 export type { LabAction } from "./action.ts";
 export { Goal, type Moment, type Relay } from "./goal.ts";
+export type { ListEntry, ListRow } from "./member-lists.ts";
 export { Content } from "./model.ts";
 export { Process, Session, type TimedAction } from "./session.ts";
 export {

@@ -1,5 +1,6 @@
 /** A pool under one protocol, as the lab drives and observes it. */
 import type { LabAction } from "./action.ts";
+import type { MemberLists } from "./member-lists.ts";
 import type { LabSettings } from "./settings.ts";
 
 export const View = { alive: 0, suspect: 1, dead: 2 } as const;
@@ -31,6 +32,10 @@ export interface LabListener {
 export interface LabModel {
   /** Virtual time: ms. */
   readonly now: number;
+  /** Only SWIM has member lists with versions. */
+  readonly lists?: MemberLists;
+  /** A member's value of the shared key. Only complete Hearsay nodes have that key. */
+  valueAt?(member: number): string | undefined;
   run(ms: number): void;
   /** Does nothing if the protocol has no such action, or the member does not run. */
   act(action: LabAction): void;

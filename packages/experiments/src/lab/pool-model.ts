@@ -6,6 +6,7 @@ import type { PoolSettings } from "@hearsay/sim/scenario/scenario";
 import type { Packet } from "@hearsay/sim/world/fidelity";
 import { ObjectPacket } from "@hearsay/sim/world/object-codec";
 import { type LabAction, scenarioAction } from "./action.ts";
+import { MemberLists } from "./member-lists.ts";
 import { Content, type LabListener, type LabModel, View } from "./model.ts";
 import { type LabSettings, latencySigma, swimChanges } from "./settings.ts";
 
@@ -23,8 +24,9 @@ const accusedTo = 3;
 /** Time after the joins until each member has its watchers: ms. */
 const watchersMs = 10_000;
 
-export class PoolModel implements LabModel {
-  protected readonly pool: Pool;
+export class PoolModel<P extends Pool = Pool> implements LabModel {
+  readonly lists: MemberLists;
+  protected readonly pool: P;
   readonly #listener: LabListener;
   readonly #latencyMs: number;
   /** Time of the pool when it was complete: ms. */
@@ -37,7 +39,7 @@ export class PoolModel implements LabModel {
     settings: LabSettings,
     listener: LabListener,
     layer: PoolSettings["layer"],
-    createPool: (settings: PoolSettings, notify: UpdateListener) => Pool,
+    createPool: (settings: PoolSettings, notify: UpdateListener) => P,
   ) {
     const { members, seed, latencyMs, loss } = settings;
     this.#listener = listener;
@@ -47,8 +49,10 @@ export class PoolModel implements LabModel {
     this.pool = createPool({ ...common, nodes: members, seed, config }, (observer, kind, about) => {
       if (!this.#isStarted) return;
       const view = viewOf[kind];
-      if (view !== undefined) listener.onView(observer, about, view);
-      else if (kind === "heard" && about === this.#broadcast) listener.onRumour(observer);
+      if (view !== undefined) {
+        this.lists.onEvent(observer, about);
+        listener.onView(observer, about, view);
+      } else if (kind === "heard" && about === this.#broadcast) listener.onRumour(observer);
     });
     const latency = { kind: "lognormal", medianMs: latencyMs, sigma: latencySigma } as const;
     this.pool.network.set({ latency });
@@ -59,6 +63,7 @@ export class PoolModel implements LabModel {
     if (settings.crashReports) this.pool.run(watchersMs);
     this.pool.network.set({ loss });
     this.#startedAt = this.pool.now;
+    this.lists = new MemberLists(this.pool);
     this.#isStarted = true;
     this.pool.onRoute((from, to, packet, sentAt, arrivesAt) => {
       const start = this.#startedAt;
@@ -75,8 +80,9 @@ export class PoolModel implements LabModel {
   }
 
   act(action: LabAction): void {
+    if (action.type === "write") return;
     if (action.type === "accuse") {
-      this.#accuse(action.by, action.member);
+      this.#accuse(action.by, action.member, action.version);
       return;
     }
     const command = scenarioAction(action);
@@ -89,13 +95,13 @@ export class PoolModel implements LabModel {
     }
   }
 
-  #accuse(by: number, member: number): void {
+  #accuse(by: number, member: number, version: number | undefined): void {
     const others = this.pool.running().filter((one) => one !== by && one !== member);
     const { now, pool } = this;
     const arrivesAt = now + this.#latencyMs;
     for (const to of others.slice(0, accusedTo)) {
       this.#listener.onMessage(by, to, Content.death, now, arrivesAt);
-      pool.at(pool.now + this.#latencyMs, () => pool.accuse(by, member, to));
+      pool.at(pool.now + this.#latencyMs, () => pool.accuse(by, member, to, version));
     }
   }
 }

@@ -7,6 +7,7 @@ import { durationText } from "@hearsay/sim/scenario/syntax";
 import { inPoolOf, type LabAction, scenarioLine } from "./action.ts";
 import { EpidemicModel } from "./epidemic-model.ts";
 import { HeartbeatModel } from "./heartbeat-model.ts";
+import type { MemberLists } from "./member-lists.ts";
 import type { Content, LabListener, LabModel, MakeModel, View } from "./model.ts";
 import { hasHearsayNodes, isEpidemic, type LabSettings, latencySigma, swimChanges } from "./settings.ts";
 import { type MemberCause, Stage, Story, type Subject } from "./story.ts";
@@ -48,6 +49,7 @@ export class Session {
   readonly #pausedUntil: Float64Array;
   readonly #sides: Uint8Array;
   #done = 0;
+  #followsKey = false;
 
   readonly #makeModel: MakeModel;
 
@@ -91,6 +93,17 @@ export class Session {
     return this.#sides;
   }
 
+  /** Undefined for protocols other than SWIM. */
+  get lists(): MemberLists | undefined {
+    return this.#model.lists;
+  }
+
+  /** By member: its value of the shared key, or "". Undefined before a write, and after the next rumour or fault. */
+  get values(): string[] | undefined {
+    if (!this.#followsKey) return undefined;
+    return Array.from(this.#sides, (_, member) => this.#model.valueAt?.(member) ?? "");
+  }
+
   /** Lets at least one tick pass. */
   run(ms: number): void {
     this.#runTo(this.now + Math.max(1, Math.round(ms / tickMs)) * tickMs);
@@ -125,7 +138,7 @@ export class Session {
       now = to;
     };
     for (const { at, action } of this.#script.slice(0, this.#done)) {
-      if (action.type === "accuse") return undefined;
+      if (action.type === "accuse" || action.type === "write") return undefined;
       advance(at);
       lines.push(scenarioLine(action));
     }
@@ -148,7 +161,10 @@ export class Session {
   /** Notes the direct effects of an action, and starts its story. */
   #begin(action: LabAction): void {
     const { now } = this;
+    if (action.type !== "heal") this.#followsKey = action.type === "write";
     switch (action.type) {
+      case "write":
+        return;
       case "infect":
         this.#tell({ kind: "rumour", member: action.member }, () => Stage.unaware);
         return;

@@ -158,8 +158,7 @@ export abstract class Cluster<
     return number;
   }
 
-  accuse(from: number, about: number, to: number): void {
-    const incarnation = this.members(to).find(({ node }) => node === about)?.incarnation;
+  accuse(from: number, about: number, to: number, incarnation = this.incarnation(to, about)): void {
     if (incarnation === undefined || !this.runs(from) || !this.runs(to)) return;
     const message = { type: MessageType.dead, incarnation, node: this.nameOf(about), from: this.nameOf(from) } as const;
     this.#deliver(this.nodes[to]!, this.nodes[from]!, message);
@@ -213,6 +212,11 @@ export abstract class Cluster<
   aliveCount(node: number): number {
     const place = this.nodes[node];
     return place === undefined ? 0 : this.#layer.detectorOf(place.machine).aliveCount;
+  }
+
+  incarnation(node: number, about: number): number | undefined {
+    const place = this.nodes[node];
+    return place && this.#layer.detectorOf(place.machine).member(this.nameOf(about))?.incarnation;
   }
 
   hasHeard(node: number, broadcast: number): boolean {

@@ -67,8 +67,8 @@ export interface Pool {
   setTags(node: number, tags: Readonly<Record<string, string>>): void;
   /** Returns the number of the broadcast. */
   broadcast(from: number, text: string): number;
-  /** Delivers the false claim to `to` that `about` is dead, as a message of `from`. */
-  accuse(from: number, about: number, to: number): void;
+  /** Delivers the false claim to `to` that `about` is dead, as a message of `from`. Default incarnation: the one that `to` knows. */
+  accuse(from: number, about: number, to: number, incarnation?: number): void;
   /** Answers the TCP connections into or from a node with resets. */
   resetStreams(node: number, way: "into" | "from", on: boolean): void;
   partition(groups: readonly (readonly number[])[]): void;
@@ -89,6 +89,8 @@ export interface Pool {
   aliveCount(node: number): number;
   /** State of `about` in the member list of `node`. */
   holds(node: number, about: number): SeenState;
+  /** Incarnation of `about` in the failure detector of `node`; undefined if the detector has no such member. */
+  incarnation(node: number, about: number): number | undefined;
   members(node: number): MemberLine[];
   hasHeard(node: number, broadcast: number): boolean;
   /** Nodes whose process ran when the broadcast was sent and still runs. */
