@@ -45,7 +45,8 @@ await runMain(async () => {
       await (isTour ? halfMerged(page) : halfInformed(page));
       await page.evaluate(() => scrollTo(0, 0));
       await page.mouse.move(0, 0);
-      await saveScreenshot(page, join(folder, `${name}.png`));
+      // A rumour has only one hue.
+      await saveScreenshot(page, join(folder, `${name}.png`), isTour ? 128 : 32);
       await context.close();
     }
   } finally {
