@@ -1,6 +1,6 @@
 /** The lab's worker, in the thread of the test. */
 import { vi } from "vitest";
-import type { Frame, Request } from "../src/lab/protocol.ts";
+import type { Frame, Request } from "../src/lab/simulator/protocol.ts";
 
 const inside: { onmessage?: (event: object) => void; postMessage?: (frame: Frame) => void } = {};
 
@@ -9,7 +9,7 @@ export async function startSimulator(): Promise<() => Frame> {
   let latest: Frame;
   vi.stubGlobal("self", inside);
   // The worker loads the model on demand, which takes real time.
-  await Promise.all([import("../src/lab/worker.ts"), import("@hearsay/experiments/lab/hearsay-model")]);
+  await Promise.all([import("../src/lab/simulator/worker.ts"), import("@hearsay/experiments/lab/hearsay-model")]);
   class FakeWorker {
     onmessage: ((event: { readonly data: Frame }) => void) | undefined;
 

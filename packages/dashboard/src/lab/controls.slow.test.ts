@@ -5,7 +5,7 @@ import { h } from "preact";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { all, Browser, fire } from "../../test/browser.ts";
 import { App } from "./app.tsx";
-import type { Frame, Request } from "./protocol.ts";
+import type { Frame, Request } from "./simulator/protocol.ts";
 import { tours } from "./tours.ts";
 
 let browser: Browser;

@@ -2,7 +2,7 @@
 import { isEpidemic, type LabSettings } from "@hearsay/experiments/lab/index";
 import type { JSX } from "preact";
 import { knowsColour, stageWords } from "./marks.ts";
-import type { StoryFrame } from "./protocol.ts";
+import type { StoryFrame } from "./simulator/protocol.ts";
 import { countText, spanText } from "./text.ts";
 
 const width = 440;

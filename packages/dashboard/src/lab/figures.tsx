@@ -2,7 +2,7 @@
 import { isEpidemic, type LabSettings, type Milestones } from "@hearsay/experiments/lab/index";
 import type { JSX } from "preact";
 import { isDeath } from "./narration.ts";
-import type { Frame, StoryFrame } from "./protocol.ts";
+import type { Frame, StoryFrame } from "./simulator/protocol.ts";
 import { spanText, timeText } from "./text.ts";
 
 const ofRumour = { half: "Half know", most: "99 % know", all: "All know" };

@@ -1,7 +1,7 @@
 import { Content } from "@hearsay/experiments/lab/index";
 import { expect, test } from "vitest";
 import { flightsOf } from "./flights.ts";
-import { MessageLog } from "./message-log.ts";
+import { MessageLog } from "./simulator/message-log.ts";
 
 test("messages are shown at the speed of the picture, but never too briefly to be seen", () => {
   const log = new MessageLog();

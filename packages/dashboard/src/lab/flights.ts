@@ -1,6 +1,6 @@
 /** Messages on their way across the picture. Their times are those of the picture's clock, which stands still during a pause. */
 import type { Content } from "@hearsay/experiments/lab/index";
-import { messageColumns } from "./protocol.ts";
+import { messageColumns } from "./simulator/protocol.ts";
 
 export interface Flight {
   readonly from: number;

@@ -2,7 +2,7 @@
 import { defaultSettings } from "@hearsay/experiments/lab/index";
 import { expect, test } from "vitest";
 import { Lab } from "./lab.ts";
-import type { Frame, Request } from "./protocol.ts";
+import type { Frame, Request } from "./simulator/protocol.ts";
 
 const nothing: Frame = {
   now: 0,

@@ -7,7 +7,7 @@ import {
   type TimedAction,
 } from "@hearsay/experiments/lab/index";
 import { type Flight, flightsOf } from "./flights.ts";
-import type { Frame, Request } from "./protocol.ts";
+import type { Frame, Request } from "./simulator/protocol.ts";
 import { autoSpeed } from "./speed.ts";
 
 /** Longest real time that one frame of the display makes up for, for example after the page was hidden: ms. */

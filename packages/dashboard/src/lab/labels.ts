@@ -1,6 +1,6 @@
 /** The texts inside the dots: each member's value of the shared key, or its version of one row of the member list. */
 import { Process } from "@hearsay/experiments/lab/index";
-import type { Frame } from "./protocol.ts";
+import type { Frame } from "./simulator/protocol.ts";
 
 export interface Labels {
   /** Says what the texts are. */

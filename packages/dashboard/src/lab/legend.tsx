@@ -3,7 +3,7 @@ import { isEpidemic, type LabSettings } from "@hearsay/experiments/lab/index";
 import type { JSX } from "preact";
 import { labelsOf } from "./labels.ts";
 import { knowsColour, stageWords } from "./marks.ts";
-import type { Frame } from "./protocol.ts";
+import type { Frame } from "./simulator/protocol.ts";
 
 const smallDot = "M8 3a5 5 0 1 0 0 10A5 5 0 0 0 8 3";
 const largeDot = "M8 2a6 6 0 1 0 0 12A6 6 0 0 0 8 2";

@@ -1,7 +1,7 @@
 import { defaultSettings, type LabAction, Session } from "@hearsay/experiments/lab/index";
 import { expect, test } from "vitest";
-import { frameOf } from "./frame.ts";
 import { isCut } from "./marks.ts";
+import { frameOf } from "./simulator/frame.ts";
 
 test.each<LabAction>([
   { type: "cut", members: [0, 1] },

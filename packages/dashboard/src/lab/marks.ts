@@ -1,6 +1,6 @@
 /** The subjects of the picture: the members and links that the actions and the texts name. */
 import { type LabAction, type LabSettings, Process, Stage } from "@hearsay/experiments/lab/index";
-import type { Frame, StoryFrame } from "./protocol.ts";
+import type { Frame, StoryFrame } from "./simulator/protocol.ts";
 
 export interface Marks {
   /** Members whose numbers are drawn, the most important first, each with a word for its role or an empty text. */

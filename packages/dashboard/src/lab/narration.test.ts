@@ -1,7 +1,7 @@
 import { defaultSettings, type LabMode, type LabSettings, type Subject } from "@hearsay/experiments/lab/index";
 import { expect, test } from "vitest";
 import { countOf, narrate } from "./narration.ts";
-import type { Frame, StoryFrame } from "./protocol.ts";
+import type { Frame, StoryFrame } from "./simulator/protocol.ts";
 
 const member = (cause: Extract<Subject, { kind: "member" }>["cause"]): Subject => ({
   kind: "member",

@@ -1,7 +1,7 @@
 /** Says in one or two sentences what happens in the pool. */
 import { isEpidemic, type LabMode, type LabSettings, type Subject } from "@hearsay/experiments/lab/index";
 import { tallyOf } from "./labels.ts";
-import type { Frame, StoryFrame } from "./protocol.ts";
+import type { Frame, StoryFrame } from "./simulator/protocol.ts";
 import { countText, spanText, timeText } from "./text.ts";
 
 interface Narration {

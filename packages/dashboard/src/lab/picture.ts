@@ -4,8 +4,8 @@ import type { Colours } from "./colours.ts";
 import type { Flight } from "./flights.ts";
 import { type Labels, labelsOf } from "./labels.ts";
 import { knowsColour, type Marks } from "./marks.ts";
-import type { Frame } from "./protocol.ts";
 import { type Layout, type Point, ringLayout } from "./ring-layout.ts";
+import type { Frame } from "./simulator/protocol.ts";
 
 export interface Scene {
   readonly frame: Frame;

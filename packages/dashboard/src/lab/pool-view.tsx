@@ -12,8 +12,8 @@ import { labelsOf, tallyOf } from "./labels.ts";
 import { marksOf } from "./marks.ts";
 import { countOf } from "./narration.ts";
 import { Picture } from "./picture.ts";
-import type { Frame } from "./protocol.ts";
 import { cutOff, memberAt, type Point } from "./ring-layout.ts";
+import type { Frame } from "./simulator/protocol.ts";
 import { countText } from "./text.ts";
 
 interface PoolViewProps {

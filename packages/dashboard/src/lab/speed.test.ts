@@ -1,6 +1,6 @@
 import { defaultSettings, type LabMode, type Subject } from "@hearsay/experiments/lab/index";
 import { expect, test } from "vitest";
-import type { StoryFrame } from "./protocol.ts";
+import type { StoryFrame } from "./simulator/protocol.ts";
 import { autoSpeed, speedText } from "./speed.ts";
 import { spanText, timeText } from "./text.ts";
 

@@ -1,6 +1,6 @@
 /** How fast virtual time passes: slowly while news spreads, which takes a tenth of a second, and quickly while members wait. */
 import { isEpidemic, type LabSettings } from "@hearsay/experiments/lab/index";
-import type { StoryFrame } from "./protocol.ts";
+import type { StoryFrame } from "./simulator/protocol.ts";
 
 /** Real time for the spread of a piece of news, and for one round of an epidemic in rounds: ms. */
 const spreadShownMs = 4500;

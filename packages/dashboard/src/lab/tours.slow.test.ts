@@ -8,7 +8,7 @@ import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { all, Browser } from "../../test/browser.ts";
 import { startSimulator } from "../../test/simulator.ts";
 import { App } from "./app.tsx";
-import type { Frame, StoryFrame } from "./protocol.ts";
+import type { Frame, StoryFrame } from "./simulator/protocol.ts";
 import { tours } from "./tours.ts";
 
 /** What a step claims. `before` is the story at the end of the step before it. */

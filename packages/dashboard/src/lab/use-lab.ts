@@ -5,7 +5,9 @@ import { Lab } from "./lab.ts";
 const betweenMs = 80;
 
 export function useLab(): Lab {
-  const [lab] = useState(() => new Lab(new Worker(new URL("./worker.ts", import.meta.url), { type: "module" })));
+  const [lab] = useState(
+    () => new Lab(new Worker(new URL("./simulator/worker.ts", import.meta.url), { type: "module" })),
+  );
   const [, draw] = useState(0);
   useEffect(() => {
     let timer: number | undefined;

@@ -1,6 +1,6 @@
 import { defaultSettings, type LabMode, Process } from "@hearsay/experiments/lab/index";
 import { afterEach, expect, test, vi } from "vitest";
-import type { Frame } from "./protocol.ts";
+import type { Frame } from "./simulator/protocol.ts";
 import { offerOf, type Verb, verbs } from "./verbs.ts";
 
 afterEach(() => vi.restoreAllMocks());

@@ -8,7 +8,7 @@ import {
 } from "@hearsay/experiments/lab/index";
 import type { IconName } from "./icons.tsx";
 import { isCut } from "./marks.ts";
-import type { Frame } from "./protocol.ts";
+import type { Frame } from "./simulator/protocol.ts";
 import { spanText } from "./text.ts";
 
 export type Verb = "infect" | "kill" | "crash" | "pause" | "cut" | "heal";
