@@ -122,3 +122,21 @@ describe("a list", () => {
     expect(list(4, 160)).toMatchObject({ result: false, keys: null });
   });
 });
+
+describe("the counts of a key's users", () => {
+  const [held, removed] = [toBase64(key(1)), toBase64(key(2))];
+  const usage = { keys: { [held]: 7, [removed]: 3 }, countedMs: 5000, longestPeriodMs: 60_000 };
+  const counted = (operation: KeyOperation, payload: Uint8Array | null, limit = 1024) =>
+    answerKeyQuery(operation, payload, ring(1), (length) => length <= limit, limit, usage);
+
+  it("name only the keys of the response or of the request", () => {
+    expect(readKeyResponse(counted("list", null))!.usage).toEqual({ ...usage, keys: { [held]: 7 } });
+    expect(readKeyResponse(counted("remove", encodeKeyRequest(key(2))))!.usage!.keys).toEqual({ [removed]: 3 });
+    expect(readKeyResponse(counted("remove", null))!.usage!.keys).toEqual({});
+  });
+
+  it("are left out of a response that they would make too large", () => {
+    const response = readKeyResponse(counted("list", null, counted("list", null).length - 1));
+    expect(response).toEqual({ ...yes, keys: [held], primaryKey: held });
+  });
+});
