@@ -33,6 +33,7 @@ test("defaults", () => {
       file: undefined,
       saveIntervalMs: 10_000,
     },
+    inheritedGossip: {},
     rejoinAfterLeave: false,
     userEventSizeLimit: 512,
     querySizeLimit: 1024,

@@ -6,7 +6,14 @@ test("the defaults of each failure detector, and what a setting changes", () => 
   expect([heartbeatDefaults("swim"), heartbeatDefaults("cut"), heartbeatDefaults("phi")]).toEqual([
     rare,
     rare,
-    { ...rare, heartbeatSpread: "gossip", heartbeatMult: 2, heartbeatBudgetPerSecond: 64 },
+    {
+      ...rare,
+      gossipIntervalMs: 200,
+      gossipNodes: 3,
+      heartbeatSpread: "gossip",
+      heartbeatMult: 2,
+      heartbeatBudgetPerSecond: 64,
+    },
   ]);
   const phi = { model: "exponential", acceptablePauseMs: 0, suspectPhi: 2, maxSuspectPhi: 4, raisePhi: 0.5 };
   expect([phiOf("swim"), phiOf("swim", { suspectPhi: 3 }), phiOf("phi")]).toEqual([{}, { suspectPhi: 3 }, phi]);
