@@ -143,3 +143,14 @@ test("the scenario stays until a newer one comes", () => {
   answer();
   expect(lab.frame?.scenario).toBe("nodes 100");
 });
+
+test.each<[string, (lab: Lab) => void]>([
+  ["a pool", (lab) => lab.change({ crashReports: true })],
+  ["an action", (lab) => lab.act({ type: "accuse", by: 1, member: 2 })],
+])("%s that no scenario can repeat removes the earlier scenario", (_, request) => {
+  const { lab, answer } = open();
+  answer({ scenario: "nodes 100" });
+  request(lab);
+  answer();
+  expect(lab.frame?.scenario).toBeUndefined();
+});

@@ -155,7 +155,7 @@ export class Lab {
       this.flights.push(...flightsOf(frame.messages, base));
       if (this.flights.length > mostFlights) this.flights.splice(0, this.flights.length - mostFlights);
     }
-    this.frame = { ...frame, scenario: frame.scenario ?? before?.scenario };
+    this.frame = { ...frame, scenario: request?.type === "run" ? before?.scenario : frame.scenario };
     if (this.hasArrived) this.#stopsAt = Math.min(this.#stopsAt, this.clock + settleMs);
     // An action ends what was to come after it.
     this.reachedMs = request?.type === "act" ? frame.now : Math.max(this.reachedMs, frame.now);
