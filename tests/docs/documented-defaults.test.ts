@@ -39,7 +39,8 @@ test("state", () => {
   }));
   let compared = 0;
   for (const name of Object.keys(stateDefaults) as (keyof typeof stateDefaults)[]) {
-    const [usual, withPhi = usual] = cellsOf(text, name)[0]!.split(/; | with `detector/);
+    const cell = cellsOf(text, name)[0]!.replace(/, or \[as set in .*/, "");
+    const [usual, withPhi = usual] = cell.split(/; | with `detector/);
     if (valueIn(usual!) === undefined) continue;
     expect([name, valueIn(usual!), valueIn(withPhi!)]).toEqual([name, swim![name], phi![name]]);
     compared++;
