@@ -44,7 +44,7 @@ export const parts = {
 };
 
 /** The block `headline`. Each entry shows one row of a part: `row` is its first cell, and `ours` and `other` name the columns of Hearsay
- *  and of the other program. `program` names that program if its column does not. */
+ *  and of the other program. `program` names that program if its column does not. `floor` names the column of bare Node.js. */
 export const headlines = [
   {
     title: "Crashed process, until 100 members know, ms",
@@ -80,11 +80,20 @@ export const headlines = [
     row: "join: CPU ms",
     ours: "agent",
     other: "Serf",
+    floor: "bare Node.js",
   },
   {
     title: "The same agent's memory after the join, MB",
     part: "crowd",
     row: "resident memory after the join, MB",
+    ours: "agent",
+    other: "Serf",
+    floor: "bare Node.js",
+  },
+  {
+    title: "The same agent, warm: 20 joins and leaves a second, CPU ms a second",
+    part: "crowd",
+    row: "warm churn: CPU ms a second",
     ours: "agent",
     other: "Serf",
   },
@@ -94,6 +103,7 @@ export const headlines = [
     row: "warm: CPU µs",
     ours: "agent",
     other: "Serf",
+    floor: "bare Node.js",
   },
   {
     title: "The same with `hostGraceMs: 500`",
