@@ -51,3 +51,23 @@ test.each([100, 270, 400])("owners wait for a silent new member, while a hit com
   const received = keys.filter((key) => pool.nodes[0]!.owner(prefix + key)!.name !== pool.nodes[3]!.name);
   expect([await pool.until(hit(0, received)), tooHigh]).toEqual([[13], []]);
 });
+
+test.each([100, 2500, 3200])(
+  "a new owner with a long `timeoutMs` asks a former owner that is %i ms late",
+  async (ms) => {
+    const patient = { timeoutMs: 30_000 };
+    const pool = await createTestPool(2);
+    onTestFinished(() => pool.close());
+    const [first] = pool.nodes.map((node) => storeOf(node, 900_000, patient));
+    await pool.advance("40s");
+    await pool.until(Promise.all(keys.map((key) => first!.increment(key))));
+
+    const newcomer = await pool.add();
+    await pool.until(newcomer.ready());
+    const store = storeOf(newcomer, 900_000, patient);
+    pool.pause(0, 3500);
+    await pool.advance(ms);
+    const counts = await pool.until(Promise.all(keys.map((key) => store.increment(key))));
+    expect(counts.map(({ totalHits }) => totalHits)).toEqual(keys.map(() => 2));
+  },
+);

@@ -43,7 +43,8 @@ export class Limiter {
     this.host.rateLimitCounts ??= new NodeCounts(this.host);
     this.#all = this.host.rateLimitCounts;
     this.#counts = this.#all.of(ring);
-    this.#counts.timeoutMs = Math.max(this.#counts.timeoutMs, this.#timeoutMs);
+    const { owners } = this.#counts;
+    owners.timeoutMs = Math.max(owners.timeoutMs, this.#timeoutMs);
   }
 
   /** Never rejects. */

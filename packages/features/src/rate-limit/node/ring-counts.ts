@@ -61,8 +61,6 @@ export class RingCounts {
   readonly owned = new Windows(MAX_OWNED);
   /** The last counts that this node saw of other members' keys. */
   readonly seen = new Windows(MAX_SEEN);
-  /** Time limit for the requests that the hits of other members need: ms. */
-  timeoutMs = 1;
   readonly #mover: Mover;
   readonly #measures: Measures;
   /** The calls of this turn of the event loop: by owner, separately if they are forwarded, and those that need the former owners. */
@@ -84,7 +82,7 @@ export class RingCounts {
   }
 
   /** Never rejects. */
-  count(hit: Hit, source: Call["source"], timeoutMs = this.timeoutMs): Promise<Count> {
+  count(hit: Hit, source: Call["source"], timeoutMs = this.owners.timeoutMs): Promise<Count> {
     const beganAt = this.owners.time.now();
     return new Promise((resolve) => {
       const call = {
