@@ -137,3 +137,8 @@ export const localConfig: SwimConfig = {
 
 export const profiles = { lan: lanConfig, wan: wanConfig, local: localConfig } as const;
 export type ProfileName = keyof typeof profiles;
+
+/** Whether Lifeguard is on. Without it, a node also omits its further doubts about verdicts, so that experiments measure plain SWIM. */
+export function hasLifeguard({ buddy, suspicionMaxTimeoutMult }: SwimConfig): boolean {
+  return buddy && suspicionMaxTimeoutMult > 1;
+}

@@ -19,6 +19,7 @@ import type { Claims } from "../claims/claims.ts";
 import { type Shared, Urgency } from "../context/shared.ts";
 import { TimerKind } from "../context/timers.ts";
 import { localOrigin } from "../model/claim.ts";
+import { hasLifeguard } from "../model/config.ts";
 import { suspicionMinMs } from "../model/formulas.ts";
 import { MessageType } from "../model/messages.ts";
 import type { PushPuller } from "../push-pull/push-pull.ts";
@@ -65,9 +66,7 @@ export class SecondHandDeaths {
   /** Whether dead messages count as suspicions now. Each is then passed to `onDoubtedDeath`. */
   get doubtsDeaths(): boolean {
     const { config, now } = this.#s;
-    // Settings that switch off parts of Lifeguard measure the plain protocol.
-    const hasLifeguard = config.buddy && config.suspicionMaxTimeoutMult > 1;
-    return now < this.#doubtsUntil && hasLifeguard && config.probeIntervalMs > 0;
+    return now < this.#doubtsUntil && hasLifeguard(config) && config.probeIntervalMs > 0;
   }
 
   onDoubtedDeath(name: string, incarnation: number, suspector: string): void {
