@@ -138,7 +138,10 @@ export const localConfig: SwimConfig = {
 export const profiles = { lan: lanConfig, wan: wanConfig, local: localConfig } as const;
 export type ProfileName = keyof typeof profiles;
 
-/** Whether Lifeguard is on. Without it, a node also omits its further doubts about verdicts, so that experiments measure plain SWIM. */
+/**
+ * Whether Lifeguard is on. Without it, experiments measure plain SWIM: a node believes dead messages after many suspicions, and
+ * gossips its verdicts even while it hears no peer.
+ */
 export function hasLifeguard({ buddy, suspicionMaxTimeoutMult }: SwimConfig): boolean {
   return buddy && suspicionMaxTimeoutMult > 1;
 }

@@ -53,7 +53,7 @@ test.each([100, 270, 400])("owners wait for a silent new member, while a hit com
 });
 
 test.each([100, 2500, 3200])(
-  "a new owner with a long `timeoutMs` asks a former owner that is %i ms late",
+  "a new owner with a long `timeoutMs` asks a paused former owner after %i ms",
   async (ms) => {
     const patient = { timeoutMs: 30_000 };
     const pool = await createTestPool(2);
