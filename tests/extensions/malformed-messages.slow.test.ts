@@ -368,7 +368,7 @@ describe("the capability tag", () => {
   it("is added to the program's tags, and cannot be overridden", () => {
     expect(announcedTags({ role: "web", [capabilityTag]: "9zz" }, {})).toEqual({
       role: "web",
-      [capabilityTag]: `8${all}`,
+      [capabilityTag]: `9${all}`,
     });
   });
 
@@ -378,8 +378,8 @@ describe("the capability tag", () => {
     const long = Array.from({ length: 20 }, (_, i) => ({ t: tags.t + "x".repeat(i) })).filter(
       (value) => used(value) === "9sca",
     );
-    expect(used({ t: "x" })).toBe(`8${all}`);
-    expect(announcedTags({ t: "x" }, { usesPhi: true })[capabilityTag]).toBe(`8${all.replace("q", "")}`);
+    expect(used({ t: "x" })).toBe(`9${all}`);
+    expect(announcedTags({ t: "x" }, { usesPhi: true })[capabilityTag]).toBe(`9${all.replace("q", "")}`);
     expect(announcedTags({ t: "x" }, { detector: "cut" })[capabilityTag]).toContain(Capability.cuts);
     expect(long.length).toBeGreaterThan(0);
   });

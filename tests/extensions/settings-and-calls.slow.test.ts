@@ -44,7 +44,7 @@ test.each<[string, Partial<ExtensionSettings>, string, Partial<ExtendedOptions>?
   ["an authority", { identity: { ...identity, trust: { authority: "a" } } }, "scaiprdwqkht"],
 ])("a member with %s says so", (_, settings, letters, more) => {
   const { tags } = network.add(settings, {}, more).serf.local();
-  expect([tags[capabilityTag], tags.hk]).toEqual([`8${letters}`, settings.identity && signer.publicKey]);
+  expect([tags[capabilityTag], tags.hk]).toEqual([`9${letters}`, settings.identity && signer.publicKey]);
 });
 
 test("what is announced already is not announced again", () => {
