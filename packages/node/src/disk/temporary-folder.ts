@@ -7,11 +7,11 @@ const prefix = "hearsay-files-";
 
 /** The caller locks the folder, so that a later process deletes it after a crash. */
 export function temporaryFolder(): Promise<string> {
-  void removeLeftovers();
+  removeLeftovers().catch(() => {});
   return mkdtemp(join(tmpdir(), prefix));
 }
 
-/** Deletes the temporary folders of nodes whose process has ended. Never rejects. */
+/** Deletes the temporary folders of nodes whose process has ended. Callers may ignore a failure: the next process tries again. */
 export async function removeLeftovers(): Promise<void> {
   const names = await readdir(tmpdir()).catch(() => []);
   for (const name of names.filter((one) => one.startsWith(prefix))) {

@@ -50,7 +50,7 @@ export const part: AgentPart<FilesConfig> = {
   omittedOptions: ({ filesPublishers }) => [filesPublishers.length === 0 && "files.publishers"],
   async start({ config: { filesDir }, log }) {
     // A static import would put this module, which the library needs too, into the agent's file.
-    void import("@hearsay/node/disk/temporary-folder").then(({ removeLeftovers }) => removeLeftovers());
+    import("@hearsay/node/disk/temporary-folder").then(({ removeLeftovers }) => removeLeftovers()).catch(() => {});
     const warning = filesDir && (await (await import("./folder-warning.ts")).folderWarning(filesDir));
     if (warning) log.warn({}, warning);
   },
