@@ -87,7 +87,7 @@ describe.each(variants)("$where", (variant) => {
   });
 
   here("calls under way when the node closes or their signal fires", async () => {
-    const silent = createServer(() => {}).listen(0, "127.0.0.1");
+    const silent = createServer((socket) => socket.on("error", () => {})).listen(0, "127.0.0.1");
     await until(() => silent.listening);
     const target = `127.0.0.1:${(silent.address() as { port: number }).port}`;
     const a = await start("a");

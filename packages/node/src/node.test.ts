@@ -195,10 +195,10 @@ describe("joining", () => {
       cause: "no",
     });
     await expect(a.join([silent.at], { signal: AbortSignal.timeout(30) })).rejects.toMatchObject({ code: "ABORTED" });
-    const joining = a.join([silent.at]);
+    const joining = a.join([silent.at]).catch((error) => error);
     await new Promise((resolve) => setTimeout(resolve, 20));
     await a.close();
-    await expect(joining).rejects.toMatchObject({ code: "CLOSED" });
+    expect(await joining).toMatchObject({ code: "CLOSED" });
     await expect(a.join([])).rejects.toMatchObject({ code: "CLOSED" });
     silent.close();
   });

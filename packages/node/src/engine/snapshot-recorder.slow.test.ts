@@ -150,7 +150,7 @@ test("a node that was renamed does not count itself as another member", async ()
 test("a file from a Serf agent: its times are not seen again, its members are tried until one answers", async () => {
   // One member accepts connections and never answers, one refuses them, one is alive; and this node's own name at another
   // address.
-  const mute = createServer(() => {}).listen(0, "127.0.0.1");
+  const mute = createServer((socket) => socket.on("error", () => {})).listen(0, "127.0.0.1");
   silent.push(mute);
   await until(() => mute.listening);
   const other = await nodes.start("other node");
@@ -172,7 +172,7 @@ test("a file from a Serf agent: its times are not seen again, its members are tr
 });
 
 test("the start does not wait for members that do not answer", async () => {
-  const mute = createServer(() => {}).listen(0, "127.0.0.1");
+  const mute = createServer((socket) => socket.on("error", () => {})).listen(0, "127.0.0.1");
   silent.push(mute);
   await until(() => mute.listening);
   const path = freshPath();
@@ -193,7 +193,7 @@ test("no member in the file answers: one warning, and the node runs", async () =
 });
 
 test("closing while members in the file are contacted leaves nothing open", async () => {
-  const mute = createServer(() => {}).listen(0, "127.0.0.1");
+  const mute = createServer((socket) => socket.on("error", () => {})).listen(0, "127.0.0.1");
   silent.push(mute);
   await until(() => mute.listening);
   const path = freshPath();
