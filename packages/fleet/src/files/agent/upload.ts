@@ -60,7 +60,7 @@ const uploads = new WeakMap<AbortSignal, Upload>();
 
 /** Resolves to the published file after the last part, and to none before. */
 export async function receivePart(
-  { node, config, signal }: Context<FileApi>,
+  { node, config, log, signal }: Context<FileApi>,
   part: Target & { readonly offset: number; readonly data?: Uint8Array; readonly done?: boolean },
 ): Promise<PoolFile[]> {
   const { name, scope, offset, data, done, ...version } = part;
@@ -72,7 +72,9 @@ export async function receivePart(
   if (offset === 0) {
     await end();
     uploads.set(signal, await Upload.begin(node, (config as FilesConfig).filesDir));
-    onAbort(signal, () => void end());
+    const warn = ({ message }: Error) =>
+      log.warn({}, `the aborted upload of "${name}" cannot be deleted; check the agent's disk: ${message}`);
+    onAbort(signal, () => void end().catch(warn));
     if (signal.aborted) await end();
   }
   const upload = uploads.get(signal);
