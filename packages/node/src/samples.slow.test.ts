@@ -124,6 +124,20 @@ test.each(pages)("%s", async (page) => {
   }
 });
 
+test("guides/user-events-and-queries.md: the listener answers, and survives a query whose deadline has passed", async () => {
+  const node = await create({ name: "docs" });
+  const error = vi.fn();
+  await run(sample("guides/user-events-and-queries.md", "query.respond"), { node, os, console: { error } });
+  const senders: string[] = [];
+  for await (const { from } of node.query("load", undefined, { timeout: 60_000, endEarly: true })) senders.push(from);
+  expect(senders).toEqual(["docs"]);
+
+  const blockEventLoop = () => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 60);
+  node.prependListener("query", blockEventLoop);
+  node.query("load", undefined, { timeout: 50 });
+  await expect.poll(() => error.mock.calls).toMatchObject([[{ code: "TOO_LATE" }]]);
+});
+
 test("fleets/sleeping-devices.md", async () => {
   const node = await create({ name: "docs", keys: [key], devices: true, files: { folder: join(folder, "gateway") } });
   const image = join(folder, "image");
