@@ -1,4 +1,4 @@
-/** The last lines of `npm test` name the cause of a red run, also if every test has passed. */
+/** The last lines of `npm test` name the cause of a red run, even if every test has passed. */
 import { spawnSync } from "node:child_process";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";

@@ -20,5 +20,5 @@ test("an aborted upload whose file cannot be deleted causes a warning, not an un
   writeFileSync(filesDir, "");
   connection.abort();
 
-  await expect.poll(() => log.warn.mock.calls).toEqual([[{}, expect.stringMatching(/"image".*ENOTDIR/)]]);
+  await expect.poll(() => log.warn.mock.calls).toEqual([[{}, expect.stringMatching(/aborted upload.*ENOTDIR/)]]);
 });

@@ -73,7 +73,7 @@ export async function receivePart(
     await end();
     uploads.set(signal, await Upload.begin(node, (config as FilesConfig).filesDir));
     const warn = ({ message }: Error) =>
-      log.warn({}, `the aborted upload of "${name}" cannot be deleted; check the agent's disk: ${message}`);
+      log.warn({}, `an aborted upload cannot be deleted; check the agent's disk: ${message}`);
     onAbort(signal, () => void end().catch(warn));
     if (signal.aborted) await end();
   }
