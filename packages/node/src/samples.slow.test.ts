@@ -245,6 +245,25 @@ test("guides/recipes.md: configuration push", async () => {
   await expect.poll(() => both.map(({ read }) => read())).toEqual([stored, stored]);
 });
 
+test("guides/recipes.md: configuration push reads again until the store is back", async () => {
+  const readSettings = vi.fn(async () => ({ logLevel: "info" }));
+  const program = `${sample("guides/recipes.md", "readSettings")}; const read = () => settings;`;
+  const names = { node: await create({ name: "reader" }), readSettings, setTimeout() {}, console: silent };
+  const { read } = await run<{ read(): object }>(program, names, "read");
+  async function publishAndLeave(logLevel: string) {
+    const publisher = await create({ name: "publisher" });
+    await publisher.channel("settings").publish({ logLevel }, { minReceivers: 1 });
+    await publisher.leave();
+  }
+  await publishAndLeave("warn");
+  await expect.poll(read).toEqual({ logLevel: "warn" });
+
+  const outage = new Error("the store is down");
+  readSettings.mockRejectedValueOnce(outage).mockRejectedValueOnce(outage).mockResolvedValue({ logLevel: "stored" });
+  await publishAndLeave("debug");
+  await expect.poll(read).toEqual({ logLevel: "stored" });
+});
+
 test("guides/hand-over.md: a drain saves with the epoch of the load", async () => {
   const node = await create({ tags: { role: "web" } });
   const query = vi.fn(async (_text: string, _values: unknown[]) => ({ rows: [{ text: "> ", epoch: 7 }] }));
