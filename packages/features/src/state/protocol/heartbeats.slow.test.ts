@@ -17,7 +17,7 @@ import { endpointOf, Net, nameOf, wallStartMs } from "./testing/net.ts";
 function setUp(others: number, settings: Partial<StateConfig> = {}) {
   const config = checkedConfig({ heartbeatIntervalMs: 1000, ...settings });
   const maps = new NodeMaps("n", 1, config, () => {});
-  const peers = new Peers(undefined);
+  const peers = new Peers("self", undefined);
   const told: Heartbeat[] = [];
   const state = new ReplicatedState({ name: "n", generation: 1, rng: new Rng(1) });
   const heartbeats = new Heartbeats(config, maps, peers, state.counters, (heartbeat) => told.push(heartbeat));

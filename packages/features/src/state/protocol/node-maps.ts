@@ -213,6 +213,13 @@ export class NodeMaps {
     return (owner === this.own.owner || this.#others.has(owner)) && !this.#unlisted.has(owner);
   }
 
+  /** Whether a peer's copy of another member's map has writes that this node lacks, and would accept. */
+  lacks(line: OwnerLine): boolean {
+    if (line.owner === this.own.owner || !this.isListed(line.owner) || !this.isCredible(line.generation)) return false;
+    const map = this.find(line.owner)!;
+    return map.isBehind(line) && map.isWanted();
+  }
+
   /** Whether no other live member owns the map: it belongs to this node, or its owner is dead. */
   isOrphaned(owner: string): boolean {
     return owner === this.own.owner || this.#diedAt.has(owner);

@@ -16,6 +16,9 @@ export interface NodeEntry extends NodeWrite {
 /** Shared by all maps without entries, which may be many. Never modified. */
 const noEntries = new Map<string, NodeEntry>();
 
+/** Number of the latest writes that a map finds without a scan, at least. */
+const recentWrites = 128;
+
 /** After a map was refused as too large: number of opportunities to request it that are skipped. */
 const skippedAfterRefusal = 64;
 
@@ -54,6 +57,8 @@ export class OwnerMap {
   isPartial = false;
   /** In order of versions: rewriting a key moves it to the end. */
   #entries: Map<string, NodeEntry> = noEntries;
+  /** In a large map: the keys of the latest writes, so that gossip finds these without a scan. */
+  #recentKeys: string[] | undefined;
   /** The keys of the tombstones, in order of versions. */
   #tombstones: Set<string> | undefined;
   /** The live keys of a replaced copy that have not arrived again. They are readable here, but not sent to peers. */
@@ -197,8 +202,18 @@ export class OwnerMap {
     return line.maxVersion < this.maxVersion ? line.maxVersion : undefined;
   }
 
+  isBehind({ generation, maxVersion, lastGcVersion }: OwnerLine): boolean {
+    if (generation !== this.generation) return generation > this.generation;
+    return maxVersion > this.maxVersion || (this.maxVersion < lastGcVersion && this.lastGcVersion < lastGcVersion);
+  }
+
   /** In order of versions, tombstones included. */
   entriesAbove(version: number): NodeEntry[] {
+    const most = this.maxVersion - version;
+    if (this.#recentKeys && most > 0 && most <= this.#recentKeys.length) {
+      const recent = [...new Set(this.#recentKeys.slice(-most))].flatMap((key) => this.#entries.get(key) ?? []);
+      return recent.filter((entry) => entry.version > version).sort((a, b) => a.version - b.version);
+    }
     const above: NodeEntry[] = [];
     for (const entry of this.#entries.values()) if (entry.version > version) above.push(entry);
     return above;
@@ -367,6 +382,8 @@ export class OwnerMap {
     if (this.#entries === noEntries) this.#entries = new Map();
     this.#entries.delete(entry.key);
     this.#entries.set(entry.key, entry);
+    if (this.#entries.size > recentWrites) this.#recentKeys ??= [];
+    if (this.#recentKeys?.push(entry.key) === 2 * recentWrites) this.#recentKeys.splice(0, recentWrites);
     if (entry.value === null) this.#tombstones = (this.#tombstones ?? new Set<string>()).add(entry.key);
   }
 }

@@ -21,6 +21,9 @@ import type { DeltaOrder } from "./config/config.ts";
 import type { NodeEntry, OwnerMap } from "./owner-map.ts";
 import type { SharedEntry } from "./shared-map.ts";
 
+/** A shared key, or the map of an owner. */
+export type Item = { readonly key: string } | { readonly owner: string };
+
 /** Position in one of the hash trees. */
 export interface Place {
   readonly tree: TreeId;
@@ -37,6 +40,8 @@ const deletionBytes = 33;
 export class OverflowedDeltas {
   readonly #nodes = [new Set<number>(), new Set<number>(), new Set<number>()] as const;
   readonly #unseen: Place[] = [];
+  /** The shared keys and owners among the updates. */
+  readonly items: Item[] = [];
   bytes = 0;
   /** Upper estimate of the differences under nodes that were not examined. They are often much smaller. */
   unseenBytes = 0;
@@ -45,6 +50,7 @@ export class OverflowedDeltas {
 
   add(tree: TreeId, name: string, bytes: number, oversize: boolean): void {
     this.#nodes[tree].add(leafOf(name));
+    if (tree !== Tree.deletions) this.items.push(tree === Tree.keys ? { key: name } : { owner: name });
     this.bytes += bytes;
     this.oversize ||= oversize;
   }

@@ -8,7 +8,7 @@ import { endpointOf } from "./testing/net.ts";
 const peer = (port: number, alive = true) => ({ name: `p${port}`, endpoint: endpointOf(port), alive });
 
 test("different live peers are chosen, and one dead peer", () => {
-  const peers = new Peers(undefined);
+  const peers = new Peers("self", undefined);
   expect([peers.isEmpty, peers.oneDead(new Rng(1))]).toEqual([true, undefined]);
   for (let port = 1; port <= 6; port++) peers.set(peer(port));
   peers.set(peer(3, false));
@@ -27,7 +27,7 @@ test("different live peers are chosen, and one dead peer", () => {
 });
 
 test("which peers take proofs is known by their address, also if another peer has it now", () => {
-  const peers = new Peers(undefined);
+  const peers = new Peers("self", undefined);
   peers.set(peer(1), true);
   expect([peers.takesProofs(endpointOf(1)), peers.takesProofs(endpointOf(2))]).toEqual([true, false]);
   peers.set({ ...peer(2), endpoint: endpointOf(1) }, true);
@@ -42,7 +42,7 @@ test("which peers take proofs is known by their address, also if another peer ha
 
 test("a bridge works although no member of another zone takes part in this data", () => {
   const zone = { outside: 5, version: 1, bridges: 2, has: () => true };
-  const peers = new Peers(zone);
+  const peers = new Peers("self", zone);
   for (const port of [1, 2, 3]) peers.set(peer(port));
   const counters = new CounterSync(
     new CounterTable({ writer: "n", counterGeneration: 1 }),

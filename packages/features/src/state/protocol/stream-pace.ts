@@ -1,0 +1,65 @@
+/**
+ * Congestion control for the streams of `offers.ts`. A stream has a fixed time limit, and its receiver applies only a whole message.
+ * So the durations of recent streams set the size of the next chunk, and tell gossip and anti-entropy to send less.
+ */
+import { setNewest } from "@hearsay/core";
+
+/** A stream that takes longer points to a congested link: ms. */
+const slowMs = 500;
+/** Intended duration of a chunk, and the least time that a pull gets before another peer is asked: ms. */
+const chunkMs = 1000;
+const minChunkBytes = 32 * 1024;
+export const maxChunkBytes = 1024 * 1024;
+/** Maximum number of peers whose last chunk is remembered. */
+const maxPeers = 32;
+
+/**
+ * "served": a peer has pulled writes from this node. "failed": a pull got no reply. "slow": a stream took longer than `slowMs`.
+ * "saturated": a stream has a full list of offers or wants, and no such stream has been fast since.
+ */
+type Observation = "served" | "failed" | "slow" | "saturated";
+
+export class StreamPace {
+  /** How long a pull may take before another peer is asked for the same items: ms. */
+  patienceMs = chunkMs;
+  readonly #memoryMs: number;
+  readonly #observedAt = new Map<Observation, number>();
+  /** By address: the last chunk that the peer has pulled. */
+  readonly #chunks = new Map<string, { readonly bytes: number; readonly at: number }>();
+
+  /** @param memoryMs how long an observation counts */
+  constructor(memoryMs: number) {
+    this.#memoryMs = memoryMs;
+  }
+
+  isRecent(observation: Observation, now: number): boolean {
+    return now - (this.#observedAt.get(observation) ?? Number.NEGATIVE_INFINITY) < this.#memoryMs;
+  }
+
+  onReply(tookMs: number, hadFullList: boolean, now: number): void {
+    this.patienceMs = Math.max(chunkMs, 2 * tookMs);
+    if (tookMs > slowMs) this.#observedAt.set("slow", now);
+    else if (hadFullList) this.#observedAt.delete("saturated");
+  }
+
+  onFullList(now: number): void {
+    this.#observedAt.set("saturated", now);
+  }
+
+  /** @param deadline of the stream: monotonic ms */
+  onFailure(deadline: number): void {
+    this.#observedAt.set("failed", deadline);
+  }
+
+  onServed(address: string, bytes: number, now: number): void {
+    this.#observedAt.set("served", now);
+    setNewest(this.#chunks, address, { bytes, at: now }, maxPeers);
+  }
+
+  /** Size of the next chunk for a peer: bytes. A peer pulls again only when the last chunk has arrived, which shows the link's speed. */
+  chunkBytes(address: string, now: number): number {
+    const last = this.#chunks.get(address);
+    const bytes = last ? (last.bytes * chunkMs) / Math.max(1, now - last.at) : 0;
+    return Math.min(Math.max(bytes, minChunkBytes), maxChunkBytes);
+  }
+}
