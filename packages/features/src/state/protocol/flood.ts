@@ -7,12 +7,11 @@ import { MessageBuilder, messageOverhead } from "./codec/encode.ts";
 import { rumourHead } from "./codec/messages.ts";
 import type { StateConfig } from "./config/config.ts";
 import type { Offers } from "./offers.ts";
-import type { Item } from "./packing.ts";
 import { addressOf, type Peers } from "./peers.ts";
 import { idOf, includes, maxWaiting, type Update, type Updates, type Version } from "./updates.ts";
 
 /** Maximum number of packets with writes for one neighbour in one round. */
-const maxPackets = 2;
+export const maxPackets = 2;
 
 export interface FloodParts {
   readonly config: StateConfig;
@@ -40,8 +39,10 @@ export class Flood {
     return this.#waiting.size;
   }
 
-  has(item: Item): boolean {
-    return this.#waiting.has(idOf(item));
+  /** The waiting updates of one writer. */
+  updatesOf(writer: string): Update[] {
+    const all = Array.from(this.#waiting.values(), ({ update }) => update);
+    return all.filter((update) => this.#parts.updates.writerOf(update) === writer);
   }
 
   add(update: Update): void {

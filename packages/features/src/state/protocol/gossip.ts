@@ -8,21 +8,25 @@
  * Repetition tolerates the most faults, but sends each write 4 to 20 times. Flooding sends it about twice, and an offer once.
  * Delivery is not guaranteed: anti-entropy repairs losses.
  */
-import { copiesPerZone, type Endpoint, type Rng, retransmitLimit, setNewest } from "@hearsay/core";
+import { copiesPerZone, type Endpoint, type Rng, retransmitLimit } from "@hearsay/core";
 import { MessageBuilder } from "./codec/encode.ts";
 import { isOffer, rumourHead, type StateMessage } from "./codec/messages.ts";
 import { Flood, type FloodParts } from "./flood.ts";
 import type { Heartbeats } from "./heartbeats.ts";
 import type { Item } from "./packing.ts";
+import type { Peer } from "./peers.ts";
 import { Rumours } from "./rumours.ts";
-import { idOf, type Line, maxWaiting, type Update, versionsIn } from "./updates.ts";
+import { type Line, type Update, versionsIn } from "./updates.ts";
 
 /** A node stays busy for this many rounds after the last one in which it had much to send. */
 const busyRounds = 5;
 /** Rounds after which a writer offers its flooded writes to a random peer, in case its neighbours have missed them. */
 const reminderRounds = 2;
+/** Maximum number of items in such a reminder. A larger burst is offered on streams, which outlast a loss. */
+const maxReminded = 64;
 
 interface GossipParts extends FloodParts {
+  readonly name: string;
   readonly heartbeats: Heartbeats;
 }
 
@@ -32,8 +36,6 @@ export class Gossip {
   readonly #rumours = new Rumours();
   readonly #flood: Flood;
   #busyUntil = Number.NEGATIVE_INFINITY;
-  /** This node's writes since the last round. */
-  readonly #written = new Map<string, Item>();
   /** This node's flooded writes of the last rounds, oldest round first. */
   readonly #reminders: Line[][] = [];
 
@@ -57,13 +59,12 @@ export class Gossip {
 
   /** Spreads a write of this node. */
   onWrite(update: Update, now: number): void {
-    setNewest(this.#written, idOf(update), update, maxWaiting);
     this.#queueAt(now).add(update);
   }
 
   /**
    * Passes on the new writes of a message. In a calm pool a small repair is not passed on, because most peers have its writes.
-   * @param isBulk whether the message was larger than a packet
+   * @param isBulk whether the message was larger than a round's packets
    */
   onMessage(from: Endpoint, message: StateMessage, fresh: readonly Update[], isBulk: boolean, now: number): void {
     const { offers } = this.#parts;
@@ -77,18 +78,24 @@ export class Gossip {
   }
 
   round(now: number): void {
-    const { config, peers, updates, offers } = this.#parts;
+    const { config, peers, offers } = this.#parts;
     const limit = retransmitLimit(config.retransmitMult, peers.aliveCount + 1);
     const targets = peers.someAlive(config.gossipNodes, limit, copiesPerZone, this.#rng);
     // Without live peers rumours are useless: anti-entropy will send the writes later.
     if (targets.length === 0) this.#rumours.clear();
     for (const { endpoint } of targets) this.#sendRumours(endpoint, limit, now);
-    this.#reminders.push(updates.linesOf([...this.#written.values()].filter((item) => this.#flood.has(item))));
-    this.#written.clear();
-    const due = this.#reminders.length > reminderRounds ? this.#reminders.shift()! : [];
-    if (targets.length > 0 && due.length > 0) offers.add(targets[this.#rng.below(targets.length)]!.endpoint, due);
+    this.#remind(targets);
+    // Repetition keeps a write for about three rounds, so this rate would fill its packet.
     if (this.#flood.flush(now) > config.maxPacketBytes / 3) this.#beBusy(now);
     offers.flush(now);
+  }
+
+  /** Notes the own writes that this round floods, and offers those of an earlier round to one of these random peers. */
+  #remind(targets: readonly Peer[]): void {
+    const { name, updates, offers } = this.#parts;
+    this.#reminders.push(updates.linesOf(this.#flood.updatesOf(name).slice(-maxReminded)));
+    const due = this.#reminders.length > reminderRounds ? this.#reminders.shift()! : [];
+    if (targets.length > 0 && due.length > 0) offers.add(targets[this.#rng.below(targets.length)]!.endpoint, due);
   }
 
   #offer(items: readonly Item[]): void {

@@ -9,7 +9,7 @@
  * item from one peer at a time. So a write arrives once, and a slow link sets the pace.
  * Members of 0.8.0 and earlier take an offer for a digest of anti-entropy, and answer it with their wants.
  */
-import { type Endpoint, evictOldest, type Rng, setNewest } from "@hearsay/core";
+import { type Endpoint, evictOldest, type Lateness, type Rng, setNewest } from "@hearsay/core";
 import { encodeKeyWant, encodeOwnerLine, MessageBuilder } from "./codec/encode.ts";
 import { requestHead, Section, type StateMessage } from "./codec/messages.ts";
 import type { StateConfig } from "./config/config.ts";
@@ -61,10 +61,10 @@ export class Offers {
   readonly #pulledAt = new Map<string, number>();
   #openedAt = Number.NEGATIVE_INFINITY;
 
-  constructor(parts: OfferParts, rng: Rng) {
+  constructor(parts: OfferParts, rng: Rng, lateness: Lateness | undefined) {
     this.#parts = parts;
     this.#rng = rng;
-    this.pace = new StreamPace(parts.config.streamTimeoutMs);
+    this.pace = new StreamPace(parts.config.streamTimeoutMs, lateness);
     this.rewrites = new Rewrites(rewriteRounds * parts.config.gossipIntervalMs);
   }
 
@@ -77,7 +77,11 @@ export class Offers {
   add(to: Endpoint, lines: readonly Line[]): void {
     if (lines.length === 0) return;
     const { outgoing } = this.#linkTo(to);
-    for (const line of lines) setNewest(outgoing, idOf(line), line, maxWaiting);
+    for (const line of lines) {
+      const id = idOf(line);
+      // A writer's reminder may be older than the waiting offer.
+      if (!outgoing.has(id) || this.#parts.updates.isCurrent(line)) setNewest(outgoing, id, line, maxWaiting);
+    }
   }
 
   /**
@@ -129,13 +133,13 @@ export class Offers {
   /** Builds the reply on a peer's stream. */
   answer(from: Endpoint, message: StateMessage, now: number): Uint8Array {
     const address = addressOf(from);
-    const link = this.#links.get(address);
+    const link = this.#links.get(address) ?? new OfferLink(from);
     const builder = this.#wantedBy(from, message, this.pace.chunkBytes(address, now), now);
     if (!builder.isEmpty) this.pace.onServed(address, builder.bytes, now);
     if (message.keyWants.length >= maxListed) this.pace.onFullList(now);
     // A firewall may admit only the streams that the peer opens.
-    if (link && this.pace.isRecent("failed", now)) this.#addWants(builder, this.#lackingOf(link, now));
-    link?.takeOffers(builder, this.#rng);
+    if (this.pace.isRecent("failed", now)) this.#addWants(builder, this.#lackingOf(link, now));
+    link.takeOffers(builder, this.#rng);
     return builder.finish({ ...requestHead, initiator: false });
   }
 
@@ -176,7 +180,7 @@ export class Offers {
     const wallMs = this.#parts.wallAt(now);
     const lines: Line[] = [];
     for (const [id, line] of incoming) {
-      if (!this.#parts.updates.lacks(line, wallMs)) incoming.delete(id);
+      if (!this.#parts.mayPull || !this.#parts.updates.lacks(line, wallMs)) incoming.delete(id);
       else if (isDue(id)) lines.push(line);
       if (lines.length === maxListed) break;
     }
@@ -185,8 +189,8 @@ export class Offers {
 
   #isDue(id: string, now: number): boolean {
     const pulledAt = this.#pulledAt.get(id);
-    const isOnItsWay = pulledAt !== undefined && now - pulledAt < this.pace.patienceMs;
-    return this.#parts.mayPull && !isOnItsWay && !this.rewrites.mustWait(id, now);
+    const isOnItsWay = pulledAt !== undefined && now - pulledAt < this.pace.patienceMs(now);
+    return !isOnItsWay && !this.rewrites.mustWait(id, now);
   }
 
   #pull(link: OfferLink, wants: readonly Line[], now: number): void {

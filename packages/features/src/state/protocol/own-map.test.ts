@@ -2,6 +2,7 @@
 import { Rng } from "@hearsay/core";
 import { expect, test } from "vitest";
 import { decodeStateMessage } from "./codec/decode.ts";
+import { firstLeaf } from "./codec/hash-tree.ts";
 import type { OwnerDelta, OwnerLine, StateMessage } from "./codec/messages.ts";
 import type { StateConfig } from "./config/config.ts";
 import { stateDefaults } from "./config/config.ts";
@@ -62,23 +63,35 @@ test("the keys of a dead member are kept from its first report on", () => {
   expect(maps.find("o")).toBeUndefined();
 });
 
-test("a node requests nothing that it would refuse", () => {
+test.each(["a digest", "an offer"])("a node requests nothing of %s that it would refuse", (kind) => {
   const node = start();
   node.setPeer("o", endpointOf(1), "alive", 0);
   node.setPeer("silent", endpointOf(2), "alive", 0);
   node.setShared("k", bytes("v"), 0);
   const line: OwnerLine = { owner: "o", generation: 5, maxVersion: 3, lastGcVersion: 0, hash: 0 };
   const key = { key: "k", ms: wallStartMs + 1, count: 0, writer: "o", dead: false, hash: 1 };
+  let now = 0;
+  const pulled = () => {
+    node.handleTimeout(now);
+    const id = node.pollStream()?.id;
+    if (id === undefined) return undefined;
+    const request = node.streamPayload(id);
+    node.handleStreamEnd(id);
+    return request;
+  };
   const wants = (owners: OwnerLine[], keys: (typeof key)[]) => {
-    const digest = { node: 0, complete: false };
+    const digest = { node: kind === "an offer" ? 0 : firstLeaf, complete: false };
     const digests = [
       { ...digest, tree: 0 as const, owners, keys: [] },
       { ...digest, tree: 1 as const, owners: [], keys },
     ];
-    node.handlePacket(endpointOf(1), forged({ digests }), 0);
-    const answer = node.pollPacket();
+    // Pulls are paced. The wall clock stands still meanwhile.
+    now += 1000;
+    node.setWallClock(wallStartMs, now);
+    node.handlePacket(endpointOf(1), forged({ digests }), now);
+    const answer = kind === "an offer" ? pulled() : node.pollPacket()?.bytes;
     if (answer === undefined) return [];
-    const { ownerWants, keyWants } = decodeStateMessage(answer.bytes, 100) as StateMessage;
+    const { ownerWants, keyWants } = decodeStateMessage(answer, 100) as StateMessage;
     return [...ownerWants.map(({ owner }) => owner), ...keyWants].sort();
   };
   const late = wallStartMs + stateDefaults.maxDriftMs;

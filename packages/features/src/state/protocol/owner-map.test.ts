@@ -171,3 +171,17 @@ function isUnder(name: string, node: number): boolean {
   while (at > node) at = Math.floor((at - 1) / 16);
   return at === node;
 }
+
+it("finds the writes above any version of a large map, and of its copy", () => {
+  const rng = new Rng(1);
+  const [map, copy] = [new OwnerMap("o", 1), new OwnerMap("o", 1)];
+  for (let step = 0; step < 100; step++) {
+    for (let i = 0; i < 20; i++) map.write(`k${rng.below(300)}`, rng.below(5) > 0 ? Uint8Array.of(i) : null, 0);
+    const from = copy.maxVersion;
+    copy.apply({ ...map.line(), from, to: map.maxVersion, writes: map.entriesAbove(from) }, 1000, 0, () => {});
+    map.collect(-1, 30);
+    const version = Math.max(0, map.maxVersion - rng.below(300));
+    for (const one of [map, copy])
+      expect(one.entriesAbove(version)).toEqual([...one.entries()].filter((entry) => entry.version > version));
+  }
+});

@@ -4,6 +4,7 @@
  */
 import { setNewest } from "@hearsay/core";
 import type { StateMessage } from "./codec/messages.ts";
+import { maxListed } from "./offer-link.ts";
 import { idOf, maxWaiting } from "./updates.ts";
 
 const bucketSize = 3;
@@ -28,10 +29,10 @@ export class Rewrites {
       if (at > now) break;
       this.#fullAt.delete(id);
     }
-    for (const write of writes) this.#takeToken(idOf(write), now);
+    for (const write of writes.slice(-maxListed)) this.#takeToken(idOf(write), now);
     for (const delta of deltas) {
       const id = idOf(delta);
-      const times = delta.writes.map(({ key }) => this.#takeToken(`${id}\0${key}`, now));
+      const times = delta.writes.slice(-maxListed).map(({ key }) => this.#takeToken(`${id}\0${key}`, now));
       if (times.length > 0)
         setNewest(
           this.#fullAt,

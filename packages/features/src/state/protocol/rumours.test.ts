@@ -1,97 +1,48 @@
 import { describe, expect, it } from "vitest";
-import { decodeStateMessage } from "./codec/decode.ts";
-import type { StateMessage } from "./codec/messages.ts";
 import { stateDefaults } from "./config/config.ts";
 import { NodeMaps } from "./node-maps.ts";
 import { Rumours } from "./rumours.ts";
-import { SharedMap } from "./shared-map.ts";
 import { bytes, Net } from "./testing/net.ts";
+import { maxWaiting } from "./updates.ts";
 
 function setUp() {
-  const maps = new NodeMaps("n", 1, stateDefaults, () => {});
-  const shared = new SharedMap(
-    stateDefaults,
-    () => {},
-    () => {},
-  );
-  const rumours = new Rumours(maps, shared);
-  const write = (key: string, size = 10) => {
-    const from = maps.own.maxVersion;
-    maps.set(key, new Uint8Array(size).fill(from), undefined, 0);
-    rumours.addOwner("n", 1, from, maps.own.maxVersion);
-  };
+  const rumours = new Rumours();
   const next = (limit: number) => {
-    const packet = rumours.next(1300, 99, limit, 0);
-    return packet && (decodeStateMessage(packet, 65_536) as StateMessage);
+    const { updates } = rumours;
+    rumours.onSent(limit);
+    return updates;
   };
-  return { maps, shared, rumours, write, next };
+  return { rumours, next };
 }
 
 describe("Rumours", () => {
   it("sends each write a fixed number of times, together with earlier ones that are still being sent", () => {
-    const { write, next, rumours } = setUp();
-    write("a");
-    expect(next(2)!.deltas[0]).toMatchObject({ from: 0, to: 1 });
-    write("b");
-    expect(next(2)!.deltas[0]).toMatchObject({ from: 0, to: 2 });
-    expect(next(2)!.deltas[0]).toMatchObject({ from: 1, to: 2 });
-    expect(next(2)).toBeUndefined();
-    expect(rumours.isEmpty).toBe(true);
+    const { rumours, next } = setUp();
+    rumours.add({ owner: "n", generation: 1, from: 0 });
+    expect(next(2)).toMatchObject([{ from: 0 }]);
+    rumours.add({ owner: "n", generation: 1, from: 1 });
+    expect([next(2), next(2), next(2)]).toMatchObject([[{ from: 0 }], [{ from: 1 }], []]);
   });
 
-  it("sends the current value, and the least sent keys first", () => {
-    const { shared, rumours, next } = setUp();
-    const note = (key: string, size: number) => {
-      shared.write(key, new Uint8Array(size), 0, "n", 1000);
-      rumours.addKey(key);
-    };
-    note("a", 700);
-    expect(next(3)!.writes.map(({ key }) => key)).toEqual(["a"]);
-    note("b", 700);
-    expect(next(3)!.writes.map(({ key }) => key)).toEqual(["b"]);
-    shared.write("a", new Uint8Array(1), 0, "n", 2000);
-    expect(next(3)!.writes.map(({ key, value }) => [key, value!.length])).toContainEqual(["a", 1]);
-  });
-
-  it("ends even if many writes at once exceed a packet", () => {
-    const { write, next, rumours, maps } = setUp();
-    for (let k = 0; k < 300; k++) write(`k${k}`, 500);
-    const told = new Set<number>();
-    for (let packets = 0; !rumours.isEmpty; packets++) {
-      expect(packets).toBeLessThan(1000);
-      for (const { version } of next(2)!.deltas[0]!.writes) told.add(version);
-    }
-    expect(told.size).toBe(300);
-    expect(maps.own.maxVersion).toBe(300);
-  });
-
-  it("sends a key again as often if it was written again, and only the latest 4096 keys and members", () => {
-    const { shared, rumours, next, maps } = setUp();
-    const note = (key: string) => {
-      shared.write(key, Uint8Array.of(1), 0, "n", 1000);
-      rumours.addKey(key);
-    };
-    note("a");
+  it("sends a key again as often if it was written again", () => {
+    const { rumours, next } = setUp();
+    rumours.add({ key: "a" });
     next(2);
-    note("a");
-    expect([next(2)!.writes.length, next(2)!.writes.length, next(2)]).toEqual([1, 1, undefined]);
-    for (let i = 0; i < 4097; i++) note(`k${i}`);
-    expect(rumours.length).toBe(4096);
-    for (let i = 0; i < 4097; i++) rumours.addOwner(`o${i}`, 1, 0, 1);
-    expect(rumours.length).toBe(2 * 4096);
-    rumours.clear();
-    expect([rumours.isEmpty, next(2)]).toEqual([true, undefined]);
-    // A new process of the owner makes the old writes useless.
-    maps.set("k", Uint8Array.of(1), undefined, 0);
-    rumours.addOwner("n", 0, 0, 1);
-    expect([next(2), rumours.isEmpty]).toEqual([undefined, true]);
+    rumours.add({ key: "a" });
+    expect([next(2), next(2), next(2)]).toEqual([[{ key: "a" }], [{ key: "a" }], []]);
   });
 
-  it("leaves writes larger than a packet to the exchange", () => {
-    const { write, next, rumours } = setUp();
-    write("large", 2000);
-    expect(next(3)).toBeUndefined();
-    expect(rumours.isEmpty).toBe(true);
+  it("drops the writes of an owner's earlier generation", () => {
+    const { rumours, next } = setUp();
+    rumours.add({ owner: "n", generation: 1, from: 7 });
+    rumours.add({ owner: "n", generation: 2, from: 0 });
+    expect(next(2)).toEqual([{ owner: "n", generation: 2, from: 0 }]);
+  });
+
+  it("keeps only the latest items", () => {
+    const { rumours } = setUp();
+    for (let i = 0; i <= maxWaiting; i++) rumours.add({ key: `k${i}` });
+    expect([rumours.size, rumours.updates[0]]).toEqual([maxWaiting, { key: "k1" }]);
   });
 
   it("brings a burst of writes to nearly all members without anti-entropy", () => {

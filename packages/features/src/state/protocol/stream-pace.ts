@@ -2,11 +2,13 @@
  * Congestion control for the streams of `offers.ts`. A stream has a fixed time limit, and its receiver applies only a whole message.
  * So the durations of recent streams set the size of the next chunk, and tell gossip and anti-entropy to send less.
  */
-import { setNewest } from "@hearsay/core";
+import { type Lateness, setNewest } from "@hearsay/core";
 
 /** A stream that takes longer points to a congested link: ms. */
 const slowMs = 500;
-/** Intended duration of a chunk, and the least time that a pull gets before another peer is asked: ms. */
+/** Turns of the event loop that a stream needs, on both sides together. A late process is no slow link. */
+const turnsPerStream = 6;
+/** Intended duration of a chunk: ms. */
 const chunkMs = 1000;
 const minChunkBytes = 32 * 1024;
 export const maxChunkBytes = 1024 * 1024;
@@ -20,15 +22,15 @@ const maxPeers = 32;
 type Observation = "served" | "failed" | "slow" | "saturated";
 
 export class StreamPace {
-  /** How long a pull may take before another peer is asked for the same items: ms. */
-  patienceMs = chunkMs;
+  readonly #lateness: Lateness | undefined;
   readonly #memoryMs: number;
   readonly #observedAt = new Map<Observation, number>();
   /** By address: the last chunk that the peer has pulled. */
   readonly #chunks = new Map<string, { readonly bytes: number; readonly at: number }>();
 
   /** @param memoryMs how long an observation counts */
-  constructor(memoryMs: number) {
+  constructor(memoryMs: number, lateness: Lateness | undefined) {
+    this.#lateness = lateness;
     this.#memoryMs = memoryMs;
   }
 
@@ -36,9 +38,14 @@ export class StreamPace {
     return now - (this.#observedAt.get(observation) ?? Number.NEGATIVE_INFINITY) < this.#memoryMs;
   }
 
+  /** How long a pull may take before another peer is asked for the same items: ms. On a congested link that would add to the load. */
+  patienceMs(now: number): number {
+    return this.isRecent("slow", now) || this.isRecent("saturated", now) ? this.#memoryMs : chunkMs;
+  }
+
   onReply(tookMs: number, hadFullList: boolean, now: number): void {
-    this.patienceMs = Math.max(chunkMs, 2 * tookMs);
-    if (tookMs > slowMs) this.#observedAt.set("slow", now);
+    const isSlow = tookMs > slowMs + turnsPerStream * (this.#lateness?.ms(now) ?? 0);
+    if (isSlow) this.#observedAt.set("slow", now);
     else if (hadFullList) this.#observedAt.delete("saturated");
   }
 

@@ -16,7 +16,11 @@ function setUp() {
     listed.push(places);
     return Uint8Array.of(places.length);
   };
-  const streams = new StreamRequests(stateDefaults, { list, countUnder: () => 100 } as unknown as Exchange);
+  const streams = new StreamRequests(
+    stateDefaults,
+    { list, countUnder: () => 100, askForLeaves: () => undefined } as unknown as Exchange,
+    () => undefined,
+  );
   /** The number of the stream that is requested for a difference. */
   const consider = (now: number, bytes: number, unseenItems = 0, oversize = false) => {
     const overflowed = new OverflowedDeltas();

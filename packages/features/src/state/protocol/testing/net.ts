@@ -58,6 +58,9 @@ export class Net {
   packetBytes = 0;
   largestPacket = 0;
   streams = 0;
+  streamBytes = 0;
+  /** A firewall: whether a node can open a stream to another one. */
+  admitsStream: (from: number, to: number) => boolean = () => true;
   /** Share of packets that arrive with one byte changed: 0 … 1. */
   corruption = 0;
   /** Duplicates every packet when set. */
@@ -203,15 +206,18 @@ export class Net {
     for (let request = node.pollStream(); request !== undefined; request = node.pollStream()) {
       const to = request.to.port;
       const payload = node.streamPayload(request.id);
-      if (payload === undefined || this.#noStreams || !this.up.has(to) || this.#side(i) !== this.#side(to)) {
+      const isReachable = this.up.has(to) && this.#side(i) === this.#side(to) && this.admitsStream(i, to);
+      if (payload === undefined || this.#noStreams || !isReachable) {
         node.handleStreamEnd(request.id);
         continue;
       }
       this.streams++;
       const answer = this.nodes[to]!.handleStreamRequest(endpointOf(i), payload, this.now);
+      this.streamBytes += payload.length + (answer?.length ?? 0);
       if (answer === undefined) node.handleStreamEnd(request.id);
       else {
         const push = node.handleStreamReply(request.id, answer, this.now);
+        this.streamBytes += push?.length ?? 0;
         if (push !== undefined) this.nodes[to]!.handleStreamPush(endpointOf(i), push, this.now);
       }
     }
