@@ -83,8 +83,8 @@ export class Flood {
     const budget = maxPackets * (config.maxPacketBytes - messageOverhead);
     const sized = needed.map((update) => ({ update, size: updates.sizeOf(update) })).sort((a, b) => a.size - b.size);
     const small = sized.filter(({ size }) => size <= budget);
-    // Packets have no congestion control, so they make room on a slow link, and where streams carry most writes anyway.
-    const hasRoom = !offers.pace.isRecent("slow", now) && small.reduce((sum, { size }) => sum + size, 0) <= 2 * budget;
+    // Packets have no congestion control, so they make room on a slow link, and where a stream is needed anyway.
+    const hasRoom = !offers.pace.isRecent("slow", now) && small.reduce((sum, { size }) => sum + size, 0) <= budget;
     const packets = hasRoom ? maxPackets : 1;
     let rest = small.map(({ update }) => update);
     let sentBytes = 0;

@@ -3,7 +3,7 @@
  * so a key that was rewritten in the meantime costs nothing more.
  */
 import type { Endpoint } from "@hearsay/core";
-import { deltaOverhead, encodeOlderWrite, encodeSharedWrite, type MessageBuilder } from "./codec/encode.ts";
+import { encodeOlderWrite, encodeSharedWrite, type MessageBuilder } from "./codec/encode.ts";
 import {
   type KeyLine,
   type OwnerDelta,
@@ -104,17 +104,14 @@ export class Updates {
     return { ...update, from: Math.max(update.from, theirs.maxVersion) };
   }
 
-  /** Estimates the size of an update without encoding it: bytes. */
+  /** Lower bound of the encoded size of an update: bytes. */
   sizeOf(update: Update): number {
     if ("key" in update) {
       const entry = this.#shared.get(update.key);
       return entry ? leastWriteBytes(entry) : 0;
     }
     const entries = this.#mapOf(update)?.entriesAbove(update.from) ?? [];
-    return entries.reduce(
-      (sum, { key, value }) => sum + key.length + (value?.length ?? 0),
-      deltaOverhead(update.owner),
-    );
+    return entries.reduce((sum, { key, value }) => sum + key.length + (value?.length ?? 0), update.owner.length);
   }
 
   /** Adds as much of an update to a message as fits. Returns the rest, which is the same object if nothing was added. */
