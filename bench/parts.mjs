@@ -36,6 +36,7 @@ export const parts = {
   spread: "bench/spread.mjs",
   events: "bench/events.mjs",
   "event-rate": "bench/event-rate.mjs",
+  "write-rates": "bench/write-rates.mjs",
   files: "bench/content-speed.mjs",
   "files-capped": "bench/content.mjs",
   "old-pool": "bench/old-pool.mjs --tenfold --million",
