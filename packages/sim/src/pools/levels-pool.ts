@@ -194,7 +194,7 @@ export class LevelsPool {
       states.map((one) => ({ owner: one.name, generation: one.generation, writes: one.entries() })),
     );
     for (const [i, node] of nodes.entries())
-      this.world.act(node, (_, now) => states[i]!.handleStreamPush(node.endpoint, message, now));
+      this.world.act(node, (_, now) => states[i]!.preload(node.endpoint, message, now));
   }
 
   /** Starts the upper pool with the complete list of its members. */

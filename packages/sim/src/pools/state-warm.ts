@@ -152,7 +152,7 @@ class WarmStart {
     const { members, wallStartMs } = this.#options;
     introduce(state, members);
     state.setWallClock(wallStartMs + answerAt, answerAt);
-    state.handleStreamPush(members[0]!.endpoint, everything, answerAt);
+    state.preload(members[0]!.endpoint, everything, answerAt);
     drain(state);
   }
 }

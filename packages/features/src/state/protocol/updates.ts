@@ -34,7 +34,7 @@ export type Line = KeyLine | OwnerLine;
 export type Version = Line | SharedWrite;
 
 /** Maximum number of items in each queue of gossip. Beyond this the oldest item is left to anti-entropy. */
-export const maxWaiting = 16_384;
+export const maxWaiting = 4096;
 
 export function idOf(item: Item): string {
   return "key" in item ? `k${item.key}` : `o${item.owner}`;

@@ -72,8 +72,15 @@ test("a value that fits no packet crosses by streams, and a pool without data se
   expect(far.protocol.state.getShared("large")?.value).toEqual(new Uint8Array(20_000).fill(7));
   expect(Array.from(pool.members.values(), ({ protocol }) => protocol.drops())).toEqual(Array(5).fill({}));
   expect(events.filter((line) => line.startsWith("x.us"))).toEqual(["x.us shared-change"]);
-  const streams = pool.sent.flatMap((line) => (line.includes("within") ? line.split(" ").slice(2).join(" ") : []));
-  expect(new Set(streams)).toEqual(new Set(["e0 within 10000", "e2 within 10000"]));
+  const streams = () =>
+    new Set(pool.sent.flatMap((line) => (line.includes("within") ? line.split(" ").slice(2).join(" ") : [])));
+  expect(streams()).toEqual(new Set(["e0 within 10000"]));
+  // A leaving member pushes its value, because no peer can pull it later.
+  a.protocol.setShared("last", new Uint8Array(20_000).fill(8), pool.now);
+  leave(a);
+  pool.run(20_000);
+  expect(far.protocol.state.getShared("last")?.value).toEqual(new Uint8Array(20_000).fill(8));
+  expect(streams()).toEqual(new Set(["e0 within 10000", "e2 within 10000"]));
 });
 
 test("if a whole zone leaves, another one has its data", () => {
