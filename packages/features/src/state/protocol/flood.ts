@@ -7,7 +7,7 @@ import { MessageBuilder, messageOverhead } from "./codec/encode.ts";
 import { rumourHead } from "./codec/messages.ts";
 import type { StateConfig } from "./config/config.ts";
 import type { Offers } from "./offers.ts";
-import { addressOf, type Peers } from "./peers.ts";
+import { addressOf, type Peer, type Peers } from "./peers.ts";
 import { idOf, includes, maxWaiting, type Update, type Updates, type Version } from "./updates.ts";
 
 /** Maximum number of packets with writes for one neighbour in one round. */
@@ -30,6 +30,8 @@ interface Waiting {
 export class Flood {
   readonly #parts: FloodParts;
   readonly #waiting = new Map<string, Waiting>();
+  /** When the small writes for a neighbour last exceeded its packets: monotonic ms. */
+  #overflowedAt = Number.NEGATIVE_INFINITY;
 
   constructor(parts: FloodParts) {
     this.#parts = parts;
@@ -61,45 +63,74 @@ export class Flood {
   /** Sends or offers all waiting writes. Returns the most bytes that a neighbour was sent. */
   flush(now: number): number {
     if (this.#waiting.size === 0) return 0;
-    const { peers, updates } = this.#parts;
+    const { config, peers, offers } = this.#parts;
+    const neighbours = peers.neighbours();
+    const isSlow = offers.pace.isRecent("slow", now);
+    const hasOverflowed = now - this.#overflowedAt < 2 * config.gossipIntervalMs;
     let mostBytes = 0;
-    for (const { name, endpoint } of peers.neighbours()) {
-      const address = addressOf(endpoint);
-      const needed: Update[] = [];
-      for (const { update, held } of this.#waiting.values()) {
-        const theirs = held.get(address);
-        const rest = theirs ? updates.beyond(update, theirs) : update;
-        if (rest && updates.writerOf(rest) !== name) needed.push(rest);
-      }
-      mostBytes = Math.max(mostBytes, this.#pass(needed, endpoint, now));
+    for (const [i, neighbour] of neighbours.entries()) {
+      // Each neighbour's packets begin at another place of a batch, so that together they carry as much of it as possible.
+      const needed = rotated(this.#neededBy(neighbour), i / neighbours.length);
+      const { small, large, overflows } = this.#bySize(needed);
+      if (overflows) this.#overflowedAt = now;
+      // Packets have no congestion control, so they make room for streams on a slow link, and in a lasting overflow.
+      const makesRoom = isSlow || (overflows && hasOverflowed);
+      const { rest, bytes } = this.#send(small, neighbour.endpoint, makesRoom, now);
+      offers.add(neighbour.endpoint, this.#parts.updates.linesOf([...rest, ...large]));
+      mostBytes = Math.max(mostBytes, bytes);
     }
     this.#waiting.clear();
     return mostBytes;
   }
 
-  /** Sends the smallest updates, and offers the others. Returns the bytes sent. */
-  #pass(needed: readonly Update[], to: Endpoint, now: number): number {
-    const { config, updates, offers } = this.#parts;
-    const budget = maxPackets * (config.maxPacketBytes - messageOverhead);
-    const sized = needed.map((update) => ({ update, size: updates.sizeOf(update) })).sort((a, b) => a.size - b.size);
-    const small = sized.filter(({ size }) => size <= budget);
-    // Packets have no congestion control, so they make room on a slow link, and where a stream is needed anyway.
-    const hasRoom = !offers.pace.isRecent("slow", now) && small.reduce((sum, { size }) => sum + size, 0) <= budget;
-    const packets = hasRoom ? maxPackets : 1;
-    let rest = small.map(({ update }) => update);
-    let sentBytes = 0;
+  #neededBy({ name, endpoint }: Peer): Update[] {
+    const { updates } = this.#parts;
+    const address = addressOf(endpoint);
+    const needed: Update[] = [];
+    for (const { update, held } of this.#waiting.values()) {
+      const theirs = held.get(address);
+      const rest = theirs ? updates.beyond(update, theirs) : update;
+      if (rest && updates.writerOf(rest) !== name) needed.push(rest);
+    }
+    return needed;
+  }
+
+  /** Separates the updates that exceed a round's packets by themselves. Sorts the others by quarters of a packet, smallest first. */
+  #bySize(needed: readonly Update[]): { small: Update[]; large: Update[]; overflows: boolean } {
+    const { config, updates } = this.#parts;
+    const packetBytes = config.maxPacketBytes - messageOverhead;
+    const quarters = (size: number) => Math.floor((4 * size) / packetBytes);
+    const sized = needed.map((update) => ({ update, size: updates.sizeOf(update) }));
+    sized.sort((a, b) => quarters(a.size) - quarters(b.size));
+    const small = sized.filter(({ size }) => size < maxPackets * packetBytes);
+    return {
+      small: small.map(({ update }) => update),
+      large: sized.slice(small.length).map(({ update }) => update),
+      overflows: small.reduce((sum, { size }) => sum + size, 0) > maxPackets * packetBytes,
+    };
+  }
+
+  /** Sends a round's packets, or half a packet to make room. Returns the updates that did not fit, and the bytes sent. */
+  #send(small: Update[], to: Endpoint, makesRoom: boolean, now: number): { rest: Update[]; bytes: number } {
+    const { config, updates } = this.#parts;
+    const packets = makesRoom ? 1 : maxPackets;
+    // A single write is no burden, and a stream would triple its delay.
+    const maxBytes = makesRoom && small.length > 1 ? config.maxPacketBytes / 2 : config.maxPacketBytes;
+    let rest = small;
+    let bytes = 0;
     for (let i = 0; i < packets && rest.length > 0; i++) {
-      const builder = new MessageBuilder(
-        hasRoom ? config.maxPacketBytes : config.maxPacketBytes / 2,
-        config.maxPacketWrites,
-      );
+      const builder = new MessageBuilder(maxBytes, config.maxPacketWrites);
       rest = rest.flatMap((update) => updates.pack(builder, update, to, now) ?? []);
       if (builder.isEmpty) break;
-      const bytes = builder.finish(rumourHead);
-      sentBytes += bytes.length;
-      this.#parts.send(to, bytes);
+      const packet = builder.finish(rumourHead);
+      bytes += packet.length;
+      this.#parts.send(to, packet);
     }
-    offers.add(to, updates.linesOf([...rest, ...sized.slice(small.length).map(({ update }) => update)]));
-    return sentBytes;
+    return { rest, bytes };
   }
+}
+
+function rotated<T>(items: readonly T[], share: number): T[] {
+  const first = Math.floor(share * items.length);
+  return [...items.slice(first), ...items.slice(0, first)];
 }

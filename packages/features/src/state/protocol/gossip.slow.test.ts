@@ -88,6 +88,17 @@ describe.each(["own", "shared"])("%s keys", (kind) => {
     net.until(() => missing() === 0, 5000);
   });
 
+  it.each([200, 1000])("a rewritten value is at most 3 s old with an interval of %i ms", (gossipIntervalMs) => {
+    const { net, write, missing } = start({ nodes: 3, config: { gossipIntervalMs } });
+    for (let episode = 0; episode < 3; episode++) {
+      for (let i = 0; i < 20; i++) {
+        net.run(500);
+        write(0, 3000, "status");
+      }
+      expect(net.until(() => missing() === 0, 20_000)).toBeLessThanOrEqual(3000);
+    }
+  });
+
   it("large values cross a firewall that admits streams in one direction, while the writes go on", () => {
     const { net, write, writeSteadily, missing } = start({ nodes: 6 });
     net.admitsStream = (from, to) => from < 3 || to >= 3;
@@ -106,6 +117,14 @@ describe.each(["own", "shared"])("%s keys", (kind) => {
     writeSteadily(200, 100, 10);
     expect(missing(Array.from({ length: 800 }, (_, i) => `key-${i}`))).toBe(0);
   });
+});
+
+it("the first round's packets carry a batch of shared keys that exceeds the packets of one neighbour", () => {
+  const net = new Net({ nodes: 5, noStreams: true, config: withoutRepairs });
+  for (let i = 0; i < 40; i++) net.nodes[0]!.setShared(`key-${i}`, new Uint8Array(100), net.now);
+  net.run(250);
+  const keys = net.nodes.slice(1).flatMap((node) => node.sharedEntries().map(({ key }) => key));
+  expect(new Set(keys).size).toBe(40);
 });
 
 it("a transfer of anti-entropy lists few of the keys that both nodes have", () => {

@@ -29,8 +29,8 @@ const maxLinks = 32;
 const fewOffers = 4;
 /** Maximum number of pulls in each gossip interval. */
 const pullsPerRound = 3;
-/** Gossip intervals between two pulls of a key that is rewritten all the time. */
-const rewriteRounds = 8;
+/** Gossip intervals between two pulls of a key that is rewritten all the time, unless anti-entropy runs more often. */
+const rewriteRounds = 5;
 
 interface OfferParts {
   readonly config: StateConfig;
@@ -65,7 +65,7 @@ export class Offers {
     this.#parts = parts;
     this.#rng = rng;
     this.pace = new StreamPace(parts.config.streamTimeoutMs, lateness);
-    this.rewrites = new Rewrites(rewriteRounds * parts.config.gossipIntervalMs);
+    this.rewrites = new Rewrites(Math.min(rewriteRounds * parts.config.gossipIntervalMs, parts.config.syncIntervalMs));
   }
 
   /** Whether this node has offers to send. */
@@ -90,7 +90,8 @@ export class Offers {
    */
   takeOver(to: Endpoint, { items, bytes, oversize }: OverflowedDeltas, now: number): boolean {
     const { config, updates } = this.#parts;
-    if (!oversize && bytes <= config.streamThresholdBytes) return this.pace.isRecent("saturated", now);
+    if (!oversize && bytes <= config.streamThresholdBytes)
+      return this.pace.isRecent("saturated", now) && this.pace.isRecent("slow", now);
     if (!this.pace.isRecent("served", now) || bytes > maxChunkBytes || items.length === 0) return false;
     this.add(to, updates.linesOf(items));
     this.#linkTo(to).needsStream = true;
@@ -206,7 +207,7 @@ export class Offers {
     this.#request(link.to, builder.finish(requestHead), (reply) => {
       const before = exchange.checksum;
       if (reply) {
-        this.pace.onReply(reply.now - now, hasFullList, reply.now);
+        this.pace.onReply(addressOf(link.to), reply.now - now, hasFullList, reply.now);
         this.#onReply(link.to, reply.bytes, reply.now);
       } else if (wants.length > 0) this.pace.onFailure(now + config.streamTimeoutMs);
       const madeProgress = exchange.checksum !== before;

@@ -23,7 +23,7 @@ export class Rewrites {
     return (this.#fullAt.get(id) ?? now) > now + (bucketSize - 1) * this.#periodMs;
   }
 
-  /** Counts the writes that a stream has brought. */
+  /** Counts the writes that a pull or a repair has brought. */
   count({ deltas, writes }: StateMessage, now: number): void {
     for (const [id, at] of this.#fullAt) {
       if (at > now) break;

@@ -4,19 +4,21 @@
  */
 import { type Lateness, setNewest } from "@hearsay/core";
 
-/** A stream that takes longer points to a congested link: ms. */
-const slowMs = 500;
+/** A delay beyond the distance to a peer that points to a congested link: ms. */
+const slowMs = 400;
+/** The longest duration of a stream that distance alone explains: ms. */
+const maxDistanceMs = 800;
 /** Turns of the event loop that a stream needs, on both sides together. A late process is no slow link. */
 const turnsPerStream = 6;
 /** Intended duration of a chunk: ms. */
 const chunkMs = 1000;
 const minChunkBytes = 32 * 1024;
 export const maxChunkBytes = 1024 * 1024;
-/** Maximum number of peers whose last chunk is remembered. */
+/** Maximum number of peers whose last chunk and fastest stream are remembered. */
 const maxPeers = 32;
 
 /**
- * "served": a peer has pulled writes from this node. "failed": a pull got no reply. "slow": a stream took longer than `slowMs`.
+ * "served": a peer has pulled writes from this node. "failed": a pull got no reply. "slow": a stream was delayed by more than `slowMs`.
  * "saturated": a stream has a full list of offers or wants, and no such stream has been fast since.
  */
 type Observation = "served" | "failed" | "slow" | "saturated";
@@ -27,6 +29,8 @@ export class StreamPace {
   readonly #observedAt = new Map<Observation, number>();
   /** By address: the last chunk that the peer has pulled. */
   readonly #chunks = new Map<string, { readonly bytes: number; readonly at: number }>();
+  /** By address: the duration of the fastest stream, as a measure of the distance. */
+  readonly #fastestMs = new Map<string, number>();
 
   /** @param memoryMs how long an observation counts */
   constructor(memoryMs: number, lateness: Lateness | undefined) {
@@ -43,9 +47,11 @@ export class StreamPace {
     return this.isRecent("slow", now) || this.isRecent("saturated", now) ? this.#memoryMs : chunkMs;
   }
 
-  onReply(tookMs: number, hadFullList: boolean, now: number): void {
-    const isSlow = tookMs > slowMs + turnsPerStream * (this.#lateness?.ms(now) ?? 0);
-    if (isSlow) this.#observedAt.set("slow", now);
+  onReply(address: string, tookMs: number, hadFullList: boolean, now: number): void {
+    const fastestMs = this.#fastestMs.get(address);
+    setNewest(this.#fastestMs, address, Math.min(tookMs, fastestMs ?? maxDistanceMs), maxPeers);
+    const expectedMs = (fastestMs ?? 0) + turnsPerStream * (this.#lateness?.ms(now) ?? 0);
+    if (tookMs > expectedMs + slowMs) this.#observedAt.set("slow", now);
     else if (hadFullList) this.#observedAt.delete("saturated");
   }
 
