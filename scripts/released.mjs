@@ -26,6 +26,8 @@ export const fifthRelease = "da2821abe0fc45df5c5c8a6ee62c77232010e4e4";
 export const sixthRelease = "00e29da84e2b6a18cdd45b849d6417384968e0fc";
 /** The seventh release. */
 export const seventhRelease = "3fedbdf3199fd3a9d8772dafaa7a6a828875b827";
+/** The eighth release. */
+export const eighthRelease = "4978393e6e4ef9d420e028abae5d3925a857af3e";
 /** The commits of all releases by their versions, oldest first.
  *  @type {Readonly<Record<string, string>>} */
 export const releases = {
@@ -36,6 +38,7 @@ export const releases = {
   "0.5.0": fifthRelease,
   "0.6.0": sixthRelease,
   "0.7.0": seventhRelease,
+  "0.8.0": eighthRelease,
 };
 /** Versions and commits for tests that loop over releases: the first and the last two, or all with `FULL=true`. */
 export const testedReleases = Object.entries(releases).filter(

@@ -5,6 +5,7 @@ import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
 import { root } from "../../scripts/bootstrap.mjs";
 import {
+  eighthRelease,
   fifthRelease,
   fourthRelease,
   released,
@@ -32,6 +33,11 @@ test.each([
   [
     "0.7.0",
     seventhRelease,
+    ["index", "client", "sim", "testing", "rate-limit", "socket.io", "dashboard", "app", "cache"],
+  ],
+  [
+    "0.8.0",
+    eighthRelease,
     ["index", "client", "sim", "testing", "rate-limit", "socket.io", "dashboard", "app", "cache"],
   ],
 ])("the entry points keep the types of %s", async (_version, commit, entries) => {

@@ -8,6 +8,7 @@ import { join } from "node:path";
 import { createNode } from "hearsay";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import {
+  eighthRelease,
   fifthRelease,
   fourthRelease,
   released,
@@ -53,6 +54,7 @@ describe("members of all releases and of the current version", () => {
   let ofFifthRelease: Participant;
   let ofSixthRelease: Participant;
   let ofSeventhRelease: Participant;
+  let ofEighthRelease: Participant;
   let today: Participant[];
   const everyone = () => [
     ...old,
@@ -62,6 +64,7 @@ describe("members of all releases and of the current version", () => {
     ofFifthRelease,
     ofSixthRelease,
     ofSeventhRelease,
+    ofEighthRelease,
     ...today,
   ];
 
@@ -89,6 +92,9 @@ describe("members of all releases and of the current version", () => {
     ofSixthRelease = await agentParticipant(await pool.hearsay({ ...options, checkout: await released(sixthRelease) }));
     ofSeventhRelease = await agentParticipant(
       await pool.hearsay({ ...options, checkout: await released(seventhRelease) }),
+    );
+    ofEighthRelease = await agentParticipant(
+      await pool.hearsay({ ...options, checkout: await released(eighthRelease) }),
     );
     today = [
       await agentParticipant(await pool.hearsay(options)),

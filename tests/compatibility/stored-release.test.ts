@@ -24,6 +24,7 @@ const samples = [
   { version: "0.5.0", writtenAt: Date.parse("2026-12-29T12:59:00Z"), port: 55757, devicePort: 59811 },
   { version: "0.6.0", writtenAt: Date.parse("2026-12-30T04:20:00Z"), port: 58259, devicePort: 37605 },
   { version: "0.7.0", writtenAt: Date.parse("2026-12-31T06:27:00Z"), port: 46638, devicePort: 56301 },
+  { version: "0.8.0", writtenAt: Date.parse("2026-12-31T18:35:00Z"), port: 54424, devicePort: 37976 },
 ];
 const bind = "127.0.0.1:0";
 let folder: string;

@@ -1,6 +1,6 @@
 // @ts-check
 /**
- * Runs the build of a release, 0.6.0 or later, and keeps its files as samples for the tests `stored-*`:
+ * Runs the build of a release, 0.8.0 or later, and keeps its files as samples for the tests `stored-*`:
  *
  *   node tests/compatibility/write-samples.mjs COMMIT tests/compatibility/stored-X.Y.Z.tar.gz
  *
@@ -154,6 +154,28 @@ for (const [names, time] of /** @type {const} */ ([
 }
 writeFileSync("jobs.state", /** @type {Uint8Array} */ (lone.disk(0).read("/state")));
 await lone.close();
+
+// A gateway is saved when the canaries among five devices are healthy with an image, and have not woken again.
+const fleet = await createTestPool({
+  disk: "memory",
+  nodes: [{ name: "gateway", devices: true, stateFile: "/state" }],
+});
+const gateway = /** @type {import("hearsay").HearsayNode} */ (fleet.nodes[0]);
+/** @type {string[]} */
+const canaries = [];
+for (const name of "abcde") {
+  const firmware = { version: "1", apply: () => void canaries.push(name) };
+  await fleet.addDevice({ name, periodMs: 60_000, awakeMs: 5000, power: "battery", rollouts: { firmware } });
+}
+await fleet.advance("3m");
+await fleet.until(gateway.rollouts.start("firmware", "2", { stages: [0.4, 1], forMs: 0 }));
+while (canaries.length < 2) await fleet.advance("1s");
+await fleet.advance("5s");
+await fleet.until(gateway.saveState());
+writeFileSync("canaries.state", /** @type {Uint8Array} */ (fleet.disk(0).read("/state")));
+writeFileSync("canaries.json", JSON.stringify(canaries));
+await fleet.close();
+if (!readFileSync("canaries.state").includes("/canaries/")) throw new Error("the gateway has no sample of canaries");
 
 for (const file of ["source", "lost", "authority"]) rmSync(file);
 writeFileSync("public-keys.json", JSON.stringify({ authorityKey, publicKey, lostKey }));

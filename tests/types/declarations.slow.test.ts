@@ -6,7 +6,14 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
 import { root } from "../../scripts/bootstrap.mjs";
-import { fifthRelease, fourthRelease, released, seventhRelease, sixthRelease } from "../../scripts/released.mjs";
+import {
+  eighthRelease,
+  fifthRelease,
+  fourthRelease,
+  released,
+  seventhRelease,
+  sixthRelease,
+} from "../../scripts/released.mjs";
 
 const compiler = join(root, "node_modules/typescript-5.4/bin/tsc");
 const run = (...words: readonly string[]) => spawnSync(process.execPath, words, { encoding: "utf8" });
@@ -53,6 +60,7 @@ test.each([
   ["0.5.0", () => released(fifthRelease), true],
   ["0.6.0", () => released(sixthRelease), true],
   ["0.7.0", () => released(seventhRelease), true],
+  ["0.8.0", () => released(eighthRelease), true],
   ["this version", () => root, true],
   ["this version, without `strict`", () => root, false],
 ])("wrappers compile with an older lib and without the types of Node.js: %s", async (_, checkout, strict) => {
