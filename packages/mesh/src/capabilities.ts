@@ -11,7 +11,7 @@ export { Capability, requiredLetters, signingLetters } from "@hearsay/core";
 
 /** The reserved tag. */
 export const capabilityTag = "hs";
-/** The reserved tag of a member that no longer wants to own keys. */
+/** The reserved tag of a member that no longer wants to own keys, or to get new work. */
 export const drainTag = "hs-drain";
 /** The entry of that tag by which `hearsay shell` marks its node. Members before revision 7 ignore it. */
 export const shellEntry = "shell";
@@ -19,6 +19,20 @@ export const shellEntry = "shell";
 /** Whether these are the tags of a shell: a member that may end at any time, and is therefore no heir. */
 export function isShell(tags: Tags | undefined): boolean {
   return tags?.[drainTag]?.split(",").includes(shellEntry) === true;
+}
+
+/** The entry of that tag by which a member announces that its graceful stop has begun. Members up to 0.8.0 ignore it. */
+const stopEntry = "stop";
+
+export function hasBegunStop(tags: Tags | undefined): boolean {
+  return tags?.[drainTag]?.split(",").includes(stopEntry) === true;
+}
+
+/** Adds that entry if it fits. It never takes space from the program's tags, or from the entries of rings. */
+export function withStopEntry(tags: Tags): Tags {
+  if (hasBegunStop(tags)) return tags;
+  const marked = { ...tags, [drainTag]: tags[drainTag] ? `${tags[drainTag]},${stopEntry}` : stopEntry };
+  return fits(marked) ? marked : tags;
 }
 
 /** The revision of the protocol that this code speaks. packages/core/README.md lists the abilities of each revision. */

@@ -189,6 +189,11 @@ export class ExtendedSerf<E = ExtensionEvent> implements Machine<MeshEvent | E> 
     });
   }
 
+  /** Takes this node out of its peers' `alive()`. To be called within `run`. */
+  static announceStop<E>(machine: ExtendedSerf<E>): void {
+    if (machine.isExtended) machine.#scope.announceStop();
+  }
+
   /** Starts to hand the data over. `leave` starts anew, for the writes since. To be called within `run`. */
   static handOff<E>(machine: ExtendedSerf<E>, now: number): void {
     machine.#handOff(now);

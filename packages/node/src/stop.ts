@@ -27,6 +27,8 @@ const AFTER_LAST_WRITES = 0.15;
 /** Intervals at which a wait checks its condition, and at which the node looks for silent members: ms. */
 const POLL_MS = 5;
 const ROLL_CALL_MS = 50;
+/** A port that has nothing to wait for announces its leave within this time: ms. */
+const PROMPT_LEAVE_MS = 100;
 
 /** A hook returns undefined if it has nothing to wait for. A rejection counts as its end. */
 export interface StopPart {
@@ -171,6 +173,11 @@ export class Stop {
     this.#port.limitLeave(timeoutMs - reserveMs * AFTER_LAST_WRITES, timeoutMs);
   }
 
+  /** Takes this node out of its peers' `alive()`, ahead of the leave. The node keeps serving. */
+  announce(): void {
+    this.#port.announceStop();
+  }
+
   /** Ends the program's running work ahead of the leave. The phase stays open, and the leave calls its hooks again. */
   async finish(): Promise<void> {
     await Promise.allSettled(Array.from(this.#parts, (part) => part.finish?.(this.phases.finish)));
@@ -184,6 +191,7 @@ export class Stop {
       const phase = this.phases[name];
       const waits = [...this.#parts].flatMap((part) => part[name]?.(phase) ?? []);
       if (waits.length > 0) {
+        this.announce();
         if (name === "handOver") this.#port.handOff();
         await Promise.race([Promise.allSettled(waits), phase.poll(() => this.#callRoll() ?? true)]);
       }
@@ -191,6 +199,8 @@ export class Stop {
     }
     const leftBehind = [...this.#parts].flatMap((part) => part.leftBehind?.() ?? []);
     const left = this.#port.leave(leftBehind, this.phases.finish.wasCut || this.phases.handOver.wasCut);
+    // Unwritten replies and the data of other zones can delay the announcement of the leave.
+    void pause(this.#port.scheduler.time, PROMPT_LEAVE_MS, this.#ended).then(() => this.announce());
     // The pings distinguish a slow receiver of the last transfers from a silent one. Most transfers end before the first round.
     this.#rollCalledAt = this.#port.scheduler.time.now();
     await this.unless(() => this.#callRoll() ?? false, left);

@@ -101,6 +101,7 @@ async function stop(node: BaseNode, servers: Servers, plan: ReturnType<typeof pl
   };
 
   setProgramReason(node, { code: "leaving", severity: "not-ready", message: "the program is stopping" });
+  stopOf(node)?.announce();
   servers.beginStop();
   await sleep(plan.delayMs);
   const cut = await servers.drain(startedAt + plan.requestsMs);

@@ -306,9 +306,9 @@ export interface BaseNode<Events extends Record<keyof Events, unknown[]> = BaseE
   /** The member of this name; undefined if it is unknown. */
   member(name: string): Member | undefined;
   /**
-   * Members that are alive and have all of these tags, in name order. Suspects, leaving members and shells are left out, damped members
-   * unless all are damped, and this node unless `self` is true. The members have no `phi`. Fast enough to be called for every
-   * request.
+   * Members that are alive and have all of these tags, in name order. Suspects, leaving members and shells are left out, and this
+   * node unless `self` is true. Members that are damped or have begun a graceful stop are returned only if no other member matches.
+   * The members have no `phi`. Fast enough to be called for every request.
    * @example
    * const backends = node.alive({ role: "web" }).map(({ address }) => address);
    */
