@@ -127,9 +127,49 @@ describe("addresses", () => {
     expect(lastReports(["join me@1"], ["update me@2"])).toEqual(["leave me@1", "join me@2", "update me@2"]);
   });
 
-  test("a replacement joins again when its predecessor departs from the same address", () => {
+  test("a replacement joins once, after its predecessor's departure", () => {
+    expect(lastReports(["join a@1"], ["join b@1"])).toEqual([]);
     expect(lastReports(["join a@1"], ["join b@1"], ["failed a@1"])).toEqual(["failed a@1", "join b@1"]);
     expect(lastReports(["join a@1"], ["join b@1", "failed a@1"])).toEqual(["failed a@1", "join b@1"]);
+  });
+
+  test("an update waits behind its join, and the old address of a move departs at once", () => {
+    const move = [["join a@1", "join b@2"], ["update b@1"]];
+    expect(lastReports(...move)).toEqual(["failed b@2"]);
+    expect(lastReports(...move, ["failed a@1"])).toEqual(["failed a@1", "join b@1", "update b@1"]);
+  });
+
+  test("of several members at one address, only the survivor joins", () => {
+    expect(lastReports(["join me@1", "join a@1"])).toEqual([]);
+    expect(lastReports(["join me@1", "join a@1"], ["failed a@1"])).toEqual(["failed a@1", "join me@1"]);
+    const three = [["join a@1"], ["join b@1"], ["join c@1"]];
+    for (const [first, second] of [
+      ["failed a@1", "failed b@1"],
+      ["failed b@1", "failed a@1"],
+    ] as const) {
+      expect(lastReports(...three, [first])).toEqual([first]);
+      expect(lastReports(...three, [first], [second])).toEqual([second, "join c@1"]);
+    }
+  });
+
+  test("a force-leave of the predecessor gives its leave, and no join", () => {
+    expect(lastReports(["join a@1"], ["join b@1"], ["failed a@1"], ["leave a@1"])).toEqual(["leave a@1"]);
+  });
+
+  test("a join waits for a minute, and is then repeated after the departure", () => {
+    const coalescer = new MemberCoalescer(agentCoalescing, { self: "me", endpointOf });
+    const after = (kind: CoalescedKind, member: string, now: number) => {
+      coalescer.add(kind, nameOf(member), member, now);
+      return coalescer.takeDue(now + 1000);
+    };
+    const join = { kind: "member-join", members: ["b@1"] };
+    after("member-join", "a@1", 0);
+    after("member-join", "b@1", 1000);
+    after("member-join", "c@2", 30_000);
+    expect(coalescer.deadline).toBe(62_000);
+    expect(coalescer.takeDue(62_000)).toEqual([join]);
+    expect(coalescer.deadline).toBe(Number.POSITIVE_INFINITY);
+    expect(after("member-failed", "a@1", 70_000)).toEqual([{ kind: "member-failed", members: ["a@1"] }, join]);
   });
 
   test.each([
@@ -149,12 +189,18 @@ describe("addresses", () => {
       const listed = new Set<string>();
       for (const steps of all) {
         for (const { word, name, address } of steps) {
+          // The force-leave of a predecessor deletes its address, as in Serf.
+          if (word === "leave" && !living.has(name) && keyOf === endpointOf) continue;
           if (word === "join") living.add(name);
           else if (word !== "update") living.delete(name);
           if (living.has(name)) latest.set(name, `${name}@${address}`);
           if (latest.has(name)) coalescer.add(`member-${word}`, name, latest.get(name)!, 0);
         }
-        for (const { kind, members } of coalescer.takeDue(1000)) {
+        const reports = [...coalescer.takeDue(1000)];
+        const addresses = new Set([...living].map((name) => endpointOf(latest.get(name)!)));
+        // Only the joins at a shared address may wait.
+        if (addresses.size < living.size) reports.push(...coalescer.takeDue(61_000));
+        for (const { kind, members } of reports) {
           for (const member of members) {
             if (kind === "member-join") listed.add(keyOf(member));
             if (kind === "member-leave" || kind === "member-failed") listed.delete(keyOf(member));

@@ -16,11 +16,15 @@
  *   failed
  *   a new address or port       nothing, or update       departure of the old address, join, update
  *   failed or left, then reap   reap                     failed or leave, then reap
- *   departure from an address   failed, or leave         the same, then the other member's join again
- *   that another member has
+ *   join at an address that     join                     join, after that member's departure: see `HeldJoins`
+ *   another member has
  *
- * So a handler that adds an address at a join, and removes it at a departure, has the addresses of the living members.
+ * So a handler that adds a member at a join, and removes it at a departure, has the living members.
  */
+import { HeldJoins } from "./held-joins.ts";
+import { type Change, type CoalescedKind, type Departure, isDeparture, kinds } from "./member-change.ts";
+
+export type { CoalescedKind };
 
 export interface CoalesceSettings {
   /** Longest time a window stays open after its first event: ms. */
@@ -32,26 +36,11 @@ export interface CoalesceSettings {
 /** The settings of Serf's agents. */
 export const agentCoalescing: CoalesceSettings = { quantumMs: 3000, quietMs: 1000 };
 
-/** Departures come first, because a joiner may have the name or the address of a departed member. */
-const kinds = ["member-leave", "member-failed", "member-join", "member-update", "member-reap"] as const;
-export type CoalescedKind = (typeof kinds)[number];
-
-type Departure = "member-leave" | "member-failed";
-
-function isDeparture(kind: CoalescedKind | undefined): kind is Departure {
-  return kind === "member-leave" || kind === "member-failed";
-}
-
-interface Change<M> {
-  readonly kind: CoalescedKind;
-  readonly name: string;
-  readonly member: M;
-}
-
 /** The events of one member in the open window. */
 interface Pending<M> extends Change<M> {
   /** The latest departure among them. */
   readonly departure: Departure | undefined;
+  readonly hasJoin: boolean;
 }
 
 interface MemberContext<M> {
@@ -111,18 +100,20 @@ export class MemberCoalescer<M> {
   readonly #window: Window;
   readonly #context: MemberContext<M>;
   readonly #pending = new Map<string, Pending<M>>();
-  /** The members whose join was reported, and no departure since, as they were last reported. */
+  /** The members whose join was reported or is held, and no departure since, as they were last reported. */
   readonly #present = new Map<string, M>();
   readonly #departed = new Map<string, Departure>();
+  readonly #joins: HeldJoins<M>;
 
   constructor(settings: CoalesceSettings, context: MemberContext<M>) {
     this.#window = new Window(settings);
     this.#context = context;
+    this.#joins = new HeldJoins(context.endpointOf);
   }
 
   /** When `takeDue` has something: ms; Infinity while nothing waits. */
   get deadline(): number {
-    return this.#window.deadline;
+    return Math.min(this.#window.deadline, this.#joins.deadline);
   }
 
   add(kind: CoalescedKind, name: string, member: M, now: number): void {
@@ -133,6 +124,7 @@ export class MemberCoalescer<M> {
       name,
       member,
       departure: isDeparture(kind) ? kind : before?.departure,
+      hasJoin: kind === "member-join" || before?.hasJoin === true,
     });
     this.#window.touch(this.#pending.size, now);
   }
@@ -144,7 +136,7 @@ export class MemberCoalescer<M> {
     const changes = [...this.#pending.values()].flatMap((pending) => this.#changesFor(pending));
     this.#pending.clear();
     for (const change of changes) this.#record(change);
-    const all = [...changes, ...this.#repeatedJoins(changes)].sort((a, b) => (a.name < b.name ? -1 : 1));
+    const all = this.#joins.pass(changes, now).sort((a, b) => (a.name < b.name ? -1 : 1));
     return kinds.flatMap((kind) => {
       const members = all.filter((change) => change.kind === kind).map(({ member }) => member);
       return members.length > 0 ? [{ kind, members }] : [];
@@ -152,11 +144,14 @@ export class MemberCoalescer<M> {
   }
 
   /** The changes that lead from the last report about a member to its present state. */
-  #changesFor({ kind, name, member, departure }: Pending<M>): Change<M>[] {
+  #changesFor({ kind, name, member, departure, hasJoin }: Pending<M>): Change<M>[] {
     const { self, endpointOf } = this.#context;
     const newest = (reportedKind: CoalescedKind): Change<M> => ({ kind: reportedKind, name, member });
     const reported = this.#present.get(name);
-    if (reported === undefined) return this.#departed.get(name) === kind ? [] : [newest(kind)];
+    if (reported === undefined) {
+      const isForcedLeave = kind === "member-leave" && !hasJoin;
+      return this.#departed.get(name) === kind ? [] : [{ kind, name, member, isForcedLeave }];
+    }
 
     const hasMoved = endpointOf(reported) !== endpointOf(member);
     const departureKind = name === self ? "member-leave" : (departure ?? "member-failed");
@@ -175,17 +170,6 @@ export class MemberCoalescer<M> {
     this.#departed.delete(name);
     if (kind === "member-join") this.#present.set(name, member);
     else if (isDeparture(kind)) this.#departed.set(name, kind);
-  }
-
-  /** Joins for the present members whose address a departure names: a replacement can join before its predecessor is declared failed. */
-  #repeatedJoins(changes: readonly Change<M>[]): Change<M>[] {
-    const { endpointOf } = this.#context;
-    const removed = new Set(changes.filter(({ kind }) => isDeparture(kind)).map(({ member }) => endpointOf(member)));
-    if (removed.size === 0) return [];
-    const joining = new Set(changes.filter(({ kind }) => kind === "member-join").map(({ name }) => name));
-    return [...this.#present]
-      .filter(([name, member]) => !joining.has(name) && removed.has(endpointOf(member)))
-      .map(([name, member]) => ({ kind: "member-join", name, member }));
   }
 }
 
