@@ -6,8 +6,13 @@ import type { IncomingQuery, UserEvent } from "@hearsay/node/api/serf-api";
 export const MEMBER_KINDS = ["member-join", "member-leave", "member-failed", "member-update", "member-reap"] as const;
 export type MemberEventKind = (typeof MEMBER_KINDS)[number];
 
+/** Events of several members may be coalesced into one. */
+export interface MemberBatch {
+  readonly kind: MemberEventKind;
+  readonly members: readonly Member[];
+}
+
 export type AgentEvent =
-  /** Events of several members may be coalesced into one. */
-  | { readonly kind: MemberEventKind; readonly members: readonly Member[] }
+  | MemberBatch
   | { readonly kind: "user"; readonly event: UserEvent }
   | { readonly kind: "query"; readonly query: IncomingQuery };

@@ -119,6 +119,11 @@ function parseTagFilter(text: string, part: string): TagFilter {
   return { tag: text.slice(0, at), pattern };
 }
 
+/** Whether the filter matches any events of this kind. */
+export function takes({ filter }: HandlerSpec, kind: AgentEvent["kind"]): boolean {
+  return filter.some((part) => part.kind === "*" || part.kind === kind);
+}
+
 /** The part of an event that matches the filter: the event itself, the event with fewer members, or undefined. */
 export function wantedPart({ filter }: HandlerSpec, event: AgentEvent): AgentEvent | undefined {
   const fitting = filter.filter(({ kind, name }) => {

@@ -1,13 +1,13 @@
 /**
  * An event handler: runs its command once for each matching event, in order, one run at a time. Each handler has its own queue,
- * so a slow one does not delay the others. In Serf, all handlers and RPC streams wait for each other.
+ * so a slow one does not delay the others, except by `JoinOrder`. In Serf, all handlers and RPC streams wait for each other.
  */
 import { RateLimiter } from "@hearsay/core";
 import type { Logger } from "@hearsay/node/api/api";
 import type { IncomingQuery } from "@hearsay/node/api/serf-api";
 import type { ConditionLog } from "@hearsay/node/log/condition-log";
 import type { AgentEvent } from "../agent-event.ts";
-import { type HandlerSpec, wantedPart } from "../config/handler-spec.ts";
+import type { HandlerSpec } from "../config/handler-spec.ts";
 import { RPC_ERRORS, serfText } from "../rpc/errors.ts";
 import { oneLine } from "../rpc/join-error.ts";
 import { KEPT_OUTPUT_BYTES, runScript, type ScriptRun } from "./run-script.ts";
@@ -43,10 +43,15 @@ export interface HandlerHost {
   onLeftBehind(abandon: () => void): void;
 }
 
+interface Queued {
+  readonly event: AgentEvent;
+  readonly onDone: (() => void) | undefined;
+}
+
 export class EventHandler {
   readonly spec: HandlerSpec;
   readonly #host: HandlerHost;
-  readonly #waiting: AgentEvent[] = [];
+  readonly #waiting: Queued[] = [];
   #waitingBytes = 0;
   readonly #closing = new AbortController();
   #running: Promise<void> | undefined;
@@ -62,17 +67,20 @@ export class EventHandler {
     return this.#waiting.length;
   }
 
-  /** Queues the event if the handler's filter matches. */
-  offer(event: AgentEvent): void {
-    const wanted = wantedPart(this.spec, event);
-    if (wanted === undefined || this.#closing.signal.aborted) return;
-    this.#waiting.push(wanted);
-    this.#waitingBytes += bytesOf(wanted);
+  /** @param onDone called when the command has ended, or when a full queue has dropped the event */
+  enqueue(event: AgentEvent, onDone?: () => void): void {
+    if (this.#closing.signal.aborted) return;
+    this.#waiting.push({ event, onDone });
+    this.#waitingBytes += bytesOf(event);
     while (this.#waitingBytes > MAX_WAITING_BYTES && this.#waiting.length > 1) {
-      this.#take();
+      this.#take()?.onDone?.();
       this.#host.onLost(this, this.#waiting.length);
     }
     this.#running ??= this.#runAll();
+  }
+
+  get isBusy(): boolean {
+    return this.#running !== undefined;
   }
 
   /** Resolves when the queue is empty and no command is running. */
@@ -89,14 +97,17 @@ export class EventHandler {
   }
 
   async #runAll(): Promise<void> {
-    for (let event = this.#take(); event !== undefined; event = this.#take()) await this.#run(event);
+    for (let next = this.#take(); next !== undefined; next = this.#take()) {
+      await this.#run(next.event);
+      next.onDone?.();
+    }
     this.#running = undefined;
   }
 
-  #take(): AgentEvent | undefined {
-    const event = this.#waiting.shift();
-    if (event !== undefined) this.#waitingBytes -= bytesOf(event);
-    return event;
+  #take(): Queued | undefined {
+    const next = this.#waiting.shift();
+    if (next !== undefined) this.#waitingBytes -= bytesOf(next.event);
+    return next;
   }
 
   async #run(event: AgentEvent): Promise<void> {

@@ -4,6 +4,7 @@ import { ConditionLog } from "@hearsay/node/log/condition-log";
 import type { AgentEvent } from "../agent-event.ts";
 import type { HandlerSpec } from "../config/handler-spec.ts";
 import { EventHandler, type HandlerHost } from "./event-handler.ts";
+import { JoinOrder } from "./join-order.ts";
 import type { Self } from "./script-input.ts";
 
 /** Outputs kept open for processes that commands have left running. When there are more, the oldest is closed. */
@@ -12,9 +13,10 @@ const MAX_LEFT_BEHIND = 64;
 export class EventHandlers {
   #handlers: readonly EventHandler[] = [];
   /** Replaced handlers. They get no new events but still process their queue. */
-  readonly #retired = new Set<EventHandler>();
+  #retired: readonly EventHandler[] = [];
   readonly #leftBehind = new Set<() => void>();
   readonly #host: HandlerHost;
+  readonly #order: JoinOrder;
   /** Events dropped since the start because a handler's queue was full. */
   lost = 0;
 
@@ -26,6 +28,10 @@ export class EventHandlers {
       conditions.warn("handler-behind", spec.text, {}, problem);
     };
     this.#host = { log, conditions, self, onLost, onLeftBehind: (abandon) => this.#keepOpen(abandon) };
+    this.#order = new JoinOrder(() => {
+      const problem = "A join runs before the handler of an earlier departure has ended; make that handler faster";
+      conditions.warn("handler-overtaken", "member-join", {}, problem);
+    });
     this.replace(specs);
   }
 
@@ -35,11 +41,11 @@ export class EventHandlers {
 
   /** Number of events that wait in all queues. */
   get waiting(): number {
-    return [...this.#handlers, ...this.#retired].reduce((sum, handler) => sum + handler.waiting, 0);
+    return this.#all.reduce((sum, handler) => sum + handler.waiting, this.#order.waiting);
   }
 
   handle(event: AgentEvent): void {
-    for (const handler of this.#handlers) handler.offer(event);
+    this.#order.handle(event, this.#handlers);
   }
 
   /** A handler whose specification has not changed keeps its queue, and so the order of its events. */
@@ -49,24 +55,27 @@ export class EventHandlers {
       const same = old.findIndex((handler) => handler.spec.text === spec.text);
       return same < 0 ? new EventHandler(spec, this.#host) : old.splice(same, 1)[0]!;
     });
-    for (const handler of old) {
-      this.#retired.add(handler);
-      void handler.idle().then(() => this.#retired.delete(handler));
-    }
+    this.#retired = [...this.#retired, ...old].filter((handler) => handler.isBusy || this.#order.holdsJoinsOf(handler));
   }
 
   /** Resolves when all queues are empty and no command is running. */
   async idle(): Promise<void> {
-    await Promise.all([...this.#handlers, ...this.#retired].map((handler) => handler.idle()));
+    // The end of a departure can release a join to a handler that was idle.
+    while (this.#all.some(({ isBusy }) => isBusy)) await Promise.all(this.#all.map((handler) => handler.idle()));
   }
 
   /** Running commands are not killed. Waiting events are dropped and counted in the log. */
   close(): void {
-    let forgotten = 0;
-    for (const handler of [...this.#handlers, ...this.#retired]) forgotten += handler.close();
+    let forgotten = this.#order.waiting;
+    this.#order.close();
+    for (const handler of this.#all) forgotten += handler.close();
     if (forgotten > 0) this.#host.log.warn({}, lostEvents(forgotten));
     for (const abandon of this.#leftBehind) abandon();
     this.#leftBehind.clear();
+  }
+
+  get #all(): EventHandler[] {
+    return [...this.#handlers, ...this.#retired];
   }
 
   #keepOpen(abandon: () => void): void {
