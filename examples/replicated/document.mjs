@@ -34,7 +34,12 @@ export async function openDocument(node, name, onError = console.error) {
 
   // The subscription comes first, so that no update falls between the replies and the channel.
   await updates.ready;
-  await Promise.all(node.alive().map((member) => repairFrom(member.name)));
+  // A restarted seed opens the document alone, and its pool finds it later.
+  const onJoin = (member) => repairFrom(member.name);
+  node.on("member-join", onJoin);
+  // `alive()` omits a member that has begun to stop, which may have the last copy.
+  const peers = node.members().filter((member) => member.state === "alive" && member.name !== node.name);
+  await Promise.all(peers.map((member) => repairFrom(member.name)));
 
   // Anti-entropy: a repair can fail, and a channel cannot report every loss.
   let round = 0;
@@ -45,6 +50,7 @@ export async function openDocument(node, name, onError = console.error) {
 
   function close() {
     clearInterval(timer);
+    node.off("member-join", onJoin);
     updates.close();
     handler.close();
     doc.destroy();

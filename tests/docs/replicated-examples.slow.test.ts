@@ -57,6 +57,26 @@ test("every member's document gets all edits", async () => {
   for (const i of everyone) expect(contentOf(i).toJSON()).toEqual(contentOf(0).toJSON());
 });
 
+test("the document survives rolling restarts of two servers, of which one opens it alone", async () => {
+  vi.useFakeTimers({ toFake: ["setInterval", "clearInterval"] });
+  await using pool = await createTestPool(2);
+  const open = (i: number) => pool.until(openDocument(pool.nodes[i], "notes", () => {}));
+  const replicas = [await open(0), await open(1)];
+  replicas[0]!.doc.getText("title").insert(0, "Hello");
+  await pool.advance("1s");
+  for (const i of [0, 1, 0, 1]) {
+    replicas[i]!.close();
+    await pool.until(pool.nodes[i]!.leave());
+    if (i === 0) pool.cut(0, 1);
+    await pool.restart(i);
+    replicas[i] = await open(i);
+    pool.heal();
+    await pool.until(() => pool.nodes.every((node) => node.alive().length === 1));
+    await pool.advance("1s");
+    expect(replicas.map(({ doc }) => doc.getText("title").toString())).toEqual(["Hello", "Hello"]);
+  }
+});
+
 test("the store serves calls, and returns to three replicas of each confirmed write", async () => {
   const tags = { role: "store" };
   await using pool = await startPool({ tags });
