@@ -6,7 +6,17 @@ import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { type Agent, canNetns, hearsayMembers, mendedMs, Pool, statusOf, waitFor } from "../harness.ts";
+import {
+  type Agent,
+  type AgentOptions,
+  canNetns,
+  hearsayMembers,
+  mendedMs,
+  Pool,
+  runCli,
+  statusOf,
+  waitFor,
+} from "../harness.ts";
 import { Network } from "../network.ts";
 
 const page = readFileSync(fileURLToPath(new URL("../../docs/start/sidecar-or-library.md", import.meta.url)), "utf8");
@@ -27,7 +37,16 @@ describe.skipIf(!canNetns)("the examples of the page", () => {
   let pool: Pool;
   let agent: Agent;
   let other: Agent;
-  let flags: string[];
+
+  /** Runs the commands of the page, without the flags that the pool sets. */
+  async function startAgent(options: AgentOptions): Promise<Agent> {
+    const [, preparation, line] = /^(.*)\nhearsay agent (.*)$/m.exec(
+      page.replaceAll("tags.json", `${folder}/tags.json`),
+    )!;
+    await promisify(execFile)("sh", ["-c", preparation!]);
+    const flags = line!.split(" ").filter((word) => !/^-(retry-join|encrypt)/.test(word));
+    return pool.hearsay({ ...options, join: other, flags });
+  }
 
   beforeAll(async () => {
     // In a namespace of their own, the examples can use the address that the page names.
@@ -36,13 +55,10 @@ describe.skipIf(!canNetns)("the examples of the page", () => {
     const [here, there] = network.hosts;
     other = await pool.hearsay({
       host: there!,
-      tags: { role: "web", port: "8081" },
+      tags: { role: "web", port: "8081", up: "yes" },
       flags: ["-http-addr=127.0.0.1:7374"],
     });
-    // The flags of the page, without those that the pool sets.
-    const line = /^hearsay agent (.*)$/m.exec(page)![1]!.split(" ");
-    flags = line.filter((word) => !/^-(retry-join|encrypt)/.test(word));
-    agent = await pool.hearsay({ host: here!, join: other, flags });
+    agent = await startAgent({ host: here! });
     await waitFor(async () => (await statusOf(other.name, agent)) === "alive");
   });
   afterAll(async () => {
@@ -65,8 +81,17 @@ describe.skipIf(!canNetns)("the examples of the page", () => {
     };
     const second = `${other.address}:8081`;
     await lastLineIs(second);
-    const tags = { role: "web", port: "8082" };
+    const tags = { role: "web", port: "8082", up: "yes" };
     const third = await pool.hearsay({ host: other.host!, port: 7950, join: other, tags });
+    await lastLineIs(second, `${third.address}:8082`);
+    const setUp = (value: string) =>
+      runCli("hearsay", ["tags", `-rpc-addr=${third.rpc}`, `-set=up=${value}`], third.host);
+    await setUp("no");
+    await lastLineIs(second);
+
+    await agent.kill();
+    agent = await startAgent({ name: agent.name, host: agent.host! });
+    await setUp("yes");
     await lastLineIs(second, `${third.address}:8082`);
     await third.leave();
     await lastLineIs(second);
@@ -75,9 +100,11 @@ describe.skipIf(!canNetns)("the examples of the page", () => {
   test("Go: the owner of a key", async () => {
     const binary = join(folder, "owner");
     await promisify(execFile)("go", ["build", "-o", binary, file("owner.go", example("Go"))]);
-    const [enter, ...args] = [...agent.host!.enter, binary, "user:42"];
-    const { stdout } = await promisify(execFile)(enter!, args);
-    expect([`${agent.name} at ${agent.address}:8080\n`, `${other.name} at ${other.address}:8081\n`]).toContain(stdout);
+    // The page's agent has no tag `up` yet, so it owns no key.
+    for (let user = 0; user < 10; user++) {
+      const [enter, ...args] = [...agent.host!.enter, binary, `user:${user}`];
+      expect((await promisify(execFile)(enter!, args)).stdout).toBe(`${other.name} at ${other.address}:8081\n`);
+    }
   });
 
   test("shell: another member lists the service while the service answers and its agent runs", async () => {
@@ -91,8 +118,9 @@ describe.skipIf(!canNetns)("the examples of the page", () => {
     const untilUnlisted = () => waitFor(async () => !(await isListed()));
     const server = 'http.createServer((_, response) => response.end()).listen(8080, "127.0.0.1")';
 
-    pool.run([...host.enter, "sh", file("check.sh", example("Shell"))]);
-    const service = pool.run([...host.enter, process.execPath, "-e", server]);
+    const startLoop = () => pool.run([...host.enter, "sh", file("check.sh", example("Shell"))]);
+    const startService = () => pool.run([...host.enter, process.execPath, "-e", server]);
+    const [loop, service] = [startLoop(), startService()];
     await untilListed();
 
     service.kill("SIGSTOP");
@@ -102,16 +130,20 @@ describe.skipIf(!canNetns)("the examples of the page", () => {
 
     await agent.kill();
     await untilUnlisted();
-    const config = file("agent.json", "{}");
-    agent = await pool.hearsay({ name, host, join: other, flags: [...flags, `-config-file=${config}`] });
+    agent = await startAgent({ name, host });
     await untilListed();
 
-    file("agent.json", JSON.stringify({ tags: { reloaded: "yes" } }));
+    // Without the loop, only the agent can keep the tag.
+    loop.kill("SIGKILL");
     process.kill(agent.pid, "SIGHUP");
-    await waitFor(async () => (await hearsayMembers(other)).some(({ tags }) => tags.reloaded === "yes"));
+    await waitFor(() => agent.output.includes("configuration reloaded"));
+    expect((await hearsayMembers(agent)).find((member) => member.name === name)!.tags.up).toBe("yes");
     await untilListed();
+    startLoop();
 
     service.kill("SIGKILL");
     await untilUnlisted();
+    startService();
+    await untilListed();
   });
 });
