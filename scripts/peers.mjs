@@ -95,7 +95,9 @@ export function missing(peers) {
   if (!peers.chromium)
     lines.push("pages in a browser: install chromium (apt-get install chromium), or set HEARSAY_CHROMIUM");
   if (missingPrograms().length > 0)
-    lines.push(`services, containers and the examples for a sidecar: apt-get install ${missingPrograms().join(" ")}`);
+    lines.push(
+      `services, containers, proxies and the examples for a sidecar: apt-get install ${missingPrograms().join(" ")}`,
+    );
   if (!findPm2()) lines.push("workers under PM2: CI=true npm test installs it, if npm reaches its registry");
   if (!findLimiters())
     lines.push("versions of rate limiters: CI=true npm test installs them, if npm reaches its registry");
@@ -104,9 +106,17 @@ export function missing(peers) {
   return [...lines, ...missingHttpPeers(), ...missingShells()];
 }
 
-/** Debian packages of missing programs: for the tests of `deploy/`, and for examples in other languages. */
+/** Debian packages of missing programs: for the tests of `deploy/` and of load balancers, and for examples in other languages. */
 function missingPrograms() {
-  const programs = { "systemd-analyze": "systemd", tini: "tini", python3: "python3", go: "golang-go", curl: "curl" };
+  const programs = {
+    "systemd-analyze": "systemd",
+    tini: "tini",
+    python3: "python3",
+    go: "golang-go",
+    curl: "curl",
+    jq: "jq",
+    haproxy: "haproxy",
+  };
   return Object.entries(programs).flatMap(([program, name]) => (which(program) ? [] : [name]));
 }
 
@@ -120,6 +130,7 @@ const pythonEntry = () =>
 export function findHttpPeers() {
   return {
     nginx: which("openssl") && (which("nginx") || cachedProgram(debianEntry("nginx"), "usr/sbin/nginx")),
+    haproxy: which("haproxy"),
     python: cachedProgram(pythonEntry(), "bin/python"),
   };
 }

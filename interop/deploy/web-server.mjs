@@ -1,0 +1,21 @@
+// A web server under `run`. Arguments: a built checkout, the name, the address, a seed, and `delayMs`.
+import { once } from "node:events";
+import { createServer } from "node:http";
+import { createRequire } from "node:module";
+import { join } from "node:path";
+
+const [checkout, name, address, seed, delayMs] = process.argv.slice(2);
+const require = createRequire(join(checkout, "packages/hearsay/package.json"));
+const { createNode } = require("hearsay");
+const { run } = require("hearsay/app");
+
+// The port is open before peers can choose this member.
+const server = createServer((request, response) => {
+  setTimeout(() => response.end(String(process.pid)), request.url === "/slow" ? 2500 : 0);
+}).listen(0, address);
+await once(server, "listening");
+const tags = { role: "web", http: String(server.address().port) };
+const isolate = name.includes("isolated");
+const node = await createNode({ name, bind: `${address}:7946`, seeds: [seed], tags, isolate });
+await run(node, { servers: [server], delayMs: Number(delayMs), timeoutMs: 2 * Number(delayMs) + 9000 });
+console.log("ready");
