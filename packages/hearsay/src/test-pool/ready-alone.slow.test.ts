@@ -38,7 +38,9 @@ test.each<Seed[]>([["refuses"], ["refuses", "refuses", "refuses"], ["is silent"]
     await pool.advance("2m");
     await pool.restart(0);
     await pool.advance("15s");
-    expect([health(), warnings.length]).toEqual([[true], 1]);
+    // Of three seeds, two are still unreached, and the pool has two hosts.
+    const remaining = others.length === 3 ? ["seeds-unreached"] : [];
+    expect([health(), warnings.length]).toEqual([[true, ...remaining], 1]);
   },
 );
 

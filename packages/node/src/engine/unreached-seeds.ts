@@ -1,0 +1,74 @@
+/**
+ * Detects a possible second pool: the seed hosts that this node has never reached are at least as many as the hosts of its pool.
+ * Servers that start behind a wrong firewall, or with a wrong key, find each other, and list no failed member.
+ */
+
+import type { Endpoint } from "@hearsay/core";
+import type { HealthReason } from "../api/api.ts";
+import type { SeedFailure } from "./join-targets.ts";
+
+/** Time in which a failing seed may still be starting: ms. DNS lists a pod before its process listens. */
+export const STARTING_MS = 30_000;
+/** Number of remembered hosts above which only seeds and living members are kept. Each deploy can bring new addresses. */
+const MAX_REACHED = 1024;
+/** Most hosts that the health reason names. */
+const MAX_NAMED = 8;
+
+export interface PoolView {
+  now(): number;
+  /** The addresses of the other members that are alive or suspect. */
+  livingPeers(): readonly Endpoint[];
+  isOtherHost(address: string): boolean;
+}
+
+export class UnreachedSeeds {
+  reason: HealthReason | undefined;
+  readonly #pool: PoolView;
+  /** The IP addresses that have accepted a join, or belonged to a listed member. */
+  readonly #reached = new Set<string>();
+  /** The other seed hosts, each with the time of its first failure. */
+  #failingSince = new Map<string, number>();
+
+  constructor(pool: PoolView) {
+    this.#pool = pool;
+  }
+
+  onReached(host: string): void {
+    this.#reached.add(host);
+    this.#failingSince.delete(host);
+    if (this.reason) this.#judge();
+  }
+
+  /** Called after each round at the seeds. @param seeds all their addresses */
+  onRound(seeds: readonly Endpoint[], failures: readonly SeedFailure[]): void {
+    const pool = this.#pool;
+    if (this.#reached.size > MAX_REACHED) {
+      const kept = new Set([...seeds, ...pool.livingPeers()].map(({ address }) => address));
+      for (const host of this.#reached) if (!kept.has(host)) this.#reached.delete(host);
+    }
+    const hosts = failures.flatMap(({ host }) =>
+      host && !this.#reached.has(host) && pool.isOtherHost(host) ? host : [],
+    );
+    this.#failingSince = new Map(hosts.map((host) => [host, this.#failingSince.get(host) ?? pool.now()]));
+    this.#judge();
+  }
+
+  #judge(): void {
+    const now = this.#pool.now();
+    const hosts = [...this.#failingSince].flatMap(([host, since]) => (now >= since + STARTING_MS ? host : []));
+    this.reason = hosts.length > 0 && hosts.length >= this.#countPoolHosts() ? reasonFor(hosts.sort()) : undefined;
+  }
+
+  #countPoolHosts(): number {
+    const hosts = new Set(this.#pool.livingPeers().map(({ address }) => address));
+    return 1 + [...hosts].filter((host) => this.#pool.isOtherHost(host)).length;
+  }
+}
+
+function reasonFor(hosts: readonly string[]): HealthReason {
+  const named = hosts.slice(0, MAX_NAMED).join(", ") + (hosts.length > MAX_NAMED ? ", …" : "");
+  const message =
+    `this node has never reached a member at the seed hosts ${named}, so a second pool may run there; ` +
+    "open the port for TCP and UDP, and give all members the same label and keys, or remove retired hosts from the seeds";
+  return { code: "seeds-unreached", severity: "warning", message };
+}
