@@ -4,6 +4,7 @@ import { reconfigure } from "@hearsay/node/reconfigure";
 import type { HearsayNode } from "hearsay";
 import { createTestPool } from "hearsay/testing";
 import { expect, test } from "vitest";
+import type { MemoryPool } from "../../packages/hearsay/src/test-pool/test-pool.ts";
 
 const codes = (node: HearsayNode) => node.health().reasons.map(({ code }) => code);
 const setSeeds = (node: HearsayNode, seeds: string[]) => reconfigure(node, { name: node.name, seeds });
@@ -56,4 +57,28 @@ test("a seed that was only listed counts as reached after its leave", async () =
   for (const node of pool.nodes.slice(1, 3)) await pool.until(node.leave());
   await pool.advance("4m");
   expect([pool.nodes[0]!, pool.nodes[3]!].flatMap(codes)).toEqual([]);
+});
+
+test("two pairs behind a load balancer merge, and do not log their further joins", async () => {
+  const joins: string[] = [];
+  const info = (_: object, line: string) => void (line.startsWith("joined ") && joins.push(line));
+  const logger = { trace() {}, debug() {}, info, warn() {}, error() {} };
+  // New nodes get the first three addresses as seeds, which forward to a server from here on.
+  await using pool = await createTestPool(3);
+  const { world } = pool as MemoryPool;
+  const fronts = [...world.nodes];
+  for (const index of fronts.keys()) pool.crash(index);
+  const find = world.find.bind(world);
+  let backend = 3;
+  world.find = (endpoint) =>
+    fronts.includes(find(endpoint)!) ? (world.nodes[backend] ?? world.nodes[3]) : find(endpoint);
+  const servers: HearsayNode[] = [];
+  for (backend of [3, 3, 5, 5]) servers.push(await pool.add({ logger }));
+  const peerCounts = () => servers.map((node) => node.alive().length);
+  expect(peerCounts()).toEqual([1, 1, 1, 1]);
+  await pool.advance("130s");
+  expect(peerCounts()).toEqual([3, 3, 3, 3]);
+  expect(joins.splice(0)).toContainEqual(expect.stringContaining("was not in the member list"));
+  await pool.advance("130s");
+  expect(joins).toEqual([]);
 });

@@ -216,6 +216,9 @@ test("seeds are tried again with growing pauses, and each new error is logged as
   expect(notes).toHaveLength(5);
   await run(1500, 500);
   expect(notes.slice(5)).toEqual([expect.stringContaining("joins 127.0.0.2:7946 with events"), "joined"]);
+  expect(lines.slice(5)).toEqual([]);
+  swim.aliveCount = 3;
+  report({ type: "member-join", member: member("c", "127.0.0.4") });
   expect(lines.slice(5).map(({ message }) => message)).toEqual([
     "joined seed 127.0.0.2:7946, which was not in the member list",
     "joined by way of 1 of the seeds",
@@ -224,6 +227,18 @@ test("seeds are tried again with growing pauses, and each new error is logged as
   report({ type: "isolated" });
   await run(1000);
   expect([notes.length, engine.joinProblem]).toEqual([9, undefined]);
+  await engine.close();
+});
+
+test.each([
+  [32, 12],
+  [33, 2],
+])("a pool of %i members joins an alias in %i of 12 checks", async (size, joins) => {
+  const { engine, notes, report, run, swim } = stand({ "127.0.0.2": "ok" }, { seeds: ["127.0.0.2"], lazySeeds: true });
+  swim.aliveCount = size;
+  report({ type: "member-join", member: member("b", "127.0.0.3") });
+  await run(12.5 * 90_000, 2000);
+  expect(notes.filter((note) => note === "joined")).toHaveLength(joins);
   await engine.close();
 });
 
