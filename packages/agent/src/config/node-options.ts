@@ -83,6 +83,8 @@ function withoutEvents(logger: Logger, { table }: AgentConfig): Logger {
   const silence =
     (level: keyof Logger) =>
     (fields: object, message: string): void => {
+      // The agent logs each of its failed joins.
+      if ("code" in fields && fields.code === "joining") return;
       if (!("event" in fields)) logger[level](fields, message);
       else if (fields.event === "dropped") logger[level]({ ...fields, component: "memberlist" }, message);
       else if ((level === "warn" || level === "error") && !loggedByAgent.has(fields.event)) {
