@@ -9,8 +9,8 @@ export interface CacheOptions {
   /** Most bytes of the entries that this member owns. Higher values evict less, at the cost of heap memory. With 0 it owns no keys. */
   readonly maxBytes: number;
   /**
-   * Keeps reads current in a partition, as logins need. An owner that reaches no majority of the owners misses; with less than half,
-   * its writes reject. The cost: the silent loss of half of the owners ends all hits. Set it on every owner. Default false.
+   * Prevents stale reads in most partitions; a short `ttl` bounds the rest. An owner that reaches no majority of the owners misses; with
+   * less than half, its writes reject. The cost: the silent loss of half of the owners ends all hits. Set it on every owner. Default false.
    */
   readonly majority?: boolean;
 }

@@ -240,3 +240,31 @@ test("the option is a boolean, and the same in each call", async () => {
   expect(open("true")).toThrow("want true or false");
   expect(open(undefined)).toThrow("differs from the open cache");
 });
+
+test("an owner that restarts in a partition stops serving when its side becomes the minority", async () => {
+  const { pool, caches, all, read, remove, restart } = await logins(5);
+  pool.partition([3, 4]);
+  await pool.advance("20s");
+  await pool.until(pool.nodes[1]!.leave());
+  await pool.advance("2s");
+  await restart(1);
+  await pool.advance("5s");
+  pool.partition([0, 3, 4]);
+  await pool.advance("90s");
+  await all(keys.map((key) => caches[1].fetch(key, () => "old")));
+  await pool.advance("1s");
+  expect([await remove(0), await read(1)]).toEqual([["resolved"], [undefined]]);
+});
+
+test.each([4, 5])("an owner that reaches three of %i serves beside a cut link between the other two", async (size) => {
+  const { pool, read, write, keyAt } = await logins(size);
+  const own = [keyAt(0)];
+  for (let lost = 3; lost < size; lost++) pool.crash(lost, { powerCut: true });
+  pool.cut(1, 2);
+  // In the second period, only the first owner stops counting the lost machines.
+  for (const period of ["30s", "90s"]) {
+    await pool.advance(period);
+    await write(0, period, own);
+    expect(await read(0, own)).toEqual([period]);
+  }
+});
