@@ -4,12 +4,12 @@
 import {
   type Alive,
   type Endpoint,
+  type ExperimentConfig,
   lanConfig,
   type PacketMessage,
   Rng,
   type StreamRequest,
   Swim,
-  type SwimConfig,
   type SwimEvent,
   type SwimOptions,
 } from "../packages/core/src/index.ts";
@@ -32,7 +32,7 @@ export class Solo {
   readonly streams: StreamRequest[] = [];
   now = 0;
 
-  constructor(config: Partial<SwimConfig> = {}, options: Partial<SwimOptions> = {}) {
+  constructor(config: Partial<ExperimentConfig> = {}, options: Partial<SwimOptions> = {}) {
     this.swim = new Swim({
       name: "me",
       addr: Uint8Array.of(127, 0, 0, 1),

@@ -5,8 +5,9 @@ import { Solo } from "../solo.ts";
 
 test.each([
   { config: {}, gossipsDeaths: false },
-  { config: { buddy: false }, gossipsDeaths: true },
-  { config: { suspicionMaxTimeoutMult: 1 }, gossipsDeaths: true },
+  { config: { buddy: false }, gossipsDeaths: false },
+  { config: { suspicionMaxTimeoutMult: 1 }, gossipsDeaths: false },
+  { config: { plainVerdicts: true }, gossipsDeaths: true },
 ])("with $config, a cut-off node gossips deaths: $gossipsDeaths", ({ config, gossipsDeaths }) => {
   const solo = new Solo({ ...config, streamPings: false });
   for (let n = 2; n < 10; n++) solo.meet(n);

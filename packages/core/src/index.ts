@@ -5,7 +5,15 @@ export { ZonedPeers } from "./context/zoned-peers.ts";
 export type { Carrier, NewsKind } from "./model/carrier.ts";
 export type { ClaimGuard } from "./model/claim-guard.ts";
 export type { Codec, PacketSink, StreamError, StreamReader, Transmit } from "./model/codec.ts";
-export { lanConfig, localConfig, type ProfileName, profiles, type SwimConfig, wanConfig } from "./model/config.ts";
+export {
+  type ExperimentConfig,
+  lanConfig,
+  localConfig,
+  type ProfileName,
+  profiles,
+  type SwimConfig,
+  wanConfig,
+} from "./model/config.ts";
 export type { DropReason } from "./model/drop-reason.ts";
 export { reportDrop } from "./model/drop-report.ts";
 export {

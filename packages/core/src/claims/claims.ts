@@ -32,7 +32,6 @@ import {
   versionsOf,
 } from "../model/claim.ts";
 import type { GuardVerdict } from "../model/claim-guard.ts";
-import { hasLifeguard } from "../model/config.ts";
 import type { Endpoint } from "../model/endpoint.ts";
 import { deadOf, isDeadOrLeft, type Member, viewOf } from "../model/member.ts";
 import { type Alive, MemberState, MessageType } from "../model/messages.ts";
@@ -333,7 +332,7 @@ export class Claims {
     } else {
       s.counters.deaths++;
       // A node that hears no peer may be cut off itself, so it gossips its verdict only as a suspicion.
-      const mayBeCutOff = from === s.name && hasLifeguard(s.config) && this.#listener.wasSilent();
+      const mayBeCutOff = from === s.name && !s.config.plainVerdicts && this.#listener.wasSilent();
       if (mayBeCutOff) s.broadcast({ type: MessageType.suspect, incarnation, node, from }, Urgency.failure);
       else s.broadcast(deadOf(gone, from), Urgency.failure, broadcastId, "death");
       const suspectedForMs = suspicion ? s.now - suspicion.startedAt : -1;

@@ -6,7 +6,7 @@
 import type { Carrier, NewsKind } from "../model/carrier.ts";
 import type { ClaimGuard } from "../model/claim-guard.ts";
 import type { Codec } from "../model/codec.ts";
-import type { SwimConfig } from "../model/config.ts";
+import type { ExperimentConfig } from "../model/config.ts";
 import type { DropReason } from "../model/drop-reason.ts";
 import { countDrop, reportDrop } from "../model/drop-report.ts";
 import type { Endpoint } from "../model/endpoint.ts";
@@ -45,7 +45,7 @@ export interface SwimOptions {
   readonly meta?: Uint8Array;
   /** Lowest, highest and current protocol version of the layer above. Default 0, 0, 0. */
   readonly delegateVersions?: readonly [min: number, max: number, cur: number];
-  readonly config: SwimConfig;
+  readonly config: ExperimentConfig;
   readonly codec: Codec;
   /** For a layer above that shares the measure. Default: a new one. */
   readonly lateness?: Lateness | undefined;
@@ -162,7 +162,7 @@ export const Urgency = { failure: 0, leave: 1, join: 2 } as const;
 
 export class Shared {
   readonly name: string;
-  readonly config: SwimConfig;
+  readonly config: ExperimentConfig;
   readonly codec: Codec;
   readonly options: SwimOptions;
   readonly members: MemberList;

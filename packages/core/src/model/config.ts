@@ -138,10 +138,11 @@ export const localConfig: SwimConfig = {
 export const profiles = { lan: lanConfig, wan: wanConfig, local: localConfig } as const;
 export type ProfileName = keyof typeof profiles;
 
-/**
- * Whether Lifeguard is on. Without it, experiments measure plain SWIM: a node believes dead messages after many suspicions, and
- * gossips its verdicts even while it hears no peer.
- */
-export function hasLifeguard({ buddy, suspicionMaxTimeoutMult }: SwimConfig): boolean {
-  return buddy && suspicionMaxTimeoutMult > 1;
+/** The settings of a simulated node. Real nodes accept only `SwimConfig`. */
+export interface ExperimentConfig extends SwimConfig {
+  /**
+   * The baseline of experiments: as in plain SWIM, a node believes dead messages after many suspicions, and gossips its verdicts
+   * even while it hears no peer. Default false.
+   */
+  readonly plainVerdicts?: boolean;
 }

@@ -19,7 +19,6 @@ import type { Claims } from "../claims/claims.ts";
 import { type Shared, Urgency } from "../context/shared.ts";
 import { TimerKind } from "../context/timers.ts";
 import { localOrigin } from "../model/claim.ts";
-import { hasLifeguard } from "../model/config.ts";
 import { suspicionMinMs } from "../model/formulas.ts";
 import { MessageType } from "../model/messages.ts";
 import type { PushPuller } from "../push-pull/push-pull.ts";
@@ -66,7 +65,7 @@ export class SecondHandDeaths {
   /** Whether dead messages count as suspicions now. Each is then passed to `onDoubtedDeath`. */
   get doubtsDeaths(): boolean {
     const { config, now } = this.#s;
-    return now < this.#doubtsUntil && hasLifeguard(config) && config.probeIntervalMs > 0;
+    return now < this.#doubtsUntil && !config.plainVerdicts && config.probeIntervalMs > 0;
   }
 
   onDoubtedDeath(name: string, incarnation: number, suspector: string): void {

@@ -236,7 +236,7 @@ export class Session {
 }
 
 function configLine(key: string, value: number | boolean): string {
-  const isTime = swimSettings[key as keyof SwimConfig].kind === "ms";
+  const isTime = typeof value === "number" && swimSettings[key as keyof SwimConfig].kind === "ms";
   const text = typeof value === "boolean" ? (value ? "on" : "off") : isTime ? durationText(value) : value;
   return `config ${settingWord(key)} ${text}`;
 }

@@ -8,7 +8,10 @@ test.each<[Partial<LabSettings>, object]>([
     { gossipNodes: 2, gossipIntervalMs: 500 },
   ],
   [{ indirectPings: 0 }, { indirectChecks: 0, streamPings: false }],
-  [{ lifeguard: false }, { awarenessMaxMult: 1, suspicionMaxTimeoutMult: 1, buddy: false, nacks: false }],
+  [
+    { lifeguard: false },
+    { awarenessMaxMult: 1, suspicionMaxTimeoutMult: 1, buddy: false, nacks: false, plainVerdicts: true },
+  ],
 ])("%j changes only what differs from a LAN's settings", (changes, expected) => {
   expect(swimChanges({ ...defaultSettings, ...changes })).toEqual(expected);
 });

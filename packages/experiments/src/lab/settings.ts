@@ -1,5 +1,5 @@
 /** Settings of a pool in the lab. */
-import { lanConfig, type SwimConfig } from "@hearsay/core";
+import { type ExperimentConfig, lanConfig } from "@hearsay/core";
 import { type EpidemicMode, epidemicModes } from "../spread/epidemic.ts";
 
 /** `heartbeats`: from every member to every other one. `central`: to a master, which is member 0. */
@@ -58,16 +58,18 @@ export function isEpidemic(mode: LabMode): mode is EpidemicMode {
 }
 
 /** The settings of the LAN profile that the lab changes. */
-export function swimChanges({ fanout, intervalMs, lifeguard, indirectPings }: LabSettings): Partial<SwimConfig> {
-  const changes: Partial<SwimConfig> = {
+export function swimChanges({ fanout, intervalMs, lifeguard, indirectPings }: LabSettings): Partial<ExperimentConfig> {
+  const changes: Partial<ExperimentConfig> = {
     gossipNodes: fanout,
     gossipIntervalMs: intervalMs,
     indirectChecks: indirectPings,
     // Without indirect pings, the lab shows a detector with direct pings alone.
     streamPings: indirectPings > 0,
-    ...(lifeguard ? {} : { awarenessMaxMult: 1, suspicionMaxTimeoutMult: 1, buddy: false, nacks: false }),
+    ...(lifeguard
+      ? {}
+      : { awarenessMaxMult: 1, suspicionMaxTimeoutMult: 1, buddy: false, nacks: false, plainVerdicts: true }),
   };
   return Object.fromEntries(
-    Object.entries(changes).filter(([key, value]) => lanConfig[key as keyof SwimConfig] !== value),
+    Object.entries(changes).filter(([key, value]) => lanConfig[key as keyof typeof lanConfig] !== value),
   );
 }

@@ -13,7 +13,7 @@
  * two run on complete nodes, which exchange heartbeats, the others on `Swim` alone unless `--machines` says otherwise. `--full` runs the paper's 9 C x 8 D x
  * 8 I, ten times each; the default is a small part of that, which shows the differences in about a minute.
  */
-import { type Machine, Rng, type SwimConfig, type SwimEvent } from "@hearsay/core";
+import { type ExperimentConfig, type Machine, Rng, type SwimEvent } from "@hearsay/core";
 import type { ExtendedEvent } from "@hearsay/sim/pools/hearsay-machine";
 import { advance, type Experiment, type Progress, SettingError, type Settings } from "@hearsay/sim/report/experiment";
 import type { Report } from "@hearsay/sim/report/report";
@@ -35,7 +35,7 @@ const paper = {
 /** The paper's S = 8, which means scores from 0 to 8. memberlist's scores end one lower. */
 const healthScores = 8 + 1;
 
-const swim = { awarenessMaxMult: 1, suspicionMaxTimeoutMult: 1, buddy: false, nacks: false };
+const swim = { awarenessMaxMult: 1, suspicionMaxTimeoutMult: 1, buddy: false, nacks: false, plainVerdicts: true };
 
 const all = { awarenessMaxMult: healthScores, suspicionMaxTimeoutMult: 6, buddy: true, nacks: true };
 
@@ -45,7 +45,7 @@ type Named<E> = Machine<E> & { readonly name: string };
 interface Configuration {
   readonly detector: Detector;
   /** Settings that switch the parts of Lifeguard on or off. */
-  readonly config: Partial<SwimConfig>;
+  readonly config: Partial<ExperimentConfig>;
 }
 
 export const configurations: Readonly<Record<string, Configuration>> = {

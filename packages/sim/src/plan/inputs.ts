@@ -125,7 +125,7 @@ function check(inputs: PlanInputs): void {
     throw new PlanError("nameBytes", `${inputs.nodes} different names take at least ${digits} bytes`);
   }
 
-  for (const key of Object.keys(config) as (keyof SwimConfig)[]) {
+  for (const key of Object.keys(swimSettings) as (keyof SwimConfig)[]) {
     const { kind, min, max } = swimSettings[key];
     const value = config[key];
     if (typeof value === "boolean") continue;

@@ -22,7 +22,9 @@ test("contains every command, as in the error messages", () => {
 });
 
 test("contains every setting with its value in the LAN profile", () => {
-  const values = new Map(Object.entries(lanConfig).map(([key, value]) => [settingWord(key), value]));
+  const values = new Map(
+    Object.entries({ ...lanConfig, plainVerdicts: false }).map(([key, value]) => [settingWord(key), value]),
+  );
   for (const name of configNames) {
     const [, shown] = new RegExp(`^\\| \`${name}\` \\| (\\S+) \\|$`, "m").exec(page) ?? [];
     const value = values.get(name);

@@ -1,5 +1,5 @@
 /** Parser for the lines that define the pool of a scenario: `nodes` and `config`. */
-import { profiles, type SwimConfig, settingWord, swimSettings } from "@hearsay/core";
+import { type ExperimentConfig, profiles, settingWord, swimSettings } from "@hearsay/core";
 import type { PoolSettings } from "./scenario.ts";
 import { listText, suggestionText, type Words } from "./syntax.ts";
 
@@ -44,12 +44,14 @@ export function parseNodes(words: Words): PoolSettings {
   };
 }
 
-const keys: ReadonlyMap<string, keyof SwimConfig> = new Map(
-  (Object.keys(swimSettings) as (keyof SwimConfig)[]).map((key) => [settingWord(key), key]),
+const ranges = { ...swimSettings, plainVerdicts: { kind: "switch", min: 0, max: 1 } } as const;
+
+const keys: ReadonlyMap<string, keyof ExperimentConfig> = new Map(
+  (Object.keys(ranges) as (keyof ExperimentConfig)[]).map((key) => [settingWord(key), key]),
 );
 
 /** Durations that may not be 0: without probes and gossip there is no protocol. */
-const neverZero: readonly (keyof SwimConfig)[] = [
+const neverZero: readonly (keyof ExperimentConfig)[] = [
   "probeIntervalMs",
   "probeTimeoutMs",
   "gossipIntervalMs",
@@ -72,8 +74,8 @@ export function parseConfig(words: Words, settings: PoolSettings): PoolSettings 
   return { ...settings, config: { ...settings.config, [key]: value } };
 }
 
-function readValue(words: Words, word: string, key: keyof SwimConfig): number | boolean {
-  const { kind, min, max } = swimSettings[key];
+function readValue(words: Words, word: string, key: keyof ExperimentConfig): number | boolean {
+  const { kind, min, max } = ranges[key];
   switch (kind) {
     case "switch":
       return words.choice(word, ["on", "off"]) === "on";
