@@ -28,6 +28,8 @@ export interface HealthFacts {
   readonly joinProblem?: string | undefined;
   /** The node waits for the members, shared keys and counters of its pool. */
   readonly isSyncing?: boolean;
+  /** See `NodeSettings`. */
+  readonly isForceLeaveLocal?: boolean;
   /** How late the node is, if its lateness lasts. */
   readonly latenessMs?: number | undefined;
 }
@@ -102,7 +104,7 @@ function refusalReasons({ refusal }: HealthFacts): HealthReason[] {
     : [];
 }
 
-function memberReasons({ others: { alive, failed } }: HealthFacts): HealthReason[] {
+function memberReasons({ others: { alive, failed }, isForceLeaveLocal }: HealthFacts): HealthReason[] {
   if (failed === 0) return [];
   if (alive === 0) {
     const message = `no other member can be reached (${failed} failed): the node keeps trying; check its network, and call forceLeave for members that have ended for good`;
@@ -110,7 +112,8 @@ function memberReasons({ others: { alive, failed } }: HealthFacts): HealthReason
   }
   // This node counts as alive.
   if (failed <= alive + 1) return [];
-  const message = `${failed} of ${failed + alive + 1} members have failed: a partition may have cut this node off; check the network, and call forceLeave for members that have ended for good`;
+  const call = isForceLeaveLocal ? "forceLeave on each living member" : "forceLeave";
+  const message = `${failed} of ${failed + alive + 1} members have failed: a partition may have cut this node off; check the network, and call ${call} for members that have ended for good`;
   return [{ code: "minority", severity: "warning", message }];
 }
 

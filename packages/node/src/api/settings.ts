@@ -47,6 +47,8 @@ export interface NodeSettings extends PoolSettings {
   readonly isExtended: boolean;
   /** Whether it also has its public key in a tag. */
   readonly isSigning: boolean;
+  /** Whether it ignores the forced leaves of other members, so that each member needs its own call of `forceLeave`. */
+  readonly isForceLeaveLocal: boolean;
   /** Undefined: the pool is not joined to the pools of other zones. */
   readonly place: { readonly zone: string; readonly region: string | undefined } | undefined;
 }

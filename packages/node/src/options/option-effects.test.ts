@@ -182,6 +182,7 @@ function grouped(options: NodeOptions): object {
   const {
     isExtended: _e,
     isSigning: _s,
+    isForceLeaveLocal: _f,
     place: _p,
     phi,
     detector,

@@ -42,6 +42,7 @@ test("defaults", () => {
     beaconIntervalMs: 0,
     isExtended: true,
     isSigning: false,
+    isForceLeaveLocal: false,
     channels: {},
     phi: {},
     detector: "swim",

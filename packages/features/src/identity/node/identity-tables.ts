@@ -47,7 +47,7 @@ export const identityTables: FeatureTables = {
   settings(options: IdentityOptions & KeysOptions, { protocol }) {
     // The state comes later in the list, because it needs this feature's signatures.
     const signedClaims = identitySettings(options, stateSettings(options, protocol) !== undefined);
-    return { signedClaims, isSigning: signedClaims !== undefined };
+    return { signedClaims, isSigning: signedClaims !== undefined, isForceLeaveLocal: signedClaims?.mode === "enforce" };
   },
   warn: warnOfIgnoredOptions,
   warnOfReusedName,

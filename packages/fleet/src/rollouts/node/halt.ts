@@ -22,8 +22,9 @@ export function haltWarnings(records: Records, name: string, plan: Plan, marks: 
   if (phaseOf(marks) !== "running") return [];
   const cause = gatewayCause(records, name, plan) ?? majorityCause(records, name, plan, marks);
   if (cause === undefined) return [];
+  const where = records.operators() === undefined ? "" : " on an operator's agent";
   return [
-    `the roll-out of ${name} is halted, because ${cause}. To roll back now, run "hearsay rollout rollback ${name}"`,
+    `the roll-out of ${name} is halted, because ${cause}. To roll back now, run "hearsay rollout rollback ${name}"${where}`,
   ];
 }
 
@@ -32,7 +33,7 @@ function gatewayCause(records: Records, name: string, plan: Plan): string | unde
   if (gateways.length === 0 && !records.hasBegun(name, plan)) return undefined;
   if (gateways.some(({ isReachable }) => isReachable) || records.hasLivingGateway()) {
     if (records.reachesMost()) return undefined;
-    return `at least half of the pool's members have failed: ${remedyFor(records.failedMembers())}`;
+    return `at least half of the pool's members have failed: ${remedyFor(records, records.failedMembers())}`;
   }
   const recorded = deviceLists.flatMap((list) => compacted(records.installations(name, plan, list)));
   const needsGateway = recorded.some(({ open }) => open.length > 0) || records.participants(name).length === 0;
@@ -50,14 +51,15 @@ function majorityCause(records: Records, name: string, plan: Plan, marks: Marks)
   const failed = participants.filter(({ isReachable }) => !isReachable).map((one) => one.name);
   if (reachesMajority(addCounts([countStage(plan, marks.cutoff, participants), devices]))) return undefined;
   const remedies = [
-    ...(failed.length > 0 ? [remedyFor(failed)] : []),
+    ...(failed.length > 0 ? [remedyFor(records, failed)] : []),
     ...(silent > 0 ? [`repair the silent devices (${silent}) or their network`] : []),
   ];
   if (remedies.length === 0) return undefined;
   return `at least half of the members and devices that take part do not answer: ${remedies.join("; ")}`;
 }
 
-function remedyFor(failed: readonly string[]): string {
+function remedyFor({ isForceLeaveLocal }: Records, failed: readonly string[]): string {
   const command = `hearsay force-leave ${failed.length === 1 ? failed[0] : "NAME"}`;
-  return `restart or reconnect ${listed(failed.toSorted())}, or remove each member that is lost for good with "${command}"`;
+  const where = isForceLeaveLocal ? " on each living member (in a program: node.forceLeave)" : "";
+  return `restart or reconnect ${listed(failed.toSorted())}, or remove each member that is lost for good with "${command}"${where}`;
 }

@@ -36,6 +36,8 @@ type KnownMember = Pick<Member, "name" | "status"> & Partial<Pick<Member, "reser
 export interface Records {
   /** Largest size of one record: bytes. */
   readonly maxValueBytes: number;
+  /** See `NodeSettings`. */
+  readonly isForceLeaveLocal?: boolean;
   /** An id for a roll-out that this node starts now. */
   newId(): string;
   /** Wall-clock ms. */
