@@ -44,6 +44,7 @@ export const limitedTables: ReadonlyMap<string, number> = new Map([
   ["ZoneReport.#failures", 16], // maxFailures
   ["ZoneTable.#zones[].summaries[].summary.failures", 16],
   ["ZoneTable.#zones[].departed.summary.failures", 16],
+  ["UnreachedSeeds.#reached", 1024], // MAX_REACHED
 ]);
 
 /**

@@ -9,7 +9,7 @@ import type { SeedFailure } from "./join-targets.ts";
 
 /** Time in which a failing seed may still be starting: ms. DNS lists a pod before its process listens. */
 export const STARTING_MS = 30_000;
-/** Number of remembered hosts above which only seeds and living members are kept. Each deploy can bring new addresses. */
+/** Most hosts that are remembered as reached. Each deploy can bring new addresses. */
 const MAX_REACHED = 1024;
 /** Most hosts that the health reason names. */
 const MAX_NAMED = 8;
@@ -28,6 +28,7 @@ export class UnreachedSeeds {
   readonly #reached = new Set<string>();
   /** The other seed hosts, each with the time of its first failure. */
   #failingSince = new Map<string, number>();
+  #seedHosts = new Set<string>();
 
   constructor(pool: PoolView) {
     this.#pool = pool;
@@ -35,6 +36,7 @@ export class UnreachedSeeds {
 
   onReached(host: string): void {
     this.#reached.add(host);
+    if (this.#reached.size > MAX_REACHED) this.#forgetOldest();
     this.#failingSince.delete(host);
     if (this.reason) this.#judge();
   }
@@ -42,15 +44,21 @@ export class UnreachedSeeds {
   /** Called after each round at the seeds. @param seeds all their addresses */
   onRound(seeds: readonly Endpoint[], failures: readonly SeedFailure[]): void {
     const pool = this.#pool;
-    if (this.#reached.size > MAX_REACHED) {
-      const kept = new Set([...seeds, ...pool.livingPeers()].map(({ address }) => address));
-      for (const host of this.#reached) if (!kept.has(host)) this.#reached.delete(host);
-    }
+    this.#seedHosts = new Set(seeds.slice(0, MAX_REACHED).map(({ address }) => address));
     const hosts = failures.flatMap(({ host }) =>
       host && !this.#reached.has(host) && pool.isOtherHost(host) ? host : [],
     );
     this.#failingSince = new Map(hosts.map((host) => [host, this.#failingSince.get(host) ?? pool.now()]));
     this.#judge();
+  }
+
+  /** Spares the present seeds, which would otherwise count as never reached. */
+  #forgetOldest(): void {
+    for (const host of this.#reached) {
+      if (this.#seedHosts.has(host)) continue;
+      this.#reached.delete(host);
+      return;
+    }
   }
 
   #judge(): void {
