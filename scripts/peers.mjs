@@ -201,16 +201,38 @@ function packagesOfExample(name) {
 
 /** Installs PM2, the rate limiters and the frameworks. */
 export async function bringNpmPeers() {
-  const install = (/** @type {string} */ entry, /** @type {string[]} */ args) =>
-    bring(entry, (folder) =>
-      step("npm", ["install", "--prefix", folder, "--ignore-scripts", "--no-audit", "--no-fund", ...args]),
-    );
   await Promise.all([
-    install(pm2, [pm2]),
-    install(limitersEntry, ["--legacy-peer-deps", ...limiters]),
-    install(frameworkEntry("nestjs"), frameworks.nestjs),
-    install(frameworkEntry("jest-29"), frameworks["jest-29"]),
+    npmInstall(pm2, [pm2]),
+    npmInstall(limitersEntry, ["--legacy-peer-deps", ...limiters]),
+    npmInstall(frameworkEntry("nestjs"), frameworks.nestjs),
+    npmInstall(frameworkEntry("jest-29"), frameworks["jest-29"]),
   ]);
+}
+
+/** Simulations take about a third less CPU time on this version than on Node.js 20. */
+const fastNodeVersion = "26.15.1";
+
+/** Installs that version, and returns the path of its program. Where it cannot be installed or run, returns the running Node.js. */
+export async function bringFastNode() {
+  const name = `node-${process.platform}-${process.arch}`;
+  const entry = `${name}@${fastNodeVersion}`;
+  const isPublished = process.platform === "linux" && ["x64", "arm64"].includes(process.arch);
+  if (isPublished) await npmInstall(entry, [entry]);
+  const program = cachedProgram(entry, `node_modules/${name}/bin/node`);
+  if (program && (await run(program, ["--version"])).code === 0) return program;
+  process.stderr.write(
+    `hearsay: Node.js ${fastNodeVersion} is not available, so the simulations run on ${process.version}\n`,
+  );
+  return process.execPath;
+}
+
+/** Installs npm packages into an entry of the cache.
+ *  @param {string} entry
+ *  @param {string[]} args */
+function npmInstall(entry, args) {
+  return bring(entry, (folder) =>
+    step("npm", ["install", "--prefix", folder, "--ignore-scripts", "--no-audit", "--no-fund", ...args]),
+  );
 }
 
 function missingHttpPeers() {
