@@ -28,6 +28,8 @@ export interface CounterStreams {
   now(): number;
   /** Whether this node and the peer both speak `historyRevision`. */
   isCurrent(peer: string): boolean;
+  /** Whether the peer signs its counts, and checks signatures. */
+  signs(peer: string): boolean;
   /** `onReply` is called once, after this call has returned. */
   request(peer: string, message: CounterMessage, onReply: (reply: CounterMessage | undefined) => void): void;
 }

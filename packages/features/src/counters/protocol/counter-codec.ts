@@ -253,7 +253,8 @@ function readShort(reader: Reader, least: number, most: number): string {
 }
 
 function idBytes(id: string): Uint8Array {
-  return new Uint8Array(8).map((_, i) => Number.parseInt(id.slice(2 * i, 2 * i + 2), 16));
+  const [high, low] = [Number.parseInt(id.slice(0, 8), 16), Number.parseInt(id.slice(8), 16)];
+  return Uint8Array.of(high >>> 24, high >>> 16, high >>> 8, high, low >>> 24, low >>> 16, low >>> 8, low);
 }
 
 function readId(reader: Reader): string {

@@ -61,6 +61,7 @@ export class Counters extends EndingCounters implements Extension {
     this.#sync = new CounterSync(table, rng, now, settings, attestor, scope.zone, {
       now: () => this.now,
       isCurrent: (name) => this.#isCurrent(name),
+      signs: (name) => scope.peers.find(name)?.can.includes(Capability.proofs) === true,
       request: (name, message, onReply) => this.#request(name, message, onReply),
     });
     this.data = this.#sync.transfers;

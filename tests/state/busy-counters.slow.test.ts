@@ -1,0 +1,30 @@
+/** Totals stay fresh when so many members add that most buckets differ in each anti-entropy round. */
+import type { HearsayNode } from "hearsay";
+import { createTestPool } from "hearsay/testing";
+import { expect, test } from "vitest";
+import { counterHistory } from "../counter-history.ts";
+
+const MEMBERS = 40;
+const aged = { stateFile: "/state", disk: { "/state.log": counterHistory(500, 1) } };
+const totalAt = (node: HearsayNode) => Number(node.counter("requests").value());
+
+test.each([
+  ["a new pool", () => ({})],
+  ["two zones", (i: number) => ({ tags: { zone: `z${i % 2}` } })],
+  ["a pool with former processes", () => aged],
+])("in %s, totals are at most 2 s old while all members add", async (_, optionsOf) => {
+  const nodes = Array.from({ length: MEMBERS }, (_, i) => optionsOf(i));
+  await using pool = await createTestPool({ disk: "memory", nodes });
+  const seconds = 10;
+  for (let i = 0; i < seconds * MEMBERS; i++) {
+    await pool.until(pool.nodes[i % MEMBERS]!.counter("requests").add());
+    await pool.advance(1000 / MEMBERS);
+  }
+  const meanTotal = pool.nodes.reduce((sum, node) => sum + totalAt(node), 0) / MEMBERS;
+  expect(seconds - meanTotal / MEMBERS).toBeLessThan(2);
+
+  // Only the first delta of a process names its member.
+  await pool.advance("10s");
+  const parts = pool.nodes.flatMap((node) => pool.nodes.map(({ name }) => node.counter("requests").contribution(name)));
+  expect(new Set(parts)).toEqual(new Set([BigInt(seconds)]));
+});
