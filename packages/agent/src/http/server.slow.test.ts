@@ -319,20 +319,20 @@ test("the number of streams is limited, and a client that disconnects frees its 
   const onWarning = (warning: Error) => warnings.push(warning);
   process.on("warning", onWarning);
   await using agent = await HttpTest.start();
-  const clients: AbortController[] = [];
+  // The garbage collector would close the stream of a response that the test does not keep.
+  const responses: Response[] = [];
   const open = async () => {
-    const client = new AbortController();
-    clients.push(client);
     const headers = { authorization: `Bearer ${TOKEN}` };
-    const response = await fetch(`${agent.server.url}/v1/shared-changes`, { headers, signal: client.signal });
+    const response = await fetch(`${agent.server.url}/v1/shared-changes`, { headers });
+    responses.push(response);
     return response.status;
   };
   const statuses = await Promise.all(Array.from({ length: 128 }, open));
   expect(new Set(statuses)).toEqual(new Set([200]));
   expect(await agent.ask("GET /v1/shared-changes")).toMatchObject({ status: 503, body: { code: "TOO_MANY_STREAMS" } });
-  clients[0]!.abort();
+  await responses[0]!.body!.cancel();
   await expect.poll(open).toBe(200);
-  for (const client of clients) client.abort();
+  await Promise.all(responses.map(({ body }) => body!.cancel()));
   process.off("warning", onWarning);
   expect(warnings).toEqual([]);
 });
