@@ -10,6 +10,7 @@ import { drawMajorityHistory, MAJORITY_SEEDS } from "./draw-majority.ts";
 import { drawNewcomerHistory, drawOwnerHistory, NEWCOMER_SEEDS, OWNER_SEEDS } from "./draw-owners.ts";
 import { drawRecoveryHistory, RECOVERY_SEEDS } from "./draw-recovery.ts";
 import { drawReunionHistory, REUNION_SEEDS } from "./draw-reunions.ts";
+import { drawWriteHistory, WRITE_SEEDS } from "./draw-writes.ts";
 import { type DeviceSpec, type Ending, type History, type NodeSpec, RESET, type Scope, type Step } from "./history.ts";
 
 /** Every seed that this number divides has guests, and measures memory. */
@@ -29,6 +30,7 @@ export function drawHistory(seed: number): History {
   if (seed > RECOVERY_SEEDS) return drawRecoveryHistory(seed);
   if (seed > FIRMWARE_SEEDS) return drawFirmwareHistory(seed);
   if (seed > EVENT_SEEDS) return drawEventHistory(seed);
+  if (seed > WRITE_SEEDS) return drawWriteHistory(seed);
   if (seed > MAJORITY_SEEDS) return drawMajorityHistory(seed);
   if (seed > REUNION_SEEDS) return drawReunionHistory(seed);
   if (seed > NEWCOMER_SEEDS) return drawNewcomerHistory(seed);

@@ -141,6 +141,16 @@ export interface Firmware {
   readonly installMs: number;
 }
 
+/** The steady writes of each ready node, to own and shared keys that no other node writes. */
+export interface SteadyWrites {
+  readonly maps: readonly ("state" | "shared")[];
+  /** Writes a second of one node, to each of its maps. */
+  readonly rate: number;
+  /** A node writes this many keys in turn. */
+  readonly keys: number;
+  readonly bytes: number;
+}
+
 export interface History {
   /** Determines the randomness of the nodes and of the network. */
   readonly seed: number;
@@ -161,6 +171,8 @@ export interface History {
   readonly firmware?: Firmware;
   /** The nodes send user events and queries, and use no other feature. */
   readonly hasOnlyEvents?: true;
+  /** The nodes write until all faults have ended, and use no other feature. */
+  readonly writes?: SteadyWrites;
   readonly nodes: readonly NodeSpec[];
   readonly devices: readonly DeviceSpec[];
   readonly steps: readonly Step[];

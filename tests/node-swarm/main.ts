@@ -15,7 +15,7 @@ npm run swarm -- SEED [--trace]                  runs one seed, shrinks each vio
 From 3 in steps of 4, the seeds use only channels. From 6 in steps of 10, they use only rings and rate limits.
 From 500001 on, the pools are large. From 1000001 on, they are aged. From 2000001 on, they use hand-overs, the cache and scheduled jobs.
 From 4000001 on, the sender of a channel returns from a partition. From 5000001 on, the cache has the option majority.
-From 7000001 on, members send user events and queries.
+From 6000001 on, members write keys steadily. From 7000001 on, members send user events and queries.
 From 8000001 on, gateways and publishers restart and are replaced during roll-outs to devices.
 From 8100001 on, canaries never wake again. From 8200001 on, the gateways lose their majority.
 From 20000001 on, pools recover from crash loops, lost machines, slow starts, long partitions and wrong clocks.

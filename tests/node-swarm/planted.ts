@@ -100,6 +100,12 @@ const slowJoin: Step[] = [
 ];
 
 export const cases: Case[] = [
+  [
+    "steady writes: late in a calm pool",
+    (node) =>
+      patch(node.state, "set", (real) => async (key: string, value: Uint8Array) => key === "n0/1" || real(key, value)),
+    historyOf([wait(4000)], { writes: { maps: ["state"], rate: 2, keys: 2, bytes: 0 } }),
+  ],
   ["members: list", (node) => patch(node, "members", (real) => () => real().slice(1)), historyOf([])],
   [
     "restarts: no event",

@@ -28,6 +28,7 @@ import { RestartChecker } from "./checkers/restarts.ts";
 import { RingChecker } from "./checkers/rings.ts";
 import { RolloutChecker } from "./checkers/rollouts.ts";
 import { SharedDataChecker } from "./checkers/shared-data.ts";
+import { SteadyWriteChecker, WRITE_MS } from "./checkers/steady-writes.ts";
 import { agedLimits, type Ending, type Fault, type History, has, type Step } from "./history.ts";
 import { missingReports, type OperatorState, operatorStates } from "./operator-states.ts";
 
@@ -122,6 +123,7 @@ class Run implements Context {
     const only =
       (history.owners && OwnerChecker) ??
       (history.firmware && FirmwareChecker) ??
+      (history.writes && SteadyWriteChecker) ??
       (history.hasOnlyEvents && EventChecker);
     const several = history.servers ? [IdleServerChecker, OldKeyChecker] : usual;
     this.#checkers = [MemberChecker, ...(only ? [only] : several), RecoveryChecker].map((Kind) => new Kind(this));
@@ -313,7 +315,7 @@ class Run implements Context {
   async #wait(ms: number): Promise<void> {
     const end = this.pool.now() + ms;
     do {
-      await this.pool.advance(Math.min(end - this.pool.now(), CHECK_MS));
+      await this.pool.advance(Math.min(end - this.pool.now(), this.history.writes ? WRITE_MS : CHECK_MS));
       const now = this.pool.now();
       if (this.#isDisturbed) this.disturbedAt = now;
       for (const { until, wake } of this.#sleepers) if (until <= now) wake();

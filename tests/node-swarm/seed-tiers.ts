@@ -7,6 +7,7 @@ import { MAJORITY_SEEDS } from "./draw-majority.ts";
 import { NEWCOMER_SEEDS, OWNER_SEEDS } from "./draw-owners.ts";
 import { RECOVERY_SEEDS } from "./draw-recovery.ts";
 import { REUNION_SEEDS } from "./draw-reunions.ts";
+import { WRITE_SEEDS } from "./draw-writes.ts";
 
 /** Seeds of one kind of history, counted from `base`. */
 interface Series {
@@ -28,6 +29,7 @@ const series: readonly Series[] = [
   { base: NEWCOMER_SEEDS, last: 30, inCi: [1, 2] },
   { base: REUNION_SEEDS, last: 60, inCi: [1, 2, 3, 4] },
   { base: MAJORITY_SEEDS, last: 100, inCi: [1, 2, 3] },
+  { base: WRITE_SEEDS, last: 60, inCi: [2, 3, 7] },
   { base: EVENT_SEEDS, last: 200, inCi: [1, 2, 3, 8] },
   { base: FIRMWARE_SEEDS, last: 80, inCi: [1, 4] },
   { base: NEVER_WAKES_SEEDS, last: 30, inCi: [2] },
