@@ -28,3 +28,17 @@ test.each([
   const parts = pool.nodes.flatMap((node) => pool.nodes.map(({ name }) => node.counter("requests").contribution(name)));
   expect(new Set(parts)).toEqual(new Set([BigInt(seconds)]));
 });
+
+test("members that each change many counters leave most of a thin link free", async () => {
+  await using pool = await createTestPool(60);
+  const bytesPerSecond = 32_000;
+  for (const i of pool.nodes.keys()) pool.setLink(i, { bytesPerSecond });
+  const sent = () => pool.nodes.reduce((sum, node) => sum + node.stats().stateBytesSent, 0);
+  const before = sent();
+  const seconds = 8;
+  for (let second = 0; second < seconds; second++) {
+    for (const node of pool.nodes) for (let i = 0; i < 12; i++) await node.counter(`requests/${i}`).add();
+    await pool.advance("1s");
+  }
+  expect((sent() - before) / pool.nodes.length / seconds).toBeLessThan(0.4 * bytesPerSecond);
+});

@@ -2,7 +2,7 @@
  * Digests of a counter table, and their comparison. A page lists all generations in a range of ids. A partial digest lists only the
  * recently changed generations of a bucket, with one checksum for the rest, so its size does not depend on the age of the pool.
  */
-import type { Digest, IdVersion } from "./counter-codec.ts";
+import { type Digest, type IdVersion, idVersionBytes } from "./counter-codec.ts";
 import type { CounterProofs } from "./counter-proofs.ts";
 import type { CounterTable } from "./counter-table.ts";
 import { boundsOf, bucketOf, idBeside } from "./generation-buckets.ts";
@@ -13,12 +13,16 @@ const recentRounds = 60;
 const maxRecent = 256;
 /** A bucket with at most this many other generations is listed whole. */
 const fewQuiet = 4;
+/** The weight that the earlier packets keep in a moving average, with each new packet. */
+const decay = 15 / 16;
 
 export class CounterDigests {
   readonly #table: CounterTable;
   /** By bucket and id: the round of the last change, the latest last. */
   readonly #recent: Map<string, number>[] = [];
   #round = 0;
+  /** Moving sums over the received packets with changes. */
+  readonly #received = { generations: 0, bytes: 1 };
 
   constructor(table: CounterTable) {
     this.#table = table;
@@ -29,6 +33,19 @@ export class CounterDigests {
     const recent = (this.#recent[bucketOf(id)] ??= new Map());
     recent.delete(id);
     if (recent.set(id, this.#round).size > maxRecent) recent.delete(recent.keys().next().value!);
+  }
+
+  /** A packet of this size has brought changes of so many generations. */
+  onChanges(generations: number, bytes: number): void {
+    const received = this.#received;
+    received.generations = decay * received.generations + generations;
+    received.bytes = decay * received.bytes + bytes;
+  }
+
+  /** Number of generations whose changes usually fit into these bytes. Their list in a digest fits, too. */
+  generationsIn(bytes: number): number {
+    const received = this.#received;
+    return Math.floor(bytes / Math.max(idVersionBytes, received.bytes / received.generations));
   }
 
   onRound(): void {
