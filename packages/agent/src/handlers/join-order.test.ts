@@ -54,6 +54,17 @@ test("a join waits for a departure of its name or address, and other members pas
   expect((await end("remove")).sort()).toEqual(["add: join a,b", "add: update a", "remove: failed z"]);
 });
 
+test("a waiting join has the tags of an update that another handler has taken", async () => {
+  const { handlers, tell, advance, end } = start("member-join=add", "member-update=change", REMOVE);
+  await tell("leave", "a@1");
+  await tell("join", "a@2");
+  const updated = memberRecord("a", { address: "10.0.0.2", tags: { up: "yes" } });
+  handlers.handle({ kind: "member-update", members: [updated] });
+  expect(await advance()).toEqual(["change: update a"]);
+  expect(await end("remove")).toEqual(["add: join a"]);
+  expect(Buffer.from(vi.mocked(runScript).mock.lastCall![1].input).toString()).toContain("up=yes");
+});
+
 test("a member that moves twice joins once, after both departures", async () => {
   const { tell, end } = start(ADD, REMOVE);
   await tell("leave", "a@1");

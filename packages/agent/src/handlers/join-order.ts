@@ -47,6 +47,7 @@ export class JoinOrder {
   /** Passes an event to each handler whose filter matches, now or later. */
   handle(event: AgentEvent, handlers: readonly EventHandler[]): void {
     if (isDepartureBatch(event)) this.#cancelJoins(event);
+    else if (event.kind === "member-update") this.#refreshJoins(event);
     for (const handler of handlers) {
       const wanted = wantedPart(handler.spec, event);
       if (wanted === undefined) continue;
@@ -71,6 +72,13 @@ export class JoinOrder {
         wait.updates.delete(name);
       }
       if (wait.joins.size === 0) this.#release(wait);
+    }
+  }
+
+  /** An update in another handler passes the join, which would then restore the older tags. */
+  #refreshJoins({ members }: MemberBatch): void {
+    for (const { joins } of this.#waits) {
+      for (const member of members) if (joins.has(member.name)) joins.set(member.name, member);
     }
   }
 
