@@ -149,8 +149,8 @@ export class MemberCoalescer<M> {
     const newest = (reportedKind: CoalescedKind): Change<M> => ({ kind: reportedKind, name, member });
     const reported = this.#present.get(name);
     if (reported === undefined) {
-      const isForcedLeave = kind === "member-leave" && !hasJoin;
-      return this.#departed.get(name) === kind ? [] : [{ kind, name, member, isForcedLeave }];
+      const isLateLeave = kind === "member-leave" && !hasJoin;
+      return this.#departed.get(name) === kind ? [] : [{ kind, name, member, isLateLeave }];
     }
 
     const hasMoved = endpointOf(reported) !== endpointOf(member);

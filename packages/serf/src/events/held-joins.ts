@@ -52,7 +52,7 @@ export class HeldJoins<M> {
   }
 
   /** Returns whether the change is held back. */
-  #record({ kind, name, member, isForcedLeave }: Change<M>, now: number): boolean {
+  #record({ kind, name, member, isLateLeave }: Change<M>, now: number): boolean {
     const endpoint = this.#endpointOf(member);
     const occupants = this.#occupants.get(endpoint) ?? new Map<string, Occupant<M>>();
     const occupant = occupants.get(name);
@@ -67,7 +67,7 @@ export class HeldJoins<M> {
       occupant.hasUpdate = this.#held.has(occupant);
       return occupant.hasUpdate;
     }
-    if (isDeparture(kind) && !isForcedLeave) {
+    if (isDeparture(kind) && !isLateLeave) {
       if (occupant) this.#held.delete(occupant);
       occupants.delete(name);
       if (occupants.size === 0) this.#occupants.delete(endpoint);

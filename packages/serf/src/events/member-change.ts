@@ -15,5 +15,5 @@ export interface Change<M> {
   readonly name: string;
   readonly member: M;
   /** Whether this is the leave of a member that had failed before the window. */
-  readonly isForcedLeave?: boolean;
+  readonly isLateLeave?: boolean;
 }
