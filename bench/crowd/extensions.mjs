@@ -9,7 +9,7 @@ import * as processes from "../../packages/features/dist/processes/protocol/mess
 import { encodeDelta, MessageBuilder } from "../../packages/features/dist/state/protocol/codec/encode.js";
 import { noStamp } from "../../packages/features/dist/state/protocol/codec/hlc.js";
 import { Section } from "../../packages/features/dist/state/protocol/codec/messages.js";
-import { generationHash } from "../../packages/features/dist/state/protocol/process-generations.js";
+import { generationHash } from "../../packages/features/dist/state/protocol/maps/process-generations.js";
 import { ReplicatedState } from "../../packages/features/dist/state/protocol/replicated-state.js";
 import { openEnvelope, Sealer } from "../../packages/mesh/dist/envelope.js";
 import { exchange } from "./doors.mjs";

@@ -1,6 +1,6 @@
 /** Departed members cause no daily work, and their keys give way to those of live members. */
 import { NameTable } from "@hearsay/core";
-import { OwnerMap } from "@hearsay/features/state/protocol/owner-map";
+import { OwnerMap } from "@hearsay/features/state/protocol/maps/owner-map";
 import { createTestPool, type TestPool } from "hearsay/testing";
 import { expect, onTestFinished, test, vi } from "vitest";
 

@@ -13,7 +13,7 @@
 
 import type { Attestor } from "@hearsay/mesh/attestor";
 import { Writer } from "@hearsay/wire";
-import { sameBytes } from "../../state/protocol/owner-map.ts";
+import { sameBytes } from "../../state/protocol/maps/owner-map.ts";
 import { DeltaBatch } from "./counter-batch.ts";
 import { writeGeneration } from "./counter-codec.ts";
 import {

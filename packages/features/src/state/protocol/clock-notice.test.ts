@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { clockEvent, clockQuestion, decodeClockNotice, encodeClockNotice } from "./clock-notice.ts";
-import { expiryTransitMs } from "./shared-map.ts";
+import { expiryTransitMs } from "./maps/shared-map.ts";
 
 test("only a whole notice with a finite time is decoded", () => {
   const notice = encodeClockNotice(1_790_000_000_000.5);

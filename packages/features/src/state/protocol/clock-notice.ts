@@ -10,8 +10,8 @@
  */
 import { clockNoticeType, type Endpoint } from "@hearsay/core";
 import { FixedReader, FixedWriter } from "@hearsay/wire";
+import { expiryTransitMs } from "./maps/shared-map.ts";
 import type { Peer } from "./peers.ts";
-import { expiryTransitMs } from "./shared-map.ts";
 
 export type ClockEvent =
   /** A member refuses this node's shared writes, because this node's clock is ahead of its own. */

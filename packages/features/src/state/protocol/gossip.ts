@@ -13,7 +13,7 @@ import { MessageBuilder } from "./codec/encode.ts";
 import { isOffer, rumourHead, type StateMessage } from "./codec/messages.ts";
 import { Flood, type FloodParts } from "./flood.ts";
 import type { Heartbeats } from "./heartbeats.ts";
-import type { Item } from "./packing.ts";
+import type { Item } from "./maps/packing.ts";
 import type { Peer } from "./peers.ts";
 import { Rumours } from "./rumours.ts";
 import { type Line, type Update, versionsIn } from "./updates.ts";

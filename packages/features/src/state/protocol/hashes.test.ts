@@ -6,7 +6,7 @@ import type { ChannelContext } from "../../channels/protocol/common/types.ts";
 import { firstFor } from "../../channels/protocol/zones/remote-bridges.ts";
 import { CounterTable } from "../../counters/protocol/counter-table.ts";
 import { leafOf } from "./codec/hash-tree.ts";
-import { generationHash } from "./process-generations.ts";
+import { generationHash } from "./maps/process-generations.ts";
 import { ReplicatedState } from "./replicated-state.ts";
 import { forged } from "./testing/forge.ts";
 import { endpointOf, wallStartMs } from "./testing/net.ts";

@@ -4,7 +4,7 @@
  * keeps its place, so that no member is starved when there are more heartbeats than packets can carry. The current
  * value is read at the time of sending.
  */
-import type { ProcessGeneration } from "./process-generations.ts";
+import type { ProcessGeneration } from "./maps/process-generations.ts";
 
 export class HeartbeatQueue {
   /** Index: number of times sent. */

@@ -6,10 +6,10 @@ import type { StateMessage } from "./codec/messages.ts";
 import { type Heartbeat, Section } from "./codec/messages.ts";
 import { checkedConfig, type StateConfig, stateDefaults } from "./config/config.ts";
 import { Heartbeats } from "./heartbeats.ts";
-import { NodeMaps } from "./node-maps.ts";
-import { OwnerMap } from "./owner-map.ts";
+import { NodeMaps } from "./maps/node-maps.ts";
+import { OwnerMap } from "./maps/owner-map.ts";
+import { generationHash, ProcessGenerations } from "./maps/process-generations.ts";
 import { Peers } from "./peers.ts";
-import { generationHash, ProcessGenerations } from "./process-generations.ts";
 import { ReplicatedState } from "./replicated-state.ts";
 import { endpointOf, Net, nameOf, wallStartMs } from "./testing/net.ts";
 

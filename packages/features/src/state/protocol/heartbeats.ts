@@ -19,9 +19,9 @@ import { ShortHeartbeatWriter } from "./codec/heartbeat-codec.ts";
 import { type Heartbeat, Section, type ShortHeartbeat } from "./codec/messages.ts";
 import { maxCounter, type StateConfig } from "./config/config.ts";
 import { HeartbeatQueue } from "./heartbeat-queue.ts";
-import type { NodeMaps } from "./node-maps.ts";
+import type { NodeMaps } from "./maps/node-maps.ts";
+import type { ProcessGeneration } from "./maps/process-generations.ts";
 import type { Peers } from "./peers.ts";
-import type { ProcessGeneration } from "./process-generations.ts";
 import type { StateCounters } from "./types.ts";
 
 /**

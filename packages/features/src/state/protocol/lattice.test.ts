@@ -9,9 +9,9 @@ import { decodeStateMessage } from "./codec/decode.ts";
 import { MessageBuilder } from "./codec/encode.ts";
 import type { OwnerDelta, SharedWrite } from "./codec/messages.ts";
 import { Section } from "./codec/messages.ts";
-import { OwnerMap } from "./owner-map.ts";
-import { packDelta } from "./packing.ts";
-import { compareWrites, SharedMap } from "./shared-map.ts";
+import { OwnerMap } from "./maps/owner-map.ts";
+import { packDelta } from "./maps/packing.ts";
+import { compareWrites, SharedMap } from "./maps/shared-map.ts";
 
 const limits = { maxSharedKeys: 100, maxSharedBytes: 1e9, tombstoneGraceMs: 3600_000, maxDriftMs: 1000 };
 const sharedMap = () =>

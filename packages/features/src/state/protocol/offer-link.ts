@@ -2,7 +2,7 @@
 import type { Endpoint, Rng } from "@hearsay/core";
 import { encodeDigest, encodeKeyLine, encodeOwnerLine, type MessageBuilder } from "./codec/encode.ts";
 import { Section, Tree } from "./codec/messages.ts";
-import { shuffle } from "./packing.ts";
+import { shuffle } from "./maps/packing.ts";
 import type { Line } from "./updates.ts";
 
 /** Maximum number of offered items, and of wanted ones, in one message. */

@@ -14,9 +14,9 @@ import { encodeKeyWant, encodeOwnerLine, MessageBuilder } from "./codec/encode.t
 import { requestHead, Section, type StateMessage } from "./codec/messages.ts";
 import type { StateConfig } from "./config/config.ts";
 import type { Exchange } from "./exchange.ts";
-import type { NodeMaps } from "./node-maps.ts";
+import type { NodeMaps } from "./maps/node-maps.ts";
+import type { OverflowedDeltas } from "./maps/packing.ts";
 import { maxListed, OfferLink } from "./offer-link.ts";
-import type { OverflowedDeltas } from "./packing.ts";
 import { addressOf, type Peers } from "./peers.ts";
 import { Rewrites } from "./rewrites.ts";
 import { maxChunkBytes, StreamPace } from "./stream-pace.ts";

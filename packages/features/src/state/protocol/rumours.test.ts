@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
 import { stateDefaults } from "./config/config.ts";
-import { NodeMaps } from "./node-maps.ts";
+import { NodeMaps } from "./maps/node-maps.ts";
 import { Rumours } from "./rumours.ts";
 import { bytes, Net } from "./testing/net.ts";
 import { maxWaiting } from "./updates.ts";

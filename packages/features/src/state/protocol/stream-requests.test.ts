@@ -4,7 +4,7 @@ import { leafOf } from "./codec/hash-tree.ts";
 import type { StateMessage } from "./codec/messages.ts";
 import { stateDefaults } from "./config/config.ts";
 import type { Exchange } from "./exchange.ts";
-import { OverflowedDeltas, type Place } from "./packing.ts";
+import { OverflowedDeltas, type Place } from "./maps/packing.ts";
 import { StreamRequests } from "./stream-requests.ts";
 import { endpointOf } from "./testing/net.ts";
 

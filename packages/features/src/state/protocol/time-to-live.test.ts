@@ -1,8 +1,8 @@
 /** A key with a time to live expires at the same time on every member, whether its owner is alive or not. */
 import { describe, expect, it } from "vitest";
 import { stateDefaults } from "./config/config.ts";
-import { NodeMaps } from "./node-maps.ts";
-import { OwnerMap } from "./owner-map.ts";
+import { NodeMaps } from "./maps/node-maps.ts";
+import { OwnerMap } from "./maps/owner-map.ts";
 import { bytes, Net, text } from "./testing/net.ts";
 
 const seenBy = (net: Net, key = "busy") => [...net.up].map((i) => text(net.nodes[i]!.getOf("node-0", key)));

@@ -5,8 +5,8 @@ import { CounterSync } from "../../counters/protocol/counter-sync.ts";
 import { CounterTable } from "../../counters/protocol/counter-table.ts";
 import { leafOf } from "./codec/hash-tree.ts";
 import { type StateConfig, stateDefaults } from "./config/config.ts";
+import { SharedMap } from "./maps/shared-map.ts";
 import { ReplicatedState } from "./replicated-state.ts";
-import { SharedMap } from "./shared-map.ts";
 import { forged } from "./testing/forge.ts";
 import { bytes, endpointOf, text, wallStartMs } from "./testing/net.ts";
 

@@ -12,11 +12,11 @@ import {
   type SharedWrite,
   type StateMessage,
 } from "./codec/messages.ts";
-import type { NodeMaps } from "./node-maps.ts";
-import type { OwnerMap } from "./owner-map.ts";
-import { type Item, leastWriteBytes, packDelta } from "./packing.ts";
+import type { NodeMaps } from "./maps/node-maps.ts";
+import type { OwnerMap } from "./maps/owner-map.ts";
+import { type Item, leastWriteBytes, packDelta } from "./maps/packing.ts";
+import { compareLines, type SharedMap } from "./maps/shared-map.ts";
 import type { Peers } from "./peers.ts";
-import { compareLines, type SharedMap } from "./shared-map.ts";
 
 /** The writes of an owner with versions above `from`. */
 export interface OwnerUpdate {

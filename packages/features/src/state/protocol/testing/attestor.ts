@@ -3,7 +3,7 @@
 import type { Attestor } from "@hearsay/mesh/attestor";
 import { finish, hashBytes } from "@hearsay/mesh/hash";
 import { encodeUtf8 } from "@hearsay/wire";
-import { sameBytes } from "../owner-map.ts";
+import { sameBytes } from "../maps/owner-map.ts";
 
 function hash(bytes: Uint8Array): Uint8Array {
   const words = new Uint32Array(8);

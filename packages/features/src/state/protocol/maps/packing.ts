@@ -14,10 +14,10 @@ import {
   encodeNodeWrite,
   encodeSharedWrite,
   type MessageBuilder,
-} from "./codec/encode.ts";
-import { leafOf } from "./codec/hash-tree.ts";
-import { type DeletionLine, Section, Tree, type TreeId, treeIds } from "./codec/messages.ts";
-import type { DeltaOrder } from "./config/config.ts";
+} from "../codec/encode.ts";
+import { leafOf } from "../codec/hash-tree.ts";
+import { type DeletionLine, Section, Tree, type TreeId, treeIds } from "../codec/messages.ts";
+import type { DeltaOrder } from "../config/config.ts";
 import type { NodeEntry, OwnerMap } from "./owner-map.ts";
 import type { SharedEntry } from "./shared-map.ts";
 

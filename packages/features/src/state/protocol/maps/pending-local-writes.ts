@@ -4,8 +4,8 @@
  * queued.
  */
 
-import type { RateLine } from "./codec/messages.ts";
-import { checkedTtl, checkKey, checkValue, type StateConfig } from "./config/config.ts";
+import type { RateLine } from "../codec/messages.ts";
+import { checkedTtl, checkKey, checkValue, type StateConfig } from "../config/config.ts";
 import type { NodeMaps } from "./node-maps.ts";
 import { sameBytes } from "./owner-map.ts";
 import type { WriteRate } from "./write-rate.ts";

@@ -1,16 +1,16 @@
 /** A node's own map: what others say about it, and how many deletions it remembers. */
 import { Rng } from "@hearsay/core";
 import { expect, test } from "vitest";
-import { decodeStateMessage } from "./codec/decode.ts";
-import { firstLeaf } from "./codec/hash-tree.ts";
-import type { OwnerDelta, OwnerLine, StateMessage } from "./codec/messages.ts";
-import type { StateConfig } from "./config/config.ts";
-import { stateDefaults } from "./config/config.ts";
+import { decodeStateMessage } from "../codec/decode.ts";
+import { firstLeaf } from "../codec/hash-tree.ts";
+import type { OwnerDelta, OwnerLine, StateMessage } from "../codec/messages.ts";
+import type { StateConfig } from "../config/config.ts";
+import { stateDefaults } from "../config/config.ts";
+import { ReplicatedState } from "../replicated-state.ts";
+import { forged } from "../testing/forge.ts";
+import { bytes, endpointOf, text, wallStartMs } from "../testing/net.ts";
+import type { StateEvent } from "../types.ts";
 import { NodeMaps } from "./node-maps.ts";
-import { ReplicatedState } from "./replicated-state.ts";
-import { forged } from "./testing/forge.ts";
-import { bytes, endpointOf, text, wallStartMs } from "./testing/net.ts";
-import type { StateEvent } from "./types.ts";
 
 function start(config: Partial<StateConfig> = {}): ReplicatedState {
   const node = new ReplicatedState({

@@ -12,7 +12,7 @@
 
 import type { Attestor } from "@hearsay/mesh/attestor";
 import { Writer } from "@hearsay/wire";
-import type { NodeWrite, OwnerDelta } from "./codec/messages.ts";
+import type { NodeWrite, OwnerDelta } from "../codec/messages.ts";
 import type { OwnerMap } from "./owner-map.ts";
 
 const hashBytes = 32;

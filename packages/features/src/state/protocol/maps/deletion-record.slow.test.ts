@@ -1,12 +1,12 @@
 import { hashText } from "@hearsay/mesh/hash";
 import { expect, test } from "vitest";
-import { decodeStateMessage } from "./codec/decode.ts";
-import { encodeDeletionLine, encodeDigest, MessageBuilder } from "./codec/encode.ts";
-import { noStamp } from "./codec/hlc.ts";
-import { keyIdOf } from "./codec/key-id.ts";
-import { type DeletionLine, maxDeletions, Section, Tree } from "./codec/messages.ts";
-import { decodeSnapshot, encodeSnapshot } from "./codec/snapshot.ts";
-import { bytes, endpointOf, Net, nameOf, wallStartMs } from "./testing/net.ts";
+import { decodeStateMessage } from "../codec/decode.ts";
+import { encodeDeletionLine, encodeDigest, MessageBuilder } from "../codec/encode.ts";
+import { noStamp } from "../codec/hlc.ts";
+import { keyIdOf } from "../codec/key-id.ts";
+import { type DeletionLine, maxDeletions, Section, Tree } from "../codec/messages.ts";
+import { decodeSnapshot, encodeSnapshot } from "../codec/snapshot.ts";
+import { bytes, endpointOf, Net, nameOf, wallStartMs } from "../testing/net.ts";
 
 const line = (key: string, ms: number) => ({ id: keyIdOf(key), ms, count: 0 });
 const lines = (from: number, length: number) => Array.from({ length }, (_, i) => line(`key ${from + i}`, from + i));

@@ -5,10 +5,10 @@
  */
 import { NameMap, NameTable, setNewest } from "@hearsay/core";
 import { finish, hashNumber, hashText } from "@hearsay/mesh/hash";
-import { HashTree } from "./codec/hash-tree.ts";
-import type { OwnerDelta, OwnerLine } from "./codec/messages.ts";
-import { checkedTtl, checkKey, checkValue, maxCounter, maxOwners, type StateConfig } from "./config/config.ts";
-import { StateError } from "./config/errors.ts";
+import { HashTree } from "../codec/hash-tree.ts";
+import type { OwnerDelta, OwnerLine } from "../codec/messages.ts";
+import { checkedTtl, checkKey, checkValue, maxCounter, maxOwners, type StateConfig } from "../config/config.ts";
+import { StateError } from "../config/errors.ts";
 import type { MapProofs } from "./map-proofs.ts";
 import { type DeltaOutcome, entryBytes, OwnerMap, sameBytes } from "./owner-map.ts";
 import { ProcessGenerations } from "./process-generations.ts";

@@ -4,10 +4,10 @@
  * A merge keeps the later stamp of each key, then the latest lines. So the result does not depend on the order of merges.
  */
 import { finish, hashNumber, hashText } from "@hearsay/mesh/hash";
-import { HashTree } from "./codec/hash-tree.ts";
-import { compareStamps, noStamp, type Stamp } from "./codec/hlc.ts";
-import { keyIdOf } from "./codec/key-id.ts";
-import { type DeletionLine, maxDeletions, type SharedWrite } from "./codec/messages.ts";
+import { HashTree } from "../codec/hash-tree.ts";
+import { compareStamps, noStamp, type Stamp } from "../codec/hlc.ts";
+import { keyIdOf } from "../codec/key-id.ts";
+import { type DeletionLine, maxDeletions, type SharedWrite } from "../codec/messages.ts";
 
 export class DeletionRecord {
   readonly tree = new HashTree();

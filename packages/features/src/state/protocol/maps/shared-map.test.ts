@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
-import { compareStamps, HybridClock, maxStampCount } from "./codec/hlc.ts";
-import type { SharedWrite } from "./codec/messages.ts";
+import { compareStamps, HybridClock, maxStampCount } from "../codec/hlc.ts";
+import type { SharedWrite } from "../codec/messages.ts";
 import { compareLines, compareWrites, SharedMap } from "./shared-map.ts";
 
 const graceMs = 100_000;

@@ -6,7 +6,7 @@
  * completely, as in chitchat. A replacement may take many deltas, and the replaced keys stay readable until the last one.
  */
 import { finish, hashBytes, hashNumber, hashText } from "@hearsay/mesh/hash";
-import type { NodeWrite, OwnerDelta, OwnerLine } from "./codec/messages.ts";
+import type { NodeWrite, OwnerDelta, OwnerLine } from "../codec/messages.ts";
 
 export interface NodeEntry extends NodeWrite {
   /** For a tombstone: since when it is known here, monotonic ms. Absent for live keys. */

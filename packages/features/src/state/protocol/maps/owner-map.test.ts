@@ -1,6 +1,6 @@
 import { Rng } from "@hearsay/core";
 import { describe, expect, it } from "vitest";
-import { HashTree, leafOf } from "./codec/hash-tree.ts";
+import { HashTree, leafOf } from "../codec/hash-tree.ts";
 import { OwnerMap } from "./owner-map.ts";
 import { packDelta } from "./packing.ts";
 

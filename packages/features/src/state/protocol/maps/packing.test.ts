@@ -1,14 +1,14 @@
 import { Rng } from "@hearsay/core";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { decodeStateMessage } from "./codec/decode.ts";
-import { MessageBuilder } from "./codec/encode.ts";
-import type { OwnerDelta, StateMessage } from "./codec/messages.ts";
-import { type DeltaOrder, stateDefaults } from "./config/config.ts";
+import { decodeStateMessage } from "../codec/decode.ts";
+import { MessageBuilder } from "../codec/encode.ts";
+import type { OwnerDelta, StateMessage } from "../codec/messages.ts";
+import { type DeltaOrder, stateDefaults } from "../config/config.ts";
+import { ReplicatedState } from "../replicated-state.ts";
+import { bytes, Net, nameOf } from "../testing/net.ts";
 import { OwnerMap } from "./owner-map.ts";
 import { OverflowedDeltas, packDelta, packDeltas } from "./packing.ts";
-import { ReplicatedState } from "./replicated-state.ts";
-import { bytes, Net, nameOf } from "./testing/net.ts";
 
 const orders: readonly DeltaOrder[] = ["depth", "breadth"];
 

@@ -8,8 +8,8 @@
  * A token bucket enforces the rate. It holds the writes of one round, so that short bursts are not delayed.
  */
 import { evictOldest } from "@hearsay/core";
-import type { RateLine } from "./codec/messages.ts";
-import { type FlowSettings, highestRate, rateUnit } from "./config/flow-config.ts";
+import type { RateLine } from "../codec/messages.ts";
+import { type FlowSettings, highestRate, rateUnit } from "../config/flow-config.ts";
 
 /** Maximum number of exchanges opened by this node whose answer may still arrive. Beyond this the oldest is evicted. */
 const maxOpenings = 16;

@@ -1,6 +1,6 @@
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { flowSettings } from "./config/flow-config.ts";
+import { flowSettings } from "../config/flow-config.ts";
 import { sharedRate, WriteRate } from "./write-rate.ts";
 
 const windowMs = 1000;

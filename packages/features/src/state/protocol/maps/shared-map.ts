@@ -8,10 +8,10 @@
  */
 
 import { finish, hashBytes, hashNumber, hashText } from "@hearsay/mesh/hash";
-import type { HashTree } from "./codec/hash-tree.ts";
-import { compareStamps, HybridClock } from "./codec/hlc.ts";
-import { keyIdOf, leafOfKeyId } from "./codec/key-id.ts";
-import type { KeyLine, SharedWrite, SubtreeDigest } from "./codec/messages.ts";
+import type { HashTree } from "../codec/hash-tree.ts";
+import { compareStamps, HybridClock } from "../codec/hlc.ts";
+import { keyIdOf, leafOfKeyId } from "../codec/key-id.ts";
+import type { KeyLine, SharedWrite, SubtreeDigest } from "../codec/messages.ts";
 import { DeletionRecord } from "./deletion-record.ts";
 import { entryBytes } from "./owner-map.ts";
 

@@ -1,11 +1,11 @@
 /** Maps of members that sign them, with random writes, restarts and losses. */
 import { Rng } from "@hearsay/core";
 import { describe, expect, it } from "vitest";
-import type { NodeWrite } from "./codec/messages.ts";
-import { ReplicatedState } from "./replicated-state.ts";
-import { testAttestor } from "./testing/attestor.ts";
-import { forged } from "./testing/forge.ts";
-import { bytes, endpointOf, Net, nameOf, text, wallStartMs } from "./testing/net.ts";
+import type { NodeWrite } from "../codec/messages.ts";
+import { ReplicatedState } from "../replicated-state.ts";
+import { testAttestor } from "../testing/attestor.ts";
+import { forged } from "../testing/forge.ts";
+import { bytes, endpointOf, Net, nameOf, text, wallStartMs } from "../testing/net.ts";
 
 const falseValue = "false";
 
