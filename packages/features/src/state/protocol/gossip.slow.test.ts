@@ -142,3 +142,12 @@ it("a transfer of anti-entropy lists few of the keys that both nodes have", () =
     expect(net.streamBytes - before).toBeLessThan(250_000);
   }
 });
+
+it("anti-entropy alone repairs keys whose digest lines fill most of a packet", () => {
+  const net = new Net({ nodes: 2, noStreams: true, config: { gossipNodes: 0, maxPacketBytes: 512 } });
+  for (const value of [1, 2]) {
+    net.nodes[0]!.setShared("k".repeat(255), Uint8Array.of(value), net.now);
+    net.run(10_000);
+    expect(net.nodes[1]!.getShared("k".repeat(255))?.value).toEqual(Uint8Array.of(value));
+  }
+});

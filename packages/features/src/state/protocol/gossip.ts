@@ -90,7 +90,7 @@ export class Gossip {
     offers.flush(now);
   }
 
-  /** Notes the own writes that this round floods, and offers those of an earlier round to one of these random peers. */
+  /** Notes this node's writes in this round's flood, and offers an earlier round's writes to one of these random peers. */
   #remind(targets: readonly Peer[]): void {
     const { name, updates, offers } = this.#parts;
     this.#reminders.push(updates.linesOf(this.#flood.updatesOf(name).slice(-maxReminded)));
