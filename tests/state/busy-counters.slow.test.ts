@@ -42,3 +42,19 @@ test("members that each change many counters leave most of a thin link free", as
   }
   expect((sent() - before) / pool.nodes.length / seconds).toBeLessThan(0.4 * bytesPerSecond);
 });
+
+test("members that add on a nearly full link suspect no peer", async () => {
+  await using pool = await createTestPool(50);
+  await pool.advance("20s");
+  const suspects: string[] = [];
+  for (const [i, node] of pool.nodes.entries()) {
+    pool.setLink(i, { bytesPerSecond: 6000 });
+    node.on("member-suspect", ({ name }) => suspects.push(name));
+  }
+  for (let second = 0; second < 20; second++) {
+    for (const node of pool.nodes) for (let i = 0; i < 3; i++) await node.counter(`requests/${(second + i) % 5}`).add();
+    await pool.advance("1s");
+  }
+  expect(suspects).toEqual([]);
+  await pool.until(() => pool.nodes.every((node) => Number(node.counter("requests/0").value()) === 12 * 50), "30s");
+});
