@@ -187,8 +187,11 @@ test.each([
   expect([statusAfter(ms - 20), statusAfter(60)]).toEqual(["alive", "failed"]);
 });
 
-test("large values go by request and push, and a request for a file ends once", () => {
-  const [a, b] = [network.add({}), network.add({ servesFiles: true })];
+test.each([
+  { way: "one pull", gossipNodes: 3, replies: [true] },
+  { way: "request and push without gossip", gossipNodes: 0, replies: [true, false] },
+])("large values go by $way, and a request for a file ends once", ({ gossipNodes, replies }) => {
+  const [a, b] = [network.add({ state: { gossipNodes } }), network.add({ servesFiles: true })];
   const before = network.streams.length;
   a.setShared("large", new Uint8Array(20_000), network.now);
   network.run(10_000);
@@ -196,7 +199,7 @@ test("large values go by request and push, and a request for a file ends once", 
   const exchange = network.streams
     .slice(before)
     .filter(({ timeoutMs, kind }) => kind === "user" && timeoutMs === 10_000);
-  expect(exchange.map(({ reply }) => reply)).toEqual([true, false]);
+  expect(exchange.map(({ reply }) => reply)).toEqual(replies);
   const id = a.requestFile("n1", Uint8Array.of(0xf1), 3000, network.now)!;
   network.cutOff.add(1);
   network.settle();
