@@ -1,7 +1,18 @@
-import { existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
+import {
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readlinkSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from "node:fs";
 import { type ListenOptions, Server } from "node:net";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
+import { setFlagsFromString } from "node:v8";
+import { runInNewContext } from "node:vm";
 import { afterAll, afterEach, expect, test, vi } from "vitest";
 import { needsLinux, needsUnix } from "../../../../tests/needs.ts";
 import { leaveLock } from "../testing/leave-lock.ts";
@@ -94,4 +105,16 @@ test.each([
     `${folder} cannot be locked (ENOTSUP); make sure that no other node uses this folder`,
     { type: "HearsayWarning", code: "HEARSAY_FOLDER_NOT_LOCKED" },
   );
+});
+
+test("the garbage collector closes no handle of an unreleased lock", needsLinux("/proc"), async () => {
+  const folder = newFolder("unreleased");
+  await FolderLock.take(folder);
+  setFlagsFromString("--expose-gc");
+  for (let i = 0; i < 3; i++) {
+    await new Promise(setImmediate);
+    runInNewContext("gc")();
+  }
+  const descriptors = readdirSync("/proc/self/fd").map((name) => `/proc/self/fd/${name}`);
+  expect(descriptors.filter(existsSync).map((path) => readlinkSync(path))).toContain(folder);
 });

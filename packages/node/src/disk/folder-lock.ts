@@ -82,6 +82,9 @@ export class FolderLock {
   }
 }
 
+/** Keeps the handles of a node that is never closed, as in a test pool. Node.js 26 throws if it garbage-collects an open handle. */
+const openHandles = new Set<FileHandle>();
+
 /** Names files in a folder. The path of a socket may have only about a hundred bytes, which the system's name of an open folder keeps. */
 class Place {
   readonly #folder: string;
@@ -90,6 +93,7 @@ class Place {
   private constructor(folder: string, handle: FileHandle | undefined) {
     this.#folder = folder;
     this.#handle = handle;
+    if (handle) openHandles.add(handle);
   }
 
   static async open(folder: string, platform: string): Promise<Place> {
@@ -101,6 +105,7 @@ class Place {
   }
 
   async close(): Promise<void> {
+    if (this.#handle) openHandles.delete(this.#handle);
     await this.#handle?.close();
   }
 }
