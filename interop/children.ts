@@ -85,8 +85,9 @@ const withParent =
   spawnSync("setpriv", ["--pdeathsig", "KILL", "true"]).status === 0 ? ["setpriv", "--pdeathsig", "KILL"] : [];
 
 /** Starts a supervised program that is killed when this process ends. Its stdin, stdout and stderr are pipes. */
-export function launch(line: readonly string[]): ChildProcess {
+export function launch(line: readonly string[], variables: Readonly<Record<string, string>> = {}): ChildProcess {
   checkChildren();
   const [command, ...args] = [...withParent, ...line];
-  return watch(spawn(command!, args, { stdio: ["pipe", "pipe", "pipe"] }), line.join(" "));
+  const env = { ...process.env, ...variables };
+  return watch(spawn(command!, args, { env, stdio: ["pipe", "pipe", "pipe"] }), line.join(" "));
 }

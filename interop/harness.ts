@@ -8,8 +8,10 @@
  *   await waitFor(async () => sees(await serfMembers(b), { [a.name]: "alive", [b.name]: "alive" }));
  */
 import { type ChildProcess, execFile } from "node:child_process";
+import { randomUUID } from "node:crypto";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
+import { processesWith } from "../scripts/leftovers.mjs";
 import { findPeers } from "../scripts/peers.mjs";
 import { checkChildren, launch, mayEnd } from "./children.ts";
 import type { Host } from "./network.ts";
@@ -44,6 +46,9 @@ const releasedBin = "packages/hearsay/bin/hearsay.mjs";
  * that starts in a test's first minute fails with its own message.
  */
 export const mendedMs = 240_000;
+
+/** How long a disposed pool waits for the scripts that its processes have started. `npm test` reports scripts that outlive the run. */
+const scriptsEndMs = 10_000;
 
 export type Kind = "serf" | "hearsay";
 
@@ -112,7 +117,11 @@ export class Agent {
   readonly #child: ChildProcess;
   readonly #isOlder: boolean;
 
-  constructor(kind: Kind, options: AgentOptions & { name: string; address: string; port: number }) {
+  constructor(
+    kind: Kind,
+    options: AgentOptions & { name: string; address: string; port: number },
+    variables: Readonly<Record<string, string>> = {},
+  ) {
     this.kind = kind;
     this.name = options.name;
     this.address = options.address;
@@ -135,7 +144,7 @@ export class Agent {
       ...(options.token ? [`-rpc-auth=${options.token}`] : []),
       ...(options.flags ?? []),
     ];
-    this.#child = launch([...(this.host?.enter ?? []), command!, ...args]);
+    this.#child = launch([...(this.host?.enter ?? []), command!, ...args], variables);
     this.pid = this.#child.pid!;
     this.#child.stdout!.setEncoding("utf8").on("data", (text: string) => (this.output += text));
     this.#child.stderr!.setEncoding("utf8").on("data", (text: string) => (this.output += text));
@@ -187,11 +196,16 @@ export class Agent {
   }
 }
 
-/** The agents of a test. Disposing kills them all, without leave messages. */
+/**
+ * The agents of a test. Disposing kills them all, without leave messages. It then waits for their handlers and installation scripts,
+ * which outlive a killed agent and may still write into the test's folders.
+ */
 export class Pool implements AsyncDisposable {
   readonly agents: Agent[] = [];
   readonly #label: string;
   readonly #programs: ChildProcess[] = [];
+  /** All processes of the pool and their descendants have this variable. */
+  readonly #variables = { TEST_POOL: randomUUID() };
   #places = 0;
   readonly #subnet = `127.${64 + Math.floor(Math.random() * 190)}.${Math.floor(Math.random() * 256)}`;
 
@@ -231,19 +245,20 @@ export class Pool implements AsyncDisposable {
 
   /** Starts any other program. It is killed with the pool. An earlier end fails the test, see `mayEnd`. */
   run(line: readonly string[]): ChildProcess {
-    const child = launch(line);
+    const child = launch(line, this.#variables);
     this.#programs.push(child);
     return child;
   }
 
   async #start(kind: Kind, options: AgentOptions): Promise<Agent> {
     const { name, address } = this.place(kind);
-    const agent = new Agent(kind, {
+    const complete = {
       ...options,
       name: options.name ?? name,
       address: options.address ?? options.host?.address ?? address,
       port: options.port ?? 7946,
-    });
+    };
+    const agent = new Agent(kind, complete, this.#variables);
     this.agents.push(agent);
     await waitFor(
       async () => {
@@ -259,6 +274,11 @@ export class Pool implements AsyncDisposable {
   async [Symbol.asyncDispose](): Promise<void> {
     for (const child of this.#programs) child.kill("SIGKILL");
     await Promise.all(this.agents.map((agent) => agent.kill()));
+    const isRunning = (child: ChildProcess) => child.exitCode === null && child.signalCode === null;
+    const hasProcesses = () =>
+      this.#programs.some(isRunning) || processesWith(`TEST_POOL=${this.#variables.TEST_POOL}`).length > 0;
+    const deadline = performance.now() + scriptsEndMs;
+    while (hasProcesses() && performance.now() < deadline) await sleep(50);
   }
 }
 

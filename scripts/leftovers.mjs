@@ -35,8 +35,9 @@ export async function endLeftovers(environment) {
   }
 }
 
-/** @param {string} mark */
-function processesWith(mark) {
+/** The running processes whose environment has `mark`.
+ *  @param {string} mark `NAME=VALUE` */
+export function processesWith(mark) {
   if (!existsSync("/proc/self/environ")) return [];
   const found = [];
   for (const pid of readdirSync("/proc").filter((name) => /^\d+$/.test(name))) {

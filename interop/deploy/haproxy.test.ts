@@ -33,7 +33,7 @@ const lists = [...byName, "one-address", "two-address"];
 
 test.skipIf(!haproxy)("HAProxy lists the living members after a move, a replacement and a force-leave", async () => {
   const folder = mkdtempSync(join(tmpdir(), "hearsay-haproxy-"));
-  onTestFinished(() => rmSync(folder, { recursive: true, force: true, maxRetries: 3 }));
+  onTestFinished(() => rmSync(folder, { recursive: true, force: true }));
   const write = (name: string, text: string) => writeFileSync(join(folder, name), text);
   const read = (name: string) => readFileSync(join(folder, name), { encoding: "utf8", flag: "a+" });
   await using pool = new Pool("haproxy");
@@ -49,7 +49,9 @@ test.skipIf(!haproxy)("HAProxy lists the living members after a move, a replacem
     return filters.map((filter) => `${filter}=sh ${folder}/edit ${list}`);
   });
   // The notifier hangs from the first failure until the test ends.
-  handlers.push(`member-failed=while test -e ${folder}/main; do sleep 0.2; done`);
+  write("hang", "");
+  using _hanging = { [Symbol.dispose]: () => rmSync(join(folder, "hang")) };
+  handlers.push(`member-failed=while test -e ${folder}/hang; do sleep 0.2; done`);
   const agent = await pool.hearsay({ flags: handlers.map((handler) => `-event-handler=${handler}`) });
 
   async function startServer(name: string, options: NodeOptions = {}) {

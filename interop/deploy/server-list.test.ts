@@ -53,7 +53,7 @@ test("three servers restart twice behind a proxy that follows alive(), and no re
 
 test("the agent and the recipe omit a stopping server, and a member of 0.8.0 lists it as before", async () => {
   const folder = mkdtempSync(join(tmpdir(), "hearsay-upstream-"));
-  onTestFinished(() => rmSync(folder, { recursive: true, force: true, maxRetries: 3 }));
+  onTestFinished(() => rmSync(folder, { recursive: true, force: true }));
   await using pool = new Pool("upstream");
   const { address } = pool.place("agent");
   const page = readFileSync(join(root, "docs/guides/recipes.md"), "utf8");

@@ -1,6 +1,9 @@
 /** The supervision of child processes by `children.ts`. */
 import { once } from "node:events";
-import { describe, expect, test } from "vitest";
+import { existsSync, mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { describe, expect, onTestFinished, test } from "vitest";
 import { launch, mayEnd, supervised } from "../children.ts";
 import { Pool, waitFor } from "../harness.ts";
 
@@ -32,6 +35,18 @@ test("a crashed agent fails with its log, and ends the polling", async () => {
   });
   await expect(result).rejects.toThrow(/with SIGKILL: .*-node=crashed.*EventMemberJoin/s);
   await expect(polling).rejects.toThrow("ended unexpectedly");
+});
+
+test("a disposed pool has waited for the script that outlives a killed program", async () => {
+  const folder = mkdtempSync(join(tmpdir(), "hearsay-orphan-"));
+  onTestFinished(() => rmSync(folder, { recursive: true }));
+  const file = join(folder, "late");
+  {
+    await using pool = new Pool("orphan");
+    const parent = pool.run(["sh", "-c", '(echo started; sleep 0.5; touch "$0") & wait', file]);
+    await once(parent.stdout!, "data");
+  }
+  expect(existsSync(file)).toBe(true);
 });
 
 test("a pause does not allow a child to end", async () => {

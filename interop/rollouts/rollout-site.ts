@@ -130,7 +130,7 @@ export class Site implements AsyncDisposable {
   async [Symbol.asyncDispose](): Promise<void> {
     for (const name of this.names) rmSync(this.path(name, "hold"), { force: true });
     await this.pool[Symbol.asyncDispose]();
-    rmSync(this.folder, { recursive: true, force: true, maxRetries: 5 });
+    rmSync(this.folder, { recursive: true, force: true });
   }
 
   #prepare(name: string): void {
