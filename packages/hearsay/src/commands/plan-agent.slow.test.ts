@@ -34,6 +34,13 @@ test("an agent runs with the printed file, and a change of the file needs a rest
   await expect.poll(() => running.out).toContain('changed settings need a restart of the agent: "gossip_nodes"');
 });
 
+test.each(["lan", "wan", "local"])("the file repeats no value of the profile %s", async (profile) => {
+  const fileOf = async (...flags: string[]) =>
+    JSON.parse(await ok("plan", "-nodes=20", `-profile=${profile}`, "-json", ...flags)).agent.config;
+  expect(await fileOf()).toEqual({ profile });
+  expect(await fileOf("-probe-interval=7s")).toEqual({ profile, probe_interval: "7s" });
+});
+
 test("the plan names the changed settings that an agent lacks", async () => {
   const flags = ["-suspicion-mult=9", "-nacks=false"];
   expect(await plan(...flags)).toContain("Agents have no setting for -suspicion-mult, -nacks.");

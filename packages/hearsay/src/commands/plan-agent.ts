@@ -18,14 +18,11 @@ export function agentValues({ config: planned, hostGraceMs = 0 }: PlanInputs, pr
   const config: Record<string, string | number> = { profile };
   const libraryOnly: string[] = [];
   for (const [name, value] of Object.entries(planned)) {
+    // A repeated value is not neutral: unlike the profile, an explicit interval or fan-out also governs replicated keys.
+    if (value === profiles[profile][name as keyof SwimConfig]) continue;
     const setting = Object.values(agentSettings).find(({ option }) => option === `config.${name}`);
-    const isChanged = value !== profiles[profile][name as keyof SwimConfig];
-    if (setting === undefined) {
-      if (isChanged) libraryOnly.push(name);
-    } else if (isChanged || setting.flag !== undefined) {
-      // The settings with a flag, for gossip and probes, are always printed.
-      config[setting.key] = setting.kind === "duration" ? formatDuration(value) : value;
-    }
+    if (setting === undefined) libraryOnly.push(name);
+    else config[setting.key] = setting.kind === "duration" ? formatDuration(value) : value;
   }
   if (hostGraceMs > 0) config.host_grace = formatDuration(hostGraceMs);
   return { config, libraryOnly };

@@ -10,6 +10,8 @@ const LARGEST_RUN = { real: 2000, played: 10_000 } as const;
 const LABEL_COLUMNS = 10;
 /** The summary mentions the pause of a push/pull from this length on: ms. */
 const NOTABLE_PAUSE_MS = 50;
+/** The summary rounds resident memory to this step. */
+const MEMORY_STEP_BYTES = 10e6;
 
 export function planText(plan: Plan, profile: string, columns = DEFAULT_COLUMNS): string {
   const notes = new Notes();
@@ -52,13 +54,15 @@ function heading(inputs: PlanInputs, profile: string): string {
 
 /** The summary at the top of a plan. */
 function answerLines(plan: Plan, columns: number): string[] {
-  const { detection, groups } = plan;
+  const { detection, groups, zones } = plan;
   const allKnowMs = (group: string) => groups.find(({ key }) => key === group)?.figures[0]?.value;
   const crash = duration(allKnowMs("processCrash")!);
   const loss = duration(allKnowMs("hostLoss") ?? detection.everyone.medianMs);
   const answers = {
     Fits: fitText(plan),
     Cost: costText(plan),
+    Memory: memoryText(plan),
+    ...(zones && { Zones: zonesText(zones) }),
     News: newsText(plan, allKnowMs("userEvent")!),
     Verdict: `All members know of a crashed process after ${crash}, and of a lost machine after ${loss}.`,
     Tested: `${grouped(LARGEST_RUN.real)} real members have run together, and one real member among ${grouped(LARGEST_RUN.played)} played ones.`,
@@ -68,10 +72,34 @@ function answerLines(plan: Plan, columns: number): string[] {
   );
 }
 
-function costText({ bandwidth, memory, limits }: Plan): string {
-  const cost = `A member sends ${bytes(bandwidth.totalBytesPerSecond)}/s before compression, and needs ${bytes(memory.perNodeBytes)} of heap.`;
+function costText({ bandwidth, limits }: Plan): string {
+  const cost = `A member sends ${bytes(bandwidth.totalBytesPerSecond)}/s before compression.`;
   const pauseMs = limits.find(({ key }) => key === "push-pull-pause")?.used ?? 0;
   return pauseMs < NOTABLE_PAUSE_MS ? cost : `${cost} Each push/pull blocks its event loop for ${duration(pauseMs)}.`;
+}
+
+function memoryText({ groups }: Plan): string {
+  const figures = groups.flatMap((group) => group.figures);
+  const [afterJoin, afterChurn] = ["afterJoinResidentBytes", "afterChurnResidentBytes"].map((wanted) => {
+    const amount = figures.find(({ key }) => key === wanted)!.value!;
+    return bytes(Math.round(amount / MEMORY_STEP_BYTES) * MEMORY_STEP_BYTES);
+  });
+  const growth = afterChurn === afterJoin ? "" : ` after its join, and ${afterChurn} after much churn`;
+  return (
+    `An agent's process takes about ${afterJoin}${growth}, without your data. ` +
+    "Give a container twice that, because isolate and newer versions of Node.js need more."
+  );
+}
+
+function zonesText({
+  flatBytesPerSecond,
+  taggedBytesPerSecond,
+  levelsBytesPerSecond,
+}: NonNullable<Plan["zones"]>): string {
+  return (
+    `At rest, the traffic between zones is ${bytes(flatBytesPerSecond)}/s in a plain pool, ` +
+    `${bytes(taggedBytesPerSecond)}/s with the tag zone, and ${bytes(levelsBytesPerSecond)}/s in a federation.`
+  );
 }
 
 function newsText({ inputs, convergence }: Plan, eventMs: number): string {
@@ -136,7 +164,8 @@ export function verificationText(report: Report, columns = DEFAULT_COLUMNS): str
     const unit = row.unit as FigureUnit;
     const difference = row.differencePercent;
     return [
-      String(row.quantity),
+      // Programs find these rows of the JSON by the word "crash", which elsewhere means a crashed process.
+      String(row.quantity).replace("crash:", "lost machine:"),
       value(Number(row.predicted), unit),
       value(Number(row.measured), unit),
       typeof difference === "number" ? `${difference > 0 ? "+" : ""}${difference.toFixed(1)} %` : "",

@@ -57,8 +57,13 @@ test.each([
   ["-nodes=100 -budget=100", "No"],
 ])("the plan of %s begins with the answer %s", async (flags, answer) => {
   const [summary] = (await cli(...flags.split(" "))).out.split("\n\n");
-  expect(summary!.match(/^\w+(?=:)/gm)).toEqual(["Fits", "Cost", "News", "Verdict", "Tested"]);
+  expect(summary!.match(/^\w+(?=:)/gm)).toEqual(["Fits", "Cost", "Memory", "News", "Verdict", "Tested"]);
   expect(summary).toContain(`Fits:     ${answer}.`);
+});
+
+test("the summary compares the traffic between zones", async () => {
+  const [summary] = (await cli("-nodes=1000", "-zones=4")).out.split("\n\n");
+  expect(summary).toMatch(/^Zones: .* MB\/s in a plain pool, .* kB\/s with the tag zone/m);
 });
 
 /** If a difference is intended, `npm test -- commands/plan -u` writes the new ones. */
@@ -173,7 +178,7 @@ test("-verify: predictions and measurements, identical in two runs", async () =>
   expect([first.code, first.err]).toEqual([0, ""]);
   expect(first.out).toContain("Prediction and measurement, 40 members, seed 5\n");
   expect(first.out).toMatch(/all together +\d+ B\/s +\d+ B\/s +[-+]?\d+\.\d %/);
-  expect(first.out).toMatch(/crash: all know it, mean/);
+  expect(first.out).toMatch(/lost machine: all know it, mean/);
   expect((await cli(...argv)).out).toBe(first.out);
   const { verification } = JSON.parse((await cli(...argv, "-json")).out);
   expect(verification).toMatchObject({ seed: 5, complete: true, settings: { broadcasts: 3, crashes: 1 } });
@@ -191,7 +196,7 @@ test("Ctrl-C keeps the measurements so far; the exit code shows that they are in
     expect(err).toContain("interrupted");
     expect(out).toContain("(interrupted)");
     expect(out).toContain("at rest, by packets");
-    expect(out).not.toContain("crash: all know it, mean");
+    expect(out).not.toContain("lost machine: all know it, mean");
   } finally {
     process.off("SIGINT", ignore);
   }

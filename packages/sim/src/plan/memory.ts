@@ -1,8 +1,8 @@
 /**
- * Heap and array buffers of a node with default options and without data. The constants are measured with Node.js 20 on Linux, after
- * garbage collections. The tests in `tests/planner` repeat these measurements.
+ * Memory of a node with default options and without data, measured with Node.js 20 on Linux. The tests in `tests/planner` measure the
+ * heap and array buffers after garbage collections, and compare the resident memory with the results of `bench/crowd.mjs`.
  */
-import type { FigureGroup } from "./figure.ts";
+import type { Figure, FigureGroup } from "./figure.ts";
 import type { PlanInputs } from "./inputs.ts";
 
 /** A member's records in SWIM, Serf and the extensions, with its reserved tag: bytes. */
@@ -11,6 +11,10 @@ const bytesPerMember = 1450;
 const bytesPerMetaByte = 1.5;
 /** A node without members: bytes. */
 const bytesPerNode = 180_000;
+/** Resident memory of an agent, apart from its member list: bytes. */
+const processBytes = 80e6;
+/** Resident bytes for each byte of heap in use. V8 also keeps garbage, and grows its heap under load. */
+const residentPerHeapByte = { afterJoin: 4.7, afterChurn: 8.3 } as const;
 
 /** Bytes for each known member. */
 export function memberBytes({ nameBytes, metaBytes }: Pick<PlanInputs, "nameBytes" | "metaBytes">): number {
@@ -29,15 +33,27 @@ export function memory(inputs: PlanInputs): Memory {
   return { perMemberBytes, perNodeBytes: bytesPerNode + inputs.nodes * perMemberBytes };
 }
 
+function residentFigure(m: Memory, moment: keyof typeof residentPerHeapByte, title: string): Figure {
+  const factor = residentPerHeapByte[moment];
+  return {
+    key: `${moment}ResidentBytes`,
+    title,
+    value: processBytes + factor * m.perNodeBytes,
+    unit: "bytes",
+    formula: `${processBytes / 1e6} MB + ${factor} x heap`,
+    source: "fitted to bench/crowd.mjs, with Node.js 20",
+  };
+}
+
 export function memoryGroup(m: Memory): FigureGroup {
   const source = "measured: tests/planner";
   return {
     key: "memory",
-    title: "Heap in use by one member (resident memory is some 60 MB, plus several times this heap)",
+    title: "Memory of one member",
     figures: [
       {
         key: "perMemberBytes",
-        title: "for each member it knows",
+        title: "heap, for each member it knows",
         value: m.perMemberBytes,
         unit: "bytes",
         formula: `${bytesPerMember} + name + ${bytesPerMetaByte} x meta`,
@@ -45,12 +61,14 @@ export function memoryGroup(m: Memory): FigureGroup {
       },
       {
         key: "perNodeBytes",
-        title: "for the whole pool",
+        title: "heap, for the whole pool",
         value: m.perNodeBytes,
         unit: "bytes",
         formula: `${bytesPerNode / 1000} kB + n x the same`,
         source,
       },
+      residentFigure(m, "afterJoin", "resident, after the join"),
+      residentFigure(m, "afterChurn", "resident, after much churn"),
     ],
   };
 }
