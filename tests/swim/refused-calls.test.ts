@@ -42,6 +42,16 @@ it.each<[DropReason, boolean]>([
   expect(solo.eventsOf("dropped")).toEqual([{ type: "dropped", reason, peer: "127.0.0.2:50000" }]);
 });
 
+it("user messages that have ended do not raise the limit of exchanges", () => {
+  const solo = new Solo();
+  for (let i = 0; i < 3; i++) solo.swim.sendUserStream(from, Uint8Array.of(i), 0);
+  solo.drain();
+  for (const { id } of solo.streams.slice(1)) solo.swim.handleStreamEnd(id, "refused", 0);
+  for (let i = 0; i < 300; i++) solo.swim.join(from, 0);
+  solo.drain();
+  expect(solo.streams).toHaveLength(3 + 256);
+});
+
 it("no more than 256 exchanges run at a time", () => {
   const solo = new Solo();
   for (let i = 0; i < 257; i++) solo.swim.join(from, 0);

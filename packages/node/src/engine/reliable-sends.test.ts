@@ -23,3 +23,21 @@ test.each([
   await vi.runAllTimersAsync();
   expect(await endedAt).toBe(expectedMs);
 });
+
+test.each([undefined, "refused"])("a queue that never empties regains the space of each result: %s", (failure) => {
+  const callbacks: Parameters<Swim["sendUserStream"]>[3][] = [];
+  const swim = {
+    member: () => ({ endpoint: {} }),
+    noteDrop: vi.fn(),
+    sendUserStream: (...[, , , done]: Parameters<Swim["sendUserStream"]>) => callbacks.push(done),
+  };
+  const sends = new ReliableSends(swim as unknown as Swim, { now: () => 0 } as TimeSource, (run) => run(0));
+  void sends.send("peer", Uint8Array.of(1), 0);
+  // Five of these messages would fill the queue.
+  const large = new Uint8Array(20 * 1024 * 1024);
+  for (let i = 0; i < 6; i++) {
+    void sends.send("peer", large, 0);
+    expect(swim.noteDrop).not.toHaveBeenCalled();
+    callbacks.pop()!(failure);
+  }
+});
