@@ -14,6 +14,8 @@ const caseColumns: readonly Column[] = [
   { key: "slow", title: "slow" },
 ];
 
+type Failure = "lost machine" | "crashed process";
+
 export class DetectOutput {
   readonly #report: Report;
   readonly #times;
@@ -21,15 +23,17 @@ export class DetectOutput {
   readonly #plots: readonly FactorPlots[];
   readonly #quietMs: number;
   readonly #withTheory: boolean;
+  readonly #failure: Failure;
 
-  constructor(report: Report, cases: readonly Case[], quietMs: number) {
+  constructor(report: Report, cases: readonly Case[], quietMs: number, failure: Failure) {
+    this.#failure = failure;
     this.#report = report;
     this.#quietMs = quietMs;
-    this.#times = report.table("detect", "Detection time after a crash, s: median, worst and theory", timeColumns);
+    this.#times = report.table("detect", "Detection time, s: median, worst and theory", timeColumns);
     this.#falses = report.table("false-positives", "False positives and traffic without crashes", falseColumns);
     // Two detectors are compared with each other, a single one with theory.
     this.#withTheory = cases.every(({ detector }) => detector === cases[0]?.detector);
-    this.#plots = factorPlots(report, cases);
+    this.#plots = factorPlots(report, cases, failure);
     report.notes.push(...notes);
   }
 
@@ -45,13 +49,12 @@ export class DetectOutput {
     }
   }
 
-  /** @param failure the kind of failure, as the subject of a sentence */
-  conclude(failure: string): void {
+  conclude(): void {
     const { rows } = this.#times;
     this.#report.conclusions.push(
       ...groups(rows, "detector").map(
         ([name, some]) =>
-          `With ${name}, ${failure} takes ${duration(some, "everyoneS", "s")} to be known to all of ${range(some, "nodes")} nodes, ` +
+          `With ${name}, a ${this.#failure} takes ${duration(some, "everyoneS", "s")} to be known to all of ${range(some, "nodes")} nodes, ` +
           `at ${range(some, "lossPercent")} % loss (medians).`,
       ),
       ...shortfall(rows, "missed", "Crashes that did not become known to all"),
@@ -197,7 +200,7 @@ type Factor = "nodes" | "loss" | "slow";
  * Plots over size and loss show no slow members; plots over loss and slow members show the largest pool; the others show
  * the smallest loss.
  */
-function factorPlots(report: Report, cases: readonly Case[]): FactorPlots[] {
+function factorPlots(report: Report, cases: readonly Case[], failure: Failure): FactorPlots[] {
   const values = (factor: Factor) => cases.map((one) => one[factor]);
   const held = {
     nodes: Math.max(...values("nodes")),
@@ -211,7 +214,7 @@ function factorPlots(report: Report, cases: readonly Case[]): FactorPlots[] {
     const where = others.map((other) => texts[other]).join(", ");
     const x = { title: titles[factor], scale: factor === "nodes" ? "log" : "linear" } as const;
     return {
-      times: report.plot(`detect-by-${name}`, `A crash: ${where}`, x, { title: "seconds, median" }),
+      times: report.plot(`detect-by-${name}`, `A ${failure}: ${where}`, x, { title: "seconds, median" }),
       falses: report.plot(`false-by-${name}`, `Healthy members declared dead: ${where}`, x, {
         title: "per node-hour",
       }),

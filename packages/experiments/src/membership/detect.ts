@@ -61,7 +61,8 @@ function* run(report: Report, settings: Settings): Generator<Progress, void, voi
   const read = new SettingReader(detect, settings.full === true ? { ...settings, ...asSettings(whole) } : settings);
   const repeat = read.number("repeat");
   const cases = casesOf(read);
-  const output = new DetectOutput(report, cases, read.number("quietMs"));
+  const failure = read.text("crashOf") === "host" ? "lost machine" : "crashed process";
+  const output = new DetectOutput(report, cases, read.number("quietMs"), failure);
   const total = cases.reduce((sum, { nodes }) => sum + nodes, 0);
   let done = 0;
   for (const each of cases) {
@@ -80,7 +81,7 @@ function* run(report: Report, settings: Settings): Generator<Progress, void, voi
     }
     output.add(each, measured, detector === "swim" ? theory(nodes, loss, read.number("probeIntervalMs")) : undefined);
   }
-  output.conclude(read.text("crashOf") === "host" ? "a lost machine" : "a crashed process");
+  output.conclude();
 }
 
 /**

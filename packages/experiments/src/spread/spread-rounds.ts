@@ -29,6 +29,8 @@ export interface PoolPoint {
 
 /** Most points of a pool's curve, which otherwise ends when all nodes have the update. */
 const mostRounds = 100;
+/** Rounds whose uninformed share a conclusion quotes. */
+const quotedRounds = 4;
 
 export class SpreadRounds {
   readonly #report: Report;
@@ -146,6 +148,24 @@ export class SpreadRounds {
       .filter((row) => row.nodes === nodes)
       .map((row) => `${row.everyone ?? "more than simulated"} by ${row.mode} with fan-out ${row.fanout}`);
     return `Synchronous rounds until all know: ${modes.join(", ")}.`;
+  }
+
+  /** Says in a sentence how the rounds of push grow with the pool. */
+  growthConclusion(): string {
+    const sizes = this.#table.rows
+      .filter(({ mode, fanout }) => mode === "push" && fanout === this.#gossipNodes)
+      .map((row) => `${row.everyone ?? "more than simulated"} for ${row.nodes} nodes`);
+    return `Rounds of push with fan-out ${this.#gossipNodes}, by pool size: ${sizes.join(", ")}.`;
+  }
+
+  /** Gives the uninformed share of push in a sentence, for the last rounds before all nodes know. */
+  uninformedConclusion(nodes: number): string {
+    const epidemic: Epidemic = { mode: "push", nodes, fanout: this.#gossipNodes, loss: this.#loss };
+    const curve = uninformedCurve(epidemic, Math.min(mostRounds, Math.ceil(theoryRounds(epidemic, 1))));
+    const shares = [...curve.entries()]
+      .slice(-quotedRounds)
+      .map(([round, share]) => `${Number((100 * share).toPrecision(2))} % after round ${round}`);
+    return `By the recurrence, the chance that such a push has missed a given node of ${nodes} is ${shares.join(", ")}.`;
   }
 
   /** All modes with one partner per round, as in the textbooks, and push with the pool's fan-out. */

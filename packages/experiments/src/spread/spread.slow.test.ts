@@ -113,6 +113,14 @@ describe("the experiment", () => {
     expect(Number(ms)).toBeCloseTo(Number(table(whole, "pools").rows[1]!.everyoneMs), 0);
   });
 
+  it("concludes with the growth of the rounds, and with the uninformed share", () => {
+    const text = whole.conclusions.join(" ");
+    const [few, many] = table(whole, "rounds").rows.filter(({ fanout }) => fanout === 3);
+    expect(text).toContain(`${few!.everyone} for ${few!.nodes} nodes, ${many!.everyone} for 100 nodes`);
+    const [, percent] = /(\S+) % after round 4/.exec(text)!;
+    expect(Number(percent) / 100).toBeCloseTo(Number(table(whole, "uninformed").rows[4]!.push3Recurrence), 2);
+  });
+
   it("has a row for each size and mode, near the recurrence", () => {
     const rows = table(whole, "rounds").rows;
     expect(rows).toHaveLength(2 * 4);

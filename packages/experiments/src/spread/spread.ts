@@ -157,6 +157,8 @@ class Spread {
       `A broadcast takes ${duration([row], "everyoneMs", "ms")} to reach all ${deep.nodes} nodes (median), ` +
         `and each node receives ${figure(row.copies)} copies.`,
       this.#rounds.conclusion(deep.nodes),
+      this.#rounds.growthConclusion(),
+      this.#rounds.uninformedConclusion(deep.nodes),
       tradeOff(fanouts, varied, ({ gossipNodes }) => `fan-out ${gossipNodes}`),
       tradeOff(intervals, varied, ({ gossipIntervalMs }) => `an interval of ${gossipIntervalMs} ms`),
       ...shortfall(
