@@ -77,6 +77,22 @@ export const headlines = [
     other: "memberlist",
   },
   {
+    title: "Steady writes, 100 a second among ten members: p99 delay, ms",
+    part: "steady-writes",
+    row: "p99 delay, ms",
+    ours: "Hearsay",
+    other: "chitchat, 200 ms",
+    program: "chitchat",
+  },
+  {
+    title: "The same writes: bytes a second of one member",
+    part: "steady-writes",
+    row: "bytes a second of one member",
+    ours: "Hearsay",
+    other: "chitchat, 200 ms",
+    program: "chitchat",
+  },
+  {
     title: "One real agent among 10,000: cold join, CPU ms",
     part: "crowd",
     row: "join: CPU ms",
