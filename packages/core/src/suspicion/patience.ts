@@ -6,7 +6,7 @@
  *      stalls count, because the kernel of a busy process still accepts connections.
  *   3. The last step is the node's own unanswered ping (`suspicions.ts`).
  *
- * In a pool that runs on time, SWIM's timeouts are longer than three lags, and nothing waits. `docs/production/overload.md`
+ * In a pool that runs on time, SWIM's timeouts are longer than three lags, and nothing waits. `packages/core/README.md`
  * lists the exceptions.
  */
 

@@ -57,7 +57,7 @@ export class DetectOutput {
           `With ${name}, a ${this.#failure} takes ${duration(some, "everyoneS", "s")} to be known to all of ${range(some, "nodes")} nodes, ` +
           `at ${range(some, "lossPercent")} % loss (medians).`,
       ),
-      ...shortfall(rows, "missed", "Crashes that did not become known to all"),
+      ...shortfall(rows, "missed", "Failures that did not become known to all"),
       ...(this.#quietMs > 0 ? this.#quietConclusions() : []),
     );
   }

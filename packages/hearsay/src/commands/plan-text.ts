@@ -80,14 +80,14 @@ function costText({ bandwidth, limits }: Plan): string {
 
 function memoryText({ groups }: Plan): string {
   const figures = groups.flatMap((group) => group.figures);
-  const [afterJoin, afterChurn] = ["afterJoinResidentBytes", "afterChurnResidentBytes"].map((wanted) => {
-    const amount = figures.find(({ key }) => key === wanted)!.value!;
-    return bytes(Math.round(amount / MEMORY_STEP_BYTES) * MEMORY_STEP_BYTES);
-  });
-  const growth = afterChurn === afterJoin ? "" : ` after its join, and ${afterChurn} after much churn`;
+  const rounded = (wanted: string) =>
+    Math.round(figures.find(({ key }) => key === wanted)!.value! / MEMORY_STEP_BYTES) * MEMORY_STEP_BYTES;
+  const afterJoin = rounded("afterJoinResidentBytes");
+  const afterChurn = rounded("afterChurnResidentBytes");
+  const growth = afterChurn === afterJoin ? "" : ` after its join, and ${bytes(afterChurn)} after much churn`;
   return (
-    `An agent's process takes about ${afterJoin}${growth}, without your data. ` +
-    "Give a container twice that, because isolate and newer versions of Node.js need more."
+    `An agent's process takes about ${bytes(afterJoin)}${growth}, without your data. ` +
+    `Keep a container's limit above ${bytes(2 * afterChurn)}, because isolate and newer versions of Node.js need more.`
   );
 }
 
