@@ -1,4 +1,4 @@
-/** The addresses of one join, and its failures. A target is an address, a name, a range of ports, or the program's seed function. */
+/** Resolves and dials the targets of one join, and collects the failures. A target is an address, a name, a range of ports, or the program's seed function. */
 
 import { type Endpoint, formatEndpoint } from "@hearsay/core";
 import { type ResolveContext, resolveTarget } from "../network/resolve.ts";
@@ -16,6 +16,8 @@ export interface TargetContext extends ResolveContext {
   readonly signal: AbortSignal;
 }
 
+/** Concurrent push/pulls of one join. */
+const JOIN_WIDTH = 16;
 /** Longest wait for the seed function: ms. */
 const SEED_FUNCTION_MS = 10_000;
 
@@ -45,11 +47,23 @@ export class JoinTargets {
   readonly found = new Set<string>();
   /** The first failure of an address that was dialled. */
   refusal: string | undefined;
-  readonly #endpoints = new Map<string, Endpoint>();
+  readonly #wanted: (to: Endpoint) => boolean;
+  readonly #dial: (to: Endpoint) => Promise<void>;
+  /** The wanted addresses so far, as text. */
+  readonly #admitted = new Set<string>();
+  /** The wanted addresses that wait for a dialler. */
+  readonly #queue: Endpoint[] = [];
+  readonly #diallers: Promise<void>[] = [];
+  #busyDiallers = 0;
   readonly #ranges = new Map<Endpoint, Range>();
   /** The seeds that have given no answer, not even a refusal. A range is one seed. */
   readonly #silent = new Set<Endpoint | Range>();
   #hasRefused = false;
+
+  constructor(wanted: (to: Endpoint) => boolean, dial: (to: Endpoint) => Promise<void>) {
+    this.#wanted = wanted;
+    this.#dial = dial;
+  }
 
   /** Whether all failed seeds have refused the connection, or the only one is silent. Several silent seeds suggest a partition. */
   get isVacant(): boolean {
@@ -57,25 +71,29 @@ export class JoinTargets {
     return this.#silent.size <= (this.#hasRefused ? 0 : 1);
   }
 
-  /** Resolves the targets, and returns the wanted addresses. The first ports of all ranges come first, because a host may be silent. */
-  async resolve(targets: readonly string[], context: TargetContext, wanted: (to: Endpoint) => boolean) {
+  /**
+   * Resolves the targets, and dials each as soon as it has resolved. Meanwhile each host adds only one dialler, so that the ports of
+   * a silent host leave room for later hosts.
+   */
+  async resolve(targets: readonly string[], context: TargetContext): Promise<void> {
     const add = async (target: string): Promise<unknown> => {
       try {
-        if (target !== seedFunction) return this.#add(target, await resolveTarget(target, context), wanted);
-        return await Promise.all(checkSeeds("result", await callSeeds(context)).map(add));
+        if (target === seedFunction) return await Promise.all(checkSeeds("result", await callSeeds(context)).map(add));
+        const hosts = await resolveTarget(target, context);
+        this.#add(target, hosts);
+        return this.#addDiallers(hosts.length);
       } catch (error) {
         const text = error instanceof Error ? error.message : String(error);
         return this.failures.push({ address: target, error: text, cause: "unresolved" });
       }
     };
     await Promise.all(targets.map(add));
-    const rank = (to: Endpoint) => to.port - (this.#ranges.get(to)?.first ?? to.port);
-    return [...this.#endpoints.values()].sort((a, b) => rank(a) - rank(b));
   }
 
-  /** Whether to skip a port of a range: on a host that is down, each port would take the whole stream timeout. */
-  isHostSilent(to: Endpoint): boolean {
-    return this.#ranges.get(to)?.isHostSilent ?? false;
+  /** Called after `resolve`. Dials the remaining addresses, and resolves when all dials have ended. */
+  async finish(): Promise<void> {
+    this.#addDiallers(JOIN_WIDTH);
+    await Promise.all(this.#diallers);
   }
 
   /** A free port of a range is no failure. A range is one failure if all of its ports are free. */
@@ -94,7 +112,26 @@ export class JoinTargets {
     this.refusal ??= text;
   }
 
-  #add(text: string, endpoints: readonly Endpoint[], wanted: (to: Endpoint) => boolean): void {
+  #addDiallers(count: number): void {
+    for (let i = 0; i < count && this.#busyDiallers < JOIN_WIDTH && this.#queue.length > 0; i++) {
+      const dialler = this.#dialQueue();
+      // A dialler can reject before `finish` awaits it.
+      dialler.catch(() => {});
+      this.#diallers.push(dialler);
+    }
+  }
+
+  async #dialQueue(): Promise<void> {
+    this.#busyDiallers++;
+    for (let to = this.#queue.shift(); to; to = this.#queue.shift()) {
+      // On a host that is down, each port of a range would take the whole stream timeout.
+      if (!this.#ranges.get(to)?.isHostSilent) await this.#dial(to);
+    }
+    this.#busyDiallers--;
+  }
+
+  /** Queues the wanted addresses. The first ports of all ranges come first, because a host may be silent. */
+  #add(text: string, endpoints: readonly Endpoint[]): void {
     const target = parseTarget(text);
     const last = "lastPort" in target ? target.lastPort : undefined;
     for (const { address, port: first } of endpoints) {
@@ -110,9 +147,13 @@ export class JoinTargets {
         this.found.add(key);
         range.left++;
         if (last !== undefined) this.#ranges.set(to, range);
-        if (wanted(to)) this.#endpoints.set(key, to);
+        if (!this.#wanted(to) || this.#admitted.has(key)) continue;
+        this.#admitted.add(key);
+        this.#queue.push(to);
       }
     }
+    const rank = (to: Endpoint) => to.port - (this.#ranges.get(to)?.first ?? to.port);
+    this.#queue.sort((a, b) => rank(a) - rank(b));
   }
 }
 

@@ -27,7 +27,9 @@ export class UnreachedSeeds {
   /** The IP addresses that have accepted a join, or belonged to a listed member. */
   readonly #reached = new Set<string>();
   /** The other seed hosts, each with the time of its first failure. */
-  #failingSince = new Map<string, number>();
+  readonly #failingSince = new Map<string, number>();
+  /** The hosts of `#failingSince` that the latest round has tried. */
+  #tried = new Set<string>();
   #seedHosts = new Set<string>();
 
   constructor(pool: PoolView) {
@@ -48,7 +50,12 @@ export class UnreachedSeeds {
     const hosts = failures.flatMap(({ host }) =>
       host && !this.#reached.has(host) && pool.isOtherHost(host) ? host : [],
     );
-    this.#failingSince = new Map(hosts.map((host) => [host, this.#failingSince.get(host) ?? pool.now()]));
+    this.#tried = new Set(hosts);
+    // A failed lookup hides its hosts for a round, which must not restart their wait.
+    const keepsHidden = failures.some(({ cause }) => cause === "unresolved") && this.#failingSince.size <= MAX_REACHED;
+    for (const host of this.#failingSince.keys())
+      if (!keepsHidden && !this.#tried.has(host)) this.#failingSince.delete(host);
+    for (const host of hosts) if (!this.#failingSince.has(host)) this.#failingSince.set(host, pool.now());
     this.#judge();
   }
 
@@ -63,7 +70,9 @@ export class UnreachedSeeds {
 
   #judge(): void {
     const now = this.#pool.now();
-    const hosts = [...this.#failingSince].flatMap(([host, since]) => (now >= since + STARTING_MS ? host : []));
+    const hosts = [...this.#failingSince].flatMap(([host, since]) =>
+      this.#tried.has(host) && now >= since + STARTING_MS ? host : [],
+    );
     this.reason = hosts.length > 0 && hosts.length >= this.#countPoolHosts() ? reasonFor(hosts.sort()) : undefined;
   }
 
