@@ -53,6 +53,7 @@ export class JoinTargets {
   readonly #admitted = new Set<string>();
   /** The wanted addresses that wait for a dialler. */
   readonly #queue: Endpoint[] = [];
+  #isSorted = true;
   readonly #diallers: Promise<void>[] = [];
   #busyDiallers = 0;
   readonly #ranges = new Map<Endpoint, Range>();
@@ -123,14 +124,21 @@ export class JoinTargets {
 
   async #dialQueue(): Promise<void> {
     this.#busyDiallers++;
-    for (let to = this.#queue.shift(); to; to = this.#queue.shift()) {
+    for (let to = this.#next(); to; to = this.#next()) {
       // On a host that is down, each port of a range would take the whole stream timeout.
       if (!this.#ranges.get(to)?.isHostSilent) await this.#dial(to);
     }
     this.#busyDiallers--;
   }
 
-  /** Queues the wanted addresses. The first ports of all ranges come first, because a host may be silent. */
+  /** The first ports of all ranges come first, because a host may be silent. */
+  #next(): Endpoint | undefined {
+    const rank = (to: Endpoint) => to.port - (this.#ranges.get(to)?.first ?? to.port);
+    if (!this.#isSorted) this.#queue.sort((a, b) => rank(a) - rank(b));
+    this.#isSorted = true;
+    return this.#queue.shift();
+  }
+
   #add(text: string, endpoints: readonly Endpoint[]): void {
     const target = parseTarget(text);
     const last = "lastPort" in target ? target.lastPort : undefined;
@@ -152,8 +160,7 @@ export class JoinTargets {
         this.#queue.push(to);
       }
     }
-    const rank = (to: Endpoint) => to.port - (this.#ranges.get(to)?.first ?? to.port);
-    this.#queue.sort((a, b) => rank(a) - rank(b));
+    this.#isSorted = false;
   }
 }
 
