@@ -19,6 +19,8 @@ export interface CacheOptions {
 export interface CacheSetOptions {
   /** Time until the entry expires: ms, at least 1. Default: the entry does not expire. */
   readonly ttl?: number;
+  /** Same as `ttl`, which takes precedence. */
+  readonly ttlMs?: number;
 }
 
 /** Options of `Cache.fetch`. */

@@ -22,6 +22,20 @@ test("all members see each write, until its ttl ends", async () => {
   expect(await read(0)).toEqual([undefined]);
 });
 
+test.each([{ ttlMs: 1000 }, { ttl: 1000, ttlMs: 1 }])(
+  "set and fetch with %o expire after a second",
+  async (options) => {
+    const { pool, caches, read } = await setUp({ nodes: 1 });
+    await pool.until(caches[0].set("set", 1, options));
+    await pool.until(caches[0].fetch("fetched", () => 1, options));
+    await pool.advance(500);
+    expect(await read(0, ["set", "fetched"])).toEqual([1]);
+    await pool.advance(500);
+    expect(await read(0, ["set", "fetched"])).toEqual([undefined]);
+    await expect(caches[0].set("set", 1, { ttlMs: 0 })).rejects.toMatchObject({ code: "BAD_OPTION", option: "ttlMs" });
+  },
+);
+
 test("concurrent writes of a key keep each member's order", async () => {
   const { caches, all, read } = await setUp();
   await all(caches.flatMap((one) => keys.flatMap((key) => [one.set(key, 1), one.delete(key), one.set(key, 2)])));

@@ -31,9 +31,13 @@ function checkKey(key: string): string {
   throw optionError("key", key, `is too long; want at most ${MAX_KEY_LENGTH} characters`);
 }
 
-function checkTtl(ttl: unknown = FOREVER): number {
+function checkTtl(ttl: unknown = FOREVER, option = "ttl"): number {
   if (typeof ttl === "number" && ttl >= 1) return Math.min(ttl, FOREVER);
-  throw optionError("ttl", ttl, "is no time to live; want at least 1 ms, or undefined for no expiry");
+  throw optionError(option, ttl, "is no time to live; want at least 1 ms, or undefined for no expiry");
+}
+
+function ttlOf({ ttl, ttlMs }: CacheSetOptions): number {
+  return ttl === undefined ? checkTtl(ttlMs, "ttlMs") : checkTtl(ttl);
 }
 
 export class NodeCache implements Cache {
@@ -91,13 +95,13 @@ export class NodeCache implements Cache {
   }
 
   async set(key: string, value: unknown, options?: CacheSetOptions): Promise<void> {
-    const { ttl } = callOptions("cache.set", options, ["ttl"]);
+    const ttl = ttlOf(callOptions("cache.set", options, ["ttl", "ttlMs"]));
     await this.#writes.add(this.#setOf(key, value, ttl));
   }
 
   /** The `set` of Keyv, whose callers await it after each miss. It waits only briefly if the miss came from a silent owner. */
   async setAfterRead(key: string, value: unknown, ttl: unknown): Promise<void> {
-    const set = this.#setOf(key, value, ttl);
+    const set = this.#setOf(key, value, checkTtl(ttl));
     const readAt = this.#unanswered.peek(key);
     const isBrief = readAt !== undefined && this.#host.node.scheduler.time.now() < readAt + UNANSWERED_MS;
     await (isBrief ? this.#writes.addBriefly(set, BRIEF_MS) : this.#writes.add(set));
@@ -118,9 +122,10 @@ export class NodeCache implements Cache {
   }
 
   async fetch<T>(key: string, load: CacheLoad<T>, options?: CacheFetchOptions): Promise<T> {
-    const { ttl, signal } = callOptions("cache.fetch", options, ["ttl", "signal"]);
+    const given = callOptions("cache.fetch", options, ["ttl", "ttlMs", "signal"]);
+    const { signal } = given;
     if (typeof load !== "function") throw optionError("load", load, "is no function");
-    const call = { key: checkKey(key), load, ttl: checkTtl(ttl), signal, encode: this.#encode, count: this.#count };
+    const call = { key: checkKey(key), load, ttl: ttlOf(given), signal, encode: this.#encode, count: this.#count };
     return valueIn(await abortable(this.#loads.fetch(call), signal, "fetch")) as T;
   }
 
@@ -140,10 +145,10 @@ export class NodeCache implements Cache {
     return text;
   };
 
-  #setOf(key: string, value: unknown, ttl: unknown): Operation {
+  #setOf(key: string, value: unknown, ttl: number): Operation {
     const text = this.#encode(value);
     if (text && text.length > MAX_VALUE_BYTES)
       throw new NodeError("VALUE_TOO_LARGE", `the value has ${text.length} bytes; want at most 2 MiB`);
-    return { verb: "set", key: checkKey(key), token: 0, ttl: checkTtl(ttl), value: text };
+    return { verb: "set", key: checkKey(key), token: 0, ttl, value: text };
   }
 }
