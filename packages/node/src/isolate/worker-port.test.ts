@@ -282,14 +282,28 @@ test("a failure during the start is that of the start alone", async () => {
   await closing;
 });
 
-test("a thread that does not end is terminated two seconds after the close, or at once during the start", async () => {
+test.each([false, true])("a thread that does not close in 30 s is terminated; unread answer: %s", async (isUnread) => {
+  const { port, open, worker, lines, answer } = await setUp();
+  await open();
+  if (isUnread) worker.prependListener("exit", () => answer());
+  vi.useFakeTimers();
+  const closing = port.close();
+  await vi.advanceTimersByTimeAsync(30_000);
+  await closing;
+  expect(worker.terminations).toBe(1);
+  expect(lines).toMatchObject(isUnread ? [] : [{ message: expect.stringContaining("may lack the last writes") }]);
+});
+
+test("a thread that does not end is terminated two seconds after a slow close, or at once during the start", async () => {
   const running = await setUp();
   await running.open();
   const call = codeOf(running.port.setTags({}, undefined));
   vi.useFakeTimers();
   const closing = running.port.close();
-  expect([running.calls().at(-1), await call]).toEqual([{ type: "call", id: 0, method: "close", args: [] }, "CLOSED"]);
-  vi.advanceTimersByTime(1999);
+  expect([running.calls().at(-1), await call]).toMatchObject([{ type: "call", method: "close", args: [] }, "CLOSED"]);
+  await vi.advanceTimersByTimeAsync(20_000);
+  running.answer();
+  await vi.advanceTimersByTimeAsync(1999);
   expect(running.worker.terminations).toBe(0);
   vi.advanceTimersByTime(1);
   await closing;

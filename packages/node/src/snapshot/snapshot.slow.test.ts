@@ -16,7 +16,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, describe, expect, test, vi } from "vitest";
 import type { NodeError } from "../api/errors.ts";
-import { realDisk } from "../disk/disk.ts";
+import { type Disk, realDisk } from "../disk/disk.ts";
 import { windowsDisk } from "../testing/windows-files.ts";
 import { openSnapshot, type SnapshotOptions } from "./snapshot.ts";
 
@@ -145,6 +145,23 @@ describe("writing", () => {
     expect(again.snapshot.restored.clocks).toEqual(times(8, 6, 7));
     await again.snapshot.close();
   });
+
+  test.each([1, 10_000])(
+    "a leave waits for no sync, and the close syncs (compaction at %i bytes)",
+    async (compactAtBytes) => {
+      const path = join(folder, `unsynced-${compactAtBytes}`);
+      const sync = vi.fn(async () => {});
+      const disk: Disk = {
+        ...realDisk,
+        open: async (...args) => Object.assign(await realDisk.open(...args), { sync }),
+      };
+      const snapshot = await openSnapshot(path, { rejoinAfterLeave: false, disk, compactAtBytes });
+      await snapshot.leave();
+      expect([read(path), sync.mock.calls]).toEqual(["leave\n", []]);
+      await snapshot.close();
+      expect(sync).toHaveBeenCalled();
+    },
+  );
 
   test("a name cannot forge lines", async () => {
     const path = newPath();
