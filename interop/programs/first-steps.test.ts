@@ -75,6 +75,15 @@ test("the README's two terminals print what the README shows", async () => {
   expect([alice.output, bob.output]).toEqual([column(0), column(1)]);
 });
 
+test("the README's program survives a peer that cannot answer", async () => {
+  save("mute.mjs", textAfter("README.md", "hello.mjs").replace('handle("greet"', 'handle("other"'));
+  await shows(start("mute.mjs", "alice"), "is running");
+  const bob = start("mute.mjs", "bob");
+  await shows(bob, "NO_HANDLER");
+  bob.child.kill("SIGINT");
+  expect(await once(bob.child, "close")).toEqual([0, null]);
+});
+
 test("the web servers of Getting started share a rate limit and their broadcasts", async () => {
   const text = textAfter("docs/start/getting-started.md", "web.mjs");
   // On a busy machine, the owner of the count can miss the default time limit.

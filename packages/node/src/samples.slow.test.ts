@@ -85,10 +85,14 @@ test("production/dashboard.md", async () => {
 
 test("guides/replicated-state.md and counters.md", async () => {
   const node = await create({ name: "docs", stateFile: join(folder, "a") });
+  // The samples survive a shortage of file descriptors.
+  using _ = vi.spyOn(process, "memoryUsage").mockImplementation(() => {
+    throw new Error("EMFILE");
+  });
   const programs = [...samples("guides/replicated-state.md"), ...samples("guides/counters.md")];
   expect(programs.length).toBeGreaterThanOrEqual(6);
   for (const program of programs) {
-    await run(program, { node, createNode: create, stateFile: join(folder, "b"), console: silent });
+    await run(program, { node, os, createNode: create, stateFile: join(folder, "b"), console: silent });
   }
   expect(node.shared.get("feature/search")).toEqual({ enabled: false });
   expect([node.counter("jobs-done").value(), node.aggregates()]).toEqual([0n, []]);

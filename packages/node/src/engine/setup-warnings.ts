@@ -1,15 +1,18 @@
-/** Warns of mistakes in a node's set-up that make no call fail: seeds that are missing or do not let the node in, and a public port without a key. */
+/** Warns of mistakes in a node's set-up that make no call fail: seeds that are missing or do not let the node in, too few file descriptors, and a public port without a key. */
 
 import { type Endpoint, formatEndpoint } from "@hearsay/core";
 import type { ConditionLog } from "../log/condition-log.ts";
 import type { WarningCode } from "../log/process-warning.ts";
 import { isPublic } from "../network/advertise.ts";
+import { NO_DESCRIPTOR } from "../network/system-words.ts";
 import type { Scheduler, TimerHandle } from "../time/scheduler.ts";
 import type { SeedFailure } from "./join-targets.ts";
 import { readyAloneReason } from "./ready-alone.ts";
 
 /** Time after the start at which the seeds are judged: ms. A seed that starts 20 s late has been reached by then. */
 const SEEDS_JUDGED_MS = 28_000;
+
+const DESCRIPTOR_REMEDY = "raise the limit of open files (ulimit -n), or close leaked files and sockets";
 
 interface SetupHost {
   readonly scheduler: Scheduler;
@@ -70,6 +73,12 @@ export class SetupWarnings {
     this.#host.warn("HEARSAY_READY_ALONE", readyAloneReason.message);
   }
 
+  onNoDescriptor(code: string): void {
+    const message = `this process has ${NO_DESCRIPTOR} (${code}), so new TCP connections to and from members fail; ${DESCRIPTOR_REMEDY}`;
+    this.#host.conditions.warn("no-descriptors", "", { code }, message);
+    this.#host.warn("HEARSAY_NO_DESCRIPTORS", message);
+  }
+
   #checkMissingSeeds(): void {
     const port = this.#host.unmetPort();
     if (port === undefined) return;
@@ -98,6 +107,7 @@ export class SetupWarnings {
   }
 
   #remedy({ cause, error }: SeedFailure): string {
+    if (error.includes(NO_DESCRIPTOR)) return DESCRIPTOR_REMEDY;
     if (cause === "unresolved") return "correct the name in seeds, or its DNS record";
     if (cause === "silent") return "correct seeds, start a member there, or open its port for TCP and UDP";
     if (error.endsWith("(not-encrypted)"))

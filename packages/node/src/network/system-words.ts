@@ -1,5 +1,7 @@
 /** Texts for the system's network error codes. */
 
+export const NO_DESCRIPTOR = "no file descriptor left";
+
 const words: Readonly<Record<string, string>> = {
   EHOSTUNREACH: "no route to host",
   ENETUNREACH: "network unreachable",
@@ -10,7 +12,8 @@ const words: Readonly<Record<string, string>> = {
   EPERM: "forbidden by the firewall",
   EINVAL: "not an address that can be dialled",
   EADDRNOTAVAIL: "not an address that can be dialled from here",
-  EMFILE: "no file descriptor left",
+  EMFILE: NO_DESCRIPTOR,
+  ENFILE: NO_DESCRIPTOR,
 };
 
 /** @param code such as `EHOSTUNREACH`; returned unchanged if there is no text for it */

@@ -130,7 +130,7 @@ export class StepOut {
   get #message(): string {
     const { name, node } = this.#host;
     const problem = `${name} has given up its keys and jobs until the other owners reach it by TCP`;
-    return `${problem}; check its advertised address, and the firewalls, sidecars and MTU for port ${node.member(name)?.port}`;
+    return `${problem}; check its advertised address, its free file descriptors, and the firewalls, sidecars and MTU for port ${node.member(name)?.port}`;
   }
 
   /** A leave drains the rings, which a return must not undo. */

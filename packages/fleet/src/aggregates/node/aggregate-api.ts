@@ -76,8 +76,8 @@ export interface AggregateApi {
    * `isolate`. An exception surfaces as an uncaught exception.
    * @throws NodeError BAD_KEY_NAME, BAD_OPTION, ALREADY_OPEN, TOO_MANY_AGGREGATES, CLOSED, LEFT, ABORTED
    * @example
-   * const memory = node.aggregate("memory", () => process.memoryUsage().rss);
-   * console.log(`mean memory: ${memory.read()?.mean ?? "not known yet"}`);
+   * const uptime = node.aggregate("uptime", () => process.uptime());
+   * console.log(`mean uptime: ${uptime.read()?.mean ?? "not known yet"}`);
    */
   aggregate(name: string, source: () => number | undefined, options?: AggregateOptions): Aggregate;
   /** Names of the aggregates that this node takes part in, in name order. */
