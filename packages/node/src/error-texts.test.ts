@@ -68,12 +68,12 @@ test("system errors of sockets and files", () => {
       connection reset
       EPIPE
     EMFILE
-      BIND_FAILED 10.0.0.1:7946 (UDP) failed (EMFILE); check address and port
+      BIND_FAILED 10.0.0.1:7946 (UDP) failed: no file descriptor is left (EMFILE); raise the limit of open files (ulimit -n)
       no file descriptor left
       no file descriptor is left (EMFILE); raise the limit of open files (ulimit -n)
     ENFILE
-      BIND_FAILED 10.0.0.1:7946 (UDP) failed (ENFILE); check address and port
-      ENFILE
+      BIND_FAILED 10.0.0.1:7946 (UDP) failed: no file descriptor is left (ENFILE); raise the limit of open files (ulimit -n)
+      no file descriptor left
       no file descriptor is left (ENFILE); raise the limit of open files (ulimit -n)
     ECONNREFUSED
       BIND_FAILED 10.0.0.1:7946 (UDP) failed (ECONNREFUSED); check address and port

@@ -207,6 +207,13 @@ export function bindError(error: unknown, where: string, transport: "UDP" | "TCP
         `bind: ${where} (${transport}) is reserved, or not allowed for this user (${code}); use another port above 1023`,
         details,
       );
+    case "EMFILE":
+    case "ENFILE":
+      return new NodeError(
+        "BIND_FAILED",
+        `bind: ${where} (${transport}) failed: no file descriptor is left (${code}); raise the limit of open files (ulimit -n)`,
+        details,
+      );
     default:
       return new NodeError(
         "BIND_FAILED",
