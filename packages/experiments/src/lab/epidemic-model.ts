@@ -51,10 +51,12 @@ export class EpidemicModel implements LabModel {
     switch (action.type) {
       case "infect":
         if (!this.#takesPart(action.member)) return;
+        // A new rumour replaces the previous one.
+        this.#rounds.reset();
+        this.#arriving = [];
         this.#rounds.infect(action.member);
         this.#listener.onRumour(action.member);
         // The first round begins at once, so that the rounds can be counted from here.
-        this.#arrive();
         this.#nextRound = this.now;
         break;
       case "kill":

@@ -62,6 +62,13 @@ export class EpidemicRounds {
     this.holders++;
   }
 
+  /** Removes the item from all members. */
+  reset(): void {
+    this.#has.fill(0);
+    this.#gets.fill(0);
+    this.holders = 0;
+  }
+
   round(): void {
     const { mode, nodes, fanout } = this.#epidemic;
     const has = this.#has;
