@@ -42,7 +42,7 @@ await runMain(async () => {
       page.setDefaultTimeout(120_000);
       await page.goto(url);
       await page.locator(".headline", { hasText: "all is quiet" }).waitFor();
-      await (isTour ? halfMerged(page) : halfInformed(page));
+      await (isTour ? halfMerged(page) : twoFanOuts(page));
       await page.evaluate(() => scrollTo(0, 0));
       await page.mouse.move(0, 0);
       // A rumour has only one hue.
@@ -56,17 +56,14 @@ await runMain(async () => {
   return 0;
 });
 
-/** Infects a member, and stops the time when about half of the members have the rumour. @param {Page} page */
-async function halfInformed(page) {
-  // The clicks take some time, in which the rumour would go on.
-  await page.getByRole("combobox", { name: "Speed" }).selectOption("100 times slower");
+/** Spreads a rumour with fan-out 3 and then 6, and stops the time while packets still travel. @param {Page} page */
+async function twoFanOuts(page) {
   await page.getByRole("slider", { name: "Selected member" }).press("Home");
   await page.getByRole("button", { name: "Infect 0" }).click();
   await page.getByRole("slider", { name: "Selected member" }).press("Escape");
-  await page.waitForFunction(() => {
-    const [count, label] = document.querySelector(".ring-count")?.children ?? [];
-    return label?.textContent === "have the rumour" && Number(count?.textContent) > 45;
-  });
+  await page.getByRole("rowheader", { name: "this run", exact: true }).waitFor();
+  await page.getByRole("slider", { name: "Fan-out" }).press("End");
+  await page.getByRole("rowheader", { name: "fan-out 6", exact: true }).waitFor();
   await page.getByRole("button", { name: "Stop time" }).click();
 }
 

@@ -94,7 +94,7 @@ describe.skipIf(!hasChromium)("the lab", () => {
     if (input === "mouse") {
       const { x, y, width, height } = (await page.locator(".ring").boundingBox())!;
       await page.mouse.click(x + width / 2, y + height - 44);
-    } else for (const key of ["Tab", "Tab", "End"]) await page.keyboard.press(key);
+    } else for (const key of ["Tab", "Tab", "Tab", "End"]) await page.keyboard.press(key);
     const members = id === "merge" ? 6 : 20;
     const chosen = input === "mouse" ? members / 2 : members - 1;
     const rows = page
@@ -109,6 +109,36 @@ describe.skipIf(!hasChromium)("the lab", () => {
   test("the partition tour runs by mouse on a phone", () => takeTour("partition", "mouse", phone));
   fullTest("the merge tour runs by mouse on a phone", () => takeTour("merge", "mouse", phone));
   fullTest("the partition tour runs by keyboard on a laptop", () => takeTour("partition", "keyboard", laptop));
+
+  /** Takes the first `count` tours with Tab and Enter alone. */
+  async function takeCourse(count: number, viewport: typeof laptop) {
+    await visiting({ viewport, reducedMotion: "reduce" }, async (visit) => {
+      const { page } = visit;
+      if (viewport === laptop) await expectOnScreen(visit, ".tours");
+      const titles = await page.locator(".tours button").allTextContents();
+      // Without display frames, only "Skip ahead" advances the time, so the button cannot change just before a key.
+      await page.evaluate("window.requestAnimationFrame = () => 0; undefined");
+      for (const key of ["Tab", "Enter", "Tab", "Enter"]) await page.keyboard.press(key);
+      for (const title of titles.slice(0, count)) {
+        await page.locator(".tour:focus", { hasText: title }).waitFor();
+        await page.keyboard.press("Tab");
+        let label: string | null = "Next";
+        while (label === "Next") {
+          await page.locator("button:focus", { hasText: "Skip ahead" }).waitFor();
+          await page.keyboard.press("Enter");
+          label = await page.locator("button:focus", { hasNotText: "Skip ahead" }).textContent();
+          await expectOnScreen(visit, ".tour, .ring, .curve:has(.previous-line)");
+          await page.keyboard.press("Enter");
+        }
+        expect(label).toBe(title === titles.at(-1) ? "End the course" : "Next tour");
+      }
+      await expect.poll(() => page.locator("#tour-title").allTextContents()).toEqual(titles.slice(count, count + 1));
+    });
+  }
+
+  test("the keyboard takes the first four tours of the course", () => takeCourse(4, laptop));
+  fullTest("the keyboard takes the whole course on a laptop", () => takeCourse(Number.POSITIVE_INFINITY, laptop));
+  fullTest("the keyboard takes the whole course on a phone", () => takeCourse(Number.POSITIVE_INFINITY, phone));
 
   test("the whole picture stays in view beside the first and the last setting, in each layout", async () => {
     await using visit = await Visit.open(url, { reducedMotion: "reduce" });

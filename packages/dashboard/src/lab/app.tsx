@@ -4,7 +4,7 @@ import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { Announced } from "./announced.tsx";
 import { Curve, CurveKey } from "./curve.tsx";
-import { Comparison, Figures } from "./figures.tsx";
+import { Comparison, Costs, Figures } from "./figures.tsx";
 import type { Lab } from "./lab.ts";
 import { Legend } from "./legend.tsx";
 import { MemberList } from "./member-list.tsx";
@@ -14,7 +14,8 @@ import { Repeat } from "./repeat.tsx";
 import { fitted, Setup } from "./setup.tsx";
 import { TourCard } from "./tour-card.tsx";
 import { showTourLink, useTourLink } from "./tour-link.ts";
-import { type Tour, tours } from "./tours.ts";
+import { TourList } from "./tour-list.tsx";
+import type { Tour } from "./tours.ts";
 import { Transport } from "./transport.tsx";
 import { useLab } from "./use-lab.ts";
 import { VerbBar } from "./verb-bar.tsx";
@@ -56,7 +57,9 @@ export function App(): JSX.Element {
     lab.change(changes);
   };
   const chosen = selected !== undefined && selected < settings.members ? selected : undefined;
-  const story = frame?.story;
+  const compares = visit === undefined || visit.tour.steps[visit.step]!.compares;
+  const run = lab.runs?.run;
+  const previous = compares ? lab.runs?.previous : undefined;
   const chart = visit?.tour.chart ?? "curve";
   const said = frame === undefined || lab.isStarting ? starting : narrate(settings, frame);
 
@@ -65,21 +68,16 @@ export function App(): JSX.Element {
       <header class="top">
         <h1>How gossip spreads through a pool of machines</h1>
         <p class="prose">
-          Each dot is a machine that knows the others. There is no master. Infect a member, and watch the rumour spread.
+          Each dot is a machine that knows the others. There is no master. Infect a member, or{" "}
+          <a href="#course">take the course</a>.
         </p>
         {unknownTour !== undefined && !visit && (
-          <p role="alert">The lab has no tour “{unknownTour}”. Choose a tour from the list at the end of this page.</p>
+          <p role="alert">The lab has no tour “{unknownTour}”. Choose a tour from the course.</p>
         )}
       </header>
       <main class="lab">
         <div class="bench">
-          {visit && (
-            <TourCard
-              lab={lab}
-              {...visit}
-              onStep={(step) => (step === undefined ? endTour() : goTo(visit.tour, step))}
-            />
-          )}
+          {visit && <TourCard lab={lab} {...visit} onGo={goTo} onEnd={endTour} />}
           <section class="said" aria-label="What happens">
             <p class="headline">{said.headline}</p>
             <Announced text={said.headline} />
@@ -108,35 +106,17 @@ export function App(): JSX.Element {
           <Setup lab={{ settings, change }} />
           <div class="measured">
             {frame && chart === "comparison" && <Comparison frame={frame} />}
-            {frame && story && chart === "curve" && (
+            {frame && run && chart === "curve" && (
               <section aria-label="Measured and expected">
-                <Curve settings={settings} story={story} now={frame.now} />
-                <CurveKey story={story} />
-                {!visit && <Figures settings={settings} story={story} />}
+                <Curve run={run} previous={previous} now={frame.now} />
+                <CurveKey run={run} previous={previous} />
+                {compares && <Costs run={run} previous={previous} />}
+                {!visit && <Figures {...run} />}
               </section>
             )}
-            {story === undefined && visit === undefined && (
-              <p>
-                Or take a tour of a minute:{" "}
-                <button type="button" onClick={() => goTo(tours[0]!, 0)}>
-                  {tours[0]!.title}
-                </button>
-              </p>
-            )}
           </div>
+          <TourList running={visit?.tour} isFirst={!visit && tried.size === 0} onTour={(tour) => goTo(tour, 0)} />
         </div>
-        <section class="tours" aria-labelledby="tours-title">
-          <h2 id="tours-title">Ten short tours</h2>
-          <ol>
-            {tours.map((tour) => (
-              <li key={tour.id}>
-                <button type="button" aria-pressed={visit?.tour === tour} onClick={() => goTo(tour, 0)}>
-                  {tour.title}
-                </button>
-              </li>
-            ))}
-          </ol>
-        </section>
         <Repeat lab={lab} />
       </main>
     </>
@@ -145,9 +125,9 @@ export function App(): JSX.Element {
 
 const starting = { headline: "The simulator starts …", detail: "Large pools take some seconds." };
 
-/** Shows a step of a tour. A step without a pool of its own needs the state of the steps before it. */
+/** Shows a step of a tour. A step needs the pool or the curve of the steps before it. */
 function show(lab: Lab, tour: Tour, step: number, isNext: boolean): void {
-  const first = isNext ? step : tour.steps.findLastIndex(({ pool }, i) => i <= step && pool !== undefined);
+  const first = isNext ? step : 0;
   lab.chosenSpeed = tour.steps[step]!.speed;
   for (const [i, { pool, actions = [], until }] of tour.steps.slice(first, step + 1).entries()) {
     if (pool !== undefined) lab.change({ ...defaultSettings, ...pool }, false);

@@ -71,9 +71,9 @@ test("each setting starts a new pool that differs in this alone", async () => {
     ["Lifeguard", false, { lifeguard: false }],
     ["Indirect pings", false, { indirectPings: 0 }],
     ["Indirect pings", true, { indirectPings: 3 }],
-    ["Seed", "12.7", { seed: 12 }],
-    ["Seed", "-4", { seed: 0 }],
-    ["Seed", "12345678", { seed: 999_999 }],
+    ["Random seed", "12.7", { seed: 12 }],
+    ["Random seed", "-4", { seed: 0 }],
+    ["Random seed", "12345678", { seed: 999_999 }],
     // Each heartbeat goes to all others, so that the pool is smaller. Heartbeats have a longer interval.
     ["Heartbeats", true, { mode: "heartbeats", members: 500, intervalMs: 1000 }],
     ["Heartbeat interval", "5", { intervalMs: 2000 }],
@@ -165,6 +165,7 @@ test("a rewind leads back to the last action, and from there to the start", asyn
     knows: 0,
     suspects: 0,
     milestones: {},
+    cost: { ms: 0, packets: 0, isFinal: false },
     curve: new Float64Array(3),
     theory: undefined,
   };

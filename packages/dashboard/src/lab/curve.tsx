@@ -1,29 +1,21 @@
-/** The measured curve of a story beside the expected one: members that know or suspect, by time since the start. */
-import { isEpidemic, type LabSettings } from "@hearsay/experiments/lab/index";
+/** The curve of a run beside the expected curve and the previous run: members that know or suspect, by time since the start. */
 import type { JSX } from "preact";
 import { knowsColour, stageWords } from "./marks.ts";
+import { differenceText, type Runs, timeUnitOf } from "./runs.ts";
 import type { StoryFrame } from "./simulator/protocol.ts";
-import { countText, spanText } from "./text.ts";
+import { countText } from "./text.ts";
 
 const width = 440;
 const height = 210;
 /** The time axis has at least this length: ms. */
 const shortestMs = 100;
-const box = { left: 44, right: width - 12, top: 14, bottom: height - 34 };
+const box = { left: 50, right: width - 12, top: 14, bottom: height - 34 };
 
-interface CurveProps {
-  readonly settings: LabSettings;
-  readonly story: StoryFrame;
-  readonly now: number;
-}
-
-export function Curve({ settings, story, now }: CurveProps): JSX.Element {
-  const { curve, theory, audience, milestones } = story;
+export function Curve({ run, previous, now }: Runs & { readonly now: number }): JSX.Element {
+  const { story } = run;
+  const { curve, theory, audience } = story;
   const age = now - story.startedAt;
-  const endsAt = milestones.all ?? milestones.clear;
-  const last = curve[curve.length - 3] ?? 0;
-  const untilMs =
-    1.15 * Math.max(shortestMs, theory?.planned.all ?? 0, endsAt === undefined ? age : Math.max(last, endsAt));
+  const untilMs = 1.15 * Math.max(shortestMs, lengthOf(story, age), previous ? lengthOf(previous.story) : 0);
   const most = Math.max(1, audience);
   const x = (ms: number) => box.left + (Math.min(ms, untilMs) / untilMs) * (box.right - box.left);
   const y = (members: number) => box.bottom - (Math.min(members, most) / most) * (box.bottom - box.top);
@@ -32,8 +24,18 @@ export function Curve({ settings, story, now }: CurveProps): JSX.Element {
   const either = steps(curve, 3, x, y, shownMs);
   const area = (line: string) => `${line}V${y(0)}H${x(0)}Z`;
   const expected = theory?.curve.map(([ms, members]) => `${x(ms).toFixed(1)},${y(members).toFixed(1)}`).join(" ");
-  const unitMs = isEpidemic(settings.mode) ? settings.intervalMs : 1;
-  const ticks = ticksUpTo(untilMs / unitMs).map((units) => units * unitMs);
+  const unit = timeUnitOf({ run, previous });
+  const ticks = ticksUpTo(untilMs / unit.ms).map((units) => units * unit.ms);
+  // Pools of different sizes share an axis in per cent.
+  const hasShares = previous !== undefined && previous.story.audience !== audience;
+  const previousLine = (other: StoryFrame) =>
+    steps(
+      other.curve,
+      hasOnlySuspicions(other) ? 3 : 1,
+      x,
+      (members) => y((members * most) / Math.max(1, other.audience)),
+      other.cost.isFinal ? untilMs : other.cost.ms,
+    );
   return (
     <svg
       class={`curve ${knowsColour(story)}`}
@@ -45,17 +47,18 @@ export function Curve({ settings, story, now }: CurveProps): JSX.Element {
         <g key={share}>
           <line class="grid" x1={box.left} x2={box.right} y1={y(share * most)} y2={y(share * most)} />
           <text x={box.left - 8} y={y(share * most) + 4} text-anchor="end">
-            {countText(Math.round(share * most))}
+            {hasShares ? `${100 * share} %` : countText(Math.round(share * most))}
           </text>
         </g>
       ))}
       {ticks.map((ms) => (
         <text key={ms} x={x(ms)} y={box.bottom + 20} text-anchor="middle">
-          {spanText(settings, ms)}
+          {unit.text(ms)}
         </text>
       ))}
       <path class="suspect-area" fill-rule="evenodd" d={area(either) + area(knows)} />
       <path class="informed-area" d={area(knows)} />
+      {previous && <path class="previous-line" d={previousLine(previous.story)} />}
       <path class="informed-line" d={knows} />
       {expected && <polyline class="theory-line" points={expected} />}
     </svg>
@@ -63,19 +66,37 @@ export function Curve({ settings, story, now }: CurveProps): JSX.Element {
 }
 
 /** Explains the colours of the curve. */
-export function CurveKey({ story }: { readonly story: StoryFrame }): JSX.Element {
-  const { subject, theory } = story;
+export function CurveKey({ run, previous }: Runs): JSX.Element {
+  const { subject, theory } = run.story;
   const [knows, suspects] = stageWords[subject.kind];
+  const before = previous && hasOnlySuspicions(previous.story) ? "previous suspicions" : "previous run";
+  const lines = [
+    [knowsColour(run.story), knows],
+    ["suspect", suspects],
+    ["theory", theory && "expected"],
+    ["previous", previous && `${before}: ${differenceText(previous, run)}`],
+  ];
   return (
     <p class="small muted curve-key">
-      <span class={`dash ${knowsColour(story)}`} />
-      {knows}
-      {suspects && <span class="dash suspect" />}
-      {suspects}
-      {theory && <span class="dash theory" />}
-      {theory && "expected"}
+      {lines
+        .filter(([, text]) => text)
+        .map(([colour, text]) => (
+          <span key={colour}>
+            <span class={`dash ${colour}`} />
+            {text}
+          </span>
+        ))}
     </p>
   );
+}
+
+const hasOnlySuspicions = ({ milestones }: StoryFrame) =>
+  milestones.firstSuspects !== undefined && milestones.firstKnows === undefined;
+
+/** The time that a story needs on the axis: ms. A story that still goes on needs its whole `age`. */
+function lengthOf({ curve, theory, milestones }: StoryFrame, age = 0): number {
+  const last = curve[curve.length - 3] ?? 0;
+  return Math.max(last, theory?.planned.all ?? 0, milestones.all ?? milestones.clear ?? age);
 }
 
 /** A line with steps. Column 1: members that know; 3: these and the suspecting ones. */

@@ -1,9 +1,11 @@
-/** The times of a story: measured here, and expected. */
-import { isEpidemic, type LabSettings, type Milestones } from "@hearsay/experiments/lab/index";
+/** The figures of a story: its measured and expected times, and its cost in packets. */
+import { endOf, hasHearsayNodes, isEpidemic, type LabSettings, type Milestones } from "@hearsay/experiments/lab/index";
 import type { JSX } from "preact";
+import { isNews, knowsColour } from "./marks.ts";
 import { isDeath } from "./narration.ts";
+import { differenceText, type Run, type Runs, timeUnitOf } from "./runs.ts";
 import type { Frame, StoryFrame } from "./simulator/protocol.ts";
-import { spanText, timeText } from "./text.ts";
+import { countText, spanText, timeText } from "./text.ts";
 
 const ofRumour = { half: "Half know", most: "99 % know", all: "All know" };
 const ofDeath = { firstSuspects: "First suspicion", firstKnows: "First verdict", all: "All know" };
@@ -29,8 +31,13 @@ export function Figures({
   readonly story: StoryFrame;
 }): JSX.Element {
   const { subject, milestones, theory } = story;
-  const rows: Partial<Record<keyof Milestones, string>> =
-    subject.kind === "rumour" ? ofRumour : subject.kind !== "member" ? ofPool : isDeath(subject) ? ofDeath : ofReturn;
+  const rows: Partial<Record<keyof Milestones, string>> = isNews(subject)
+    ? ofRumour
+    : subject.kind !== "member"
+      ? ofPool
+      : isDeath(subject)
+        ? ofDeath
+        : ofReturn;
   const hasRounds = Object.keys(theory?.textbook ?? {}).length > 0;
   const planner = isEpidemic(settings.mode) ? "Recurrence" : settings.mode === "swim" ? "Planner" : "Expected";
   const notes = [
@@ -71,6 +78,53 @@ export function Figures({
         </tbody>
       </table>
       {notes.length > 0 && <p class="small muted">{notes.join(" ")}</p>}
+    </>
+  );
+}
+
+/** The time and the packets of the present run, and of the previous run. */
+export function Costs({ run, previous }: Runs): JSX.Element {
+  const { settings, story } = run;
+  const unit = timeUnitOf({ run, previous });
+  const row = ({ story: { cost } }: Run, colour: string, title: string) => (
+    <tr>
+      <th scope="row">
+        <span class={`dash ${colour}`} />
+        {title}
+        {!cost.isFinal && <span class="muted"> so far</span>}
+      </th>
+      <td class="number">{unit.text(cost.ms)}</td>
+      <td class="number">{countText(cost.packets)}</td>
+      <td class="number">
+        {cost.isFinal && cost.ms > 0 ? countText(Math.round((cost.packets * unit.ms) / cost.ms)) : "–"}
+      </td>
+    </tr>
+  );
+  const hasRetransmitLimit = story.subject.kind === "rumour" && settings.mode === "swim" && !hasHearsayNodes(settings);
+  return (
+    <>
+      <table class="figures costs">
+        <thead>
+          <tr>
+            <th scope="col">{endOf(story.subject) === "all" ? "Until all know" : "Until cleared"}</th>
+            {["Time", "Packets", `Per ${unit.name}`].map((title) => (
+              <th key={title} scope="col" class="number">
+                {title}
+              </th>
+            ))}
+          </tr>
+        </thead>
+        <tbody>
+          {row(run, knowsColour(story), previous ? differenceText(run, previous) : "this run")}
+          {previous && row(previous, "previous", differenceText(previous, run))}
+        </tbody>
+      </table>
+      {hasRetransmitLimit && previous && previous.settings.fanout !== settings.fanout && (
+        <p class="small muted">
+          Gossip goes on until each member has sent the rumour a fixed number of times. So a higher fan-out costs a
+          stronger burst, but no more packets in total.
+        </p>
+      )}
     </>
   );
 }

@@ -7,6 +7,7 @@ import {
   type TimedAction,
 } from "@hearsay/experiments/lab/index";
 import { type Flight, flightsOf } from "./flights.ts";
+import { isComparable, type Run, type Runs, runToKeep } from "./runs.ts";
 import type { Frame, Request } from "./simulator/protocol.ts";
 import { autoSpeed } from "./speed.ts";
 
@@ -42,6 +43,9 @@ export class Lab {
   #pending: Request[] = [];
   /** The last action that a new pool repeats. */
   #last: LabAction | undefined;
+  /** The settings of the pool in `frame`. They differ from `settings` while a new pool starts. */
+  #shownSettings = defaultSettings;
+  #previous: Run | undefined;
   #nextSeek: number | undefined;
   #stopsAt = Number.POSITIVE_INFINITY;
 
@@ -53,6 +57,13 @@ export class Lab {
 
   get speed(): number {
     return this.chosenSpeed ?? autoSpeed(this.settings, this.frame?.now ?? 0, this.frame?.story);
+  }
+
+  /** The run in `frame`, and the run of the same kind of action in an earlier pool. */
+  get runs(): Runs | undefined {
+    if (this.frame?.story === undefined) return undefined;
+    const run = { settings: this.#shownSettings, story: this.frame.story };
+    return { run, previous: this.#previous && isComparable(run, this.#previous) ? this.#previous : undefined };
   }
 
   /** True until the simulator has created the pool. */
@@ -89,7 +100,7 @@ export class Lab {
   }
 
   act(action: LabAction): void {
-    if (action.type !== "heal" && action.type !== "write") this.#last = action;
+    if (!["heal", "write", "join"].includes(action.type)) this.#last = action;
     this.#send({ type: "act", action });
     this.play();
   }
@@ -129,7 +140,8 @@ export class Lab {
 
   /** Creates a new pool. `again` repeats the last action in it, so that the two can be compared. */
   change(changes: Partial<LabSettings>, again = true): void {
-    this.settings = { ...this.settings, ...changes };
+    // A join is not repeated, so a newcomer would never start.
+    this.settings = { ...this.settings, hasNewcomer: false, ...changes };
     if (!again) this.#last = undefined;
     this.#start(this.#last === undefined ? [] : [{ at: repeatAtMs, action: this.#last }]);
     if (this.#last !== undefined) this.#send({ type: "seek", to: repeatAtMs });
@@ -149,6 +161,10 @@ export class Lab {
   #onFrame(frame: Frame): void {
     const request = this.#pending.shift();
     const before = this.frame;
+    if (request?.type === "start") {
+      if (this.runs) this.#previous = runToKeep(this.runs);
+      this.#shownSettings = request.settings;
+    }
     if (/start|seek|skip/.test(request?.type ?? "") || before === undefined) this.flights = [];
     else {
       const base = { virtual: before.now, picture: this.clock, speed: this.speed };

@@ -2,7 +2,7 @@
 import { isEpidemic, type LabSettings } from "@hearsay/experiments/lab/index";
 import type { JSX } from "preact";
 import { labelsOf } from "./labels.ts";
-import { knowsColour, stageWords } from "./marks.ts";
+import { isNews, knowsColour, stageWords } from "./marks.ts";
 import type { Frame } from "./simulator/protocol.ts";
 
 const smallDot = "M8 3a5 5 0 1 0 0 10A5 5 0 0 0 8 3";
@@ -19,7 +19,8 @@ export function Legend({ settings: { mode }, frame }: LegendProps): JSX.Element 
   const labels = frame && labelsOf(frame);
   const [knows, suspects] = story ? stageWords[story.subject.kind] : [];
   const isSwim = mode === "swim";
-  const isVerdict = story !== undefined && story.subject.kind !== "rumour";
+  const isVerdict = story !== undefined && !isNews(story.subject);
+  const isJoin = story?.subject.kind === "join";
   const values = [
     ["idle", smallDot, "has no value"],
     ["hollow", largeDot, "has the first write"],
@@ -45,11 +46,11 @@ export function Legend({ settings: { mode }, frame }: LegendProps): JSX.Element 
           ? mode !== "push" && "question"
           : "heartbeat",
     ],
-    ["relay", isSwim && isVerdict && "indirect ping"],
-    ["informed", story && !isVerdict && "rumour"],
+    ["relay", isJoin ? "join over TCP" : isSwim && isVerdict && "indirect ping"],
+    ["informed", story?.subject.kind === "rumour" && "rumour"],
     ["suspect", isSwim && isVerdict && "suspicion"],
     ["dead", isVerdict && "verdict"],
-    ["refuted", isSwim && isVerdict && "refutation"],
+    ["refuted", isJoin ? "news of the join" : isSwim && isVerdict && "refutation"],
   ] as const;
   return (
     <section class="legend small" aria-label="Legend">

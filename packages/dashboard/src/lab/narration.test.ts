@@ -18,7 +18,15 @@ type Told = readonly [headline: string, count: string, detail: string];
 
 function told(subject: Subject, story: Partial<StoryFrame>, settings: Partial<LabSettings> = {}): Told {
   const frame = { knows: 0, suspects: 0, milestones: {}, theory: undefined, ...story };
-  const whole: StoryFrame = { id: 1, subject, startedAt: 0, audience: 2000, curve: new Float64Array(), ...frame };
+  const whole: StoryFrame = {
+    id: 1,
+    subject,
+    startedAt: 0,
+    audience: 2000,
+    cost: { ms: 0, packets: 0, isFinal: false },
+    curve: new Float64Array(),
+    ...frame,
+  };
   const all = { ...defaultSettings, ...settings };
   const { headline, detail } = narrate(all, { story: whole } as Frame);
   return [headline, countOf(all, whole).join(" "), detail];

@@ -18,6 +18,8 @@ export function narrate(settings: LabSettings, { story, values }: Frame): Narrat
   switch (story.subject.kind) {
     case "rumour":
       return ofRumour(settings, story);
+    case "join":
+      return ofJoin(story, story.subject.member);
     case "pool":
       return ofPool(story, story.subject.cause);
     case "accused":
@@ -72,6 +74,13 @@ function ofRumour(settings: LabSettings, story: StoryFrame): Narration {
       ? `Every member without the rumour asks ${others} in each round.`
       : `Member ${source} sent the rumour to ${others}. Each receiver does the same.`;
   return { headline: `${countText(knows)} of ${countText(audience)} members have the rumour.`, detail: how };
+}
+
+function ofJoin({ knows, audience }: StoryFrame, member: number): Narration {
+  return {
+    headline: `${countText(knows)} of ${countText(audience)} others ${knows === 1 ? "lists" : "list"} member ${member}.`,
+    detail: "The newcomer exchanges member lists with its seed. Gossip tells all other members.",
+  };
 }
 
 /** How the others learn of a death without gossip. */
@@ -230,6 +239,7 @@ export function countOf(settings: LabSettings, story: StoryFrame | undefined): r
   const whom = subject.kind === "member" ? `member ${subject.member}` : "a living peer";
   const counted = (count: number, verb: string, rest: string) =>
     [count, `${verb}${count === 1 ? "s" : ""} ${rest}`] as const;
+  if (subject.kind === "join") return counted(knows, "list", "the newcomer");
   if (knows === 0 && suspects > 0) return counted(suspects, "suspect", whom);
   return counted(knows, "list", `${whom} as dead`);
 }

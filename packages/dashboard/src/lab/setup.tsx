@@ -67,7 +67,7 @@ export function Setup({ lab }: { readonly lab: Pick<Lab, "settings" | "change"> 
           label="Fan-out"
           values={[1, 2, 3, 4, 5, 6]}
           value={fanout}
-          text={(value) => (hasFanout ? `${value} others a round` : "not used")}
+          text={(value) => (hasFanout ? `${value} ${value === 1 ? "other" : "others"} a round` : "not used")}
           isDisabled={!hasFanout}
           onChange={(value) => lab.change({ fanout: value })}
         />
@@ -119,7 +119,7 @@ export function Setup({ lab }: { readonly lab: Pick<Lab, "settings" | "change"> 
       )}
       <div class="seed">
         <label>
-          Seed{" "}
+          Random seed{" "}
           <input
             type="number"
             min={0}

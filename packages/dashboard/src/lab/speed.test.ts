@@ -12,6 +12,7 @@ const story = (subject: Subject, more: Partial<StoryFrame> = {}): StoryFrame => 
   knows: 0,
   suspects: 0,
   milestones: {},
+  cost: { ms: 0, packets: 0, isFinal: false },
   curve: new Float64Array(),
   theory: undefined,
   ...more,

@@ -20,7 +20,7 @@ export function autoSpeed(settings: LabSettings, now: number, story: StoryFrame 
   // A broken link causes suspicions that are refuted within a tenth of a second.
   if (subject.kind === "pool" && subject.cause === "link") return knows + suspects > 0 ? slow : 2;
   if (subject.kind === "pool" || subject.kind === "accused") return milestones.clear === undefined ? 4 : 1;
-  if (subject.kind === "rumour") {
+  if (subject.kind === "rumour" || subject.kind === "join") {
     const spreadMs = theory?.planned.all ?? newsSpreadMs;
     return age < 2 * spreadMs ? spreadMs / spreadShownMs : 1;
   }

@@ -9,7 +9,7 @@ import { all, Browser, fire } from "../../test/browser.ts";
 import { startSimulator } from "../../test/simulator.ts";
 import { App } from "./app.tsx";
 
-/** Removes the parts of a page that depend on the seed: times, positions on a time axis, and counts of members. */
+/** Removes the parts of a page that depend on the seed: times, positions on a time axis, and counts of members and packets. */
 function withoutFigures(lines: readonly string[]): string[] {
   return lines
     .filter((line) => !/text-anchor=middle|role=status/.test(line))
@@ -18,6 +18,7 @@ function withoutFigures(lines: readonly string[]): string[] {
         .replace(/\b(d|points|left)=[-\d.,% A-Z]+(?=[\],])/g, "$1=…")
         .replace(/\b(max|value)=\d{5,}/g, "$1=…")
         .replace(/\d[\d.]* ?m?s\b/g, "<time>")
+        .replace(/(class=number\]: )[\d,]+$/, "$1<count>")
         .replace(/\d+ of (\d+)/g, "<count> of $1"),
     );
 }

@@ -5,7 +5,7 @@
 import { Process, Stage } from "@hearsay/experiments/lab/index";
 import { h } from "preact";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
-import { all, Browser } from "../../test/browser.ts";
+import { all, Browser, fire } from "../../test/browser.ts";
 import { startSimulator } from "../../test/simulator.ts";
 import { App } from "./app.tsx";
 import type { Frame, StoryFrame } from "./simulator/protocol.ts";
@@ -41,6 +41,14 @@ const reads =
   (_, { values }) =>
     values!.map((value) => value || "-").join("") === expected;
 
+/** Rounds from half of the members to all. */
+const endRounds = ({ milestones }: StoryFrame) => (milestones.all! - milestones.half!) / 200;
+const packetRate = ({ cost }: StoryFrame) => cost.packets / cost.ms;
+const listed = ({ list }: Frame, wanted: string) =>
+  list!.rows.filter(({ status }) => status === wanted).map(({ member }) => member);
+const isFasterAndBusier: Claim = (story, _, before) =>
+  story.knows === 1000 && story.cost.ms < before.cost.ms && packetRate(story) > packetRate(before);
+
 /** For each step: its claim, and the words that its picture must have. */
 const claims: Readonly<Record<string, readonly (readonly [Claim, ...words: string[]])[]>> = {
   epidemic: [
@@ -50,6 +58,21 @@ const claims: Readonly<Record<string, readonly (readonly [Claim, ...words: strin
     [({ knows, milestones }, _, before) => knows === 40 && milestones.all! > before.milestones.all!],
   ],
   rounds: [[allKnow(20)], [fewMoreRounds(200)], [fewMoreRounds(2000)]],
+  modes: [
+    [(story) => story.knows === 1000 && endRounds(story) >= 6],
+    [
+      (story, frame, push) =>
+        isFasterAndBusier(story, frame, push) && endRounds(story) <= 4 && story.cost.packets > push.cost.packets,
+    ],
+    [isFasterAndBusier],
+  ],
+  join: [
+    [({ knows }, frame) => knows === 0 && listed(frame, "alive").join() === "19", "newcomer", "seed"],
+    [({ knows }, frame) => knows === 1 && frame.list!.owner === 13 && marked(frame) === "19: unknown 0 > alive 1"],
+    [({ knows }, frame) => knows < 19 && frame.list!.owner === 19 && listed(frame, "alive").length === 20],
+    [({ knows }, frame) => knows === 19 && marked(frame) === "19: unknown 0 > alive 1"],
+    [(_, frame) => listed(frame, "dead").join() === "13" && listed(frame, "alive").length === 19, "machine lost"],
+  ],
   merge: [
     [(_, { list }) => list!.rows.filter(({ status, version }) => status === "alive" && version === 1).length === 6],
     [(_, frame) => marked(frame) === "3: alive 1 > suspect 1", "v1", "paused"],
@@ -112,10 +135,25 @@ const drawnWords = () => browser.drawn().flatMap((call) => /^ {2}fillText (.*) \
 const arrival = () =>
   vi.waitUntil(() => browser.wait(100).then(() => textOf(".tour-result")), { interval: 1, timeout: 60_000 });
 
-test("every step stops at the state that it describes", async () => {
+const costs = () =>
+  all(browser.page, ".costs tbody tr").map((row) => {
+    const [, packets, rate] = all(row, "td").map(({ textContent }) => Number(textContent.replaceAll(",", "")));
+    return { title: all(row, "th")[0]!.textContent, packets, rate };
+  });
+
+async function endOfRun(): Promise<StoryFrame["cost"]> {
+  await browser.enter("Speed", "1");
+  await browser.wait(2000);
+  await browser.enter("Speed", "0.01");
+  expect(frame().story!.cost.isFinal).toBe(true);
+  return frame().story!.cost;
+}
+
+test("every step stops at the state that it describes, and each tour leads to the next", async () => {
+  await browser.press(tours[0]!.title);
   for (const { id, title, steps } of tours) {
     expect(claims[id]).toHaveLength(steps.length);
-    await browser.press(title);
+    expect(textOf("#tour-title")).toBe(title);
     let before: StoryFrame | undefined;
     for (const [i, [claim, ...words]] of claims[id]!.entries()) {
       if (textOf(".tour-result") === "") await browser.press("Skip ahead");
@@ -145,10 +183,63 @@ test("every step stops at the state that it describes", async () => {
       } else if (story)
         expect(textOf(".ring-count strong").replace(",", ""), text).toBe(String(story.knows || story.suspects));
       if (story?.knows === story?.audience) expect(textOf(".headline"), text).not.toContain("suspects");
+      const compared = steps[i]!.compares ? [story!, before!] : [];
+      expect(
+        costs().map(({ packets }) => packets),
+        text,
+      ).toEqual(compared.map(({ cost }) => cost.packets));
       before = story;
-      await browser.press(i === steps.length - 1 ? "End the tour" : "Next");
+      await browser.press(i < steps.length - 1 ? "Next" : id === tours.at(-1)!.id ? "End the course" : "Next tour");
     }
   }
+  expect(textOf(".tour")).toBe("");
+});
+
+test("after Back, a step still compares itself with the step before it", async () => {
+  await browser.press("Push, pull, or both");
+  for (const button of ["Next", "Next", "Back"]) {
+    await browser.press("Skip ahead");
+    await arrival();
+    await browser.press(button);
+  }
+  expect(costs().map(({ title }) => title)).toEqual(["pull so far", "push"]);
+});
+
+test("the pool after the newcomer's tour has all its members", async () => {
+  await browser.press("A newcomer finds the pool");
+  await browser.enter("Fan-out", "5");
+  await browser.press("Infect a member");
+  await endOfRun();
+  expect(frame().story).toMatchObject({ knows: 20 });
+});
+
+test("a higher fan-out ends to the left of the previous curve, at a higher packet rate", async () => {
+  /** The position at which a curve reaches the top of the chart. */
+  const endOf = (line: string) => Number(/H([\d.]+)V14\.0/.exec(all(browser.page, line)[0]!.getAttribute("d")!)![1]);
+  fire(browser.role("slider"), "keydown", { key: "Home" });
+  await browser.enter("Fan-out", "1");
+  await browser.press("Infect 0");
+  const low = await endOfRun();
+  // The slider passes the values between.
+  for (const value of ["2", "3", "4", "5"]) await browser.enter("Fan-out", value);
+  const high = await endOfRun();
+  expect(textOf(".curve-key")).toContain("previous run: fan-out 2");
+  expect(costs()).toMatchObject([
+    { title: "fan-out 6", packets: high.packets },
+    { title: "fan-out 2", packets: low.packets },
+  ]);
+  expect(costs()[0]!.rate).toBeGreaterThan(costs()[1]!.rate!);
+  const zero = Number(all(browser.page, ".grid")[0]!.getAttribute("x1"));
+  expect(high.ms).toBeLessThan(low.ms);
+  expect((endOf(".informed-line") - zero) / (endOf(".previous-line") - zero)).toBeCloseTo(high.ms / low.ms);
+
+  await browser.enter("Members", "2");
+  await browser.enter("Push", true);
+  expect(costs().map(({ title }) => title)).toEqual(["push, 20 members so far", "SWIM, 100 members"]);
+  expect(textOf(".curve")).toMatch(/100 %0 ms/);
+  await browser.enter("SWIM", true);
+  await browser.press("Kill 0");
+  expect(costs().map(({ title }) => title)).toEqual(["this run so far"]);
 });
 
 test("a step ends at the same moment if it is watched, skipped or repeated; after the tour, time runs again", async () => {

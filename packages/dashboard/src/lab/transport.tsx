@@ -13,6 +13,7 @@ const marks: Readonly<Record<LabAction["type"], string>> = {
   kill: "killed",
   crash: "crashed",
   restart: "restarted",
+  join: "joined",
   pause: "paused",
   slow: "slowed",
   cut: "cut",

@@ -10,6 +10,8 @@ export type LabAction =
   /** The process ends. Its machine closes its connections, and refuses new ones. */
   | { readonly type: "crash"; readonly member: number }
   | { readonly type: "restart"; readonly member: number }
+  /** The newcomer of the setting `hasNewcomer` starts, and joins through the member `via`. */
+  | { readonly type: "join"; readonly member: number; readonly via: number }
   /** Suspends the process. */
   | { readonly type: "pause"; readonly member: number; readonly ms: number }
   /** Delays all messages of these members while their timers run on. */
@@ -58,6 +60,8 @@ export function scenarioAction(action: ScenarioAction): Action {
       return { type: "crash", host: action.type === "kill", nodes: [action.member], overMs: 0 };
     case "restart":
       return { type: "restart", nodes: [action.member], memory: true, overMs: 0, downMs: 0 };
+    case "join":
+      return { type: "join", nodes: [action.member], via: action.via, overMs: 0 };
     case "pause":
       return { type: "stall", nodes: [action.member], ms: action.ms, repeat: undefined };
     case "slow":
@@ -83,6 +87,8 @@ export function scenarioLine(action: ScenarioAction): string {
       return `crash ${action.member}`;
     case "restart":
       return `restart ${action.member} with memory`;
+    case "join":
+      return `join ${action.member} via ${action.via}`;
     case "pause":
       return `stall ${action.member} ${durationText(action.ms)}`;
     case "slow":

@@ -12,5 +12,5 @@ export {
   type LabSettings,
   mostHearsayNodes,
 } from "./settings.ts";
-export { type Milestones, Stage, type StoryPoint, type Subject } from "./story.ts";
+export { type Cost, endOf, type Milestones, Stage, type StoryPoint, type Subject } from "./story.ts";
 export { type Theory, theoryOf } from "./theory.ts";

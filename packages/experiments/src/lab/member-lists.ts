@@ -30,20 +30,19 @@ export const isSameEntry = (a: ListEntry, b: ListEntry): boolean => a.status ===
 
 export class MemberLists {
   readonly #pool: Pool;
-  /** By member: its row in all lists at the start. */
-  readonly #initial: readonly RowHistory[];
+  /** By member: its entry in the lists at the start. A newcomer has none. */
+  readonly #initial: readonly (ListEntry | undefined)[];
+  readonly #startedAt: number;
   /** By observer and member: the rows that were changed or read. */
   readonly #rows: readonly Map<number, RowHistory>[];
 
-  /** @param pool in which all members list each other as alive */
+  /** @param pool in which all running members list each other as alive */
   constructor(pool: Pool) {
     this.#pool = pool;
-    this.#initial = Array.from({ length: pool.size }, (_, member) => ({
-      entry: { status: "alive", version: pool.incarnation(member, member)! },
-      before: undefined,
-      changedAt: Number.NEGATIVE_INFINITY,
-      readAt: pool.now,
-    }));
+    this.#startedAt = pool.now;
+    this.#initial = Array.from({ length: pool.size }, (_, member) =>
+      pool.runs(member) ? { status: "alive", version: pool.incarnation(member, member)! } : undefined,
+    );
     this.#rows = this.#initial.map(() => new Map());
   }
 
@@ -59,10 +58,16 @@ export class MemberLists {
     return { member, ...entry, before, hasJustChanged: this.#pool.now - changedAt < justMs };
   }
 
+  #firstRow(observer: number, member: number): RowHistory {
+    const known = this.#initial[observer] && this.#initial[member];
+    const entry = known ?? { status: "unknown", version: 0 };
+    return { entry, before: undefined, changedAt: Number.NEGATIVE_INFINITY, readAt: this.#startedAt };
+  }
+
   #read(observer: number, member: number, eventAt?: number): RowHistory {
     const pool = this.#pool;
     const rows = this.#rows[observer]!;
-    const row = rows.get(member) ?? { ...this.#initial[member]! };
+    const row = rows.get(member) ?? this.#firstRow(observer, member);
     rows.set(member, row);
     const entry = {
       status: pool.holds(observer, member),

@@ -8,7 +8,7 @@ import { ObjectPacket } from "@hearsay/sim/world/object-codec";
 import { type LabAction, scenarioAction } from "./action.ts";
 import { MemberLists } from "./member-lists.ts";
 import { Content, type LabListener, type LabModel, View } from "./model.ts";
-import { type LabSettings, latencySigma, swimChanges } from "./settings.ts";
+import { foundersOf, type LabSettings, latencySigma, swimChanges } from "./settings.ts";
 
 const viewOf: Partial<Record<UpdateKind, View>> = {
   joined: View.alive,
@@ -56,7 +56,7 @@ export class PoolModel<P extends Pool = Pool> implements LabModel {
     });
     const latency = { kind: "lognormal", medianMs: latencyMs, sigma: latencySigma } as const;
     this.pool.network.set({ latency });
-    for (const _ of this.pool.warm(Array.from({ length: members }, (_, i) => i))) {
+    for (const _ of this.pool.warm(foundersOf(settings))) {
       // `warm` starts the members.
     }
     while (!this.pool.agreed()) this.pool.run(1000);

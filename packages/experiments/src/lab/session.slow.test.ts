@@ -6,6 +6,7 @@ import { runScenario } from "@hearsay/sim/scenario/run";
 import { describe, expect, it } from "vitest";
 import { type ScenarioAction, scenarioAction } from "./action.ts";
 import { hearsayModel } from "./hearsay-model.ts";
+import { Content } from "./model.ts";
 import { Process, Session } from "./session.ts";
 import { defaultSettings, type LabMode, type LabSettings } from "./settings.ts";
 import { Stage } from "./story.ts";
@@ -33,6 +34,31 @@ function record(lab: Session): string[] {
   return lines;
 }
 
+describe("the cost of a story", () => {
+  it.each<[LabMode, "all" | "clear", ScenarioAction, ScenarioAction]>([
+    ["swim", "all", { type: "infect", member: 3 }, { type: "infect", member: 4 }],
+    ["swim", "clear", { type: "kill", member: 3 }, { type: "restart", member: 3 }],
+    ["push", "all", { type: "infect", member: 3 }, { type: "infect", member: 4 }],
+    ["pull", "all", { type: "infect", member: 3 }, { type: "infect", member: 4 }],
+    ["central", "all", { type: "kill", member: 3 }, { type: "kill", member: 4 }],
+  ])("with %s has the packets from the second action to the milestone %s", (mode, end, first, second) => {
+    const lab = session({ mode, loss: 0.05 });
+    lab.act(first);
+    lab.run(15_000);
+    let packets = 0;
+    lab.onMessage = () => (packets += Number(lab.story!.milestones[end] === undefined));
+    lab.act(second);
+    lab.run(1);
+    expect(lab.story!.costAt(lab.now)).toEqual({ ms: 1, packets, isFinal: false });
+    lab.run(15_000);
+    const cost = { ms: lab.story!.milestones[end], packets, isFinal: true };
+    expect(lab.story!.costAt(lab.now)).toEqual(cost);
+    const again = lab.again();
+    again.run(lab.now);
+    expect(again.story!.costAt(again.now)).toEqual(cost);
+  });
+});
+
 describe("a session with SWIM", () => {
   it("has the history of its scenario on the command line, to the microsecond", () => {
     const lab = session({ loss: 0.05, lifeguard: false, fanout: 2, seed: 7 });
@@ -58,6 +84,26 @@ describe("a session with SWIM", () => {
     }
     const { rows } = result.report.tables.find(({ name }) => name === "events")!;
     for (const row of shown) expect(rows).toContainEqual(expect.objectContaining(row));
+  });
+
+  it("has the same join as its scenario", () => {
+    const lab = session({ hasNewcomer: true });
+    lab.act({ type: "join", member: 19, via: 13 });
+    lab.run(2000);
+    const result = new ScenarioResult(parseScenario(lab.scenario()!, "lab.txt"), "lab");
+    Array.from(runScenario(result));
+    const { rows } = result.report.tables.find(({ name }) => name === "events")!;
+    const lastMs = expect.closeTo(lab.story!.milestones.all!);
+    expect(rows).toContainEqual(expect.objectContaining({ kind: "joined", lastMs }));
+  });
+
+  it.each([1, 3, 6])("sends a rumour 12 times from each of 100 members with fan-out %i", (fanout) => {
+    const lab = session({ members: 100, fanout });
+    let packets = 0;
+    lab.onMessage = (_from, _to, content) => (packets += Number(content === Content.rumour));
+    lab.act({ type: "infect", member: 3 });
+    lab.run(5000);
+    expect(packets).toBe(1200);
   });
 
   it("writes every action as the scenario's command for it", () => {

@@ -3,13 +3,13 @@
  * from the settings and the actions, so that any earlier moment can be computed again.
  */
 import { type SwimConfig, settingWord, swimSettings } from "@hearsay/core";
-import { durationText } from "@hearsay/sim/scenario/syntax";
+import { durationText, nodesText } from "@hearsay/sim/scenario/syntax";
 import { inPoolOf, type LabAction, scenarioLine } from "./action.ts";
 import { EpidemicModel } from "./epidemic-model.ts";
 import { HeartbeatModel } from "./heartbeat-model.ts";
 import type { MemberLists } from "./member-lists.ts";
-import type { Content, LabListener, LabModel, MakeModel, View } from "./model.ts";
-import { hasHearsayNodes, isEpidemic, type LabSettings, latencySigma, swimChanges } from "./settings.ts";
+import type { LabListener, LabModel, MakeModel, View } from "./model.ts";
+import { foundersOf, hasHearsayNodes, isEpidemic, type LabSettings, latencySigma, swimChanges } from "./settings.ts";
 import { type MemberCause, Stage, Story, type Subject } from "./story.ts";
 import { SwimModel } from "./swim-model.ts";
 import { Views } from "./views.ts";
@@ -67,8 +67,10 @@ export class Session {
       onRumour: (member) => {
         if (this.story?.subject.kind === "rumour") this.story.set(member, Stage.knows, this.#model.now);
       },
-      onMessage: (from: number, to: number, content: Content, sentAt: number, arrivesAt: number | undefined) =>
-        this.onMessage?.(from, to, content, sentAt, arrivesAt),
+      onMessage: (from, to, content, sentAt, arrivesAt) => {
+        this.story?.countPacket();
+        this.onMessage?.(from, to, content, sentAt, arrivesAt);
+      },
     };
     this.#model = makeModel(settings, listener);
   }
@@ -125,13 +127,13 @@ export class Session {
 
   /** The session as a scenario, up to now: `hearsay sim run` repeats it. Undefined if a scenario cannot have this pool or action. */
   scenario(): string | undefined {
-    const { mode, members, seed, latencyMs, loss } = this.settings;
+    const { mode, members, seed, latencyMs, loss, hasNewcomer } = this.settings;
     if (mode !== "swim" || hasHearsayNodes(this.settings)) return undefined;
     const lines = [`nodes ${members} seed ${seed}`];
     for (const [key, value] of Object.entries(swimChanges(this.settings))) lines.push(configLine(key, value));
     lines.push(`latency lognormal ${durationText(latencyMs)} ${latencySigma}`);
     if (loss > 0) lines.push(`loss ${loss}`);
-    lines.push("warm");
+    lines.push(hasNewcomer ? `warm ${nodesText(foundersOf(this.settings))}` : "warm");
     let now = 0;
     const advance = (to: number) => {
       if (to > now) lines.push(`advance ${to - now}ms`);
@@ -167,6 +169,9 @@ export class Session {
         return;
       case "infect":
         this.#tell({ kind: "rumour", member: action.member }, () => Stage.unaware);
+        return;
+      case "join":
+        this.#tell({ kind: "join", member: action.member, via: action.via }, () => Stage.unaware);
         return;
       case "kill":
       case "crash":
@@ -232,6 +237,7 @@ export class Session {
     if (subject.kind === "pool") story.set(observer, this.#views.worstBy(observer), now);
     else if (subject.kind === "accused") story.set(about, this.#views.worstOf(about), now);
     else if (subject.kind === "member" && subject.member === about) story.set(observer, view, now);
+    else if (subject.kind === "join" && subject.member === about) story.set(observer, Stage.knows, now);
   }
 }
 

@@ -26,6 +26,8 @@ export interface LabSettings {
   readonly signedClaims: boolean;
   /** SWIM: members keep connections to each other, and report a member whose host refuses them. */
   readonly crashReports: boolean;
+  /** SWIM: the last member is unknown to the others, and starts only with the action `join`. */
+  readonly hasNewcomer: boolean;
 }
 
 export const defaultSettings: LabSettings = {
@@ -40,7 +42,13 @@ export const defaultSettings: LabSettings = {
   indirectPings: 3,
   signedClaims: false,
   crashReports: false,
+  hasNewcomer: false,
 };
+
+/** The members that know each other from the start. */
+export function foundersOf({ members, hasNewcomer }: LabSettings): number[] {
+  return Array.from({ length: hasNewcomer ? members - 1 : members }, (_, member) => member);
+}
 
 /** Whether the pool has complete Hearsay nodes, and needs `hearsayModel`. */
 export const hasHearsayNodes = ({ signedClaims, crashReports }: LabSettings): boolean => signedClaims || crashReports;

@@ -13,6 +13,8 @@ export type MemberCause = "killed" | "crashed" | "paused" | "restarted" | "accus
 export type Subject =
   /** Knows: has the rumour. */
   | { readonly kind: "rumour"; readonly member: number }
+  /** Knows: lists this newcomer. */
+  | { readonly kind: "join"; readonly member: number; readonly via: number }
   /** Knows: holds this member dead. */
   | { readonly kind: "member"; readonly member: number; readonly cause: MemberCause }
   /** Knows: holds at least one living member dead. */
@@ -40,6 +42,20 @@ export interface Milestones {
   clear?: number;
 }
 
+/** The time and the traffic from the start of a story to its end, or until now. */
+export interface Cost {
+  readonly ms: number;
+  /** All packets of the pool, including pings and lost packets. */
+  readonly packets: number;
+  readonly isFinal: boolean;
+}
+
+/** The milestone that ends a story: true news has reached all members, or all have dropped a false suspicion. */
+export function endOf(subject: Subject): "all" | "clear" {
+  if ("cause" in subject) return ["killed", "crashed", "cut"].includes(subject.cause) ? "all" : "clear";
+  return subject.kind === "accused" ? "clear" : "all";
+}
+
 /** Longest curve. Some stories never end, for example that of a broken link. */
 const mostPoints = 10_000;
 
@@ -57,13 +73,15 @@ export class Story {
   #knows = 0;
   #suspects = 0;
   #troubled = false;
+  #packets = 0;
+  #finalCost: Cost | undefined;
 
   /** @param stageOf the stages at the start */
   constructor(subject: Subject, startedAt: number, counts: Uint8Array, stageOf: (member: number) => Stage) {
     this.subject = subject;
     this.startedAt = startedAt;
     this.#counts = counts.slice();
-    if (subject.kind === "member") this.#counts[subject.member] = 0;
+    if (subject.kind === "member" || subject.kind === "join") this.#counts[subject.member] = 0;
     if (subject.kind === "accused") for (const member of subject.slow) this.#counts[member] = 0;
     this.#stages = Uint8Array.from(counts, (_, member) => stageOf(member));
     for (let member = 0; member < counts.length; member++) this.#add(member, 1);
@@ -79,6 +97,14 @@ export class Story {
   /** By member. */
   get stages(): Uint8Array {
     return this.#stages;
+  }
+
+  countPacket(): void {
+    this.#packets++;
+  }
+
+  costAt(now: number): Cost {
+    return this.#finalCost ?? { ms: now - this.startedAt, packets: this.#packets, isFinal: false };
   }
 
   set(member: number, stage: Stage, now: number): void {
@@ -130,5 +156,7 @@ export class Story {
       this.#troubled = true;
       delete reached.clear;
     } else if (this.#troubled) reached.clear ??= ms;
+    if (reached[endOf(this.subject)] === undefined) this.#finalCost = undefined;
+    else this.#finalCost ??= { ms, packets: this.#packets, isFinal: true };
   }
 }

@@ -79,6 +79,7 @@ function storyFrame(session: Session, story: Story): StoryFrame {
     knows,
     suspects,
     milestones: { ...milestones },
+    cost: story.costAt(session.now),
     firstBy: { ...story.firstBy },
     curve: curveOf(points),
   };

@@ -1,5 +1,6 @@
 /** Messages between the page and the worker with the simulator. The worker answers each request with one frame, in order. */
 import type {
+  Cost,
   LabAction,
   LabSettings,
   ListRow,
@@ -40,6 +41,7 @@ export interface StoryFrame {
   readonly knows: number;
   readonly suspects: number;
   readonly milestones: Milestones;
+  readonly cost: Cost;
   /** The first member at each stage. */
   readonly firstBy?: Partial<Record<Stage, number>>;
   /** The measured curve: ms since the start, members that know, members that suspect; for each point. */
