@@ -62,6 +62,8 @@ async function twoFanOuts(page) {
   await page.getByRole("button", { name: "Infect 0" }).click();
   await page.getByRole("slider", { name: "Selected member" }).press("Escape");
   await page.getByRole("rowheader", { name: "this run", exact: true }).waitFor();
+  // The last click takes some time, in which the packets would arrive.
+  await page.getByRole("combobox", { name: "Speed" }).selectOption("100 times slower");
   await page.getByRole("slider", { name: "Fan-out" }).press("End");
   await page.getByRole("rowheader", { name: "fan-out 6", exact: true }).waitFor();
   await page.getByRole("button", { name: "Stop time" }).click();

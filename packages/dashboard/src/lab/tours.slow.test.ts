@@ -208,7 +208,9 @@ test("after Back, a step still compares itself with the step before it", async (
 test("the pool after the newcomer's tour has all its members", async () => {
   await browser.press("A newcomer finds the pool");
   await browser.enter("Fan-out", "5");
-  await browser.press("Infect a member");
+  fire(browser.role("slider"), "keydown", { key: "End" });
+  await browser.wait();
+  await browser.press("Infect 19");
   await endOfRun();
   expect(frame().story).toMatchObject({ knows: 20 });
 });
