@@ -46,7 +46,7 @@ await runMain(async () => {
       await page.evaluate(() => scrollTo(0, 0));
       await page.mouse.move(0, 0);
       // A rumour has only one hue.
-      await saveScreenshot(page, join(folder, `${name}.png`), isTour ? 128 : 32);
+      await saveScreenshot(page, join(folder, `${name}.png`), isTour ? 128 : 12);
       await context.close();
     }
   } finally {
