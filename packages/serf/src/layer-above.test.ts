@@ -106,7 +106,7 @@ describe("an event that crosses zones", () => {
     solo.meet(2);
     solo.clear();
     solo.act((serf, now) => serf.relayEvent(crossing(1000), now));
-    expect(solo.events).toEqual([{ type: "user-event", lTime: 1, ...crossing(1000) }]);
+    expect(solo.events).toEqual([{ type: "user-event", lTime: 1, sentAt: 0, ...crossing(1000) }]);
     solo.advance(5000);
     const [sent] = solo.distinct(SerfType.userEvent);
     expect(readUserEvent(new Reader(sent!, 1))).toEqual({ lTime: 1, ...crossing(1000) });

@@ -73,8 +73,9 @@ export class UserEvents {
    * Delivers an event of this node locally, and returns the encoded message for gossip. The Lamport time must be from `times`.
    */
   originate(event: UserEvent, now: number): Uint8Array {
-    const { lTime, name, payload, coalesce, origin } = event;
-    this.#take(lTime, { name, payload: payload?.slice() ?? null, origin, sentAt: now, isExact: true }, coalesce, now);
+    const { lTime, name, payload, coalesce, origin, ageMs = 0 } = event;
+    const sentAt = now - ageMs;
+    this.#take(lTime, { name, payload: payload?.slice() ?? null, origin, sentAt, isExact: true }, coalesce, now);
     const message = encodeUserEvent(event);
     this.#recent.add(message);
     return message;
@@ -153,9 +154,9 @@ export class UserEvents {
     return verdict;
   }
 
-  #deliver(lTime: number, { name, payload, origin }: BufferedEvent, coalesce: boolean): void {
+  #deliver(lTime: number, { name, payload, origin, sentAt }: BufferedEvent, coalesce: boolean): void {
     // The listener gets a copy, since it may change the payload. The buffer and the rebroadcast message use the original.
     const event = { type: "user-event", name, payload: payload?.slice() ?? null, lTime, coalesce } as const;
-    this.#listener.onUserEvent(origin ? { ...event, origin } : event);
+    this.#listener.onUserEvent(origin ? { ...event, origin, sentAt } : event);
   }
 }

@@ -14,6 +14,11 @@ export interface EventOrigin {
   readonly zone: string;
   /** Region of that node. Only with the scope "region", and unknown to older versions. */
   readonly region?: string;
+  /**
+   * The event's age when it entered the WAN pool: whole ms. Only in that pool, and unknown to versions up to 0.8.0. In the message's own
+   * field `Age`, it would make a restarted bridge withhold the event from its whole zone.
+   */
+  readonly priorAgeMs?: number;
 }
 
 /** A user event that crosses zones. */
@@ -22,6 +27,8 @@ export interface CrossingEvent {
   readonly payload: Uint8Array | null;
   readonly coalesce: boolean;
   readonly origin: EventOrigin;
+  /** See `UserEvent.ageMs`. */
+  readonly ageMs?: number;
 }
 
 /** Longest accepted scope and zone: characters. */
@@ -34,20 +41,24 @@ const originTable = field.struct({
   scope: field.text,
   zone: field.text,
   region: { read: field.text, missing: undefined },
+  priorAgeMs: field.u53,
 });
 
-export function writeOrigin(writer: Writer, { id, scope, zone, region }: EventOrigin): void {
-  writer.text("Origin").array(region === undefined ? 3 : 4);
+export function writeOrigin(writer: Writer, { id, scope, zone, region, priorAgeMs }: EventOrigin): void {
+  const hasAge = priorAgeMs !== undefined;
+  const hasRegion = hasAge || region !== undefined;
+  writer.text("Origin").array(3 + Number(hasRegion) + Number(hasAge));
   writer.uint(id).text(scope).text(zone);
-  if (region !== undefined) writer.text(region);
+  if (hasRegion) writer.text(region ?? "");
+  if (hasAge) writer.uint(priorAgeMs);
 }
 
 /** Undefined for nil. Values out of range make the reader fail. */
 export function readOrigin(reader: Reader): EventOrigin | undefined {
   if (reader.tryNil()) return undefined;
-  const { id, scope, zone, region } = originTable(reader);
+  const { id, scope, zone, region, priorAgeMs } = originTable(reader);
   if (id === 0 || [scope, zone, region ?? ""].some(({ length }) => length > maxTextLength)) reader.fail("field-range");
-  return region === undefined ? { id, scope, zone } : { id, scope, zone, region };
+  return { id, scope, zone, ...(region && { region }), ...(priorAgeMs > 0 && { priorAgeMs }) };
 }
 
 /** The ids of the latest events. */

@@ -74,7 +74,7 @@ export interface UserEvent {
   coalesce: boolean;
   /** Only for events that cross zones. */
   origin?: EventOrigin | undefined;
-  /** How long the event has waited at members without peers: whole ms. On the wire `Age`, which Serf skips and passes on. */
+  /** How long the event has waited at members without peers, or in other pools: whole ms. On the wire `Age`, which Serf skips and passes on. */
   ageMs?: number | undefined;
 }
 

@@ -197,6 +197,8 @@ export interface SerfUserEvent {
   readonly coalesce: boolean;
   /** Only of events that cross zones. */
   readonly origin?: EventOrigin;
+  /** Only with `origin`: see `EventDate.sentAt`. */
+  readonly sentAt?: number;
 }
 
 /** A query that selects this node, except Serf's internal queries. A requested acknowledgement has been sent. */

@@ -145,8 +145,9 @@ test("a full queue of one pool does not delay events for the other one", () => {
 test("an event that fits no message of the other pool is dropped, and a payload is copied", () => {
   const target = new Target();
   const payloads: (Uint8Array | null)[] = [];
-  target.send = ({ payload }: CrossingEvent) => {
-    payloads.push(payload);
+  target.send = ({ payload, origin }: CrossingEvent) => {
+    // The last attempt omits the age.
+    if (origin.priorAgeMs === undefined) payloads.push(payload);
     return "too-long" as "sent";
   };
   const relay = new EventRelay(target);

@@ -30,9 +30,16 @@ const maxWaitingBytes = 4 * 1024 * 1024;
 /** The events of this zone that a new bridge relays if its predecessors have not: their number and age. */
 const maxRecent = 64;
 const recentMs = 300_000;
+/** Limit of an age, about 35 years, so that the sum of the ages that peers state remains a safe integer: ms. */
+const maxAgeMs = 2 ** 40;
+
+interface DatedEvent extends CrossingEvent {
+  /** When the event was sent in its own zone: ms of this node's clock. */
+  readonly sentAt: number;
+}
 
 interface Waiting {
-  readonly event: CrossingEvent;
+  readonly event: DatedEvent;
   readonly direction: Direction;
   /** Another bridge relays the event, and this one only if that one fails. */
   readonly isStandby: boolean;
@@ -51,7 +58,7 @@ export class EventRelay {
   readonly #busyUntil: Record<Direction, number> = { up: 0, down: 0 };
   #isSending = false;
   /** The latest events of this zone, with their time of arrival. Also kept by members that are no bridges. */
-  #recent: { readonly event: CrossingEvent; readonly at: number }[] = [];
+  #recent: { readonly event: DatedEvent; readonly at: number }[] = [];
   #nextAt = Number.POSITIVE_INFINITY;
 
   constructor(host: RelayHost) {
@@ -60,14 +67,14 @@ export class EventRelay {
 
   /** Keeps an event of this zone for the case that all bridges fail before they relay it. */
   remember(event: SerfUserEvent & { readonly origin: EventOrigin }, now: number): void {
-    this.#recent.push({ event: copyOf(event), at: now });
+    this.#recent.push({ event: copyOf(event, now), at: now });
     if (this.#recent.length > maxRecent) this.#recent.shift();
   }
 
   /** Relays an event in this node's turn. */
   add(event: SerfUserEvent & { readonly origin: EventOrigin }, direction: Direction, now: number): void {
     if (this.#host.hasArrived(event.origin.id, direction)) return;
-    this.#schedule(copyOf(event), direction, now, now, false);
+    this.#schedule(copyOf(event, now), direction, now, now, false);
   }
 
   /**
@@ -116,14 +123,25 @@ export class EventRelay {
       return;
     }
     const isDone = this.#host.hasArrived(id, direction) || (waiting.isOld && this.#host.hasForgotten());
-    const outcome = isDone ? "sent" : this.#host.send(event, direction);
+    const outcome = isDone ? "sent" : this.#send(event, direction, now);
     if (outcome === "busy") waiting.at = this.#busyUntil[direction] = now + retryMs;
     else this.#remove(id);
     if (outcome === "too-long") this.#host.onDrop("too-long");
   }
 
+  #send({ sentAt, ...event }: DatedEvent, direction: Direction, now: number): ReturnType<RelayHost["send"]> {
+    const ageMs = Math.min(Math.floor(now - sentAt), maxAgeMs);
+    if (ageMs > 0) {
+      const age = direction === "up" ? { origin: { ...event.origin, priorAgeMs: ageMs } } : { ageMs };
+      const outcome = this.#host.send({ ...event, ...age }, direction);
+      // An event that fills a packet travels without its age.
+      if (outcome !== "too-long") return outcome;
+    }
+    return this.#host.send(event, direction);
+  }
+
   /** @param from when the first bridge relays the event: ms */
-  #schedule(event: CrossingEvent, direction: Direction, from: number, now: number, isOld: boolean): void {
+  #schedule(event: DatedEvent, direction: Direction, from: number, now: number, isOld: boolean): void {
     const rank = this.#host.rank(event.origin.id);
     const isStandby = rank > 0;
     this.#remove(event.origin.id);
@@ -170,6 +188,8 @@ export class EventRelay {
 }
 
 /** The application may change the payload of an event that it gets. */
-function copyOf({ name, payload, coalesce, origin }: SerfUserEvent & { readonly origin: EventOrigin }): CrossingEvent {
-  return { name, payload: payload?.slice() ?? null, coalesce, origin };
+function copyOf(event: SerfUserEvent & { readonly origin: EventOrigin }, now: number): DatedEvent {
+  const { name, payload, coalesce, sentAt = now } = event;
+  const { priorAgeMs = 0, ...origin } = event.origin;
+  return { name, payload: payload?.slice() ?? null, coalesce, origin, sentAt: sentAt - priorAgeMs };
 }
