@@ -11,6 +11,7 @@ import { bridgeConfig, bridgeLinks } from "@hearsay/fleet/levels/protocol/bridge
 import { Levels } from "@hearsay/fleet/levels/protocol/levels";
 import { rankOf, senderKeyOf } from "@hearsay/fleet/levels/protocol/ranking";
 import type { LevelsEvent, LevelsOptions, UpperRequest } from "@hearsay/fleet/levels/protocol/types";
+import { zoneOf } from "@hearsay/mesh/scope-names";
 import type { SerfOptions, SerfUserEvent, Tags } from "@hearsay/serf";
 import { NodeEndpoint } from "../world/node-endpoint.ts";
 import { World, type WorldOptions } from "../world/world.ts";
@@ -245,6 +246,7 @@ export class LevelsPool {
       name: node.machine.name,
       zone: `zone-${member.zone}`,
       region: this.#options.regionOf?.(member.zone),
+      reconnectTimeoutMs: this.config.reconnectTimeoutMs,
       ...this.#options.levels,
       host: {
         get lower() {
@@ -300,9 +302,12 @@ export class LevelsPool {
     const { upper } = member;
     const { generation } = upper;
     const join = () => {
-      if (!upper.alive || upper.generation !== generation || machine.swim.aliveCount > 1) return;
+      if (!upper.alive || upper.generation !== generation) return;
+      // Behind a broken link, a bridge finds only the bridges of its own zone.
+      const living = machine.serf.members().filter(({ status }) => status === "alive");
+      if (living.some(({ name }) => zoneOf(name) !== zoneOf(request.name))) return;
       for (const to of [...contacts, ...this.#seeds()])
-        if (to.address !== upper.endpoint.address)
+        if (!living.some(({ endpoint }) => endpoint.address === to.address))
           world.act(upper, (_, now) => machine.join(to, now, { ignoreOldEvents }));
       world.at(world.now + rejoinMs, join);
     };

@@ -15,6 +15,11 @@ const ATTEMPTS = 3;
 /** Number of zones that an error names. */
 const MAX_NAMED = 10;
 
+/** The problem of a zone without a living bridge, as bridges of all versions report it. */
+export const UNREACHABLE = "cannot be reached";
+const ZONE_BY_ZONE =
+  "restore the link, or rotate the key zone by zone: omit the scope, and do each step in every zone before the next step";
+
 interface ZonesToChange {
   /** The zone of this node. */
   readonly own: string;
@@ -65,7 +70,8 @@ export async function changeKeysOfAll(
 
   const name = Buffer.from(key!).toString("base64");
   const obstacles = listed.flatMap((outcome) => obstacleIn(outcome, operation, name) ?? []);
-  if (obstacles.length > 0) throw notReady(few(obstacles, "; "));
+  const remedy = all.some(({ problem }) => problem === UNREACHABLE) ? `; ${ZONE_BY_ZONE}` : "";
+  if (obstacles.length > 0) throw notReady(few(obstacles, "; ") + remedy);
 
   const outcomes: Outcome[] = [];
   for (const zone of all) {

@@ -101,7 +101,11 @@ export class NodeLevels implements Service, OtherZones, WideScopes {
       onEvent: (event: LevelsEvent) => this.#onEvent(event),
     };
     const { zone, region, bridges } = settings.levels!;
-    this.machine = new Levels({ name: settings.name, zone, region, bridges, host }, platform.newRng());
+    const { reconnectTimeoutMs } = settings.config;
+    this.machine = new Levels(
+      { name: settings.name, zone, region, bridges, reconnectTimeoutMs, host },
+      platform.newRng(),
+    );
     this.#scopes = region === undefined ? ["all"] : ["all", "region"];
     this.#lower = { machine, run };
     this.#keys = new WideKeys({

@@ -25,7 +25,7 @@ import {
 import type { Levels } from "../protocol/levels.ts";
 import { messageKind } from "../protocol/messages.ts";
 import type { PoolEvent } from "../protocol/types.ts";
-import { changeKeysOfAll } from "./key-change.ts";
+import { changeKeysOfAll, UNREACHABLE } from "./key-change.ts";
 
 /** Time limit for connecting to a bridge, and again for its reply: ms. A peer keeps a stream open for 30 s. */
 const REPLY_MS = 30_000;
@@ -150,7 +150,7 @@ export class WideKeys {
     const able = new Set(upper.machine.scope.peers.living(Capability.wideKeys));
     if (request.zone === "") {
       const problemOf = (bridges: readonly string[]) => {
-        if (bridges.length === 0) return "cannot be reached";
+        if (bridges.length === 0) return UNREACHABLE;
         return bridges.some((name) => able.has(name)) ? "" : "its bridges have an older version, or no encryption";
       };
       return { type: "zones", zones: zones.map(({ zone, bridges }) => ({ zone, problem: problemOf(bridges) })) };

@@ -29,6 +29,8 @@ function bridgeOf(name = own, bridges = 3, region?: string): Bridge {
   };
   const host = {
     lower: {
+      name: name.slice(0, -".eu".length),
+      serf: { member: () => undefined },
       scope: {
         maxBytes: 1200,
         peers: { living: (letter: string) => (letter === "l" ? members : state.canBridge) },
@@ -49,7 +51,7 @@ function bridgeOf(name = own, bridges = 3, region?: string): Bridge {
           return state.aliveAbove;
         },
       },
-      serf: { stats: () => ({ eventTime: 77 }) },
+      serf: { stats: () => ({ eventTime: 77 }), member: () => undefined },
       scope: { get: () => ({ replica }), run: (_: number, command: () => void) => command() },
     },
     run: (_: ExtendedSerf, command: (at: number) => void) => command(now),

@@ -5,9 +5,10 @@
 import { StateExtension } from "@hearsay/features/state/protocol/extension";
 import { Capability } from "@hearsay/mesh/capabilities";
 import type { ExtendedSerf } from "@hearsay/mesh/extended-serf";
-import { type WideScope, zoneOf } from "@hearsay/mesh/scope-names";
+import { upperName, type WideScope, zoneOf } from "@hearsay/mesh/scope-names";
 import type { Tags } from "@hearsay/serf";
 import { decodeNotice, encodeNotice, encodeSummary, type Notice, shifted, type ZoneSummary } from "./messages.ts";
+import { newcomerMs } from "./notice-copies.ts";
 import { rankOf } from "./ranking.ts";
 import { type LevelsHost, type PoolEvent, runIn } from "./types.ts";
 import { ZoneAggregates } from "./zone-aggregates.ts";
@@ -33,8 +34,10 @@ const settleMs = 3000;
  * theirs.
  */
 const patienceMs = 4 * lastRepeatMs;
-/** Delay before a new member gets the notice, so that it knows the bridge by then: ms. */
-const newcomerMs = 1000;
+/** Number of tentative notices after which a bridge assumes that no member knows further zones. */
+const tentativeNotices = 3;
+/** Time between two attempts of a lone bridge to join the other bridges of its zone: ms. */
+const searchMs = 10_000;
 
 interface BridgeOptions {
   readonly zone: string;
@@ -43,6 +46,8 @@ interface BridgeOptions {
   readonly name: string;
   /** Number of bridges that the zone chooses. */
   readonly bridges: number;
+  /** See `LevelsOptions`. */
+  readonly reconnectTimeoutMs?: number | undefined;
   readonly host: LevelsHost;
   readonly report: ZoneReport;
   /** When another bridge of the zone has last sent a notice: ms. */
@@ -55,7 +60,7 @@ interface BridgeOptions {
 
 export class Bridge {
   readonly #options: BridgeOptions;
-  readonly #table = new ZoneTable();
+  readonly #table: ZoneTable;
   readonly #aggregates: ZoneAggregates;
   #settledAt = Number.POSITIVE_INFINITY;
   /** Since when this bridge sees no other member above: ms. */
@@ -78,8 +83,11 @@ export class Bridge {
   #repeatMs = firstRepeatMs;
   readonly #newcomers = new Set<string>();
   #newcomersAt = Number.POSITIVE_INFINITY;
+  #tentativeLeft = tentativeNotices;
+  #searchAt = Number.POSITIVE_INFINITY;
 
   constructor(options: BridgeOptions) {
+    this.#table = new ZoneTable(options.reconnectTimeoutMs);
     this.#options = options;
     this.#aggregates = new ZoneAggregates(options.report);
   }
@@ -106,6 +114,23 @@ export class Bridge {
   open(now: number): void {
     this.#settledAt = now + settleMs;
     this.#reviewAt = this.#settledAt;
+    this.#searchAt = this.#settledAt;
+  }
+
+  /** Takes over the zones of a notice from another member. */
+  inherit(notice: Notice, now: number): void {
+    if (!notice.isTentative) this.#tentativeLeft = 0;
+    else if (this.#tentativeLeft === 0) return;
+    this.#table.inherit(notice, this.#options.zone, now);
+    if (notice.isCopy) this.touch(now);
+  }
+
+  /** The notice without the lost zones that this bridge has seen leaving. Undefined if the notice has none. */
+  withoutRetired(notice: Notice): Notice | undefined {
+    const isKept = notice.lost.map((zone) => !this.#table.isRetired(zone));
+    if (!notice.lostSince || isKept.every(Boolean)) return undefined;
+    const kept = <T>(list: readonly T[]) => list.filter((_, i) => isKept[i]);
+    return { ...notice, lost: kept(notice.lost), lostSince: kept(notice.lostSince) };
   }
 
   /** To be called when the summary of the zone may have changed. */
@@ -159,6 +184,7 @@ export class Bridge {
     this.#aggregates.update(this.#table.reachable(), now, this.#table.lost());
     const { upper } = this.#options.host;
     if (upper && now >= this.#renewAt) this.#publish(upper, this.#options.report.summary(now), now);
+    if (now >= this.#searchAt) this.#joinColleagues(now);
     const isOpen = upper !== undefined && now >= this.#settledAt;
     const silentUntil = isOpen ? this.#silentUntil(now) : now;
     if (silentUntil > now) this.#reviewAt = silentUntil;
@@ -177,6 +203,26 @@ export class Bridge {
     this.#aggregates.take({ zone, region, summary }, now);
     const content = { ...this.#table.notice(this.#options, summary), ...this.#aggregates.combined(region, now) };
     this.#inform(content, upper.serf.stats().eventTime, now);
+  }
+
+  /**
+   * Joins the chosen bridges of this zone that the upper pool does not list, assuming that they use this bridge's port. Behind a broken
+   * link, no seed may answer, and a lone bridge stays silent.
+   */
+  #joinColleagues(now: number): void {
+    const { host, zone, bridges } = this.#options;
+    const { lower, upper } = host;
+    this.#searchAt = upper?.swim.aliveCount === 1 ? now + searchMs : Number.POSITIVE_INFINITY;
+    if (upper === undefined) return;
+    const own = upper.swim.endpoint;
+    const able = lower.scope.peers.living(Capability.bridges);
+    const candidates = [lower.name, ...able];
+    for (const name of able.filter((one) => rankOf(one, candidates, 0, bridges) < bridges)) {
+      const address = lower.serf.member(name)?.endpoint.address;
+      const listed = upper.serf.member(upperName(name, zone));
+      if (address === undefined || address === own.address || (listed && listed.status !== "left")) continue;
+      host.run(upper, (at) => upper.join({ address, port: own.port }, at));
+    }
   }
 
   #publish(upper: ExtendedSerf, summary: ZoneSummary, now: number): void {
@@ -200,6 +246,7 @@ export class Bridge {
       this.#reviewAt,
       this.#table.nextDeadline(),
       this.#newcomersAt,
+      this.#searchAt,
       this.#noticeAt,
       report.hasAggregates ? this.#reviewedAt + aggregateMs : Number.POSITIVE_INFINITY,
     );
@@ -239,7 +286,8 @@ export class Bridge {
     // In large zones less often: each notice is a packet to every member.
     const waitMs = Math.max(urgent === this.#urgent ? calmMs : urgentMs, receivers.length);
     this.#noticeAt = this.#noticedAt + (isChanged ? waitMs : this.#repeatMs);
-    const encode = () => encodeNotice(shifted({ ...content, eventTime }, -now), lower.scope.maxBytes);
+    const isTentative = this.#tentativeLeft > 0;
+    const encode = () => encodeNotice(shifted({ ...content, eventTime, isTentative }, -now), lower.scope.maxBytes);
     if (now >= this.#noticeAt) {
       this.#repeatMs = isChanged ? firstRepeatMs : Math.min(2 * this.#repeatMs, lastRepeatMs);
       this.#noticedAt = now;
@@ -248,6 +296,7 @@ export class Bridge {
       this.#urgent = urgent;
       const message = encode();
       this.#send(receivers, message);
+      if (isTentative && receivers.length > 0) this.#tentativeLeft--;
       // As the others get it: without what did not fit.
       const sent = decodeNotice(message)!;
       if (isChanged) {

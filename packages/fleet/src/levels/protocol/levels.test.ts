@@ -45,6 +45,7 @@ function machineOf(level: string): ExtendedSerf {
     replica: { getOf: () => undefined, set: (key: string) => note(`sets ${key}`) },
   };
   return {
+    name: "web",
     swim: { aliveCount: 3 },
     scope: {
       maxBytes: 1200,

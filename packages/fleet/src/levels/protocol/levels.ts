@@ -29,6 +29,7 @@ import { type Direction, EventRelay } from "./event-relay.ts";
 import { LevelsPort } from "./extension.ts";
 import { Links } from "./links.ts";
 import { type AggregateSummary, decodeNotice, messageKind, type Notice, shifted } from "./messages.ts";
+import { NoticeCopies } from "./notice-copies.ts";
 import { checkPlaceName } from "./place-name.ts";
 import { rankOf, scoreOf, senderKeyOf } from "./ranking.ts";
 import { RemoteQueries } from "./remote-queries.ts";
@@ -67,6 +68,7 @@ export class Levels {
   readonly #relay: EventRelay;
   readonly #report: ZoneReport;
   readonly #view: RemoteView;
+  readonly #copies: NoticeCopies;
   readonly #queries: RemoteQueries;
   readonly #rng: Rng;
   /** The scopes that are in use. The scope of all zones is first. */
@@ -77,13 +79,14 @@ export class Levels {
   /** When the latest notice came: ms. */
   #informedAt = Number.NEGATIVE_INFINITY;
   readonly #bridges: number;
+  readonly #reconnectTimeoutMs: number | undefined;
   /** Defined while this node is a bridge. */
   #bridge: Bridge | undefined;
   /** Lamport time in the upper pool. Earlier events were relayed before this node became a bridge. */
   #eventsFrom = 0;
 
   /** Throws RangeError for a setting out of range. */
-  constructor({ name, zone, region, bridges = defaultBridges, host }: LevelsOptions, rng: Rng) {
+  constructor({ name, zone, region, bridges = defaultBridges, reconnectTimeoutMs, host }: LevelsOptions, rng: Rng) {
     checkPlaceName("zone", zone);
     if (region !== undefined) checkPlaceName("region", region);
     if (!Number.isInteger(bridges) || bridges < 0 || bridges > maxBridges)
@@ -96,8 +99,10 @@ export class Levels {
     this.#eventCount = rng.uint32();
     this.#rng = rng;
     this.#bridges = bridges;
+    this.#reconnectTimeoutMs = reconnectTimeoutMs;
     this.#report = new ZoneReport(host.lower, zone);
     this.#view = new RemoteView((event) => host.onEvent(event));
+    this.#copies = new NoticeCopies(name, bridges, host, this.#view);
     this.#role = new BridgeRole(name, bridges);
     this.#queries = new RemoteQueries(name, rng.fork("levels-queries"), {
       bridge: () => (host.upper && this.isBridge ? name : this.#informer),
@@ -159,6 +164,7 @@ export class Levels {
     if (!this.isBridge) return;
     this.#announce(true);
     this.#bridge?.open(now);
+    if (this.#view.notice) this.#bridge?.inherit(this.#view.notice, now);
     this.#onUpperChanged(now);
     this.#relay.begin(this.#informedAt - noticeDelayMs, now);
   }
@@ -191,7 +197,7 @@ export class Levels {
    * them.
    */
   remoteZones(now: number): readonly OtherZone[] | undefined {
-    return this.#host.upper && this.#bridge?.remoteZones(now);
+    return this.#host.upper && this.#view.notice && this.#bridge?.remoteZones(now);
   }
 
   /** Members of this zone with a capability that may be bridges, the likeliest first. */
@@ -262,16 +268,21 @@ export class Levels {
     switch (event.type) {
       case "member-failed":
         this.#report.onFailed(event.member, now);
+        this.#copies.onFailed(event.member.name);
         this.#onMember(now);
         return;
       case "member-join":
         this.#report.onJoined(event.member);
+        this.#copies.onJoined(event.member.name, now);
         this.#onMember(now);
         this.#bridge?.onNewcomer(event.member.name, now);
         return;
       case "member-leave":
-      case "member-update":
       case "member-reap":
+        this.#copies.onRemoved(event.member.name);
+        this.#onMember(now);
+        return;
+      case "member-update":
         this.#onMember(now);
         return;
       case "key-revoked":
@@ -324,6 +335,7 @@ export class Levels {
     if (now >= this.#role.nextDeadline()) this.#review(now);
     this.#relay.handleTimeout(now);
     this.#bridge?.handleTimeout(now);
+    this.#copies.handleTimeout(now);
     this.#queries.handleTimeout(now);
     for (const links of this.#scopes) links.handleTimeout(now);
   }
@@ -333,6 +345,7 @@ export class Levels {
     return Math.min(
       this.#role.nextDeadline(),
       this.#relay.nextDeadline(),
+      this.#copies.nextDeadline(),
       this.#queries.nextDeadline(),
       this.#bridge?.nextDeadline() ?? Number.POSITIVE_INFINITY,
       ...this.#scopes.map((links) => links.nextDeadline()),
@@ -406,8 +419,8 @@ export class Levels {
   }
 
   #onNotice(from: string, message: Uint8Array, now: number): void {
-    const notice = decodeNotice(message);
-    if (notice === undefined) {
+    const received = decodeNotice(message);
+    if (received === undefined) {
       this.drops.malformed++;
       return;
     }
@@ -415,9 +428,21 @@ export class Levels {
       this.drops["no-bridge"]++;
       return;
     }
+    const notice = shifted(received, now);
+    if (notice.isCopy) {
+      if (!this.#view.notice || this.#view.notice.isTentative) this.#view.take(notice);
+      this.#bridge?.inherit(notice, now);
+      return;
+    }
     this.#informer = from;
     this.#informedAt = now;
-    this.#view.take(shifted(notice, now));
+    if (!this.#copies.correct(from, notice, now)) {
+      // The sender may have inherited a zone just before that zone was shut down.
+      const corrected = this.#bridge?.withoutRetired(notice);
+      if (corrected) this.#copies.send([from], corrected, now);
+      this.#view.take(notice);
+      this.#bridge?.inherit(notice, now);
+    }
     const { region } = notice;
     if (region !== this.region) this.#host.onEvent({ type: "other-region", bridge: from, region });
     this.scope("all")?.onNotice(upperName(from, this.zone), now);
@@ -453,6 +478,7 @@ export class Levels {
       region: this.region,
       name: this.upperName,
       bridges: this.#bridges,
+      reconnectTimeoutMs: this.#reconnectTimeoutMs,
       host: this.#host,
       report: this.#report,
       informedAt: () => this.#informedAt,
@@ -464,9 +490,10 @@ export class Levels {
     this.#host.onEvent({ type: "bridge", isBridge: true });
     // Events since the latest notice may be missing in the zone, if all of its bridges have failed. This node knows which: it has been
     // a member since then. Without a notice, it would relay events of which it cannot know whether the zone has had them.
-    const { notice } = this.#view;
+    // A copy can be older than this process.
+    const notice = this.#view.notice?.isCopy ? undefined : this.#view.notice;
     this.#eventsFrom = notice?.eventTime ?? 0;
-    const contacts = notice?.contacts ?? [];
+    const contacts = this.#view.notice?.contacts ?? [];
     const { zone, region } = this;
     const tags = region === undefined ? { zone } : { zone: region, region };
     this.#host.openUpper({ name: this.upperName, tags, contacts, ignoreOldEvents: notice === undefined });

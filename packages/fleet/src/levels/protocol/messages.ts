@@ -106,6 +106,17 @@ export interface Notice {
   readonly regions: readonly RegionSize[];
   /** Aggregates over that region. */
   readonly regional: readonly AggregateSummary[];
+  /** When each zone of `lost` lost its last bridge, in the form of `AggregateQuality.takenAt`. Bridges up to 0.8.0 state no times. */
+  readonly lostSince?: readonly number[] | undefined;
+  /** The bridge has inherited no notice, so it may omit lost zones. */
+  readonly isTentative?: boolean | undefined;
+  /** The sender passes on the notice of a bridge: see `notice-copies.ts`. */
+  readonly isCopy?: boolean | undefined;
+}
+
+/** The zones that a notice names, lost or not. */
+export function zonesIn({ lost, sizes }: Notice): readonly string[] {
+  return [...lost, ...sizes.map(({ zone }) => zone)];
 }
 
 /** Limits of the lists, for senders and receivers. */
@@ -128,6 +139,7 @@ const nameOrEmpty = field.checked(field.text, (text) => text.length <= maxNameLe
 const regionOrNone: field.Field<string | undefined> = (reader) => nameOrEmpty(reader) || undefined;
 const finite = field.checked(field.float, Number.isFinite);
 const atLeastZero: field.Field<number> = (reader) => Math.max(0, finite(reader));
+const pastTime: field.Field<number> = (reader) => -field.u53(reader);
 
 const failureTable = field.struct<RemoteFailure>({
   zone: name,
@@ -138,7 +150,7 @@ const failureTable = field.struct<RemoteFailure>({
 });
 const relativeError: field.Field<number> = (reader) => reader.uint(errorSteps) / errorSteps;
 const qualityTable = field.struct<AggregateQuality>({
-  takenAt: (reader) => -field.u53(reader),
+  takenAt: pastTime,
   meanError: relativeError,
   countError: relativeError,
 });
@@ -172,13 +184,17 @@ const noticeTable = field.struct<Notice>({
   region: regionOrNone,
   regions: field.firstOf(regionTable, maxRegions),
   regional: field.firstOf(aggregateTable, maxAggregates),
+  lostSince: { read: field.firstOf(pastTime, maxLost), missing: undefined },
+  isTentative: { read: field.bool, missing: undefined },
+  isCopy: { read: field.bool, missing: undefined },
 });
 
 /** Converts the times of a summary or notice between clocks. A sender shifts them by `-now`, and a receiver by `now`. */
-export function shifted<T extends AggregateLists>(message: T, ms: number): T {
+export function shifted<T extends AggregateLists & Pick<Notice, "lostSince">>(message: T, ms: number): T {
   const shift = ({ quality, ...value }: AggregateSummary) =>
     quality ? { ...value, quality: { ...quality, takenAt: quality.takenAt + ms } } : value;
-  return { ...message, aggregates: message.aggregates.map(shift), regional: message.regional.map(shift) };
+  const losses = message.lostSince && { lostSince: message.lostSince.map((since) => since + ms) };
+  return { ...message, ...losses, aggregates: message.aggregates.map(shift), regional: message.regional.map(shift) };
 }
 
 export function encodeSummary({ members, failures, aggregates, regional }: ZoneSummary): Uint8Array {
@@ -233,9 +249,12 @@ export function decodeNotice(bytes: Uint8Array): Notice | undefined {
 
 function encodeWhole(notice: Notice): Uint8Array {
   const { zones, members, contacts, lost, failures, aggregates, sizes, eventTime, region, regions, regional } = notice;
-  const hasRegions = region !== undefined || regions.length > 0;
+  const { isTentative = false, isCopy = false } = notice;
+  const lostSince = notice.lostSince?.slice(0, lost.length) ?? [];
+  const hasAllFields = lostSince.length > 0 || isTentative || isCopy;
+  const hasRegions = hasAllFields || region !== undefined || regions.length > 0;
   const writer = new Writer().byte(levelsMessageType).byte(messageKind.notice);
-  writer.array(hasRegions ? 11 : 8);
+  writer.array(8 + (hasRegions ? 3 : 0) + (hasAllFields ? 3 : 0));
   writer.uint(zones).uint(members);
   writeList(writer, contacts.slice(0, maxContacts), (_, { address, port }) => writer.array(2).text(address).uint(port));
   writeList(writer, lost, (_, zone) => writer.text(zone));
@@ -248,7 +267,16 @@ function encodeWhole(notice: Notice): Uint8Array {
     writeList(writer, regions, (_, size) => writer.array(3).text(size.region).uint(size.zones).uint(size.members));
     writeList(writer, regional, writeAggregate);
   }
+  if (hasAllFields) {
+    writeList(writer, lostSince, (_, since) => writer.uint(ageOf(since)));
+    writer.bool(isTentative).bool(isCopy);
+  }
   return writer.finish();
+}
+
+/** The age of a time in a message: whole ms. */
+function ageOf(time: number): number {
+  return Math.min(Number.MAX_SAFE_INTEGER, Math.max(0, Math.round(-time)));
 }
 
 /** Whether the age and errors of the receiver's own zone can replace the value's age and errors. */
@@ -284,10 +312,9 @@ function writeAggregate(writer: Writer, { name, count, mean, variance, min, max,
   writer.array(quality ? 7 : 6).text(name);
   writer.float(count).float(mean).float(variance).float(min).float(max);
   if (!quality) return;
-  const ageMs = Math.min(Number.MAX_SAFE_INTEGER, Math.max(0, Math.round(-quality.takenAt)));
   // Huge values in a faulty summary can make an error NaN.
   const steps = (error: number) => (error < 1 ? Math.round(error * errorSteps) : errorSteps);
-  writer.array(3).uint(ageMs).uint(steps(quality.meanError)).uint(steps(quality.countError));
+  writer.array(3).uint(ageOf(quality.takenAt)).uint(steps(quality.meanError)).uint(steps(quality.countError));
 }
 
 function writeSize(writer: Writer, { zone, members, region }: ZoneSize): void {

@@ -21,6 +21,8 @@ export interface LevelsOptions {
   readonly region?: string | undefined;
   /** Number of bridges that a zone chooses: 0 … 16, default 3. The same on all members. 0: only the seeds are bridges. */
   readonly bridges?: number;
+  /** How long a lost zone is remembered: ms, default a day. */
+  readonly reconnectTimeoutMs?: number;
   readonly host: LevelsHost;
 }
 

@@ -132,5 +132,5 @@ test("a zone counts as lost after 15 s without a bridge", () => {
   table.handleTimeout(15_999);
   expect(table.notice(place, own).lost).toEqual([]);
   table.handleTimeout(16_000);
-  expect([table.notice(place, own).lost, table.nextDeadline()]).toEqual([["b"], Number.POSITIVE_INFINITY]);
+  expect([table.notice(place, own).lost, table.nextDeadline()]).toEqual([["b"], 1000 + 86_400_000]);
 });

@@ -1,5 +1,5 @@
 /** All zones as a bridge sees them: the bridges of each zone in the upper pool, and the summaries that they replicate. */
-import { type Endpoint, equalBytes } from "@hearsay/core";
+import { type Endpoint, emptyBytes, equalBytes, evictOldest, lanConfig } from "@hearsay/core";
 import { zoneOf } from "@hearsay/mesh/scope-names";
 import {
   type AggregateLists,
@@ -13,6 +13,7 @@ import {
   shifted,
   type ZoneSize,
   type ZoneSummary,
+  zonesIn,
 } from "./messages.ts";
 import { scoreOf } from "./ranking.ts";
 
@@ -50,7 +51,10 @@ interface ReceivedSummary {
 }
 
 interface ZoneEntry {
+  /** Empty: the zone is inherited from a notice. */
   readonly bridges: Map<string, Bridge>;
+  /** The region in that notice. */
+  readonly region?: string | undefined;
   readonly summaries: Map<string, ReceivedSummary>;
   /** The summary of a bridge that has left. It counts until another bridge has written one. */
   departed?: ReceivedSummary | undefined;
@@ -61,6 +65,45 @@ interface ZoneEntry {
 
 export class ZoneTable {
   readonly #zones = new Map<string, ZoneEntry>();
+  /** The latest zones that were shut down. An outdated notice can still name them. */
+  readonly #retired = new Set<string>();
+  readonly #keptMs: number;
+
+  /** @param keptMs how long a zone without a living bridge is remembered */
+  constructor(keptMs = lanConfig.reconnectTimeoutMs) {
+    this.#keptMs = keptMs;
+  }
+
+  /**
+   * Follows a notice for the zones of which this bridge knows no bridge. A reachable zone becomes lost unless one of its bridges appears.
+   * A loss without a time is not inherited, because each restart would prolong it.
+   */
+  inherit(notice: Notice, own: string, now: number): void {
+    const named = zonesIn(notice);
+    for (const [zone, { bridges }] of this.#zones)
+      if (bridges.size === 0 && !named.includes(zone)) this.#zones.delete(zone);
+    for (const zone of named) {
+      const known = this.#zones.get(zone);
+      if (zone === own || known?.bridges.size || this.#retired.has(zone)) continue;
+      const size = notice.sizes.find((one) => one.zone === zone);
+      const since = size ? now : notice.lostSince?.[notice.lost.indexOf(zone)];
+      if (since === undefined) continue;
+      const summary = size && { members: size.members, failures: [], aggregates: [], regional: [] };
+      this.#zones.set(zone, {
+        bridges: new Map(),
+        region: size?.region,
+        summaries: new Map(),
+        departed: summary && { bytes: emptyBytes, summary },
+        deadSince: size ? (known?.deadSince ?? since) : since,
+        isLost: !size,
+      });
+    }
+    this.handleTimeout(now);
+  }
+
+  isRetired(zone: string): boolean {
+    return this.#retired.has(zone);
+  }
 
   /** Adds or updates a member of the upper pool, or removes one that has left. */
   setBridge(name: string, endpoint: Endpoint, status: string, now: number, region?: string): void {
@@ -69,9 +112,12 @@ export class ZoneTable {
     if (status === "left") {
       this.removeBridge(name, now);
       // The last living bridge has left, so the whole zone was shut down. Bridges that failed before do not make it a lost zone.
-      if (this.bridges(zone).length === 0) this.#zones.delete(zone);
+      if (this.bridges(zone).length > 0) return;
+      this.#zones.delete(zone);
+      evictOldest(this.#retired.add(zone), maxSizes);
       return;
     }
+    this.#retired.delete(zone);
     const entry = this.#zones.get(zone) ?? {
       bridges: new Map(),
       summaries: new Map(),
@@ -86,7 +132,7 @@ export class ZoneTable {
   removeBridge(name: string, now: number): void {
     const zone = zoneOf(name);
     const entry = zone === undefined ? undefined : this.#zones.get(zone);
-    if (entry === undefined) return;
+    if (entry === undefined || entry.bridges.size === 0) return;
     entry.bridges.delete(name);
     entry.departed = entry.summaries.get(name) ?? entry.departed;
     entry.summaries.delete(name);
@@ -152,15 +198,18 @@ export class ZoneTable {
     );
   }
 
-  /** Marks zones as lost whose bridges have been dead for long enough. */
+  /** Marks zones as lost whose bridges have been dead for long enough, and forgets them later. */
   handleTimeout(now: number): void {
-    for (const entry of this.#zones.values()) if (now >= entry.deadSince + replacementMs) entry.isLost = true;
+    for (const [zone, entry] of this.#zones) {
+      if (now >= entry.deadSince + replacementMs) entry.isLost = true;
+      if (entry.isLost && now >= entry.deadSince + this.#keptMs) this.#zones.delete(zone);
+    }
   }
 
   nextDeadline(): number {
     let deadline = Number.POSITIVE_INFINITY;
     for (const { deadSince, isLost } of this.#zones.values())
-      if (!isLost) deadline = Math.min(deadline, deadSince + replacementMs);
+      deadline = Math.min(deadline, deadSince + (isLost ? this.#keptMs : replacementMs));
     return deadline;
   }
 
@@ -196,11 +245,13 @@ export class ZoneTable {
     sizes.sort((a, b) => (a.zone < b.zone ? -1 : 1));
     // Contacts in as many different places as possible, and not the same ones in every zone.
     contacts.sort((a, b) => scoreOf(`${own} ${a.address}`, 0) - scoreOf(`${own} ${b.address}`, 0));
+    lost.sort();
     return {
       zones: sizes.length,
       members: sizes.reduce((sum, { members }) => sum + members, 0),
       contacts: contacts.slice(0, 5),
-      lost: lost.sort(),
+      lost,
+      ...(lost.length > 0 && { lostSince: lost.map((zone) => this.#zones.get(zone)!.deadSince) }),
       failures: failures.slice(0, maxFailures),
       sizes: sizes.slice(0, maxSizes),
       region: ownRegion,
@@ -222,7 +273,8 @@ function livingOf(entry: ZoneEntry | undefined): string[] {
 }
 
 /** The region of a zone: that of a living bridge if there is one. */
-function regionOf({ bridges }: ZoneEntry): string | undefined {
+function regionOf({ bridges, region }: ZoneEntry): string | undefined {
+  if (bridges.size === 0) return region;
   const all = [...bridges.values()];
   return (all.find(({ isAlive }) => isAlive) ?? all[0])?.region;
 }
