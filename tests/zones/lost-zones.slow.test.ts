@@ -117,8 +117,10 @@ test("deploys neither shorten nor prolong reconnectTimeoutMs", async () => {
 
 test("a zone that leaves during the restart of the first bridge does not stay lost", async () => {
   const pool = await startZones();
-  await pool.until(pool.nodes[0]!.leave());
+  // No notice reports the leave, so the restarted bridge inherits the zone.
+  pool.partition([0]);
   await pool.until(pool.nodes[asia]!.leave());
+  pool.heal();
   await pool.restart(0);
   await pool.advance("40s");
   expect(await lostIn(pool)).toEqual(["", "", ""]);
