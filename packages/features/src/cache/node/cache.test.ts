@@ -32,9 +32,20 @@ test.each([{ ttlMs: 1000 }, { ttl: 1000, ttlMs: 1 }])(
     expect(await read(0, ["set", "fetched"])).toEqual([1]);
     await pool.advance(500);
     expect(await read(0, ["set", "fetched"])).toEqual([undefined]);
-    await expect(caches[0].set("set", 1, { ttlMs: 0 })).rejects.toMatchObject({ code: "BAD_OPTION", option: "ttlMs" });
   },
 );
+
+test("set and fetch ignore an invalid ttlMs, and warn once", async () => {
+  const { pool, caches, read } = await setUp({ nodes: 1 });
+  using warn = vi.spyOn(process, "emitWarning").mockImplementation(() => {});
+  for (const ttlMs of [0, -1, Number.NaN, null, "100"] as number[]) {
+    await pool.until(caches[0].set(`set ${ttlMs}`, 1, { ttlMs }));
+    await pool.until(caches[0].fetch(`fetched ${ttlMs}`, () => 1, { ttlMs }));
+    await pool.advance(200);
+    expect(await read(0, [`set ${ttlMs}`, `fetched ${ttlMs}`])).toEqual([1]);
+  }
+  expect(warn.mock.calls).toMatchObject([[expect.stringContaining("ttlMs"), { code: "HEARSAY_UNKNOWN_OPTION" }]]);
+});
 
 test("concurrent writes of a key keep each member's order", async () => {
   const { caches, all, read } = await setUp();

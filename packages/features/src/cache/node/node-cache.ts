@@ -31,13 +31,20 @@ function checkKey(key: string): string {
   throw optionError("key", key, `is too long; want at most ${MAX_KEY_LENGTH} characters`);
 }
 
-function checkTtl(ttl: unknown = FOREVER, option = "ttl"): number {
+function checkTtl(ttl: unknown = FOREVER): number {
   if (typeof ttl === "number" && ttl >= 1) return Math.min(ttl, FOREVER);
-  throw optionError(option, ttl, "is no time to live; want at least 1 ms, or undefined for no expiry");
+  throw optionError("ttl", ttl, "is no time to live; want at least 1 ms, or undefined for no expiry");
 }
 
+/** An invalid `ttlMs` fails no call, because existing programs rely on that. */
 function ttlOf({ ttl, ttlMs }: CacheSetOptions): number {
-  return ttl === undefined ? checkTtl(ttlMs, "ttlMs") : checkTtl(ttl);
+  if (ttl !== undefined || ttlMs === undefined) return checkTtl(ttl);
+  if (typeof ttlMs === "number" && ttlMs >= 1) return checkTtl(ttlMs);
+  warnOnce(
+    "HEARSAY_UNKNOWN_OPTION",
+    "the cache ignores an invalid ttlMs, so the entry does not expire; want a number, at least 1",
+  );
+  return FOREVER;
 }
 
 export class NodeCache implements Cache {
