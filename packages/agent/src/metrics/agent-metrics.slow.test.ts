@@ -46,6 +46,14 @@ test("only the HTTP API has the metrics of the process, which node_exporter does
   expect(printed.match(/^# TYPE (?!process_).*/gm)).toEqual(scraped.match(/^# TYPE (?!process_).*/gm));
 });
 
+test("without a free file descriptor, the other metrics remain", async () => {
+  const a = await agent("-node=a");
+  using _ = vi.spyOn(process.memoryUsage, "rss").mockImplementation(() => {
+    throw new Error("EMFILE");
+  });
+  expect(sample(await ok("info", `-rpc-addr=${a.rpc}`, "-format=prometheus"), "hearsay_rpc_clients")).toBe(1);
+});
+
 test("-serf-names adds the names of Serf and memberlist", async () => {
   const a = await agent("-node=a");
   const text = await ok("info", `-rpc-addr=${a.rpc}`, "-format=prometheus", "-serf-names");

@@ -71,7 +71,14 @@ export const agentMetricSpecs: readonly Spec[] = [
     name: "process_resident_memory_bytes",
     type: "gauge",
     help: "Resident memory of the process.",
-    read: () => process.memoryUsage.rss(),
+    read: () => {
+      try {
+        return process.memoryUsage.rss();
+      } catch {
+        // On Linux the call needs a free file descriptor.
+        return undefined;
+      }
+    },
   },
   {
     name: "process_start_time_seconds",
