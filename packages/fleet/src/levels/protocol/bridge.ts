@@ -5,8 +5,9 @@
 import { StateExtension } from "@hearsay/features/state/protocol/extension";
 import { Capability } from "@hearsay/mesh/capabilities";
 import type { ExtendedSerf } from "@hearsay/mesh/extended-serf";
-import { upperName, type WideScope, zoneOf } from "@hearsay/mesh/scope-names";
+import { type WideScope, zoneOf } from "@hearsay/mesh/scope-names";
 import type { Tags } from "@hearsay/serf";
+import { ColleagueSearch } from "./colleague-search.ts";
 import { decodeNotice, encodeNotice, encodeSummary, type Notice, shifted, type ZoneSummary } from "./messages.ts";
 import { newcomerMs } from "./notice-copies.ts";
 import { rankOf } from "./ranking.ts";
@@ -36,8 +37,6 @@ const settleMs = 3000;
 const patienceMs = 4 * lastRepeatMs;
 /** Number of tentative notices after which a bridge assumes that no member knows further zones. */
 const tentativeNotices = 3;
-/** Time between two attempts of a lone bridge to join the other bridges of its zone: ms. */
-const searchMs = 10_000;
 
 interface BridgeOptions {
   readonly zone: string;
@@ -84,11 +83,12 @@ export class Bridge {
   readonly #newcomers = new Set<string>();
   #newcomersAt = Number.POSITIVE_INFINITY;
   #tentativeLeft = tentativeNotices;
-  #searchAt = Number.POSITIVE_INFINITY;
+  readonly #search: ColleagueSearch;
 
   constructor(options: BridgeOptions) {
     this.#table = new ZoneTable(options.reconnectTimeoutMs);
     this.#options = options;
+    this.#search = new ColleagueSearch(options);
     this.#aggregates = new ZoneAggregates(options.report);
   }
 
@@ -114,7 +114,7 @@ export class Bridge {
   open(now: number): void {
     this.#settledAt = now + settleMs;
     this.#reviewAt = this.#settledAt;
-    this.#searchAt = this.#settledAt;
+    this.#search.startAt(this.#settledAt);
   }
 
   /** Takes over the zones of a notice from another member. */
@@ -184,7 +184,7 @@ export class Bridge {
     this.#aggregates.update(this.#table.reachable(), now, this.#table.lost());
     const { upper } = this.#options.host;
     if (upper && now >= this.#renewAt) this.#publish(upper, this.#options.report.summary(now), now);
-    if (now >= this.#searchAt) this.#joinColleagues(now);
+    this.#search.handleTimeout(now);
     const isOpen = upper !== undefined && now >= this.#settledAt;
     const silentUntil = isOpen ? this.#silentUntil(now) : now;
     if (silentUntil > now) this.#reviewAt = silentUntil;
@@ -203,26 +203,6 @@ export class Bridge {
     this.#aggregates.take({ zone, region, summary }, now);
     const content = { ...this.#table.notice(this.#options, summary), ...this.#aggregates.combined(region, now) };
     this.#inform(content, upper.serf.stats().eventTime, now);
-  }
-
-  /**
-   * Joins the chosen bridges of this zone that the upper pool does not list, assuming that they use this bridge's port. Behind a broken
-   * link, no seed may answer, and a lone bridge stays silent.
-   */
-  #joinColleagues(now: number): void {
-    const { host, zone, bridges } = this.#options;
-    const { lower, upper } = host;
-    this.#searchAt = upper?.swim.aliveCount === 1 ? now + searchMs : Number.POSITIVE_INFINITY;
-    if (upper === undefined) return;
-    const own = upper.swim.endpoint;
-    const able = lower.scope.peers.living(Capability.bridges);
-    const candidates = [lower.name, ...able];
-    for (const name of able.filter((one) => rankOf(one, candidates, 0, bridges) < bridges)) {
-      const address = lower.serf.member(name)?.endpoint.address;
-      const listed = upper.serf.member(upperName(name, zone));
-      if (address === undefined || address === own.address || (listed && listed.status !== "left")) continue;
-      host.run(upper, (at) => upper.join({ address, port: own.port }, at));
-    }
   }
 
   #publish(upper: ExtendedSerf, summary: ZoneSummary, now: number): void {
@@ -246,7 +226,7 @@ export class Bridge {
       this.#reviewAt,
       this.#table.nextDeadline(),
       this.#newcomersAt,
-      this.#searchAt,
+      this.#search.nextDeadline(),
       this.#noticeAt,
       report.hasAggregates ? this.#reviewedAt + aggregateMs : Number.POSITIVE_INFINITY,
     );
