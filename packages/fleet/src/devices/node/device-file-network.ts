@@ -43,6 +43,7 @@ export function deviceFileNetwork(
       return home && formatEndpoint(home.endpoint);
     },
     isNear: (peer) => !book.isGateway(peer),
+    mayHaveNat: true,
     request: async (peer, body, timeoutMs) => {
       const target = parseTarget(peer);
       if ("problem" in target || target.kind !== "address" || target.port === undefined) return undefined;

@@ -102,10 +102,10 @@ function stand(members: Readonly<Record<string, Member>>, options: Options = {})
 const timesOf = (asked: readonly string[], member: string) =>
   asked.filter((one) => one.split(" ")[1] === member).map((one) => Number(one.split(" ")[0]));
 
-test("a download asks for the hashes, then for the chunks, and leaves no timer", async () => {
+test("a download asks for the map and the hashes, then for the chunks, and leaves no timer", async () => {
   const { asked, notes, run, time } = stand({ a: holder }, { hasHashes: false });
   await run(0);
-  expect(asked.map((one) => one.slice(2)).sort()).toEqual(["a chunk 0", "a chunk 1", "a hashes"]);
+  expect(asked.map((one) => one.slice(2)).sort()).toEqual(["a chunk 0", "a chunk 1", "a hashes", "a map"]);
   expect(notes.filter((one) => one !== "peer a").sort()).toEqual([
     "done",
     "finish",
@@ -114,7 +114,7 @@ test("a download asks for the hashes, then for the chunks, and leaves no timer",
     "write 0",
     "write 1",
   ]);
-  expect([notes.filter((one) => one === "peer a").length, time.timers]).toEqual([3, []]);
+  expect([notes.filter((one) => one === "peer a").length, time.timers]).toEqual([4, []]);
 });
 
 test.each<[string, Member, Options]>([
@@ -343,3 +343,22 @@ test("a download counts as stuck 30 s after its last chunk", async () => {
   await run(30 * second);
   expect(lines).toHaveLength(1);
 });
+
+test.each([1, 8].flatMap((maxRequests) => [0, 20].map((silentSeconds) => ({ maxRequests, silentSeconds }))))(
+  "peers behind NAT do not delay a gateway that is down for $silentSeconds s, with $maxRequests requests at a time",
+  async ({ maxRequests, silentSeconds }) => {
+    const peers = Array.from({ length: 100 }, (_, i) => `device-${i}`);
+    const members: Record<string, Member> = Object.fromEntries(peers.map((name) => [name, () => "late"]));
+    members.gateway = (request, ms) => (ms < silentSeconds * second ? undefined : holder(request, ms));
+    const network = { source: () => "gateway", isNear: (peer: string) => peer !== "gateway", mayHaveNat: true };
+    const options = { chunks: 8, hasHashes: false, network, hooks: { maxRequests } };
+    const { download, late, notes, run } = stand(members, options);
+    for (let passed = 0; passed < silentSeconds + 6; passed++) {
+      // Their requests arrive, and claim all chunks.
+      for (const peer of peers) download.onMap(peer, Uint8Array.of(0xff));
+      await run(second);
+    }
+    expect(notes).toContain("done");
+    expect(late.length).toBeLessThanOrEqual(maxRequests);
+  },
+);

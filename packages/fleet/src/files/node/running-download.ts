@@ -134,7 +134,10 @@ export class RunningDownload {
   /** Notes the have-map of a member that has asked for a chunk. */
   onMap(peer: string, have: Uint8Array): void {
     // A member that only fetches sends nothing: its chunks must not count as available in the zone.
-    if (this.#network.servers().includes(peer)) this.#download.onMap(peer, have, this.#network.time.now());
+    if (!this.#network.servers().includes(peer)) return;
+    const now = this.#network.time.now();
+    if (this.#network.mayHaveNat && !this.#download.hasAnswered(peer)) this.#download.addPeer(peer, now);
+    else this.#download.onMap(peer, have, now);
   }
 
   #clearTimer(): void {
@@ -184,7 +187,7 @@ export class RunningDownload {
     if (isStuck) this.#download.dropUseless(peersAddedWhenStuck + 1);
     // The publisher may have returned after a restart.
     const source = this.#network.source ? this.#network.source() : this.#file.manifest.publisher;
-    if (source !== undefined && source !== this.#network.name) this.#download.addPeer(source, now);
+    if (source !== undefined && source !== this.#network.name) this.#download.setSource(source, now);
     for (const bridge of this.#network.remote?.().slice(0, peersAdded) ?? []) {
       if (!this.#strangers.has(bridge)) this.#download.addPeer(bridge, now);
     }
@@ -207,7 +210,9 @@ export class RunningDownload {
     const sentAt = this.#network.time.now();
     const bytes = await this.#network.request(peer, body, requestMs).catch(() => undefined);
     if (this.#ended) return;
-    if (bytes === undefined && this.#network.time.now() - sentAt >= requestMs) this.#download.onTimeout();
+    const hasTimedOut = bytes === undefined && this.#network.time.now() - sentAt >= requestMs;
+    // A have-map is small, so its time-out shows a silent peer and not a slow link.
+    if (hasTimedOut && wants !== "map") this.#download.onTimeout();
     const reply = bytes && decodeReply(bytes);
     // Only what has arrived counts towards the limit.
     if (wants === "chunk" && reply?.status !== "ok") {

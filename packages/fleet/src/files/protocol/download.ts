@@ -5,6 +5,8 @@
  * - Peers in this node's own zone come first. Others are asked only for chunks that no peer of the zone has.
  * - Of these, the rarest chunk is requested (`choose-chunk.ts`).
  * - When all missing chunks are on their way, slow ones are requested a second time from other peers.
+ * - A peer that has never answered may be behind NAT. It is asked only for its have-map, and delays no request to the source or to a peer
+ *   that has answered.
  */
 import type { Rng } from "@hearsay/core";
 import { chooseChunk } from "./choose-chunk.ts";
@@ -19,7 +21,7 @@ export interface DownloadOptions {
   readonly rng: Rng;
   /** Whether a peer is in this node's zone. */
   isNear(peer: string): boolean;
-  /** Requests that may be open at the same time. Default 8. Fewer are open after time-outs: the link may be too slow for all. */
+  /** Open requests to peers that have answered. Default 8. Fewer are open after time-outs: the link may be too slow for all. */
   readonly maxRequests?: number;
   /** Longest time until the have-map of a peer that has nothing new is asked for again: ms. It may change. Default 1000. */
   maxRefreshMs?(peer: string): number;
@@ -40,7 +42,7 @@ interface Peer {
   requests: number;
   /** The peer is not asked before this time. */
   freeAt: number;
-  /** Time of its last known have-map. */
+  /** Time of its last known have-map. Minus infinity: the peer has never answered. */
   seenAt: number;
   /** Time from then to the next request for the map: ms. */
   refreshMs: number;
@@ -69,6 +71,8 @@ const fastRefreshMs = 100;
 /** Age of a request after which its chunk may be requested from a second peer: ms. */
 const slowMs = 3000;
 
+const hasAnswered = ({ seenAt }: Peer): boolean => Number.isFinite(seenAt);
+
 export class Download {
   readonly #options: DownloadOptions;
   readonly #maxRequests: number;
@@ -88,6 +92,7 @@ export class Download {
   /** Time of the last request for the hashes, while it is open. */
   #askedForHashesAt = Number.NEGATIVE_INFINITY;
   #missing = 0;
+  #source: string | undefined;
 
   constructor(options: DownloadOptions) {
     const { chunks, own, hasHashes, maxRequests = 8 } = options;
@@ -122,6 +127,13 @@ export class Download {
     this.#peers.set(name, { name, have, requests: 0, freeAt: 0, seenAt, refreshMs, failures: 0 });
   }
 
+  /** Adds the peer that is expected to have the whole file: the publisher, or a device's gateway. */
+  setSource(name: string, now: number): void {
+    this.#source = name;
+    if (!this.#peers.has(name)) this.dropUseless(1);
+    this.addPeer(name, now);
+  }
+
   removePeer(name: string): void {
     const peer = this.#peers.get(name);
     if (peer === undefined) return;
@@ -137,7 +149,12 @@ export class Download {
     }
   }
 
-  /** Notes the have-map of a peer, which may have any length. Adds the peer if it is new. */
+  hasAnswered(name: string): boolean {
+    const peer = this.#peers.get(name);
+    return peer !== undefined && hasAnswered(peer);
+  }
+
+  /** Notes the have-map of a peer, which may have any length, and counts as an answer. Adds the peer if it is new. */
   onMap(name: string, have: Uint8Array, now: number): void {
     this.addPeer(name, now);
     const peer = this.#peers.get(name);
@@ -153,12 +170,12 @@ export class Download {
 
   /** The next request, or undefined. The caller must report its result by one of the methods below. */
   next(now: number): WantedRequest | undefined {
-    if (this.isComplete || this.#requests >= Math.floor(this.#limit)) return undefined;
+    if (this.isComplete || this.#isAtLimit()) return undefined;
     const free = [...this.#peers.values()].filter(
       ({ name, requests, freeAt }) =>
         requests < (this.#options.isFast?.(name) ? maxRequestsPerFastPeer : maxRequestsPerPeer) && freeAt <= now,
     );
-    const request = this.#hasHashes ? this.#nextChunk(free, now) : this.#nextHashes(free, now);
+    const request = this.#hasHashes ? this.#nextChunk(free, now) : this.#nextHashes(free.filter(hasAnswered), now);
     const wanted = request ?? this.#nextMap(free, now);
     if (wanted === undefined) return undefined;
     this.#requests++;
@@ -234,11 +251,17 @@ export class Download {
 
   /** When `next` may return a request although nothing was reported meanwhile: ms. Infinity: not without a new peer. */
   nextDeadline(now: number): number {
-    if (this.isComplete || this.#requests >= Math.floor(this.#limit)) return Number.POSITIVE_INFINITY;
+    if (this.isComplete || this.#isAtLimit()) return Number.POSITIVE_INFINITY;
     const times = [this.#askedForHashesAt + slowMs];
     for (const { since } of this.#open.values()) times.push(since + slowMs);
     for (const peer of this.#peers.values()) times.push(peer.freeAt, peer.seenAt + this.#refreshMs(peer));
     return times.reduce((first, time) => (time > now && time < first ? time : first), Number.POSITIVE_INFINITY);
+  }
+
+  #isAtLimit(): boolean {
+    let requests = this.#requests;
+    for (const peer of this.#peers.values()) if (!hasAnswered(peer)) requests -= peer.requests;
+    return requests >= Math.floor(this.#limit);
   }
 
   #nextChunk(free: readonly Peer[], now: number): WantedRequest | undefined {
@@ -301,7 +324,10 @@ export class Download {
 
   /** Asks for the map that is the oldest. */
   #nextMap(free: readonly Peer[], now: number): WantedRequest | undefined {
-    const idle = free.filter((peer) => peer.requests === 0 && now - peer.seenAt >= this.#refreshMs(peer));
+    const mayTryOthers = this.#requests < Math.floor(this.#limit);
+    const idle = free
+      .filter((peer) => mayTryOthers || hasAnswered(peer) || peer.name === this.#source)
+      .filter((peer) => peer.requests === 0 && now - peer.seenAt >= this.#refreshMs(peer));
     const oldest = idle.reduce<Peer | undefined>(
       (a, b) => (a !== undefined && a.seenAt <= b.seenAt ? a : b),
       undefined,
