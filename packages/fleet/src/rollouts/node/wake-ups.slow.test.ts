@@ -148,3 +148,14 @@ test("the sample is bounded, keeps no device waiting, and stops a large stage th
   await fleet.run(5 * minute, 5000);
   expect(status()).toMatchObject({ phase: "back", stage: 1 });
 });
+
+test("a device outside the stage that already has the version does not prove a wake-up", async () => {
+  const { fleet, reached, status, untilEnd } = await rollOut({}, { stages: [0.1, 1], forMs }, neverWakes(1));
+  await fleet.until(() => reached().length === 1);
+  const outsider = fleet.devices.find(({ applied }) => applied.length === 0)!;
+  outsider.installed = "2";
+  outsider.saved = undefined;
+  await fleet.start(outsider);
+  await untilEnd();
+  expect([status().phase, reached().length]).toEqual(["back", 1]);
+});
