@@ -69,6 +69,11 @@ export class FakeFleet {
     this.#gateways.delete(name);
   }
 
+  /** Changes the status that all members see. The process goes on. */
+  setStatus(name: string, status: Member["status"]): void {
+    this.#members.get(name)!.status = status;
+  }
+
   records(name: string): Records {
     const port: Partial<StatePort> = {
       name,
