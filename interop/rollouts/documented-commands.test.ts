@@ -73,7 +73,7 @@ describe.concurrent("the commands of", () => {
       text
         .replaceAll(/\/(?:etc|run|var\/lib|usr\/local\/bin)\/(?=firmware|hearsay)/g, `${folder}/device-`)
         .replace("10.0.0.1", address)
-        .replace("-for=20m", "-for=0s");
+        .replace("-for=1h", "-for=0s");
     const [gateway, device, command, rollOut, rollBack] = blocksOf("fleets/sleeping-devices.md").map(local);
     const files = {
       "device-firmware": command!,
