@@ -1,7 +1,12 @@
-import { createContext, runInContext, runInNewContext } from "node:vm";
+import { createContext, runInContext, runInNewContext, Script } from "node:vm";
 import fc from "fast-check";
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
 import { inOwnScope } from "./program-scope.ts";
+
+vi.mock("node:vm", async (original) => {
+  const vm = await original<typeof import("node:vm")>();
+  return { ...vm, Script: vi.fn(vm.Script) };
+});
 
 test.each([
   ["", undefined],
@@ -15,6 +20,9 @@ test.each([
   ["`a;\nb`", "a;\nb"],
   ["if (false)\n  missing()", undefined],
   ["later()\n/** hoisted */ async function later() {}", undefined],
+  ["if (true) return 1\n2", 1],
+  ["do {} while (false) (3)", 3],
+  ['"only a text"', "only a text"],
   ["let [a] = [1]", undefined],
   ['"use strict"; (function () { return this === undefined })()', true],
 ])("the value of %j", async (program, value) => {
@@ -29,6 +37,12 @@ test.each(["const { a } = { a: 2 }", "let a", "{ var a = 2 }", "function a() {}"
     expect(runInContext("a", context)).toBe(1);
   },
 );
+
+test("a program is compiled once, however long its last statement is", async () => {
+  vi.mocked(Script).mockClear();
+  expect(await runInNewContext(inOwnScope(`[\n${"{ on: true },\n".repeat(200)}].length\n`))).toBe(200);
+  expect(Script).toHaveBeenCalledTimes(1);
+});
 
 test("the search for the last expression does not change what a program does", async () => {
   const heads = fc.constantFrom("", "if (!f)\n", "var v = ", "// ; f(9)\n", "/*\n*/", "{ f(8) }", "f.x =\n");
