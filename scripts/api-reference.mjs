@@ -22,7 +22,7 @@ export function referencePages() {
   const points = Object.entries(exports).flatMap(([path, { require: files }]) =>
     files ? [{ name: `hearsay${path.slice(1)}`, file: join(root, files.types) }] : [],
   );
-  const options = { lib: ["lib.es5.d.ts"], types: [], noResolve: true };
+  const options = { lib: ["lib.es5.d.ts"], types: [], noResolve: true, module: ts.ModuleKind.Node16 };
   const program = ts.createProgram(
     points.map(({ file }) => file),
     options,
@@ -125,8 +125,7 @@ class Reference {
   #entryOf(name) {
     if (this.entries.has(name)) return this.entries.get(name);
     const node = this.declared.get(name);
-    if (this.main)
-      return node?.getText() === this.main.declared.get(name)?.getText() ? this.main.#entryOf(name) : undefined;
+    if (this.main) return node ? undefined : this.main.#entryOf(name);
     const [first] = node && ts.isInterfaceDeclaration(node) ? node.members : [];
     return first && this.entries.get(this.listedBy.get(first) ?? "");
   }
@@ -135,7 +134,7 @@ class Reference {
   #members(node) {
     const symbols = hasMembers(node) ? this.checker.getTypeAtLocation(node).getProperties() : [];
     const isPublic = (/** @type {ts.Declaration} */ one) =>
-      one.getSourceFile() === node.getSourceFile() &&
+      one.getSourceFile().fileName.endsWith(".d.cts") &&
       !/^(#|private |protected )/.test(one.getText()) &&
       !commentOf(one).includes("@internal");
     /** @type {[string, ts.Declaration[]][]} */

@@ -4,6 +4,9 @@
  * wider. With `| undefined` in the interfaces of the options, programs that spread such an object over their defaults would not compile.
  */
 
+/** The declarations of `hearsay`, as the other entry points import them. */
+export const mainTypes = "./index.cjs";
+
 const declarations = `
 /** Options as a function accepts them: an optional one may be \`undefined\`, which has the same effect as leaving it out. */
 type OrUndefined<T> = { [K in keyof T]: NestedOptions<T[K]> | (undefined extends T[K] ? undefined : never) };
@@ -17,6 +20,7 @@ const parameter = /(?<=\(|, )(options\?: |options: (?!\{))(\w+(?=, )|.*?(?=\): )
 /** @param {string} code the declarations of an entry point
  *  @param {boolean} exportsType whether this entry point exports `OrUndefined` */
 export function acceptingUndefined(code, exportsType) {
-  const widened = code.replace(parameter, "$1OrUndefined<$2>") + declarations;
-  return exportsType ? widened.replace(/^export \{/m, "$& type OrUndefined,") : widened;
+  const widened = code.replace(parameter, "$1OrUndefined<$2>");
+  if (!exportsType) return `import { OrUndefined } from "${mainTypes}";\n${widened}`;
+  return widened.replace(/^export \{/m, "$& type OrUndefined,") + declarations;
 }

@@ -1,6 +1,6 @@
 /** Tests that each entry point of the built package loads only the code that it needs. */
 import { spawnSync } from "node:child_process";
-import { existsSync, readFileSync } from "node:fs";
+import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
@@ -19,48 +19,58 @@ function loadedWith(file: string, found = new Set<string>()): Set<string> {
   return found;
 }
 
+const ofNode = ["base-node", "channels", "disk", "mesh", "msgpack", "node", "node-version", "protocol", "settings"];
+
 test.skipIf(!existsSync(join(dist, "index.js"))).each([
-  ["index.js", ["msgpack", "node", "node-version", "protocol", "settings"]],
+  ["index.js", ofNode],
   // These two share their own code with `hearsay shell`.
-  ["app.js", ["msgpack", "node", "node-version", "options-from-env", "protocol", "settings"]],
-  ["cache.js", ["create-cache", "msgpack", "node", "node-version", "protocol", "settings"]],
+  ["app.js", [...ofNode, "options-from-env"]],
+  ["cache.js", ["create-cache", ...ofNode]],
   ["client.js", []],
-  ["sim.js", ["content", "msgpack", "protocol", "registry", "settings", "sim"]],
-  ["testing.js", ["msgpack", "node", "node-version", "protocol", "settings", "sim"]],
-  ["rate-limit.js", ["msgpack", "node", "node-version", "protocol", "settings"]],
-  ["socket.io.js", ["msgpack", "node", "node-version", "protocol", "settings"]],
-  [
-    "dashboard.js",
-    ["agent", "agent-settings", "cli", "client", "http", "msgpack", "node", "node-version", "protocol", "settings"],
-  ],
+  ["sim.js", ["channels", "mesh", "msgpack", "protocol", "registry", "settings", "sim"]],
+  ["testing.js", [...ofNode, "sim"]],
+  ["rate-limit.js", ofNode],
+  ["socket.io.js", ofNode],
+  ["dashboard.js", ["agent", "agent-settings", "cli", "client", "http", ...ofNode]],
   ["bin.js", []],
   ["chunks/cli.js", ["settings"]],
   ["chunks/client.js", ["msgpack", "node-version"]],
 ])("%s", (file, chunks) => {
-  expect([...loadedWith(file)].filter((chunk) => chunk !== "rolldown-runtime").sort()).toEqual(chunks);
+  expect([...loadedWith(file)].filter((chunk) => chunk !== "rolldown-runtime").sort()).toEqual(chunks.toSorted());
+});
+
+test.skipIf(!existsSync(join(dist, "index.js")))("an agent loads the HTTP server only if it is on", () => {
+  expect([...loadedWith("chunks/agent.js")]).not.toContain("http");
 });
 
 test.skipIf(!existsSync(join(dist, "index.js")))(
-  "an agent loads the HTTP server, and that the OpenAPI document, on demand",
+  "nodes and agents have no dynamic imports but those of their start",
   () => {
-    expect([...loadedWith("chunks/agent.js")]).not.toContain("http");
-    expect([...loadedWith("chunks/http.js")]).not.toContain("openapi");
+    const libraries = ["index", "app", "cache", "client", "sim", "testing", "rate-limit", "socket.io", "dashboard"];
+    const starts = [...libraries, "chunks/agent", "chunks/discovery", "chunks/operations"].map((name) => `${name}.js`);
+    const files = new Set(
+      starts.flatMap((file) => [file, ...[...loadedWith(file)].map((name) => `chunks/${name}.js`)]),
+    );
+    // This chunk loads the commands.
+    files.delete("chunks/cli.js");
+    const imports = [...files].flatMap(
+      (file) => readFileSync(join(dist, file), "utf8").match(/(?<=\bimport\(")[^"]+/g) ?? [],
+    );
+    expect(imports.sort()).toEqual(["./discovery.js", "./http.js", "./worker-text.js"]);
   },
 );
 
-test.skipIf(!existsSync(join(dist, "index.js")))("the library loads nothing of the agent, on demand neither", () => {
-  const found = loadedWith("index.js");
-  for (const chunk of found) {
-    const code = readFileSync(join(dist, `chunks/${chunk}.js`), "utf8");
-    // A set also visits what is added meanwhile.
-    for (const [, demanded] of code.matchAll(/\bimport\("\.\/([\w-]+)\.js"\)/g)) {
-      found.add(demanded!);
-      loadedWith(`chunks/${demanded}.js`, found);
-    }
-  }
-  expect([...found]).toContain("file-service");
-  expect([...found].filter((chunk) => /^(agent|cli|client|http|sim|discovery)$/.test(chunk))).toEqual([]);
-});
+test.skipIf(!existsSync(join(dist, "index.js")))(
+  "only the shell contains acorn, and the package has its licence",
+  () => {
+    const scripts = readdirSync(dist, { recursive: true, encoding: "utf8" }).filter((file) => /\.c?js$/.test(file));
+    const parsers = scripts.filter((file) => readFileSync(join(dist, file), "utf8").includes("ecmaVersion"));
+    expect(parsers).toEqual([join("chunks", "shell.js")]);
+    expect(readFileSync(join(dist, "THIRD-PARTY-LICENSES.txt"), "utf8")).toMatch(
+      /^acorn .*\s+MIT License\s+Copyright/m,
+    );
+  },
+);
 
 test.skipIf(!existsSync(join(dist, "index.js")))("only hearsay/app loads the scheduled jobs", () => {
   const files = ["app.js", "index.js", ...[...loadedWith("index.js")].map((name) => `chunks/${name}.js`)];

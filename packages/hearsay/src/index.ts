@@ -1,7 +1,13 @@
-/** The published package: the public API of a node. The parts of which `api.ts` composes it are not exported. */
+/**
+ * The published package: the public API of a node.
+ * A program with `declaration: true` must be able to name each interface that a signature mentions, and the other entry points
+ * import their shared types from here.
+ */
 
+export type { SwimConfig } from "@hearsay/core";
 export type {
   Channel,
+  ChannelApi,
   ChannelMessage,
   ChannelOptions,
   ChannelPublishOptions,
@@ -9,17 +15,30 @@ export type {
   SavedPosition,
   SubscribeOptions,
   TypedChannel,
+  TypedChannels,
 } from "@hearsay/features/channels/node/channel-api";
+export type { ChannelSettings } from "@hearsay/features/channels/protocol/common/types";
 export type { Counter } from "@hearsay/features/counters/node/counter-api";
+export type { DampingSettings } from "@hearsay/features/detectors/protocol/flap-damping";
+export type { PhiSettings } from "@hearsay/features/detectors/protocol/phi/phi-config";
 export type { IdentityInfo, KnownMemberKey, NodeIdentity } from "@hearsay/features/identity/node/identity-api";
 export type {
   HandlerRegistration,
+  RequestApi,
   RequestContext,
   RequestHandler,
   RequestOptions,
   TypedHandler,
+  TypedRequests,
 } from "@hearsay/features/requests/node/request-api";
-export type { Ring, RingChange, RingEventMap, RingRelease, TypedRing } from "@hearsay/features/ring/node/ring-api";
+export type {
+  Ring,
+  RingApi,
+  RingChange,
+  RingEventMap,
+  RingRelease,
+  TypedRing,
+} from "@hearsay/features/ring/node/ring-api";
 export type {
   JsonShape,
   JsonValue,
@@ -38,6 +57,8 @@ export type {
   WatchOptions,
   WriteValue,
 } from "@hearsay/features/state/node/state-api";
+export type { StateConfig } from "@hearsay/features/state/protocol/config/config";
+export type { FlowSettings } from "@hearsay/features/state/protocol/config/flow-config";
 export type { Aggregate, AggregateOptions, AggregateReading } from "@hearsay/fleet/aggregates/node/aggregate-api";
 export type {
   Device,
@@ -69,6 +90,8 @@ export type {
   Rollouts,
 } from "@hearsay/fleet/rollouts/node/rollout-api";
 export type {
+  BaseEventMap,
+  BaseNode,
   CallOptions,
   Conflict,
   EventOptions,

@@ -4,3 +4,4 @@ export { expressStore } from "@hearsay/features/rate-limit/node/express-store";
 export { fastifyStore } from "@hearsay/features/rate-limit/node/fastify-store";
 export { nestStorage } from "@hearsay/features/rate-limit/node/nest-storage";
 export type * from "@hearsay/features/rate-limit/node/rate-limit-api";
+export type { NodeWithRings, PlainRing } from "@hearsay/features/ring/node/ring-api";

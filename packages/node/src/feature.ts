@@ -35,23 +35,21 @@ export interface Feature<S extends object | undefined = object | undefined, Port
   readonly name: string;
   /** Its scopes beyond the zone, as far as the node has them. Default: none. */
   readonly wideScopes?: readonly WideScope[];
-  /** Reads the files of earlier runs and loads code, after the sockets were bound. Leaves nothing open. */
+  /** Reads the files of earlier runs, after the sockets were bound. Leaves nothing open. */
   load?(
     settings: NodeSettings,
     platform: Platform,
     logger: Logger | undefined,
     features: readonly Feature[],
   ): Promise<Saved>;
-  /** Loads the modules that the feature otherwise loads at their first use. For nodes in virtual time. */
-  preload?(): readonly Promise<unknown>[];
   /** The protocol machines for a pool. A node may be in a second pool, for which `saved` may be undefined. */
   extensions?(settings: NodeSettings, context: MachineContext, saved: Saved | undefined): readonly ExtensionFactory[];
   /** Makes the `Service` for `host.scope`. Returns undefined if the feature is off. */
   open?(host: Host, saved: Saved): S;
   /** @param port the port of the zone's service */
   api?(host: ApiHost, port: Port): ApiPart;
-  /** Needed only if the port has synchronous methods. Loaded only with `isolate`. */
-  mirror?(): Promise<Mirroring<NonNullable<S>, Port>>;
+  /** Needed only if the port has synchronous methods. Used only with `isolate`. */
+  readonly mirror?: Mirroring<NonNullable<S>, Port>;
 }
 
 /** Name of a node in a scope. */

@@ -291,11 +291,11 @@ test("refused before anything starts", async () => {
 });
 
 test("-iface replaces a wildcard by the interface's address", async () => {
-  const bound = (bind: string) => bindAddress(config({ bind, interfaceName: "lo" }));
+  const bound = async (bind: string) => bindAddress(config({ bind, interfaceName: "lo" }));
   expect(await bound("0.0.0.0")).toBe("127.0.0.1:7946");
   expect(await bound(":7000")).toBe("127.0.0.1:7000");
   expect(await bound("127.0.0.1:0")).toBe("127.0.0.1:0");
-  expect(await bindAddress(config({ bind: "::" }))).toBe("[::]:7946");
+  expect(bindAddress(config({ bind: "::" }))).toBe("[::]:7946");
 });
 
 test("an agent that loses the name conflict vote ends; one that wins, or gets no votes, stays", async () => {

@@ -15,7 +15,7 @@ export interface AgentFeature {
   operations?(): Promise<OperationTable>;
 }
 
-/** What a feature adds to an agent. Help and completion load it for its flags, so it imports heavy code on demand. */
+/** What a feature adds to an agent. Help and completion load it for its flags, so it imports no heavy code. */
 export interface AgentPart<Config extends AgentConfig = AgentConfig, Api = unknown> extends SettingGroup<Config> {
   /** The conditions in the log that concern this agent or its machine. They become warnings of its health. */
   readonly conditions?: readonly string[];

@@ -45,7 +45,7 @@ export async function validate(paths: readonly string[], program: Program): Prom
   warnings.push(...settingWarnings(config, layers));
   const note = (_fields: object, message: string) => void warnings.push(message);
   const found = await configProblems(config, program, { trace() {}, debug() {}, info() {}, warn: note, error: note });
-  return { problems: await Promise.all(found.map((problem) => withPlace(problem, files, config))), warnings };
+  return { problems: found.map((problem) => withPlace(problem, files, config)), warnings };
 }
 
 async function configProblems(config: AgentConfig, program: Program, log: Logger): Promise<readonly Problem[]> {
@@ -103,12 +103,8 @@ async function attempt<T>(check: () => T | Promise<T>): Promise<{ readonly value
 }
 
 /** Of several files with the setting, the last one counts. */
-async function withPlace(
-  [setting, message]: Problem,
-  files: readonly ConfigFile[],
-  { table }: AgentConfig,
-): Promise<string> {
+function withPlace([setting, message]: Problem, files: readonly ConfigFile[], { table }: AgentConfig): string {
   const text = inKeyWords(message, table);
-  const place = await files.flatMap((file) => file.place(setting) ?? []).at(-1);
+  const place = files.flatMap((file) => file.place(setting) ?? []).at(-1);
   return place === undefined ? text : `${place}: ${text}`;
 }

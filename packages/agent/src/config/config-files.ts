@@ -1,7 +1,8 @@
 /** Loads the agent's configuration from files and flags, like Serf's agent (`config.go ReadConfigPaths`). */
 import { readdirSync, readFileSync, statSync } from "node:fs";
 import { join } from "node:path";
-import type { JsonFile } from "@hearsay/node/disk/json-file";
+import { JsonFile } from "@hearsay/node/disk/json-file";
+import { readKeyringFile } from "@hearsay/node/keys/keyring-file";
 import { suggestion } from "../cli/argv.ts";
 import { enumeration, fileProblem } from "../cli/output.ts";
 import type { Flags } from "../cli/spec.ts";
@@ -19,7 +20,7 @@ export interface ConfigFile {
   /** The errors of all keys, in the order of the file. */
   readonly problems: readonly ConfigError[];
   /** `FILE:LINE:COLUMN` of a setting; undefined if the file does not have it. */
-  place(name: string): Promise<string> | undefined;
+  place(name: string): string | undefined;
 }
 
 export interface LoadedConfig {
@@ -34,7 +35,7 @@ export interface LoadedConfig {
 export async function loadConfig(flags: Flags, table: SettingTable): Promise<LoadedConfig> {
   const layers: ConfigLayer[] = [];
   for (const path of flags.inOrder(["config-file", "config-dir"]).flatMap(jsonFiles)) {
-    const { layer, problems } = await readConfigFile(path, table);
+    const { layer, problems } = readConfigFile(path, table);
     if (problems[0] !== undefined) throw problems[0];
     layers.push(layer);
   }
@@ -59,8 +60,8 @@ export function jsonFiles(path: string): string[] {
 }
 
 /** @throws ConfigError if the file is no JSON object */
-export async function readConfigFile(file: string, table: SettingTable): Promise<ConfigFile> {
-  const json = await readJson(file);
+export function readConfigFile(file: string, table: SettingTable): ConfigFile {
+  const json = readJson(file);
   const content = json.value;
   if (typeof content !== "object" || content === null || Array.isArray(content)) {
     throw new ConfigError(`${file}: must hold a JSON object`);
@@ -72,7 +73,7 @@ export async function readConfigFile(file: string, table: SettingTable): Promise
       values.push(...readKey(written, value, table));
     } catch (error) {
       if (!(error instanceof ConfigError)) throw error;
-      problems.push(new ConfigError(`${await json.place([written, ...error.path])}: ${error.message}`));
+      problems.push(new ConfigError(`${json.place([written, ...error.path])}: ${error.message}`));
     }
   }
   const present = values.filter(([, value]) => value !== undefined);
@@ -87,10 +88,9 @@ export async function readConfigFile(file: string, table: SettingTable): Promise
 }
 
 /** @throws ConfigError */
-async function readJson(file: string): Promise<JsonFile> {
-  const { JsonFile } = await import("@hearsay/node/disk/json-file");
+function readJson(file: string): JsonFile {
   try {
-    return await JsonFile.parse(readFileSync(file), file);
+    return JsonFile.parse(readFileSync(file), file);
   } catch (error) {
     const isContent = (error as Error).name === "TextFileError";
     throw new ConfigError(`cannot read ${isContent ? (error as Error).message : `${file}: ${systemWords(error)}`}`);
@@ -132,7 +132,6 @@ function flagValue(flags: Flags, setting: AgentSetting): unknown {
 /** The keys of the keyring file, or the single key of `-encrypt`. */
 async function readKeys({ encryptKey, keyringFile }: AgentConfig): Promise<readonly string[]> {
   if (keyringFile === undefined) return encryptKey === undefined ? [] : [encryptKey];
-  const { readKeyringFile } = await import("@hearsay/node/keys/keyring-file");
   try {
     return (await readKeyringFile(keyringFile)).map((key) => Buffer.from(key).toString("base64"));
   } catch (error) {

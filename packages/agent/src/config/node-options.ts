@@ -1,6 +1,7 @@
 /** Converts the agent's settings to the options of a node. */
 import type { Logger } from "@hearsay/node/api/api";
 import type { BaseOptions } from "@hearsay/node/api/options-api";
+import { checkInterface } from "../discovery/interfaces.ts";
 import { type AgentConfig, ConfigError, valueIn } from "./config.ts";
 
 const GOSSIP_PORT = 7946;
@@ -50,11 +51,10 @@ function settingOptions(config: AgentConfig): BaseOptions {
  * the interface.
  * @throws ConfigError
  */
-export async function bindAddress({ bind, interfaceName }: AgentConfig): Promise<string> {
+export function bindAddress({ bind, interfaceName }: AgentConfig): string {
   const whole = withPort(bind);
   if (interfaceName === undefined) return whole;
   const [, host = "", port = ""] = /^(.*):(\d*)$/.exec(whole) ?? [];
-  const { checkInterface } = await import("../discovery/interfaces.ts");
   try {
     const own = checkInterface(host.replace(/^\[(.*)\]$/, "$1"), interfaceName);
     return `${bracketed(own)}:${port}`;

@@ -15,7 +15,7 @@ test("a configuration is shown in the form of its files", async () => {
     ]);
     const file = join(folder, "shown.json");
     writeFileSync(file, JSON.stringify(shownConfig(config)));
-    const { layer, problems } = await readConfigFile(file);
+    const { layer, problems } = readConfigFile(file);
     expect(problems).toEqual([]);
     expect(mergeConfig([layer])).toEqual(config);
   } finally {

@@ -4,7 +4,7 @@
  */
 import { readFile } from "node:fs/promises";
 import type { Logger } from "@hearsay/node/api/api";
-import type { JsonFile } from "@hearsay/node/disk/json-file";
+import { JsonFile } from "@hearsay/node/disk/json-file";
 import { replaceFile } from "@hearsay/node/disk/replace-file";
 import { json, sorted } from "../cli/output.ts";
 import { type AgentConfig, ConfigError } from "./config.ts";
@@ -27,10 +27,9 @@ export async function readTagsFile(path: string): Promise<Tags | undefined> {
     if ((error as NodeJS.ErrnoException).code === "ENOENT") return undefined;
     throw new ConfigError(`Failed to read tags file: ${(error as Error).message}`, { cause: error });
   }
-  const { JsonFile } = await import("@hearsay/node/disk/json-file");
   let json: JsonFile;
   try {
-    json = await JsonFile.parse(bytes, path);
+    json = JsonFile.parse(bytes, path);
   } catch (error) {
     throw new ConfigError(`Failed to decode tags file: ${(error as Error).message}${REMEDY}`, { cause: error });
   }
@@ -39,7 +38,7 @@ export async function readTagsFile(path: string): Promise<Tags | undefined> {
   const entries = Object.entries(tags).map(([key, value]): [string, unknown] => [key, value ?? ""]);
   const wrong = entries.find(([, value]) => typeof value !== "string");
   if (typeof tags === "object" && !Array.isArray(tags) && !wrong) return Object.fromEntries(entries) as Tags;
-  const place = await json.place(wrong ? [wrong[0]] : []);
+  const place = json.place(wrong ? [wrong[0]] : []);
   throw new ConfigError(`Failed to decode tags file: ${place}: it must hold a JSON object of strings${REMEDY}`);
 }
 

@@ -2,6 +2,7 @@
 import * as v from "valibot";
 import type { OperationTable } from "../operations/operation.ts";
 import { jsonRoute, type Route } from "./base/route.ts";
+import { openApi } from "./openapi.ts";
 import { operationRoutes } from "./operation-routes.ts";
 import { ACTIVITY_ROUTE } from "./routes/activity.ts";
 import { CONFIG_ROUTE } from "./routes/config.ts";
@@ -16,7 +17,7 @@ import { QUERY_ROUTES } from "./routes/queries.ts";
 import { STATS_ROUTES } from "./routes/stats.ts";
 
 export function allRoutes(tables: readonly OperationTable[]): readonly Route[] {
-  let document: Promise<Record<string, unknown>> | undefined;
+  let document: Record<string, unknown> | undefined;
   const routes: readonly Route[] = [
     ...MEMBER_ROUTES,
     ...POOL_ROUTES,
@@ -36,7 +37,7 @@ export function allRoutes(tables: readonly OperationTable[]): readonly Route[] {
       summary: "The description of these routes in OpenAPI 3.1.",
       isPublic: true,
       answer: v.record(v.string(), v.unknown()),
-      run: () => (document ??= import("./openapi.ts").then(({ openApi }) => openApi(routes))),
+      run: () => (document ??= openApi(routes)),
     }),
   ];
   return routes;

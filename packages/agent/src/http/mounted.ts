@@ -14,7 +14,7 @@ import { StatsHistory } from "./base/stats-history.ts";
 import { checkToken, isForeignLoad } from "./guard.ts";
 import { isPagePath } from "./page.ts";
 import { PageData, type Sources } from "./page-data.ts";
-import type { Pages } from "./pages.ts";
+import { Pages } from "./pages.ts";
 import { readQuery } from "./request.ts";
 import { Router } from "./router.ts";
 
@@ -85,7 +85,7 @@ export class MountedDashboard {
       const location = `./${whole.pathname.split("/").at(-1)}/${whole.search}`;
       return send(response, 302, "text/plain", "", { location });
     }
-    if (isPagePath(path) && (await (await this.#openPages()).answer(request, response, path))) return;
+    if (isPagePath(path) && (await this.#openPages().answer(request, response, path))) return;
     if (token !== undefined) checkToken(headers.authorization, token, "dashboard");
     response.setHeader(MEMBER_HEADER, this.#member);
     if ((headers[MEMBER_HEADER] ?? this.#member) !== this.#member) {
@@ -111,9 +111,8 @@ export class MountedDashboard {
     throw new HttpProblem(404, "UNKNOWN_ROUTE", "the request is outside the dashboard's option path");
   }
 
-  async #openPages(): Promise<Pages> {
+  #openPages(): Pages {
     try {
-      const { Pages } = await import("./pages.ts");
       this.#pages ??= new Pages("dashboard.html", undefined, (html) => html.replace("<body>", "<body data-program>"));
       return this.#pages;
     } catch {

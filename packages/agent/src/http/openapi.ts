@@ -1,5 +1,5 @@
 /**
- * Makes the OpenAPI document from the descriptions of the routes. Loaded when a client first asks for it. OpenAPI 3.1 has no form
+ * Makes the OpenAPI document from the descriptions of the routes. OpenAPI 3.1 has no form
  * for server-sent events: the schema of a stream describes one event as an object.
  */
 

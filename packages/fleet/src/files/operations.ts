@@ -3,6 +3,8 @@ import { type Context, download, type OperationTable, operation } from "@hearsay
 import * as s from "@hearsay/agent/operations/shape";
 import { stateErrors } from "@hearsay/features/state/operations";
 import { fetchFor } from "./agent/agent-fetches.ts";
+import { contentOf, partOf } from "./agent/served-files.ts";
+import { receivePart, receiveWhole } from "./agent/upload.ts";
 import type { FileApi, PoolFile } from "./node/file-api.ts";
 
 /** Time limit of commands that wait for a disk: ms. Publishing copies the whole file. */
@@ -47,8 +49,7 @@ export const FILE_OPERATIONS = {
         route: "GET /v1/files/{name}",
         summary: "The content of a file that this agent has. Ranges are supported.",
       },
-      content: async ({ node, signal }: Context<FileApi>, { name, version }) =>
-        (await import("./agent/served-files.ts")).contentOf(node, name, version, signal),
+      content: ({ node, signal }: Context<FileApi>, { name, version }) => contentOf(node, name, version, signal),
     }),
     upload: operation({
       input: {
@@ -62,15 +63,14 @@ export const FILE_OPERATIONS = {
         route: "PUT /v1/files/{name}",
         summary: "Publishes the body as a file. Responds once other members can fetch the file.",
       },
-      run: async (context: Context<FileApi>, whole) => (await import("./agent/upload.ts")).receiveWhole(context, whole),
+      run: (context: Context<FileApi>, whole) => receiveWhole(context, whole),
     }),
     /** Up to 1 MiB of a file that the agent has. */
     read: operation({
       input: { name, version, offset: s.whole() },
       output: s.bytes(),
       rpc: { command: "file-read", field: "Data", limitMs },
-      run: async ({ node }: Context<FileApi>, { name, version, offset }) =>
-        (await import("./agent/served-files.ts")).partOf(node, name, version, offset),
+      run: ({ node }: Context<FileApi>, { name, version, offset }) => partOf(node, name, version, offset),
     }),
     /** Takes the parts of a file in order. After the last one the file is published. */
     uploadPart: operation({
@@ -78,7 +78,7 @@ export const FILE_OPERATIONS = {
       output: files,
       rpc: { command: "file-upload", limitMs, hasOutput: ({ done }) => done === true },
       run: async (context: Context<FileApi>, part) => ({
-        files: await (await import("./agent/upload.ts")).receivePart(context, part),
+        files: await receivePart(context, part),
       }),
     }),
     /** Begins or continues a download. Answers when the agent has the file, or after half a second with the progress. */

@@ -12,7 +12,6 @@ import { reconfigure } from "@hearsay/node/reconfigure";
 import { addressOf, endpointOf, World } from "@hearsay/sim";
 import { parseDuration } from "@hearsay/sim/scenario/syntax";
 import type { HearsayNode, NodeOptions } from "../api.ts";
-import { features } from "../features.ts";
 import { createNodeOn } from "../node.ts";
 import type {
   TestDeviceOptions,
@@ -116,8 +115,6 @@ export class MemoryPool implements TestPool {
 
   async start(nodes: readonly TestNodeOptions[]): Promise<void> {
     for (const options of nodes) this.#enter(options);
-    // Code that a node loads later would arrive at a virtual time that depends on this machine.
-    await Promise.all(features.flatMap((feature) => feature.preload?.() ?? []));
     for (const index of nodes.keys()) await this.#boot(index, true);
     for (const index of nodes.keys()) if (this.#zoneMates(index)[0] === index) await this.#beFirst(index);
     const joins = this.nodes.flatMap((node, i) => {

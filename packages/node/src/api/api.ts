@@ -282,7 +282,7 @@ export interface SelectOptions {
   readonly self?: boolean;
 }
 
-/** A node without its features. `SerfNode` in the package `hearsay` describes its errors. */
+/** A node without its features. `SerfNode` describes its errors. */
 export interface BaseNode<Events extends Record<keyof Events, unknown[]> = BaseEventMap>
   extends TypedEmitter<Events>,
     AsyncDisposable {

@@ -4,6 +4,8 @@
  */
 import * as fs from "node:fs";
 import * as promises from "node:fs/promises";
+import { FolderLock } from "./folder-lock.ts";
+import { temporaryFolder } from "./temporary-folder.ts";
 
 /** Option of `stat`. Inode numbers and times in ns do not fit into a double. */
 export const exact = { bigint: true } as const;
@@ -107,7 +109,7 @@ export const realDisk: Disk = {
   link: (from, to) => promises.link(from, to).catch(() => promises.copyFile(from, to)),
   readdir: promises.readdir,
   makeFolder: (folder) => promises.mkdir(folder, { recursive: true, mode: 0o700 }),
-  temporaryFolder: async () => (await import("./temporary-folder.ts")).temporaryFolder(),
-  lock: async (folder) => (await import("./folder-lock.ts")).FolderLock.take(folder),
+  temporaryFolder,
+  lock: (folder) => FolderLock.take(folder),
   freeBytes: (folder) => promises.statfs(folder).then(({ bavail, bsize }) => bavail * bsize),
 };

@@ -6,7 +6,7 @@ import { decodeText, placeIn } from "./text-file.ts";
 async function read(content: string | Uint8Array): Promise<string> {
   const bytes = typeof content === "string" ? new TextEncoder().encode(content) : content;
   try {
-    return JSON.stringify((await JsonFile.parse(bytes, "F")).value);
+    return JSON.stringify(JsonFile.parse(bytes, "F").value);
   } catch (error) {
     return (error as Error).message;
   }
@@ -133,11 +133,11 @@ test("encodings", async () => {
   expect([decodeText(new Uint8Array(0), "F"), decodeText(Uint8Array.of(0x61), "F")]).toEqual(["", "a"]);
 });
 
-test("the place of a value", async () => {
+test("the place of a value", () => {
   const text = '{\n  "a": [1, {"b": 2}],\r\n  "a": [3,\r {"b": 4, "c": 5}]\n}';
-  const json = await JsonFile.parse(new TextEncoder().encode(text), "F");
+  const json = JsonFile.parse(new TextEncoder().encode(text), "F");
   const places = [[], ["a"], ["a", 0], ["a", 1, "c"], ["a", 1, "d"], ["a", 7], ["x"], ["a", 0, "b"]];
-  expect(await Promise.all(places.map((path) => json.place(path)))).toEqual([
+  expect(places.map((path) => json.place(path))).toEqual([
     "F:1:1",
     "F:3:8",
     "F:3:9",

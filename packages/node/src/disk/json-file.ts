@@ -4,7 +4,7 @@
  * may be a key or a token.
  */
 
-import type { DocumentNode, ValueNode } from "@humanwhocodes/momoa";
+import { type DocumentNode, evaluate, parse, type ValueNode } from "@humanwhocodes/momoa";
 import { decodeText, placeIn, TextFileError } from "./text-file.ts";
 
 export class JsonFile {
@@ -19,14 +19,14 @@ export class JsonFile {
   }
 
   /** @throws TextFileError */
-  static async parse(bytes: Uint8Array, file: string): Promise<JsonFile> {
+  static parse(bytes: Uint8Array, file: string): JsonFile {
     const text = decodeText(bytes, file);
-    return new JsonFile(file, text, await parse(text, file));
+    return new JsonFile(file, text, parseValue(text, file));
   }
 
   /** `FILE:LINE:COLUMN` of the value with this path of keys and indexes, or of the last part of the path that exists. */
-  async place(path: readonly (string | number)[]): Promise<string> {
-    let node: ValueNode = (await parseTree(this.#text, this.#file)).body;
+  place(path: readonly (string | number)[]): string {
+    let node: ValueNode = parseTree(this.#text, this.#file).body;
     for (const step of path) {
       const parts: readonly ValueNode[] =
         node.type === "Object"
@@ -43,18 +43,15 @@ export class JsonFile {
   }
 }
 
-/** The library is loaded only for files that are not plain JSON, and to find positions for messages. */
-async function parse(text: string, file: string): Promise<unknown> {
+function parseValue(text: string, file: string): unknown {
   try {
     return JSON.parse(text);
   } catch {
-    const { evaluate } = await import("@humanwhocodes/momoa");
-    return evaluate(await parseTree(text, file));
+    return evaluate(parseTree(text, file));
   }
 }
 
-async function parseTree(text: string, file: string): Promise<DocumentNode> {
-  const { parse } = await import("@humanwhocodes/momoa");
+function parseTree(text: string, file: string): DocumentNode {
   try {
     return parse(withPlainSpaces(text, file), { mode: "jsonc", allowTrailingCommas: true });
   } catch (error) {

@@ -2,6 +2,7 @@
 import { mkdtemp, readdir, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { FolderLock } from "./folder-lock.ts";
 
 const prefix = "hearsay-files-";
 
@@ -15,7 +16,6 @@ export function temporaryFolder(): Promise<string> {
 export async function removeLeftovers(): Promise<void> {
   const names = await readdir(tmpdir()).catch(() => []);
   for (const name of names.filter((one) => one.startsWith(prefix))) {
-    const { FolderLock } = await import("./folder-lock.ts");
     const folder = join(tmpdir(), name);
     if (await FolderLock.isAbandoned(folder)) await rm(folder, { recursive: true, force: true }).catch(() => {});
   }

@@ -158,7 +158,6 @@ export class WorkerHost implements NodeListener {
   async #startNode(signal: AbortSignal | undefined): Promise<number> {
     const { settings, logging } = this.#start;
     const context = { logger: logging ? this.#logger() : undefined, signal, findSeeds: this.#findSeeds };
-    const mirrors = await Promise.all(this.#features.map((feature) => feature.mirror?.()));
     const node = (await LocalPort.open(this.#features, settings, context))(this);
     try {
       await node.start(signal);
@@ -167,10 +166,11 @@ export class WorkerHost implements NodeListener {
       throw error;
     }
     this.#node = node;
-    for (const [i, feature] of this.#features.entries()) {
+    for (const feature of this.#features) {
       for (const scope of scopesOf(feature, settings)) {
         const service = node.portOf(feature.name, scope);
-        if (service && mirrors[i]) this.#collectors.set(`${feature.name} ${scope}`, mirrors[i].collect(service));
+        if (service && feature.mirror)
+          this.#collectors.set(`${feature.name} ${scope}`, feature.mirror.collect(service));
       }
     }
     for (const name of node.names().sort()) this.#mirror.change(name);

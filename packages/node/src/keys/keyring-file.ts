@@ -19,18 +19,16 @@ const DETAILS = { option: "keyringFile" };
 export async function readKeyringFile(path: string, disk = realDisk): Promise<Uint8Array[]> {
   const json = await readJson(path, disk);
   const list = json.value;
-  if (!Array.isArray(list)) throw refusal(await json.place([]), "is no JSON array; want one of keys in base64");
+  if (!Array.isArray(list)) throw refusal(json.place([]), "is no JSON array; want one of keys in base64");
   // The end of the message is Serf's.
   if (list.length === 0) throw refusal(path, "is empty: Keyring file contains no keys");
-  return Promise.all(
-    list.map(async (entry: unknown, i) => {
-      try {
-        return checkKey("keyringFile", entry, `key ${i + 1}`);
-      } catch (error) {
-        throw refusal(await json.place([i]), error instanceof Error ? error.message : String(error));
-      }
-    }),
-  );
+  return list.map((entry: unknown, i) => {
+    try {
+      return checkKey("keyringFile", entry, `key ${i + 1}`);
+    } catch (error) {
+      throw refusal(json.place([i]), error instanceof Error ? error.message : String(error));
+    }
+  });
 }
 
 /**
@@ -56,7 +54,7 @@ async function readJson(path: string, disk: Disk): Promise<JsonFile> {
       const buffer = Buffer.alloc(MAX_FILE_BYTES + 1);
       const { bytesRead } = await file.read(buffer, 0, buffer.length, 0);
       if (bytesRead > MAX_FILE_BYTES) throw refusal(path, `is larger than ${MAX_FILE_BYTES} bytes; is it a keyring?`);
-      return await JsonFile.parse(buffer.subarray(0, bytesRead), path);
+      return JsonFile.parse(buffer.subarray(0, bytesRead), path);
     } finally {
       await file.close();
     }

@@ -11,7 +11,7 @@ import { type Disk, realDisk } from "../disk/disk.ts";
 import { type Binding, openBinding } from "../network/binding.ts";
 import { type Resolver, systemResolver } from "../network/resolve.ts";
 import { type Scheduler, sharedScheduler } from "../time/scheduler.ts";
-import type { Hardware } from "./hardware.ts";
+import { type Hardware, readHardware } from "./hardware.ts";
 import { freshRng, seenMembers, sharedNames } from "./shared-parts.ts";
 
 export interface Platform {
@@ -40,7 +40,7 @@ export interface Platform {
 export function systemPlatform(): Platform {
   const resolver = systemResolver();
   return {
-    hardware: async () => (await import("./hardware.ts")).readHardware(),
+    hardware: readHardware,
     scheduler: sharedScheduler(),
     disk: realDisk,
     randomBytes,

@@ -9,6 +9,7 @@ import { mistakes } from "./mistakes.ts";
 import { sizesOf } from "./sizes.ts";
 import { carriersPerSecond, transmitLimit } from "./transmissions.ts";
 
+/** The effects of members that join, leave and fail. */
 export interface Churn {
   /** Different updates per second in the whole pool. */
   readonly capacityUpdatesPerSecond: number;

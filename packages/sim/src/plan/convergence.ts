@@ -5,6 +5,7 @@ import type { PlanInputs } from "./inputs.ts";
 import type { Spread } from "./spread.ts";
 import { broadcastLifeMs, spreadOf, transmitLimit } from "./transmissions.ts";
 
+/** How fast news reaches the members. */
 export interface Convergence {
   /** Time until half of the members have a broadcast. */
   readonly halfMs: number | null;

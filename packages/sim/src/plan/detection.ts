@@ -16,6 +16,7 @@ import type { PlanInputs } from "./inputs.ts";
 import type { Spread } from "./spread.ts";
 import { spreadOf } from "./transmissions.ts";
 
+/** The distribution of a delay. */
 export interface Delay {
   /** Mean over crashes. */
   readonly meanMs: number;
@@ -25,6 +26,7 @@ export interface Delay {
   readonly badMs: number;
 }
 
+/** How fast the pool detects a failed member. */
 export interface Detection {
   /** Suspicion timeout with all confirmations. */
   readonly suspicionMinMs: number;

@@ -21,6 +21,7 @@ export function memberBytes({ nameBytes, metaBytes }: Pick<PlanInputs, "nameByte
   return bytesPerMember + nameBytes + bytesPerMetaByte * metaBytes;
 }
 
+/** The memory that one member needs. */
 export interface Memory {
   /** Memory for one entry of the member list. */
   readonly perMemberBytes: number;

@@ -15,6 +15,7 @@ import { health } from "./health.ts";
 import type { PlanInputs } from "./inputs.ts";
 import { transmitLimit } from "./transmissions.ts";
 
+/** How often the failure detector errs about a healthy member. */
 export interface Mistakes {
   /** P(a probe of a healthy member fails). */
   readonly probeFails: number;

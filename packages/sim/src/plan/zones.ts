@@ -15,6 +15,7 @@ import { transmitLimit } from "./transmissions.ts";
 /** Default of the bridges of a zone. */
 const bridgesPerZone = 3;
 
+/** The figures of a federation of zones. */
 export interface ZonesPlan {
   /** Traffic between zones of all members together, at rest. */
   readonly flatBytesPerSecond: number;
@@ -36,6 +37,7 @@ export interface ZonesPlan {
   readonly levelsMemberBytesPerSecond: number;
 }
 
+/** The figures of a federation whose zones form regions. */
 export interface RegionsPlan {
   /** Traffic of all bridges between regions, at rest, if the bridges ignore regions. */
   readonly flatBytesPerSecond: number;

@@ -15,6 +15,7 @@ import type { Counter, CounterApi } from "./counter-api.ts";
 import { CounterCalls, type CounterPort } from "./counter-calls.ts";
 import { counterLogFormat } from "./counter-log.ts";
 import { counterTables } from "./counter-tables.ts";
+import * as mirror from "./mirror.ts";
 
 /** Generations that can begin in the same millisecond and still differ. */
 const GENERATIONS_PER_MS = 4096;
@@ -35,7 +36,7 @@ export const countersFeature: Feature<CounterCalls | undefined, CounterPort | un
     const state = host.service(stateFeature);
     return state && new CounterCalls(host.scope, state);
   },
-  mirror: () => import("./mirror.ts"),
+  mirror,
   api(host, inZone): ApiPart<CounterApi> {
     const portFor = (method: string, options: ScopeOptions | undefined) => {
       const scope = scopeIn(method, options);

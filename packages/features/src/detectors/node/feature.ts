@@ -11,6 +11,7 @@ import { heartbeatDefaults } from "../protocol/phi/heartbeats.ts";
 import type { PhiApi } from "./detector-api.ts";
 import { DetectorCalls, type PhiPort } from "./detector-calls.ts";
 import { detectorTables, type WithDetectors } from "./detector-tables.ts";
+import * as mirror from "./mirror.ts";
 
 export const detectorsFeature: Feature<DetectorCalls, PhiPort> & StateUser = {
   ...detectorTables,
@@ -21,7 +22,7 @@ export const detectorsFeature: Feature<DetectorCalls, PhiPort> & StateUser = {
   ],
   stateDefaults: ({ detector }: NodeSettings & WithDetectors) => heartbeatDefaults(detector),
   open: (host) => new DetectorCalls(host),
-  mirror: () => import("./mirror.ts"),
+  mirror,
   api: phiApi,
 };
 

@@ -61,7 +61,7 @@ export async function createIdentity(path: string): Promise<Identity> {
 export async function readIdentity(path: string, disk = realDisk): Promise<Identity | undefined> {
   let json: JsonFile;
   try {
-    json = await JsonFile.parse(await disk.readFile(path), path);
+    json = JsonFile.parse(await disk.readFile(path), path);
   } catch (error) {
     if (systemCode(error) === "ENOENT") return undefined;
     if (error instanceof TextFileError) throw new NodeError("IDENTITY_FILE", `identityFile: ${error.message}`, DETAILS);

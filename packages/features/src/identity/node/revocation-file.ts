@@ -30,7 +30,7 @@ export class RevocationFile {
   static async open(path: string, logger: Logger | undefined, disk: Disk): Promise<RevocationFile> {
     let texts: unknown = [];
     try {
-      texts = (await JsonFile.parse(await disk.readFile(path), path)).value;
+      texts = JsonFile.parse(await disk.readFile(path), path).value;
       if (!Array.isArray(texts)) throw new Error("want a list");
     } catch (error) {
       const reason = systemCode(error) ?? (error as Error).message;

@@ -4,6 +4,7 @@ import type { ApiHost, ApiPart, Feature } from "@hearsay/node/feature";
 import { counter, gauge, type MetricSpec, readMetrics } from "@hearsay/node/metrics/metric-table";
 import { Requests } from "../protocol/requests.ts";
 import { durationLimits } from "./handler-times.ts";
+import * as mirror from "./mirror.ts";
 import { NodeRequests } from "./node-requests.ts";
 import type { RequestApi } from "./request-api.ts";
 import { type RequestPort, RequestService } from "./request-service.ts";
@@ -40,7 +41,7 @@ export const requestsFeature: Feature<RequestService | undefined, RequestPort | 
   name: "requests",
   extensions: ({ isExtended }) => (isExtended ? [(scope) => new Requests(scope)] : []),
   open: (host) => (host.settings.isExtended ? new RequestService(host) : undefined),
-  mirror: () => import("./mirror.ts"),
+  mirror,
   api(host, port): ApiPart<RequestApi> {
     const requests = new NodeRequests(host.node, port);
     byHost.set(host, requests);

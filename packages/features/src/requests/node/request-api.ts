@@ -30,7 +30,7 @@ export interface HandlerRegistration extends Disposable {
   close(): void;
 }
 
-/** Values are JSON with bytes at any depth, up to 4 MiB. They are copied, and their types are not checked. */
+/** The functions of a node for requests. Values are JSON with bytes at any depth, up to 4 MiB. They are copied, and their types are not checked. */
 export interface RequestApi {
   /**
    * Registers the handler for the requests with this name.

@@ -61,6 +61,7 @@ export interface TypedRing<Handlers> extends Ring {
   request: unknown extends Handlers ? Ring["request"] : TypedRequests<Handlers>["request"];
 }
 
+/** The functions of a node for rings. */
 export interface RingApi {
   /**
    * The ring of the members that have all of these tags. Equal tags give the same object.

@@ -11,6 +11,7 @@ import type { Losses } from "../../channels/node/losses.ts";
 import { FrameKind, Frames, KEY_AT } from "../protocol/frames.ts";
 import { type FramePort, FrameService } from "./frame-service.ts";
 import { type LinkActivity, type ServerCounts, socketIoMetricSpecs } from "./metrics.ts";
+import * as mirror from "./mirror.ts";
 
 /** The method of a node that returns its `Switchboard`. Not part of the public API. */
 export const switchboardMethod = keyOfCopies("socket.io");
@@ -78,7 +79,7 @@ export const socketIoFeature: Feature<FrameService | undefined, FramePort | unde
   name: "socket-io",
   extensions: ({ isExtended }) => (isExtended ? [(scope) => new Frames(scope)] : []),
   open: (host) => (host.settings.isExtended ? new FrameService(host) : undefined),
-  mirror: () => import("./mirror.ts"),
+  mirror,
   api(host, port): ApiPart {
     if (!port) return { members: {} };
     const switchboard = new Switchboard(host, port, lossesOf(host));

@@ -7,6 +7,7 @@ import { aggregatesExtension } from "../protocol/extension.ts";
 import type { AggregateApi } from "./aggregate-api.ts";
 import { AggregateCalls, type AggregatePort } from "./aggregate-calls.ts";
 import { aggregateTables } from "./aggregate-tables.ts";
+import * as mirror from "./mirror.ts";
 import { OpenAggregates } from "./open-aggregates.ts";
 
 export const aggregatesFeature: Feature<AggregateCalls | undefined, AggregatePort | undefined> = {
@@ -14,7 +15,7 @@ export const aggregatesFeature: Feature<AggregateCalls | undefined, AggregatePor
   name: "aggregates",
   extensions: ({ isExtended }) => (isExtended ? [aggregatesExtension] : []),
   open: (host) => (host.settings.isExtended ? new AggregateCalls(host) : undefined),
-  mirror: () => import("./mirror.ts"),
+  mirror,
   api({ settings }, port): ApiPart<AggregateApi> {
     const aggregates = port && new OpenAggregates(port);
     return {

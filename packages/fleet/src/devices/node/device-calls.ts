@@ -1,16 +1,14 @@
-/** The requests of devices to this node, and the code that answers them, which only gateways load. */
+/** Passes the requests of devices to this node's gateway, which opens when its duty has read its file. */
 
 import type { Service } from "@hearsay/node/feature";
 import type { DeviceRequestEvent } from "../protocol/extension.ts";
 import type { MakeGatewayDuty } from "./duties.ts";
-import type { DeviceGateway, GatewayContext } from "./gateway.ts";
+import { DeviceGateway, type GatewayContext } from "./gateway.ts";
 
 export class DeviceCalls implements Service {
   /** Called once, at the start. Set by a feature that gives orders to devices. */
   loadDuty: (() => Promise<MakeGatewayDuty>) | undefined;
   readonly #context: GatewayContext;
-  /** Loaded before the first request, because devices wait only some seconds for an answer. */
-  readonly #code = import("./gateway.ts");
   #gateway: Promise<DeviceGateway> | undefined;
   #isClosed = false;
 
@@ -34,7 +32,7 @@ export class DeviceCalls implements Service {
   }
 
   #open(): Promise<DeviceGateway> {
-    this.#gateway ??= this.#code.then(async (code) => new code.DeviceGateway(this.#context, await this.loadDuty?.()));
+    this.#gateway ??= Promise.resolve(this.loadDuty?.()).then((duty) => new DeviceGateway(this.#context, duty));
     return this.#gateway;
   }
 }

@@ -11,7 +11,6 @@ import { deviceTables, type WithDevices } from "./device-tables.ts";
 export const devicesFeature: Feature<DeviceCalls | undefined> = {
   ...deviceTables,
   name: "devices",
-  preload: () => [import("./gateway.ts"), import("./running-device.ts")],
   extensions: ({ devices }: NodeSettings & WithDevices) => (devices ? [devicesExtension] : []),
   open: (host: Host<WithDevices>) =>
     host.settings.devices

@@ -1,4 +1,4 @@
-/** Starts a device. The code of devices is loaded with the first one. */
+/** Starts a device. */
 
 import { withoutContext } from "@hearsay/node/api/async-context";
 import { throwIfAborted } from "@hearsay/node/api/errors";
@@ -9,24 +9,24 @@ import { requireSupportedNode } from "@hearsay/node/node-version";
 import type { Platform } from "@hearsay/node/platform/platform";
 import { codecFor, keyringOf } from "@hearsay/node/platform/shared-parts";
 import type { BaseDeviceOptions, Device } from "./device-api.ts";
+import { deviceSettings } from "./device-options.ts";
 import type { OpenDuty } from "./duties.ts";
+import { RunningDevice } from "./running-device.ts";
 
 /**
  * Starts a device, as `createDevice`.
- * @param loadDuty checks the options of the device's duty
+ * @param checkDuty checks the options of the device's duty
  */
 export async function startDevice(
   platform: Platform,
   options: BaseDeviceOptions,
-  loadDuty: () => Promise<OpenDuty>,
+  checkDuty: () => OpenDuty,
 ): Promise<Device> {
   requireSupportedNode();
   const kept = withCopiedKeys(options);
-  const { deviceSettings } = await import("./device-options.ts");
   const settings = deviceSettings(kept);
-  const openDuty = await loadDuty();
+  const openDuty = checkDuty();
   throwIfAborted(options.signal, "starting");
-  const { RunningDevice } = await import("./running-device.ts");
   const logger = quietLogger(options.logger ?? debugLogger("device"));
   const codec = codecFor(settings, keyringOf(settings.keys));
   const parts = { platform, codec, logger, signal: options.signal, openDuty };

@@ -25,7 +25,7 @@ export function expectedPeriodMs(announcedPeriodMs: number): number {
 }
 
 export class DeviceKeys {
-  /** The longest period that any gateway has recorded in the pool. Set when the gateway's code is loaded. */
+  /** The longest period that any gateway has recorded in the pool. Set when the gateway opens. */
   sharedPeriodMs: () => number = () => 0;
   /** By the device's name, the oldest first. */
   readonly #checkIns = new Map<string, CheckIn>();

@@ -2,34 +2,33 @@
 import { mkdirSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { setImmediate as nextTurn } from "node:timers/promises";
+import { FolderLock } from "@hearsay/node/disk/folder-lock";
+import { temporaryFolder } from "@hearsay/node/disk/temporary-folder";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { part } from "./part.ts";
 
 const startAgent = () => part.start!({ config: {} } as never);
-const createFolder = async () => (await import("@hearsay/node/disk/temporary-folder")).temporaryFolder();
 
 test.each([
-  ["an agent's start", "temporary-folder", startAgent],
-  ["an agent's start", "folder-lock", startAgent],
-  ["a new temporary folder", "folder-lock", createFolder],
-])("%s causes no unhandled rejection if %s cannot be loaded", async (_, name, act) => {
+  ["an agent's start", startAgent],
+  ["a new temporary folder", temporaryFolder],
+])("%s causes no unhandled rejection if a lock cannot be checked", async (_, act) => {
   const folder = mkdtempSync(join(tmpdir(), "hearsay-leftovers-"));
   mkdirSync(join(folder, "hearsay-files-other"));
-  const load = vi.fn(() => Promise.reject(new Error("EMFILE")));
+  const check = vi.spyOn(FolderLock, "isAbandoned").mockRejectedValue(new Error("EMFILE"));
   const onRejection = vi.fn();
   for (const variable of ["TMPDIR", "TEMP"]) vi.stubEnv(variable, folder);
-  vi.resetModules();
-  vi.doMock(`@hearsay/node/disk/${name}`, load);
   process.on("unhandledRejection", onRejection);
   onTestFinished(() => {
     process.off("unhandledRejection", onRejection);
-    vi.doUnmock(`@hearsay/node/disk/${name}`);
+    check.mockRestore();
     vi.unstubAllEnvs();
     rmSync(folder, { recursive: true });
   });
 
   await act();
-  await expect.poll(() => load).toHaveBeenCalled();
-  await vi.dynamicImportSettled();
+  await expect.poll(() => check).toHaveBeenCalled();
+  await nextTurn();
   expect(onRejection).not.toHaveBeenCalled();
 });

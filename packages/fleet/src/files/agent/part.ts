@@ -2,7 +2,9 @@
 import type { AgentPart } from "@hearsay/agent/agent/feature";
 import type { AgentConfig, Values } from "@hearsay/agent/config/config";
 import { settingsFor } from "@hearsay/agent/config/settings";
+import { removeLeftovers } from "@hearsay/node/disk/temporary-folder";
 import type { FileNodeOptions } from "../node/file-api.ts";
+import { folderWarning } from "./folder-warning.ts";
 
 const { list, size, text } = settingsFor<FileNodeOptions>();
 const settings = {
@@ -49,9 +51,8 @@ export const part: AgentPart<FilesConfig> = {
   // An empty list admits any publisher, not none.
   omittedOptions: ({ filesPublishers }) => [filesPublishers.length === 0 && "files.publishers"],
   async start({ config: { filesDir }, log }) {
-    // A static import would put this module, which the library needs too, into the agent's file.
-    import("@hearsay/node/disk/temporary-folder").then(({ removeLeftovers }) => removeLeftovers()).catch(() => {});
-    const warning = filesDir && (await (await import("./folder-warning.ts")).folderWarning(filesDir));
+    removeLeftovers().catch(() => {});
+    const warning = filesDir && (await folderWarning(filesDir));
     if (warning) log.warn({}, warning);
   },
 };

@@ -18,7 +18,6 @@ import { fileTables, type WithFiles } from "./file-tables.ts";
 export const filesFeature: Feature<FileCalls, Calls<FileCalls>> = {
   ...fileTables,
   name: "files",
-  preload: () => [import("./file-service.ts")],
   extensions: ({ isExtended }) => (isExtended ? [filesExtension()] : []),
   open(host: Host<WithFiles & WithIdentity>) {
     const { machine, commands, platform, logger, settings } = host;

@@ -1,6 +1,6 @@
 /**
- * Connects the distribution of files to the protocol machine. The code that publishes and fetches is loaded when the node first uses
- * files, or at the start if the folder has files of an earlier run.
+ * Connects the distribution of files to the protocol machine. The folder of files is opened when the node first uses
+ * files, or at the start if it has files of an earlier run.
  */
 
 import type { Signer } from "@hearsay/features/identity/protocol/signer";
@@ -18,7 +18,7 @@ import { type FileStreamEvent, FileStreams } from "../protocol/extension.ts";
 import type { PoolFile } from "./file-api.ts";
 import type { FileNetwork } from "./file-network.ts";
 import type { FileSettings } from "./file-options.ts";
-import type { FileService } from "./file-service.ts";
+import { FileService } from "./file-service.ts";
 import type { WithFiles } from "./file-tables.ts";
 import { isScratch } from "./leftovers.ts";
 import { type FilePool, keyFile, MemberNetwork } from "./member-network.ts";
@@ -54,8 +54,8 @@ interface FileCallsOptions {
 }
 
 export class FileCalls implements Service {
-  /** Loads the rule for versions that must not be deleted. Set by a feature that uses files. */
-  loadIsNeeded: (() => Promise<FileNetwork["isNeeded"]>) | undefined;
+  /** Whether a version must not be deleted. Set by a feature that uses files. */
+  isNeeded: FileNetwork["isNeeded"] = () => false;
   #options: FileCallsOptions;
   #network: MemberNetwork | undefined;
   #opening: Promise<FileService> | undefined;
@@ -219,8 +219,7 @@ export class FileCalls implements Service {
     const { state, settings, onProgress } = this.#options;
     if (state === undefined)
       throw new NodeError("UNSUPPORTED", "files need replicated state, which this node does not have");
-    const [{ FileService }, isNeeded] = await Promise.all([import("./file-service.ts"), this.loadIsNeeded?.()]);
-    this.#network ??= new MemberNetwork({ ...this.#options, state, isNeeded: isNeeded ?? (() => false) });
+    this.#network ??= new MemberNetwork({ ...this.#options, state, isNeeded: this.isNeeded });
     const service = await FileService.open(this.#network, settings, onProgress);
     if (this.#closed) {
       await service.close();

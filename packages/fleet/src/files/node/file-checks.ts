@@ -1,4 +1,4 @@
-/** Checks the arguments of the methods for files. The checks do not load the code that transfers files. */
+/** Checks the arguments of the methods for files. */
 import { basename, resolve } from "node:path";
 import { optionError } from "@hearsay/node/api/errors";
 import { checkZoneOrAll } from "@hearsay/node/options/call-checks";

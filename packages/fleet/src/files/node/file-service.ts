@@ -1,4 +1,4 @@
-/** Publishes, fetches and lists files. Loaded when a node first uses files. */
+/** Publishes, fetches and lists files. */
 
 import type { Signer } from "@hearsay/features/identity/protocol/signer";
 import { abortable, abortedError, closedError, NodeError, throwIfAborted } from "@hearsay/node/api/errors";

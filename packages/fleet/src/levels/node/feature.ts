@@ -1,4 +1,4 @@
-/** The connection of a node with other zones. Its code is loaded only with the option `levels`. */
+/** The connection of a node with other zones. */
 
 import { unlessAborted } from "@hearsay/node/api/errors";
 import type { ApiPart, Calls, Feature, Host } from "@hearsay/node/feature";
@@ -7,16 +7,14 @@ import { callOptions } from "@hearsay/node/options/call-options";
 import { levelsExtension } from "../protocol/extension.ts";
 import type { LevelsApi } from "./levels-api.ts";
 import { levelsTables } from "./levels-tables.ts";
-import type { NodeLevels } from "./node-levels.ts";
+import { NodeLevels } from "./node-levels.ts";
 import type { LevelsNodeSettings } from "./upper-pool.ts";
 
-export const levelsFeature: Feature<NodeLevels | undefined, Calls<NodeLevels>, typeof NodeLevels | undefined> = {
+export const levelsFeature: Feature<NodeLevels | undefined, Calls<NodeLevels>> = {
   ...levelsTables,
   name: "levels",
-  preload: () => [import("./node-levels.ts")],
-  load: async ({ place }) => place && (await import("./node-levels.ts")).NodeLevels,
   extensions: ({ place }, { isEncrypted }) => (place ? [levelsExtension(isEncrypted)] : []),
-  open: (host: Host<LevelsNodeSettings>, Levels) => Levels && new Levels(host),
+  open: (host: Host<LevelsNodeSettings>) => host.settings.place && new NodeLevels(host),
   api: ({ settings, node }, port): ApiPart<LevelsApi> => ({
     members: {
       async zones(options) {

@@ -4,6 +4,7 @@ import type { AgentPart } from "@hearsay/agent/agent/feature";
 import type { AgentConfig, Values } from "@hearsay/agent/config/config";
 import { settingsFor } from "@hearsay/agent/config/settings";
 import type { RolloutApi, RolloutNodeOptions } from "../node/rollout-api.ts";
+import { takePart } from "./rollout-handlers.ts";
 
 const { duration, list, pairs } = settingsFor<RolloutNodeOptions>();
 const settings = {
@@ -43,7 +44,6 @@ export const part: AgentPart<RolloutsConfig, RolloutApi> = {
     if (Object.keys(rollouts).length === 0) return;
     // While an agent looks for its pool, it may have old records from its state file.
     while (seeksPool()) await sleep(1000, undefined, { signal });
-    const { takePart } = await import("./rollout-handlers.ts");
     takePart(node, rollouts, log, signal, rolloutCheckTimeoutMs);
   },
 };

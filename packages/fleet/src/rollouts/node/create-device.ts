@@ -3,6 +3,7 @@
 import { type Platform, systemPlatform } from "@hearsay/node/platform/platform";
 import type { Device } from "../../devices/node/device-api.ts";
 import { startDevice } from "../../devices/node/start-device.ts";
+import { rolloutDuty } from "./device-rollouts.ts";
 import type { DeviceOptions } from "./rollout-api.ts";
 
 /**
@@ -20,7 +21,5 @@ export async function createDevice(options: DeviceOptions): Promise<Device> {
 /** As `createDevice`, on another platform, such as a simulated network. */
 export async function createDeviceOn(platform: Platform, options: DeviceOptions): Promise<Device> {
   const { rollouts, rolloutOperators, ...others } = options;
-  return startDevice(platform, others, async () =>
-    (await import("./device-rollouts.ts")).rolloutDuty(rollouts, rolloutOperators),
-  );
+  return startDevice(platform, others, () => rolloutDuty(rollouts, rolloutOperators));
 }

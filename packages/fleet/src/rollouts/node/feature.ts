@@ -6,25 +6,21 @@ import type { NodeSettings } from "@hearsay/node/api/settings";
 import type { ApiHost, ApiPart, Feature, Host, Service } from "@hearsay/node/feature";
 import { devicesFeature } from "../../devices/node/feature.ts";
 import { filesFeature } from "../../files/node/feature.ts";
+import { gatewayDuty } from "./gateway-duty.ts";
 import { type RolloutSettings, RolloutsImplementation } from "./index.ts";
+import { recordsOf } from "./records.ts";
 import type { RolloutApi } from "./rollout-api.ts";
 import { rolloutTables, type WithRollouts } from "./rollout-tables.ts";
 
 export const rolloutsFeature: Feature<Service> = {
   ...rolloutTables,
   name: "rollouts",
-  preload: () => [import("./device-rollouts.ts"), import("./gateway-duty.ts"), import("./parts.ts")],
   open(host: Host<WithRollouts & WithState>) {
     let operators = host.settings.rolloutOperators;
-    host.service(filesFeature)!.loadIsNeeded = async () => {
-      const records = (await import("./records.ts")).recordsOf(host.service(stateFeature)!, () => []);
-      return (name, version) => records.needs(name, version);
-    };
+    host.service(filesFeature)!.isNeeded = (name, version) =>
+      recordsOf(host.service(stateFeature)!, () => []).needs(name, version);
     const devices = host.service(devicesFeature);
-    if (devices) {
-      const code = import("./gateway-duty.ts");
-      devices.loadDuty = async () => (await code).gatewayDuty(host, () => operators);
-    }
+    if (devices) devices.loadDuty = () => gatewayDuty(host, () => operators);
     return {
       reconfigure(settings: NodeSettings & WithRollouts) {
         operators = settings.rolloutOperators;

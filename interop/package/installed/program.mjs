@@ -1,0 +1,26 @@
+// A program with an isolated node. It uses each feature for the first time when a request asks for it.
+import { readFile } from "node:fs/promises";
+import { createServer } from "node:http";
+import { createNode, metricsText } from "hearsay";
+
+const node = await createNode({ name: "program", bind: "127.0.0.1:0", isolate: true });
+let version = "1";
+
+async function apply(_next, { file }) {
+  version = await readFile(file, "utf8");
+}
+
+const routes = {
+  "/address": () => `127.0.0.1:${node.port}`,
+  "/metrics": () => metricsText(node.metrics()),
+  "/files": async () => (await node.files()).map(({ name }) => name),
+  "/roll-out": async () => {
+    await node.rollout("app", { version, apply });
+    await node.rollouts.start("app", "2", { stages: [1] });
+  },
+  "/version": () => version,
+  "/leave": () => node.leave(),
+};
+
+const server = createServer(async (request, response) => response.end(String(await routes[request.url]())));
+server.listen(0, "127.0.0.1", () => console.log(`http://127.0.0.1:${server.address().port}`));
