@@ -11,9 +11,10 @@ let nodes = [];
 beforeAll(async () => {
   const start = (name, isolate) =>
     createNode({ name, isolate, bind: "127.0.0.1:0", profile: "wan", files: { folder: join(folder, name) } });
-  nodes = await Promise.all([start("plain", false), start("isolated", true)]);
+  // Both isolated nodes import the program of the worker at the same time.
+  nodes = await Promise.all([start("plain", false), start("isolated", true), start("twin", true)]);
   await nodes[0].join([`127.0.0.1:${nodes[1].port}`]);
-  while (nodes.some((node) => node.alive().length === 0)) await new Promise((resolve) => setTimeout(resolve, 20));
+  while (nodes.slice(0, 2).some((node) => node.alive().length === 0)) await new Promise((resolve) => setTimeout(resolve, 20));
   for (const node of nodes) node.handle("echo", (value) => value);
 });
 afterAll(() => Promise.all(nodes.map((node) => node.close())));

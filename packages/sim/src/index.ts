@@ -9,7 +9,7 @@ export type { Limit } from "./plan/limits.ts";
 export type { Memory } from "./plan/memory.ts";
 export type { Mistakes } from "./plan/mistakes.ts";
 export { type Plan, plan } from "./plan/plan.ts";
-export type { Spread } from "./plan/spread.ts";
+export { Spread } from "./plan/spread.ts";
 export { mostVerified, verification } from "./plan/verify.ts";
 export type { RegionsPlan, ZonesPlan } from "./plan/zones.ts";
 export type { ExtendedPoolOptions } from "./pools/extended-pool.ts";
