@@ -430,6 +430,9 @@ export class Levels {
     }
     const notice = shifted(received, now);
     if (notice.isCopy) {
+      const zoneTagOf = (name: string) => this.#host.lower.serf.member(name)?.tags.zone;
+      // While a zone is being renamed, such a copy would make its former name a lost zone.
+      if (zoneTagOf(from) !== zoneTagOf(this.#host.lower.name)) return;
       if (!this.#view.notice || this.#view.notice.isTentative) this.#view.take(notice);
       this.#bridge?.inherit(notice, now);
       return;
