@@ -80,9 +80,11 @@ export class JoinTargets {
     const add = async (target: string): Promise<unknown> => {
       try {
         if (target === seedFunction) return await Promise.all(checkSeeds("result", await callSeeds(context)).map(add));
-        const hosts = await resolveTarget(target, context);
-        this.#add(target, hosts);
-        return this.#addDiallers(hosts.length);
+        const dial = (hosts: readonly Endpoint[]) => {
+          this.#add(target, hosts);
+          this.#addDiallers(hosts.length);
+        };
+        return dial(await resolveTarget(target, { ...context, onServiceHost: dial }));
       } catch (error) {
         const text = error instanceof Error ? error.message : String(error);
         return this.failures.push({ address: target, error: text, cause: "unresolved" });
