@@ -14,7 +14,8 @@ beforeAll(async () => {
   // Both isolated nodes import the program of the worker at the same time.
   nodes = await Promise.all([start("plain", false), start("isolated", true), start("twin", true)]);
   await nodes[0].join([`127.0.0.1:${nodes[1].port}`]);
-  while (nodes.slice(0, 2).some((node) => node.alive().length === 0)) await new Promise((resolve) => setTimeout(resolve, 20));
+  while (nodes.slice(0, 2).some((node) => node.alive().length === 0))
+    await new Promise((resolve) => setTimeout(resolve, 20));
   for (const node of nodes) node.handle("echo", (value) => value);
 });
 afterAll(() => Promise.all(nodes.map((node) => node.close())));
