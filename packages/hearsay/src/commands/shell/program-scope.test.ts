@@ -23,6 +23,9 @@ test.each([
   ["if (true) return 1\n2", 1],
   ["do {} while (false) (3)", 3],
   ['"only a text"', "only a text"],
+  ["{ a: await 1 }", { a: 1 }],
+  ["const a = 1, b = 2\n{ a, b }; // an object", { a: 1, b: 2 }],
+  ["{ const a = 1; a }", undefined],
   ["let [a] = [1]", undefined],
   ['"use strict"; (function () { return this === undefined })()', true],
 ])("the value of %j", async (program, value) => {
