@@ -44,6 +44,7 @@ export function deviceFileNetwork(
     },
     isNear: (peer) => !book.isGateway(peer),
     mayHaveNat: true,
+    headStartMs: patienceMs / 10,
     request: async (peer, body, timeoutMs) => {
       const target = parseTarget(peer);
       if ("problem" in target || target.kind !== "address" || target.port === undefined) return undefined;

@@ -362,3 +362,15 @@ test.each([1, 8].flatMap((maxRequests) => [0, 20].map((silentSeconds) => ({ maxR
     expect(late.length).toBeLessThanOrEqual(maxRequests);
   },
 );
+
+test.each([
+  { answers: true, first: "0.5 device" },
+  { answers: false, first: "1 gateway" },
+])("a near peer has a limited head start (it answers: $answers)", async ({ answers, first }) => {
+  const network = { source: () => "gateway", isNear: (peer: string) => peer === "device", headStartMs: second };
+  const { asked, late, run } = stand({ gateway: holder, device: () => "late" }, { hasHashes: false, network });
+  await run(second / 2);
+  if (answers) late[0]!({});
+  await run(second);
+  expect(asked.find((one) => one.includes("chunk"))).toContain(`${first} chunk`);
+});

@@ -26,6 +26,8 @@ export interface FileNetwork {
   isNear(member: string): boolean;
   /** Whether a peer that sends requests may be unable to receive any. Default: no. */
   readonly mayHaveNat?: boolean;
+  /** See `DownloadOptions`. */
+  readonly headStartMs?: number;
   /** Undefined if the member has not replied. */
   request(member: string, body: Uint8Array, timeoutMs: number): Promise<Uint8Array | undefined>;
   /** Takes back a reply whose bytes are no longer used. */

@@ -82,6 +82,7 @@ export class RunningDownload {
       isNear: (peer) => network.isNear(peer),
       isFast: (peer) => this.#fast.has(peer),
       maxRequests: hooks.maxRequests,
+      headStartMs: network.headStartMs,
       ...(network.maxRefreshMs && { maxRefreshMs: network.maxRefreshMs }),
     });
     this.done = new Promise((resolve, reject) => {

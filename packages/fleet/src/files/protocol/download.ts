@@ -6,7 +6,7 @@
  * - Of these, the rarest chunk is requested (`choose-chunk.ts`).
  * - When all missing chunks are on their way, slow ones are requested a second time from other peers.
  * - A peer that has never answered may be behind NAT. It is asked only for its have-map, and delays no request to the source or to a peer
- *   that has answered.
+ *   that has answered, apart from `headStartMs`.
  */
 import type { Rng } from "@hearsay/core";
 import { chooseChunk } from "./choose-chunk.ts";
@@ -21,6 +21,8 @@ export interface DownloadOptions {
   readonly rng: Rng;
   /** Whether a peer is in this node's zone. */
   isNear(peer: string): boolean;
+  /** Longest wait for the first have-maps of near peers, before far peers are asked for chunks: ms. Once per download. Default 0. */
+  readonly headStartMs?: number | undefined;
   /** Open requests to peers that have answered. Default 8. Fewer are open after time-outs: the link may be too slow for all. */
   readonly maxRequests?: number;
   /** Longest time until the have-map of a peer that has nothing new is asked for again: ms. It may change. Default 1000. */
@@ -93,6 +95,7 @@ export class Download {
   #askedForHashesAt = Number.NEGATIVE_INFINITY;
   #missing = 0;
   #source: string | undefined;
+  #headStartEndsAt: number | undefined;
 
   constructor(options: DownloadOptions) {
     const { chunks, own, hasHashes, maxRequests = 8 } = options;
@@ -252,7 +255,7 @@ export class Download {
   /** When `next` may return a request although nothing was reported meanwhile: ms. Infinity: not without a new peer. */
   nextDeadline(now: number): number {
     if (this.isComplete || this.#isAtLimit()) return Number.POSITIVE_INFINITY;
-    const times = [this.#askedForHashesAt + slowMs];
+    const times = [this.#askedForHashesAt + slowMs, this.#headStartEndsAt ?? now];
     for (const { since } of this.#open.values()) times.push(since + slowMs);
     for (const peer of this.#peers.values()) times.push(peer.freeAt, peer.seenAt + this.#refreshMs(peer));
     return times.reduce((first, time) => (time > now && time < first ? time : first), Number.POSITIVE_INFINITY);
@@ -267,12 +270,18 @@ export class Download {
   #nextChunk(free: readonly Peer[], now: number): WantedRequest | undefined {
     const { own } = this.#options;
     const near = free.filter(({ name }) => this.#options.isNear(name));
-    const far = free.filter((peer) => !near.includes(peer));
+    const far = this.#awaitsNearMaps(now) ? [] : free.filter((peer) => !near.includes(peer));
     return (
       this.#rarest(near, own, now) ??
       this.#rarest(far, far.length > 0 ? this.#ownOrNear() : own, now) ??
       this.#secondRequest(free, now)
     );
+  }
+
+  #awaitsNearMaps(now: number): boolean {
+    this.#headStartEndsAt ??= now + (this.#options.headStartMs ?? 0);
+    if (now >= this.#headStartEndsAt) return false;
+    return [...this.#peers.values()].some((peer) => !hasAnswered(peer) && this.#options.isNear(peer.name));
   }
 
   /** The chunks that this node or a peer of its zone has. */
