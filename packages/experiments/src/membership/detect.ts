@@ -17,7 +17,8 @@ const whole = { nodes: [16, 64, 256, 512], loss: [0, 0.02, 0.05, 0.1, 0.2], slow
 
 export const detect: Experiment = {
   name: "detect",
-  summary: "time to suspect, declare and know a failure, by size, loss and slow members, with SWIM and with phi accrual",
+  summary:
+    "time to suspect, declare and know a failure, by size, loss and slow members, with SWIM and with phi accrual",
   settings: [
     ...detectorSettings.slice(0, 1),
     { name: "full", help: "larger ranges of all settings, up to 512 nodes; takes hours", kind: "flag", default: false },
