@@ -1,7 +1,7 @@
 /** Opens a UDP socket and a TCP server on the same address and port: both or neither. */
 
 import { createSocket, type SocketOptions, type Socket as UdpSocket } from "node:dgram";
-import { createServer, isIPv6, type Server as TcpServer } from "node:net";
+import { createServer, isIP, type Server as TcpServer } from "node:net";
 import { formatEndpoint } from "@hearsay/core";
 import { bindError, systemCode, throwIfAborted } from "../api/errors.ts";
 import { EarlyConnections } from "./early-connections.ts";
@@ -40,7 +40,8 @@ export interface Sockets {
  * @throws NodeError ADDRESS_IN_USE, ADDRESS_NOT_AVAILABLE, BIND_FAILED, ABORTED; nothing is left open then.
  */
 export async function openSockets(address: string, port: number, signal?: AbortSignal): Promise<Sockets> {
-  const family = isIPv6(address) ? 6 : 4;
+  // Unlike `isIPv6`, `isIP` compiles no large pattern for an IPv4 address, which would cost each start a few milliseconds.
+  const family = isIP(address) === 6 ? 6 : 4;
   for (let tries = 1; ; tries++) {
     throwIfAborted(signal, "binding");
     const udp = await bindUdp(address, port, family);
