@@ -84,7 +84,7 @@ test("the ports of a silent host leave room for a name that resolves later", asy
 });
 
 test("a host of an SRV record waits for no silent host, in the first join or a later one", async () => {
-  const { pool, zone, add } = await setUp();
+  const { pool, zone, add, address } = await setUp();
   const records = ["mute-1", "mute-2", "answers"].map((name) => ({ name, port: 7946, priority: 0, weight: 0 }));
   vi.spyOn(dns.Resolver.prototype, "resolveSrv").mockResolvedValue(records);
   const node = await add([]);
@@ -95,6 +95,11 @@ test("a host of an SRV record waits for no silent host, in the first join or a l
     expect(node.member(seed.name)?.status).toBe("alive");
     await pool.until(joined);
   }
+  records.push({ ...records[0]!, name: address });
+  const joined = node.join(["srv:_hearsay._tcp.test"]);
+  await pool.advance(200);
+  expect(node.member(pool.nodes[0]!.name)?.status).toBe("alive");
+  await pool.until(joined);
 });
 
 test("rounds that share a slow lookup do not take the seed for silent", async () => {
