@@ -43,22 +43,17 @@ test.skipIf(!existsSync(join(dist, "index.js")))("an agent loads the HTTP server
   expect([...loadedWith("chunks/agent.js")]).not.toContain("http");
 });
 
-test.skipIf(!existsSync(join(dist, "index.js")))(
-  "nodes and agents have no dynamic imports but those of their start",
-  () => {
-    const libraries = ["index", "app", "cache", "client", "sim", "testing", "rate-limit", "socket.io", "dashboard"];
-    const starts = [...libraries, "chunks/agent", "chunks/discovery", "chunks/operations"].map((name) => `${name}.js`);
-    const files = new Set(
-      starts.flatMap((file) => [file, ...[...loadedWith(file)].map((name) => `chunks/${name}.js`)]),
-    );
-    // This chunk loads the commands.
-    files.delete("chunks/cli.js");
-    const imports = [...files].flatMap(
-      (file) => readFileSync(join(dist, file), "utf8").match(/(?<=\bimport\(")[^"]+/g) ?? [],
-    );
-    expect(imports.sort()).toEqual(["./discovery.js", "./http.js", "./worker-text.js"]);
-  },
-);
+test.skipIf(!existsSync(join(dist, "index.js")))("nodes and agents use dynamic imports only during their start", () => {
+  const libraries = ["index", "app", "cache", "client", "sim", "testing", "rate-limit", "socket.io", "dashboard"];
+  const starts = [...libraries, "chunks/agent", "chunks/discovery", "chunks/operations"].map((name) => `${name}.js`);
+  const files = new Set(starts.flatMap((file) => [file, ...[...loadedWith(file)].map((name) => `chunks/${name}.js`)]));
+  // This chunk loads the commands.
+  files.delete("chunks/cli.js");
+  const imports = [...files].flatMap(
+    (file) => readFileSync(join(dist, file), "utf8").match(/(?<=\bimport\(")[^"]+/g) ?? [],
+  );
+  expect(imports.sort()).toEqual(["./discovery.js", "./http.js", "./worker-text.js"]);
+});
 
 test.skipIf(!existsSync(join(dist, "index.js")))(
   "only the shell contains acorn, and the package has its licence",
