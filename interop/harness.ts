@@ -9,9 +9,10 @@
  */
 import { type ChildProcess, execFile } from "node:child_process";
 import { randomUUID } from "node:crypto";
+import { once } from "node:events";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { processesWith } from "../scripts/leftovers.mjs";
+import { waitForProcesses } from "../scripts/leftovers.mjs";
 import { findPeers } from "../scripts/peers.mjs";
 import { checkChildren, launch, mayEnd } from "./children.ts";
 import type { Host } from "./network.ts";
@@ -46,9 +47,6 @@ const releasedBin = "packages/hearsay/bin/hearsay.mjs";
  * that starts in a test's first minute fails with its own message.
  */
 export const mendedMs = 240_000;
-
-/** How long a disposed pool waits for the scripts that its processes have started. `npm test` reports scripts that outlive the run. */
-const scriptsEndMs = 10_000;
 
 export type Kind = "serf" | "hearsay";
 
@@ -272,13 +270,10 @@ export class Pool implements AsyncDisposable {
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
-    for (const child of this.#programs) child.kill("SIGKILL");
-    await Promise.all(this.agents.map((agent) => agent.kill()));
-    const isRunning = (child: ChildProcess) => child.exitCode === null && child.signalCode === null;
-    const hasProcesses = () =>
-      this.#programs.some(isRunning) || processesWith(`TEST_POOL=${this.#variables.TEST_POOL}`).length > 0;
-    const deadline = performance.now() + scriptsEndMs;
-    while (hasProcesses() && performance.now() < deadline) await sleep(50);
+    const programs = this.#programs.map((child) => child.kill("SIGKILL") && once(child, "exit"));
+    await Promise.all([...programs, ...this.agents.map((agent) => agent.kill())]);
+    // `npm test` reports the scripts that outlive this wait and the run.
+    await waitForProcesses(`TEST_POOL=${this.#variables.TEST_POOL}`);
   }
 }
 

@@ -4,6 +4,7 @@ import { existsSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { describe, expect, onTestFinished, test } from "vitest";
+import { waitForProcesses } from "../../scripts/leftovers.mjs";
 import { launch, mayEnd, supervised } from "../children.ts";
 import { Pool, waitFor } from "../harness.ts";
 
@@ -46,6 +47,19 @@ test("a disposed pool has waited for the script that outlives a killed program",
     const parent = pool.run(["sh", "-c", '(echo started; sleep 0.5; touch "$0") & wait', file]);
     await once(parent.stdout!, "data");
   }
+  expect(existsSync(file)).toBe(true);
+});
+
+test("the wait for processes follows one whose environment becomes empty, as it does during each exec", async () => {
+  const folder = mkdtempSync(join(tmpdir(), "hearsay-exec-"));
+  onTestFinished(() => rmSync(folder, { recursive: true }));
+  const file = join(folder, "late");
+  const script = `echo started; read line; exec env -i sh -c 'sleep 0.5; touch "$0"' "$0"`;
+  const child = mayEnd(launch(["sh", "-c", script, file], { MARK: folder }));
+  await once(child.stdout!, "data");
+  const remaining = waitForProcesses(`MARK=${folder}`);
+  child.stdin!.end();
+  expect((await remaining).size).toBe(0);
   expect(existsSync(file)).toBe(true);
 });
 
