@@ -35,7 +35,7 @@ it.skipIf(!hasSerf || !canNetns)(
     });
     const agents = [await pool.serf(optionsOf(0)), await pool.serf(optionsOf(1, 0))];
     for (const checkout of checkouts) agents.push(await pool.hearsay({ ...optionsOf(agents.length, 0), checkout }));
-    const addresses = agents.map((_, i) => `web-${i + 1} 10.0.0.${i + 1}:7946`);
+    const addresses = agents.map((_, i) => `web-${i + 1} 10.0.0.${i + 1}:7946`).sort();
     const expectSettled = async () => {
       await untilAllSee(agents, all(agents));
       for (const agent of agents)
