@@ -38,10 +38,15 @@ test("an agent and a program with isolate work after their package is deleted", 
   const command = (name: string, ...words: string[]) =>
     run(folder, node, join(root, "dist/bin.js"), name, `-rpc-addr=${rpcAddress}`, ...words);
 
+  // The program has listed the dashboard's files before they vanish, and the agent has not.
+  expect(await ask(program.url)).toContain("<body data-program>");
   rmSync(join(folder, "node_modules"), { recursive: true });
 
-  for (const { url } of [agent, program]) expect(await ask(`${url}/metrics`)).toContain("# TYPE hearsay_");
-  expect(await (await fetch(agent.url)).json()).toMatchObject({ code: "NO_PAGES" });
+  for (const { url } of [agent, program]) {
+    const page = await fetch(url, { headers: { connection: "close" } });
+    expect(await page.json()).toMatchObject({ code: "NO_PAGES" });
+    expect(await ask(`${url}/metrics`)).toContain("# TYPE hearsay_");
+  }
   await ask(`${agent.url}/openapi.json`);
   await command("join", await ask(`${program.url}/address`));
 

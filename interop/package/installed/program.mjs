@@ -2,6 +2,7 @@
 import { readFile } from "node:fs/promises";
 import { createServer } from "node:http";
 import { createNode, metricsText } from "hearsay";
+import { createDashboard } from "hearsay/dashboard";
 
 const node = await createNode({ name: "program", bind: "127.0.0.1:0", isolate: true });
 let version = "1";
@@ -22,5 +23,9 @@ const routes = {
   "/leave": () => node.leave(),
 };
 
-const server = createServer(async (request, response) => response.end(String(await routes[request.url]())));
+const dashboard = createDashboard(node, { guarded: true });
+const server = createServer(async (request, response) => {
+  if (request.url in routes) response.end(String(await routes[request.url]()));
+  else dashboard(request, response);
+});
 server.listen(0, "127.0.0.1", () => console.log(`http://127.0.0.1:${server.address().port}`));

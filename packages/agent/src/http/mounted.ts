@@ -12,9 +12,8 @@ import { HttpProblem, problemOf } from "./base/problem.ts";
 import type { Route, RouteRequest } from "./base/route.ts";
 import { StatsHistory } from "./base/stats-history.ts";
 import { checkToken, isForeignLoad } from "./guard.ts";
-import { isPagePath } from "./page.ts";
+import { DashboardFiles, isPagePath } from "./page.ts";
 import { PageData, type Sources } from "./page-data.ts";
-import { Pages } from "./pages.ts";
 import { readQuery } from "./request.ts";
 import { Router } from "./router.ts";
 
@@ -42,7 +41,7 @@ export class MountedDashboard {
   readonly #member: string;
   readonly #router: Router;
   readonly #sources: Sources;
-  #pages: Pages | undefined;
+  readonly #files = new DashboardFiles((html) => html.replace("<body>", "<body data-program>"));
 
   constructor(node: BaseNode, options: MountOptions) {
     this.#options = options;
@@ -85,7 +84,7 @@ export class MountedDashboard {
       const location = `./${whole.pathname.split("/").at(-1)}/${whole.search}`;
       return send(response, 302, "text/plain", "", { location });
     }
-    if (isPagePath(path) && (await this.#openPages().answer(request, response, path))) return;
+    if (isPagePath(path) && (await this.#files.answer(request, response, path))) return;
     if (token !== undefined) checkToken(headers.authorization, token, "dashboard");
     response.setHeader(MEMBER_HEADER, this.#member);
     if ((headers[MEMBER_HEADER] ?? this.#member) !== this.#member) {
@@ -109,16 +108,6 @@ export class MountedDashboard {
     if (prefix === undefined) return urlOf(request.url).pathname;
     if (whole === prefix || whole.startsWith(`${prefix}/`)) return whole.slice(prefix.length) || "/";
     throw new HttpProblem(404, "UNKNOWN_ROUTE", "the request is outside the dashboard's option path");
-  }
-
-  #openPages(): Pages {
-    try {
-      this.#pages ??= new Pages("dashboard.html", undefined, (html) => html.replace("<body>", "<body data-program>"));
-      return this.#pages;
-    } catch {
-      const problem = "the dashboard's files are missing; keep the package hearsay out of the program's bundle";
-      throw new HttpProblem(500, "NO_PAGES", problem);
-    }
   }
 }
 

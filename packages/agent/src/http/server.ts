@@ -16,7 +16,7 @@ import { DEFAULT_STREAMS, type Route, type RouteRequest } from "./base/route.ts"
 import { StatsHistory } from "./base/stats-history.ts";
 import { checkAccess } from "./guard.ts";
 import { closeIdleConnections } from "./idle-connections.ts";
-import { answerPage, isPagePath } from "./page.ts";
+import { DashboardFiles, isPagePath } from "./page.ts";
 import { checkChange } from "./preconditions.ts";
 import { bodyBytes, readBody, readQuery } from "./request.ts";
 import { type FoundRoute, Router } from "./router.ts";
@@ -69,6 +69,7 @@ const CLOSE_GRACE_MS = 5000;
 export class HttpServer implements AsyncDisposable {
   readonly address: string;
   readonly port: number;
+  readonly #files = new DashboardFiles();
   readonly #server: Server;
   readonly #host: RpcHost;
   readonly #events: EventFeed;
@@ -158,7 +159,7 @@ export class HttpServer implements AsyncDisposable {
       const headers = { ...request.headers, host };
       if (isPagePath(path)) {
         checkAccess(headers, { isPublic: true, isChange: false }, this.#token);
-        if (await answerPage(request, response, path)) return;
+        if (await this.#files.answer(request, response, path)) return;
       }
       const found = this.#router.find(request.method ?? "GET", path);
       const { isPublic = false, asksMembers = false, method } = found.route;
