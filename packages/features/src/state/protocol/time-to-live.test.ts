@@ -86,6 +86,31 @@ describe("a key with a time to live", () => {
     expect(net.events[4]!.filter((event) => event.type === "node-change" && event.owner === "node-0")).toEqual([]);
   });
 
+  it("expires in order of deadlines among keys that are renewed, deleted or made permanent", () => {
+    const net = new Net({ nodes: 2 });
+    const owner = net.nodes[0]!;
+    const ends = new Map<string, number>();
+    for (let i = 0; i < 100; i++) {
+      const key = `key-${i % 60}`;
+      const ttlMs = i % 9 === 0 ? undefined : 3500 + ((i * 7) % 11) * 1000;
+      owner.set(key, bytes("v"), net.now, ttlMs);
+      owner.setShared(key, bytes("v"), net.now, ttlMs);
+      ends.set(key, net.now + (ttlMs ?? Number.POSITIVE_INFINITY));
+      if (i % 13 !== 0) continue;
+      owner.delete(key, net.now);
+      owner.deleteShared(key, net.now);
+      ends.set(key, 0);
+    }
+    net.run(3000);
+    for (let second = 0; second < 13; second++) {
+      for (const [key, end] of ends) {
+        const held = net.nodes.flatMap((node) => [node.getOf("node-0", key), node.getShared(key)]);
+        expect(held.map(Boolean), key).toEqual(Array(4).fill(end > net.now));
+      }
+      net.run(1000);
+    }
+  });
+
   it("gets its expiry from a later message if a member of the first release omitted it", () => {
     const copy = new OwnerMap("o", 1);
     const write = { key: "k", version: 1, value: bytes("v") };
