@@ -1,4 +1,6 @@
 /** Words of the command line that are not UTF-8: payloads arrive as typed, all else is refused. */
+import { isUtf8 } from "node:buffer";
+import fc from "fast-check";
 import { expect, test } from "vitest";
 import { needsUnix } from "../../../../tests/needs.ts";
 import { AGENT_SPEC, COMMAND_SPECS } from "../../test/composed.ts";
@@ -51,4 +53,21 @@ test("only a payload may be any bytes", needsUnix("arguments as bytes"), () => {
   expect(() => refuseBytes(EVENT, words, words)).not.toThrow();
   expect(() => refuseBytes(EVENT, words, [...words].reverse())).toThrow('"c\\xe9" is not UTF-8');
   expect(() => refuseBytes(AGENT_SPEC, words, [])).toThrow('"c\\xe9" is not UTF-8');
+});
+
+test("any mix of Unicode and invalid bytes arrives as typed", needsUnix("arguments as bytes"), () => {
+  const text = fc.string({ unit: "binary" }).map((letters) => Buffer.from(letters.replaceAll("\0", "")));
+  const property = fc.property(fc.array(fc.oneof(text, fc.uint8Array({ min: 1 })), { maxLength: 4 }), (parts) => {
+    const bytes = Buffer.concat(parts);
+    const words = typed(bytes);
+    expect(Buffer.from(wordBytes(words[0]!))).toEqual(bytes);
+    const asName = expect(() => refuseBytes(AGENT_SPEC, words, []));
+    if (isUtf8(bytes)) asName.not.toThrow();
+    else asName.toThrow("is not UTF-8");
+  });
+  fc.assert(property, { numRuns: 200 });
+});
+
+test("a refusal escapes only the invalid bytes", () => {
+  expect(() => refuseBytes(AGENT_SPEC, ["📦\udce9\udcff"], [])).toThrow('"📦\\xe9\\xff" is not UTF-8');
 });
