@@ -1,0 +1,28 @@
+import { expect, test } from "vitest";
+import { cmdArguments } from "./cmd-arguments.ts";
+
+const script = '"C:\\My Files\\note.cmd"';
+
+test.each([
+  `${script} "quoted"`,
+  ` ${script} plain "two words" plain`,
+  `${script} >> "C:\\My Files\\log"`,
+  `"node" ${script}`,
+  '"C:\\Program Files (x86)\\note.exe" plain',
+])("%s gets an outer pair of quotes", (command) => {
+  expect(cmdArguments(command)).toEqual(["/C", `"${command}"`]);
+});
+
+test.each([
+  "note.cmd plain",
+  script,
+  `${script} plain`,
+  `call ${script} "quoted"`,
+  `(${script} "quoted") 2>NUL`,
+  `"${script} "doubled""`,
+  `"call ${script} enclosed"`,
+  '"note.cmd --text="two words""',
+  '"note.cmd && note.cmd"',
+])("%s stays unchanged", (command) => {
+  expect(cmdArguments(command)).toEqual(["/C", command]);
+});
