@@ -1,11 +1,11 @@
 import { spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
-import { closeSync, cpSync, existsSync, mkdtempSync, openSync, readFileSync, rmSync } from "node:fs";
+import { closeSync, cpSync, existsSync, mkdtempSync, openSync, readFileSync, rmSync, symlinkSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import { fileURLToPath } from "node:url";
-import { expect, test } from "vitest";
+import { expect, onTestFinished, test } from "vitest";
 import { needsLinux } from "../../../tests/needs.ts";
 
 const root = fileURLToPath(new URL("../../../", import.meta.url));
@@ -50,3 +50,24 @@ test.skipIf(!built)("a command whose output cannot be written reports it", needs
   closeSync(full);
   expect([child.status, child.stderr]).toEqual([1, "the output cannot be written: the disk is full\n"]);
 });
+
+test.skipIf(!built)(
+  "an agent linked as serf has that name, and keeps its command line",
+  needsLinux("/proc"),
+  async () => {
+    const folder = mkdtempSync(join(tmpdir(), "hearsay-link-"));
+    const link = join(folder, "serf");
+    symlinkSync(join(root, "dist/bin.js"), link);
+    const words = [link, "agent", "-bind=127.0.0.1:0", "-rpc-addr=127.0.0.1:0"];
+    const child = spawn(process.execPath, words);
+    const exited = once(child, "exit");
+    onTestFinished(async () => {
+      child.kill("SIGKILL");
+      await exited;
+      rmSync(folder, { recursive: true });
+    });
+    await once(child.stdout, "data");
+    expect(readFileSync(`/proc/${child.pid}/comm`, "utf8")).toBe("serf\n");
+    expect(readFileSync(`/proc/${child.pid}/cmdline`, "utf8")).toContain(words.join("\0"));
+  },
+);
