@@ -176,21 +176,31 @@ describe("addresses", () => {
     ["addresses", endpointOf],
     ["names", nameOf],
     ["names with addresses", String],
-  ])("a set of %s that follows joins and departures has the living members after each window", (_, keyOf) => {
+  ])("a set of %s that follows joins and departures lacks a living member only after a late leave", (_, keyOf) => {
     const step = fc.record({
       word: fc.constantFrom("join", "update", "leave", "failed", "reap"),
       name: fc.constantFrom("a", "b", "c"),
       address: fc.nat(3),
     });
     const property = fc.property(fc.array(fc.array(step)), (all) => {
-      const coalescer = new MemberCoalescer(agentCoalescing, { self: "me", endpointOf });
+      /** The keys of living members that a late leave has deleted, as in Serf. Only a set of addresses has such keys. */
+      const lost = new Set<string>();
+      const onLateLeave = (departed: string, replacement: string) => {
+        expect([living.has(nameOf(departed)), living.has(nameOf(replacement))]).toEqual([false, true]);
+        expect(lateLeaves).toContain(nameOf(departed));
+        if (keyOf(departed) === keyOf(replacement)) lost.add(keyOf(replacement));
+      };
+      const coalescer = new MemberCoalescer(agentCoalescing, { self: "me", endpointOf, onLateLeave });
+      const lateLeaves = new Set<string>();
       const latest = new Map<string, string>();
       const living = new Set<string>();
+      const failed = new Set<string>();
       const listed = new Set<string>();
       for (const steps of all) {
+        lateLeaves.clear();
+        const livingBefore = new Set(living);
         for (const { word, name, address } of steps) {
-          // The force-leave of a predecessor deletes its address, as in Serf.
-          if (word === "leave" && !living.has(name) && keyOf === endpointOf) continue;
+          if (word === "leave" && !living.has(name)) lateLeaves.add(name);
           if (word === "join") living.add(name);
           else if (word !== "update") living.delete(name);
           if (living.has(name)) latest.set(name, `${name}@${address}`);
@@ -200,16 +210,34 @@ describe("addresses", () => {
         const addresses = new Set([...living].map((name) => endpointOf(latest.get(name)!)));
         // Only the joins at a shared address may wait.
         if (addresses.size < living.size) reports.push(...coalescer.takeDue(61_000));
+        const reported = (kind: CoalescedKind) => reports.flatMap((one) => (one.kind === kind ? one.members : []));
+        for (const name of failed) {
+          const words = steps.filter((one) => one.name === name).map(({ word }) => word);
+          if (words.join() === "leave") expect(reported("member-leave")).toContain(latest.get(name));
+          if (words.length > 0) failed.delete(name);
+        }
+        for (const name of reported("member-failed").map(nameOf)) if (!living.has(name)) failed.add(name);
+        if (steps.every(({ word, name }) => word === "leave" && !livingBefore.has(name)))
+          expect(
+            reports.filter(({ kind }) => kind !== "member-leave"),
+            "a late leave repeats no join",
+          ).toEqual([]);
         for (const { kind, members } of reports) {
           for (const member of members) {
-            if (kind === "member-join") listed.add(keyOf(member));
+            if (kind === "member-join") {
+              listed.add(keyOf(member));
+              lost.delete(keyOf(member));
+            }
             if (kind === "member-leave" || kind === "member-failed") listed.delete(keyOf(member));
           }
         }
-        expect(listed).toEqual(new Set([...living].map((name) => keyOf(latest.get(name)!))));
+        const keys = [...living].map((name) => keyOf(latest.get(name)!));
+        expect(listed).toEqual(new Set(keys.filter((key) => !lost.has(key))));
       }
     });
-    fc.assert(property, { numRuns: 300 });
+    const at = (word: "join" | "failed" | "leave", name: "a" | "b") => [{ word, name, address: 1 }];
+    const forceLeave = [at("join", "a"), at("failed", "a"), at("join", "b"), at("leave", "a")];
+    fc.assert(property, { numRuns: 300, examples: [[forceLeave]] });
   });
 });
 

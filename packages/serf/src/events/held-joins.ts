@@ -16,15 +16,19 @@ interface Occupant<M> {
   hasUpdate: boolean;
 }
 
+export type LateLeaveListener<M> = (departed: M, replacement: M) => void;
+
 export class HeldJoins<M> {
+  readonly #onLateLeave: LateLeaveListener<M> | undefined;
   readonly #endpointOf: (member: M) => string;
   /** By endpoint, then by name. */
   readonly #occupants = new Map<string, Map<string, Occupant<M>>>();
   /** The end of each wait, earliest first. */
   readonly #held = new Map<Occupant<M>, number>();
 
-  constructor(endpointOf: (member: M) => string) {
+  constructor(endpointOf: (member: M) => string, onLateLeave?: LateLeaveListener<M>) {
     this.#endpointOf = endpointOf;
+    this.#onLateLeave = onLateLeave;
   }
 
   /** When the first wait ends: ms; Infinity if no join waits. */
@@ -39,6 +43,7 @@ export class HeldJoins<M> {
       const isHeld = this.#record(change, now);
       if (!isHeld) passed.push(change);
     }
+    for (const { member, isLateLeave } of passed) if (isLateLeave) this.#reportLateLeave(member);
     for (const [occupant, until] of this.#held) {
       const { name, member } = occupant;
       const isShared = this.#occupants.get(this.#endpointOf(member))!.size > 1;
@@ -74,6 +79,13 @@ export class HeldJoins<M> {
       for (const other of occupants.values()) this.#hold(other, now);
     }
     return false;
+  }
+
+  /** A replacement whose join is still held is not affected, because that join follows the leave. */
+  #reportLateLeave(departed: M): void {
+    for (const occupant of this.#occupants.get(this.#endpointOf(departed))?.values() ?? []) {
+      if (!this.#held.has(occupant)) this.#onLateLeave?.(departed, occupant.member);
+    }
   }
 
   #hold(occupant: Occupant<M>, now: number): void {

@@ -26,7 +26,10 @@ and again, unless all do.`,
     args: "NODE",
     summary: "Marks a failed member as left",
     about: `Marks a failed member as left: all members stop trying to reach it. If the member is in fact alive, it
-refutes this and is listed as alive again within seconds.`,
+refutes this and is listed as alive again within seconds.
+
+If a replacement has the failed member's address, use -prune. Otherwise event handlers get a member-leave
+with that address, and a handler that deletes by address loses the replacement.`,
     flags: [{ name: "prune", help: "Also remove the member from all member lists." }, ...RPC_FLAGS],
     load: () => import("../commands/force-leave.ts"),
   },
