@@ -8,6 +8,7 @@ import {
   eighthRelease,
   fifthRelease,
   fourthRelease,
+  ninthRelease,
   released,
   secondRelease,
   seventhRelease,
@@ -38,6 +39,11 @@ test.each([
   [
     "0.8.0",
     eighthRelease,
+    ["index", "client", "sim", "testing", "rate-limit", "socket.io", "dashboard", "app", "cache"],
+  ],
+  [
+    "0.9.0",
+    ninthRelease,
     ["index", "client", "sim", "testing", "rate-limit", "socket.io", "dashboard", "app", "cache"],
   ],
 ])("the entry points keep the types of %s", async (_version, commit, entries) => {

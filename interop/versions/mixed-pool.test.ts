@@ -11,6 +11,7 @@ import {
   eighthRelease,
   fifthRelease,
   fourthRelease,
+  ninthRelease,
   released,
   releasedLibrary,
   secondRelease,
@@ -55,6 +56,7 @@ describe("members of all releases and of the current version", () => {
   let ofSixthRelease: Participant;
   let ofSeventhRelease: Participant;
   let ofEighthRelease: Participant;
+  let ofNinthRelease: Participant;
   let today: Participant[];
   const everyone = () => [
     ...old,
@@ -65,6 +67,7 @@ describe("members of all releases and of the current version", () => {
     ofSixthRelease,
     ofSeventhRelease,
     ofEighthRelease,
+    ofNinthRelease,
     ...today,
   ];
 
@@ -96,6 +99,7 @@ describe("members of all releases and of the current version", () => {
     ofEighthRelease = await agentParticipant(
       await pool.hearsay({ ...options, checkout: await released(eighthRelease) }),
     );
+    ofNinthRelease = await agentParticipant(await pool.hearsay({ ...options, checkout: await released(ninthRelease) }));
     today = [
       await agentParticipant(await pool.hearsay(options)),
       await agentParticipant(await pool.hearsay(options)),

@@ -10,6 +10,7 @@ import {
   eighthRelease,
   fifthRelease,
   fourthRelease,
+  ninthRelease,
   released,
   seventhRelease,
   sixthRelease,
@@ -61,6 +62,7 @@ test.each([
   ["0.6.0", () => released(sixthRelease), true],
   ["0.7.0", () => released(seventhRelease), true],
   ["0.8.0", () => released(eighthRelease), true],
+  ["0.9.0", () => released(ninthRelease), true],
   ["this version", () => root, true],
   ["this version, without `strict`", () => root, false],
 ])("wrappers compile with an older lib and without the types of Node.js: %s", async (_, checkout, strict) => {
