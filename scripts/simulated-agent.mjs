@@ -173,6 +173,7 @@ function statsAt(seconds) {
     packets: { sent: total(14), received: total(15) },
     bytes: { sent: total(4100), received: total(4600) },
     connectionBytes: { sent: 0, received: 0 },
+    streamBytes: { sent: 0, received: 0 },
     probes: { limitsMs: [0.5, 1, 2.5, 5, 10], counts: [0, total(4), total(5), total(0.3), 0, 0] },
   };
 }

@@ -307,6 +307,7 @@ function statsOf(n: number): object {
     packets: { sent: 600 * n * n, received: 720 * n },
     bytes: { sent: 240_000 * n, received: 300_000 * n },
     connectionBytes: { sent: 0, received: 0 },
+    streamBytes: { sent: 0, received: 0 },
     probes: { limitsMs: [1, 10, 100], counts: [n, 3 * n, n, 0] },
   };
 }

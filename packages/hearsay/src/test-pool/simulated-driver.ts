@@ -35,8 +35,8 @@ export class SimulatedDriver<E> implements MachineDriver<E> {
 
   /** The traffic at this address, of earlier processes too. */
   get counters(): DriverCounters {
-    const { traffic } = this.#node!;
-    return { ...traffic, sendFailures: 0, streamsSent: traffic.streamsOpened, streamsReceived: 0 };
+    const { traffic, exchanged } = this.#node!;
+    return { ...traffic, ...exchanged, sendFailures: 0, streamsSent: traffic.streamsOpened, streamsReceived: 0 };
   }
 
   now(): number {

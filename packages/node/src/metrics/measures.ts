@@ -8,6 +8,7 @@ import { ConnectionTable } from "@hearsay/mesh/connection-table";
 import type { ExtendedSerf } from "@hearsay/mesh/extended-serf";
 import type { HealthReason, NodeStats } from "../api/api.ts";
 import type { MemberlistStats } from "../api/memberlist-api.ts";
+import type { StreamTraffic } from "../network/stream-meter.ts";
 import {
   Histogram,
   type HistogramName,
@@ -60,6 +61,9 @@ const measureNames = [
   "queryQueueAgeMs",
   /** Members that were asked to acknowledge a beacon. */
   "beaconReceivers",
+  /** See `StreamTraffic`. */
+  "streamBytesSent",
+  "streamBytesReceived",
   /** Long-lived connections. */
   "connections",
   "connectionsLost",
@@ -80,6 +84,7 @@ export type PoolMeasures = Pick<
   NodeMeasures,
   | (typeof counterNames)[number]
   | (typeof eventCountNames)[number]
+  | keyof StreamTraffic
   | "suspects"
   | "exchangeAgeMs"
   | "lagMs"
@@ -107,17 +112,26 @@ export interface NodeNumbers<OfFeature = unknown> {
 /** The parts of a node that measure. */
 interface MeasuredParts {
   readonly machine: ExtendedSerf;
+  readonly traffic: StreamTraffic;
   readonly events: EventCounts;
   readonly replaced: number;
   readonly beacons: Pick<Beacons, "receivers" | "delay">;
   readonly loopDelay: HistogramValues;
 }
 
-export function poolMeasuresOf(swim: Swim, events: EventCounts, loopDelay: HistogramValues, now: number): PoolMeasures {
+export function poolMeasuresOf(
+  swim: Swim,
+  traffic: StreamTraffic,
+  events: EventCounts,
+  loopDelay: HistogramValues,
+  now: number,
+): PoolMeasures {
   const counters = Object.fromEntries(counterNames.map((name) => [name, swim.counters[name]]));
   return {
     ...(counters as Record<(typeof counterNames)[number], number>),
     ...events.counts,
+    streamBytesSent: traffic.streamBytesSent,
+    streamBytesReceived: traffic.streamBytesReceived,
     suspects: swim.suspectCount,
     exchangeAgeMs: now - swim.exchangedAt,
     lagMs: swim.lagMs,
@@ -129,7 +143,7 @@ export function poolMeasuresOf(swim: Swim, events: EventCounts, loopDelay: Histo
 }
 
 export function measuresOf(
-  { machine, events, replaced, beacons, loopDelay }: MeasuredParts,
+  { machine, traffic, events, replaced, beacons, loopDelay }: MeasuredParts,
   now: number,
 ): NodeMeasures {
   const { serf, swim } = machine;
@@ -138,7 +152,7 @@ export function measuresOf(
   const table = machine.scope.find(ConnectionTable);
   const { lost = 0, bytesSent = 0, bytesReceived = 0, queuedBytes = 0 } = table?.counters ?? {};
   return {
-    ...poolMeasuresOf(swim, events, loopDelay, now),
+    ...poolMeasuresOf(swim, traffic, events, loopDelay, now),
     latenessLasts: Number(swim.lateness.lasts(now)),
     connections: table?.size ?? 0,
     connectionsLost: lost,

@@ -113,6 +113,12 @@ export function poolMetricSpecs(): readonly MetricSpec<PoolNumbers>[] {
     counter("hearsay_sent_bytes_total", "bytesSent", "Bytes of the UDP packets sent."),
     counter("hearsay_received_bytes_total", "bytesReceived", "Bytes of the UDP packets received."),
     counter("hearsay_send_failures_total", "sendFailures", "UDP packets that the system refused to send."),
+    counter(
+      "hearsay_stream_sent_bytes_total",
+      "streamBytesSent",
+      "Bytes written to short TCP streams, which carry push/pulls, large values and repairs.",
+    ),
+    counter("hearsay_stream_received_bytes_total", "streamBytesReceived", "Bytes read from short TCP streams."),
     counter("hearsay_streams_opened_total", "streamsSent", "TCP connections that this node opened to members."),
     counter(
       "hearsay_streams_accepted_total",

@@ -115,7 +115,10 @@ export class Connection<M extends Machine<E>, E> {
   /** Calls `done` when the bytes have passed the slow links of their path, unless the exchange ends before. */
   #transfer(from: SimNode<M, E>, to: SimNode<M, E>, bytes: number, done: () => void): void {
     const segment = bytes > 0 && this.host.network.queueSegment(from, to, bytes, this.now);
-    if (segment) this.after(segment.at - this.now, () => this.#transfer(from, to, bytes - segment.length, done));
+    const length = segment ? segment.length : bytes;
+    from.exchanged.streamBytesSent += length;
+    to.exchanged.streamBytesReceived += length;
+    if (segment) this.after(segment.at - this.now, () => this.#transfer(from, to, bytes - length, done));
     else done();
   }
 

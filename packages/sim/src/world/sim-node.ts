@@ -133,6 +133,8 @@ export class Place {
   /** End of the current loss burst, and start of the next one: world ms. */
   burstEndsAt = Number.NEGATIVE_INFINITY;
   burstBeginsAt = Number.NEGATIVE_INFINITY;
+  /** Bytes on streams, without the frames of long-lived connections. */
+  readonly exchanged = { streamBytesSent: 0, streamBytesReceived: 0 };
   /** Connections in the listen queue since the process was last stalled or blocked. */
   #queued = 0;
   protected readonly clocks: Clocks;

@@ -28,13 +28,14 @@ export function countersOf(node: BaseNode) {
   const stats = node.stats();
   const metrics = node.metrics();
   const samplesOf = (metric: string) => metrics.find(({ name }) => name === metric)?.samples ?? [];
-  const onConnections = (way: string) => samplesOf(`hearsay_connection_${way}_bytes_total`)[0]?.value ?? 0;
+  const bytesOn = (path: string, way: string) => samplesOf(`hearsay_${path}_${way}_bytes_total`)[0]?.value ?? 0;
   return {
     healthScore: stats.healthScore,
     queues: { member: stats.memberQueue, intent: stats.intentQueue, event: stats.eventQueue, query: stats.queryQueue },
     packets: { sent: stats.packetsSent, received: stats.packetsReceived },
     bytes: { sent: stats.bytesSent, received: stats.bytesReceived },
-    connectionBytes: { sent: onConnections("sent"), received: onConnections("received") },
+    connectionBytes: { sent: bytesOn("connection", "sent"), received: bytesOn("connection", "received") },
+    streamBytes: { sent: bytesOn("stream", "sent"), received: bytesOn("stream", "received") },
     streams: { sent: stats.streamsSent, received: stats.streamsReceived },
     probes: probeTimes(samplesOf("hearsay_probe_rtt_seconds")),
   };

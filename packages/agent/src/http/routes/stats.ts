@@ -15,6 +15,7 @@ const counters = {
   packets: both,
   bytes: described("Bytes of the packets.", both),
   connectionBytes: described("Bytes of the long-lived connections.", both),
+  streamBytes: described("Bytes of the short TCP streams.", both),
   streams: both,
   probes: described(
     "Round-trip times of answered pings, as a histogram. The last bucket has no upper limit.",

@@ -85,6 +85,7 @@ export interface Stats {
   readonly queues: Readonly<Record<"member" | "intent" | "event" | "query", number>>;
   readonly packets: Readonly<Record<"sent" | "received", number>>;
   readonly bytes: Readonly<Record<"sent" | "received", number>>;
+  readonly streamBytes: Readonly<Record<"sent" | "received", number>>;
   readonly connectionBytes: Readonly<Record<"sent" | "received", number>>;
   readonly probes: {
     /** Round-trip times: the number in each bucket, and the upper limit of each but the last. */

@@ -85,8 +85,7 @@ export function FlowView(): JSX.Element {
           />
         </div>
         <p class="muted small">
-          The last three minutes. Point at a chart to read earlier values. Bandwidth counts UDP and the connections of
-          channels, requests and files, but no push/pull.
+          The last three minutes. Point at a chart to read earlier values. Bandwidth counts UDP and TCP.
         </p>
       </section>
       <section aria-labelledby="events-title">

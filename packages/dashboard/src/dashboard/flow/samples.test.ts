@@ -22,15 +22,20 @@ function statsAfter(seconds: number, sent: number) {
     packets: { sent, received: 2 * sent },
     bytes: { sent: 100 * sent, received: 200 * sent },
     connectionBytes: { sent: 0, received: 0 },
+    streamBytes: { sent: 0, received: 0 },
     queues: { member: 1, intent: 2, event: 3, query: 4 },
     probes: { limitsMs: [1, 2, 5], counts: [sent, 0, 0, 0] },
     healthScore: 0,
   };
 }
 
-test("the bandwidth is the sum of packets and connections", () => {
-  const later = { ...statsAfter(2, 10), connectionBytes: { sent: 4000, received: 8000 } };
-  expect(samplesOf([statsAfter(0, 0), later])).toMatchObject([{ bytesSent: 2500, bytesReceived: 5000 }]);
+test("the bandwidth is the sum of packets, streams and connections", () => {
+  const later = {
+    ...statsAfter(2, 10),
+    connectionBytes: { sent: 4000, received: 8000 },
+    streamBytes: { sent: 200, received: 600 },
+  };
+  expect(samplesOf([statsAfter(0, 0), later])).toMatchObject([{ bytesSent: 2600, bytesReceived: 5300 }]);
 });
 
 test("rates follow the times of the readings, also after a pause of the agent or a step of its clock", () => {

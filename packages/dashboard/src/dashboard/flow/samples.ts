@@ -10,7 +10,7 @@ export interface Sample {
   readonly time: number;
   readonly packetsSent: number;
   readonly packetsReceived: number;
-  /** Of packets and long-lived connections together. */
+  /** Of packets, streams and long-lived connections together. */
   readonly bytesSent: number;
   readonly bytesReceived: number;
   readonly memberQueue: number;
@@ -34,7 +34,7 @@ export function samplesOf(history: readonly Stats[]): readonly Sample[] {
 }
 
 function sampleOf(now: Stats, before: Stats, seconds: number, last: Sample | undefined): Sample {
-  const rate = (kind: "packets" | "bytes" | "connectionBytes", way: "sent" | "received") =>
+  const rate = (kind: "packets" | "bytes" | "streamBytes" | "connectionBytes", way: "sent" | "received") =>
     (now[kind][way] - before[kind][way]) / seconds;
   const { limitsMs } = now.probes;
   const counts = now.probes.counts.map((count, i) => count - before.probes.counts[i]!);
@@ -42,8 +42,8 @@ function sampleOf(now: Stats, before: Stats, seconds: number, last: Sample | und
     time: Date.parse(now.time),
     packetsSent: rate("packets", "sent"),
     packetsReceived: rate("packets", "received"),
-    bytesSent: rate("bytes", "sent") + rate("connectionBytes", "sent"),
-    bytesReceived: rate("bytes", "received") + rate("connectionBytes", "received"),
+    bytesSent: rate("bytes", "sent") + rate("streamBytes", "sent") + rate("connectionBytes", "sent"),
+    bytesReceived: rate("bytes", "received") + rate("streamBytes", "received") + rate("connectionBytes", "received"),
     memberQueue: now.queues.member + now.queues.intent,
     eventQueue: now.queues.event,
     queryQueue: now.queues.query,
