@@ -1,6 +1,7 @@
 /**
  * Hands over the replicated data of a leaving node. It chooses a capable member that stays, and repeats its requests until that
  * member has everything. If the member does not answer in time, takes no data, or leaves too, another one is chosen.
+ * A slow transfer also moves once to another member, because the thin link may be the receiver's.
  */
 
 import type { Lateness } from "@hearsay/core";
@@ -37,12 +38,19 @@ export class ReplicaHandoff {
   #inVain = 0;
   /** Number of members tried. */
   #tried = 0;
+  /** The first member to which the transfer was slow. */
+  #slow: { readonly name: string; readonly bytesPerMs: number } | undefined;
+  #hasComparedSpeeds = false;
 
   constructor(data: readonly HeldData[], candidates: () => readonly CapablePeer[], lateness: Lateness) {
     this.#lateness = lateness;
     this.#progress = new TransferProgress(data);
     this.#data = data;
     this.#living = candidates;
+  }
+
+  get receiver(): string | undefined {
+    return this.#peer?.name;
   }
 
   /** Whether a member that stays could receive the data. */
@@ -72,10 +80,12 @@ export class ReplicaHandoff {
     return Math.max(this.#startedAt, this.#progress.latestAt(now)) + allowanceMs;
   }
 
-  start(now: number): void {
+  /** @param preferred the receiver of an earlier handoff in this leave, which holds most of the data */
+  start(now: number, preferred?: string): void {
     this.#startedAt = now;
     for (const data of this.#data) data.beginLeaving();
-    this.#review(now);
+    this.#choose(now, preferred);
+    this.#ask(now);
   }
 
   nextDeadline(): number {
@@ -96,6 +106,7 @@ export class ReplicaHandoff {
       this.#retryMs *= 2;
       this.#choose(now);
     } else if (hasStalled && this.#candidates().length > 1) this.#choose(now);
+    else this.#seekFasterPeer(now);
     this.#ask(now);
   }
 
@@ -124,9 +135,25 @@ export class ReplicaHandoff {
     this.#ask(now);
   }
 
-  #choose(now: number): void {
+  /** Tries the next member after a slow transfer, and returns to the first member if that one was twice as fast. */
+  #seekFasterPeer(now: number): void {
+    const bytesPerMs = this.#data.find(({ slowBytesPerMs }) => slowBytesPerMs !== undefined)?.slowBytesPerMs;
+    if (bytesPerMs === undefined || this.#hasComparedSpeeds || this.#candidates().length < 2) return;
+    if (this.#slow === undefined) {
+      this.#slow = { name: this.#peer!.name, bytesPerMs };
+      this.#choose(now);
+    } else {
+      this.#hasComparedSpeeds = true;
+      if (this.#slow.bytesPerMs > 2 * bytesPerMs) this.#choose(now, this.#slow.name);
+    }
+  }
+
+  /** Chooses the preferred member if it is a candidate, and else the next candidate. */
+  #choose(now: number, preferred?: string): void {
     const candidates = this.#candidates();
-    this.#peer = candidates[this.#tried % candidates.length];
+    const present = candidates.findIndex(({ name }) => name === this.#peer?.name);
+    const next = present >= 0 ? present + 1 : this.#tried;
+    this.#peer = candidates.find(({ name }) => name === preferred) ?? candidates[next % candidates.length];
     if (this.#peer === undefined) return;
     this.#tried++;
     this.#inVain = 0;

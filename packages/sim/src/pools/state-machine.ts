@@ -1,15 +1,11 @@
 /**
  * Adapter that lets the world drive replicated state, alone or together with the `Swim` machine that supplies its
  * members. Packets that begin with the state's type byte go to the state, all others to `Swim`.
- *
- * An exchange on a stream has three messages: request, reply, and the data that the requester then sends. The world's
- * streams carry two, so the third has a stream of its own. This costs one more connection; the bytes are the same.
  */
 import {
   type Codec,
   type DropReason,
   type Endpoint,
-  Fifo,
   type Machine,
   type MemberStore,
   type StreamFailure,
@@ -25,14 +21,10 @@ import type { ReplicatedState } from "@hearsay/features/state/protocol/replicate
 import type { StateEvent } from "@hearsay/features/state/protocol/types";
 
 /** The part that has opened a stream. A stream's id is the part's own id times `kinds`, plus this value. */
-const Kind = { swim: 0, ask: 1, push: 2 } as const;
-const kinds = 3;
+const Kind = { swim: 0, ask: 1 } as const;
+const kinds = 2;
 /** Type of a user message on a stream, which carries the state's messages. */
 const userStreamType = 8;
-/** First byte of that user message: a request or reply, or the last message of an exchange. */
-const askMark = 0;
-const pushMark = 1;
-const pushTimeoutMs = 10_000;
 
 export interface StateMachineOptions {
   readonly codec: Codec;
@@ -50,10 +42,6 @@ export class StateMachine implements Machine<StateEvent> {
   /** Bytes that the state has written to streams. */
   streamBytes = 0;
   readonly #wallStartMs: number;
-  readonly #asked = new Map<number, Endpoint>();
-  readonly #pushes = new Fifo<{ readonly id: number; readonly to: Endpoint; readonly payload: Uint8Array }>();
-  readonly #pushing = new Map<number, Uint8Array>();
-  #pushId = 0;
 
   constructor({ codec, state, swim, wallStartMs }: StateMachineOptions) {
     this.codec = codec;
@@ -110,19 +98,13 @@ export class StateMachine implements Machine<StateEvent> {
   // Outgoing streams
 
   pollStream(): StreamRequest | undefined {
-    return this.#pollSwim() ?? this.#pollAsk() ?? this.#pollPush();
+    return this.#pollSwim() ?? this.#pollAsk();
   }
 
   streamPayload(id: number, now: number): Uint8Array | undefined {
     const own = Math.floor(id / kinds);
-    switch (id % kinds) {
-      case Kind.swim:
-        return this.swim?.streamPayload(own, now);
-      case Kind.ask:
-        return this.#ask(own);
-      default:
-        return this.#wrap(pushMark, this.#takePush(own), true);
-    }
+    if (id % kinds === Kind.swim) return this.swim?.streamPayload(own, now);
+    return this.#wrap(this.state.streamPayload(own), true);
   }
 
   handleStreamReply(id: number, message: StreamMessage, now: number): void {
@@ -130,7 +112,8 @@ export class StateMachine implements Machine<StateEvent> {
     if (id % kinds === Kind.swim) {
       this.swim?.handleStreamReply(own, message, now);
       this.#applySwimEvents(now);
-    } else if (id % kinds === Kind.ask) this.#onAnswer(own, message, now);
+    } else if (message.type === userStreamType) this.state.handleStreamReply(own, message.payload, now);
+    else this.state.handleStreamEnd(own);
   }
 
   handleStreamEnd(id: number, reason: StreamFailure | undefined, now: number): void {
@@ -138,24 +121,14 @@ export class StateMachine implements Machine<StateEvent> {
     if (id % kinds === Kind.swim) {
       this.swim?.handleStreamEnd(own, reason, now);
       this.#applySwimEvents(now);
-    } else if (id % kinds === Kind.ask) {
-      this.#asked.delete(own);
-      this.state.handleStreamEnd(own);
-    } else this.#pushing.delete(own);
+    } else this.state.handleStreamEnd(own);
   }
 
   // Incoming streams
 
   handleStreamRequest(from: Endpoint, message: StreamMessage, now: number): StreamReply {
-    const contents = contentsOf(message);
-    if (contents?.mark === askMark) {
-      const answer = this.state.handleStreamRequest(from, contents.bytes, now);
-      return { bytes: this.#wrap(askMark, answer, false) };
-    }
-    if (contents?.mark === pushMark) {
-      this.state.handleStreamPush(from, contents.bytes, now);
-      return { bytes: undefined };
-    }
+    if (message.type === userStreamType)
+      return { bytes: this.#wrap(this.state.handleStreamRequest(from, message.payload, now), false) };
     const reply = this.swim?.handleStreamRequest(from, message, now) ?? { bytes: undefined };
     this.#applySwimEvents(now);
     return reply;
@@ -175,47 +148,11 @@ export class StateMachine implements Machine<StateEvent> {
   #pollAsk(): StreamRequest | undefined {
     const request = this.state.pollStream();
     if (request === undefined) return undefined;
-    this.#asked.set(request.id, request.to);
     return { ...request, id: request.id * kinds + Kind.ask, kind: "user", reply: true };
   }
 
-  #ask(id: number): Uint8Array | undefined {
-    const question = this.state.streamPayload(id);
-    if (question === undefined) this.#asked.delete(id);
-    return this.#wrap(askMark, question, true);
-  }
-
-  #pollPush(): StreamRequest | undefined {
-    const push = this.#pushes.shift();
-    if (push === undefined) return undefined;
-    this.#pushing.set(push.id, push.payload);
-    const id = push.id * kinds + Kind.push;
-    return { id, to: push.to, timeoutMs: pushTimeoutMs, kind: "user", reply: false };
-  }
-
-  #takePush(id: number): Uint8Array | undefined {
-    const payload = this.#pushing.get(id);
-    this.#pushing.delete(id);
-    return payload;
-  }
-
-  #onAnswer(id: number, message: StreamMessage, now: number): void {
-    const to = this.#asked.get(id);
-    this.#asked.delete(id);
-    const contents = contentsOf(message);
-    if (contents === undefined || to === undefined) {
-      this.state.handleStreamEnd(id);
-      return;
-    }
-    const payload = this.state.handleStreamReply(id, contents.bytes, now);
-    if (payload !== undefined) this.#pushes.push({ id: ++this.#pushId, to, payload });
-  }
-
-  #wrap(mark: number, bytes: Uint8Array | undefined, initiator: boolean): Uint8Array | undefined {
-    if (bytes === undefined) return undefined;
-    const payload = new Uint8Array(1 + bytes.length);
-    payload[0] = mark;
-    payload.set(bytes, 1);
+  #wrap(payload: Uint8Array | undefined, initiator: boolean): Uint8Array | undefined {
+    if (payload === undefined) return undefined;
     const wrapped = this.codec.encodeStream({ type: userStreamType, payload }, initiator);
     this.streamBytes += wrapped.length;
     return wrapped;
@@ -235,10 +172,4 @@ export class StateMachine implements Machine<StateEvent> {
       this.state.setPeer(event.member.name, event.member.endpoint, "dead", now);
     }
   }
-}
-
-/** Extracts the state's message from a user message on a stream. */
-function contentsOf(message: StreamMessage): { readonly mark: number; readonly bytes: Uint8Array } | undefined {
-  if (message.type !== userStreamType || message.payload[1] !== stateMessageType) return undefined;
-  return { mark: message.payload[0]!, bytes: message.payload.subarray(1) };
 }

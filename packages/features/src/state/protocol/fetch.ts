@@ -1,48 +1,111 @@
 /**
- * Fetches all keys that a peer holds and this node lacks. A stream has a fixed time limit, so a large map travels on several streams,
- * one for each child of the hash trees' roots. The first child serves as a sample of the size.
+ * A newcomer's fetch of all keys that a peer holds, as a series of repairs (`repair.ts`). The first repair covers one child of the hash
+ * trees' roots, and the second covers the roots. Members of 0.9.0 and earlier do not answer in parts. If their answer for the first
+ * child is large, each further child gets a repair of its own.
  */
+import type { Endpoint } from "@hearsay/core";
 import { fanOut, firstChild } from "./codec/hash-tree.ts";
-import type { StateConfig } from "./config/config.ts";
+import { Tree, treeIds, updatesIn } from "./codec/messages.ts";
+import type { Peers } from "./peers.ts";
+import { maxStreams, Repair, type RepairParts, type Step } from "./repair.ts";
 
-/** Maximum number of streams of one fetch. */
-const maxStreams = 64;
-/** Keys of up to this size travel on one stream: bytes. */
+/** Maximum number of repairs of one fetch. */
+const maxRepairs = 64;
+/** A peer without parts is asked for all keys at once if they take at most this many bytes. */
 const smallBytes = 256 * 1024;
 const root = 0;
 const sample = firstChild(root);
+const lastChild = sample + fanOut - 1;
+
+interface FetchParts extends RepairParts {
+  readonly peers: Peers;
+  readonly receiver: { readonly maxItems: number };
+}
 
 export class StateFetch {
-  /** False: the peer has not answered. Undefined while the fetch runs. */
-  isComplete: boolean | undefined;
-  /** The node of both trees that the next stream compares. */
-  node = sample;
-  answers = 0;
-  /** An answer that has left out a key is full, except for less than the size of that key. */
-  readonly #fullBytes: number;
-  #isLarge: boolean;
+  readonly #parts: FetchParts;
+  readonly #to: Endpoint;
+  readonly #onEnd: (isComplete: boolean) => void;
   /** The previous fetch got no answer, so TCP may be blocked. */
-  readonly #isInDoubt: boolean;
+  readonly #isInDoubt: boolean = false;
+  /** Undefined after the end. */
+  #repair: Repair | undefined;
+  #repairs = 0;
+  #answers = 0;
+  /** The most answers that this fetch or an earlier one has had. */
+  #mostAnswers = 0;
+  /** Number of full parts with new writes, in this fetch and the earlier ones. */
+  #newParts = 0;
+  #isLarge = false;
+  #peerSendsParts = false;
+  /** Whether an answer without parts may have left writes out, so that its tree node needs a further repair. */
+  #wasFull = false;
 
-  /** @param earlier the previous fetch. If it was slow or large, the sample has already arrived and shows no size */
-  constructor({ maxStreamBytes, maxValueBytes }: StateConfig, earlier: StateFetch | undefined) {
-    this.#isLarge = earlier !== undefined && (earlier.#isLarge || earlier.isComplete === undefined);
-    this.#isInDoubt = earlier?.answers === 0;
-    this.#fullBytes = Math.max(maxStreamBytes / 2 - maxValueBytes, 1024);
+  /**
+   * Starts the fetch, and cancels the earlier one.
+   * @param onEnd called once, with false if the peer has not answered
+   */
+  constructor(
+    parts: FetchParts,
+    to: Endpoint,
+    earlier: StateFetch | undefined,
+    now: number,
+    onEnd: (isComplete: boolean) => void,
+  ) {
+    this.#parts = parts;
+    this.#to = to;
+    this.#onEnd = onEnd;
+    if (earlier) {
+      // After a slow or large fetch, the sample has already arrived and shows no size.
+      this.#isLarge = earlier.#isLarge || earlier.#repair !== undefined;
+      this.#isInDoubt = earlier.#answers === 0;
+      this.#mostAnswers = earlier.#mostAnswers;
+      this.#newParts = earlier.#newParts;
+      if (earlier.#repair) earlier.#repair.isCancelled = true;
+    }
+    this.#ask(sample, now);
   }
 
   /** Whether the keys are expected by this fetch. An anti-entropy round would make each peer send them again. */
   get replacesRounds(): boolean {
-    return this.isComplete === undefined && (this.answers > 0 || !this.#isInDoubt);
+    return this.#repair !== undefined && (this.#answers > 0 || !this.#isInDoubt);
   }
 
-  /** @param bytes size of the answer; undefined if there is none */
-  onAnswer(bytes: number | undefined): void {
-    this.#isLarge ||= (bytes ?? 0) * fanOut > smallBytes;
-    if (bytes === undefined || ++this.answers > maxStreams) this.isComplete = false;
-    else if (bytes >= this.#fullBytes) return;
-    else if (this.node === root || this.node === sample + fanOut - 1) this.isComplete = true;
-    else if (this.#isLarge) this.node++;
-    else this.node = root;
+  /** See `HeldData.progress`. A fetch that only repeats an earlier one makes no progress. */
+  get progress(): number {
+    return this.#mostAnswers + Math.min(this.#newParts, maxStreams);
+  }
+
+  #ask(node: number, now: number): void {
+    const trees = this.#parts.peers.isOlder(this.#to) ? [Tree.owners, Tree.keys] : treeIds;
+    const places = trees.map((tree) => ({ tree, node }));
+    this.#wasFull = false;
+    this.#repair = new Repair(this.#parts, places, now, {
+      to: this.#to,
+      purpose: "fetch",
+      onStep: (step) => this.#onStep(step),
+      onEnd: (completedAt) => this.#onRepairEnd(node, completedAt),
+    });
+  }
+
+  #onStep({ answer, answerBytes, hadNews }: Step): void {
+    const { config, receiver } = this.#parts;
+    this.#mostAnswers = Math.max(this.#mostAnswers, ++this.#answers);
+    if (hadNews && answer.hasMore) this.#newParts++;
+    this.#peerSendsParts = answer.partBytes !== undefined;
+    if (this.#peerSendsParts) return;
+    const fullBytes = Math.max(config.maxStreamBytes / 2 - config.maxValueBytes, 1024);
+    // Small keys fill a message by their number before they fill its bytes.
+    const writes = answer.deltas.reduce((sum, delta) => sum + delta.writes.length, updatesIn(answer));
+    this.#wasFull ||= answerBytes >= fullBytes || writes >= receiver.maxItems / 4;
+    this.#isLarge ||= answerBytes * fanOut > smallBytes;
+  }
+
+  #onRepairEnd(node: number, completedAt: number | undefined): void {
+    this.#repair = undefined;
+    if (completedAt === undefined || ++this.#repairs > maxRepairs) this.#onEnd(false);
+    else if (this.#wasFull) this.#ask(node, completedAt);
+    else if (node === root || node === lastChild) this.#onEnd(true);
+    else this.#ask(this.#isLarge && !this.#peerSendsParts ? node + 1 : root, completedAt);
   }
 }

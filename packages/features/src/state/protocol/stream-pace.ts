@@ -7,12 +7,12 @@ import { type Lateness, setNewest } from "@hearsay/core";
 /** A delay beyond the distance to a peer that points to a congested link: ms. */
 const slowMs = 400;
 /** The longest duration of a stream that distance alone explains: ms. */
-const maxDistanceMs = 800;
+export const maxDistanceMs = 800;
 /** Turns of the event loop that a stream needs, on both sides together. A late process is no slow link. */
 const turnsPerStream = 6;
 /** Intended duration of a chunk: ms. */
 const chunkMs = 1000;
-const minChunkBytes = 32 * 1024;
+export const minChunkBytes = 32 * 1024;
 export const maxChunkBytes = 1024 * 1024;
 /** Maximum number of peers whose last chunk and fastest stream are remembered. */
 const maxPeers = 32;

@@ -86,6 +86,12 @@ export class Updates {
     return this.#maps.lacks(line);
   }
 
+  /** Like `lacks`, but without counting as an opportunity to request a refused map. */
+  awaits(line: Line, wallMs: number): boolean {
+    const isRefused = "owner" in line && this.#maps.find(line.owner)?.isRefused;
+    return !isRefused && this.lacks(line, wallMs);
+  }
+
   writerOf(item: Item): string | undefined {
     return "key" in item ? this.#shared.get(item.key)?.writer : item.owner;
   }

@@ -215,11 +215,7 @@ export class Net {
       const answer = this.nodes[to]!.handleStreamRequest(endpointOf(i), payload, this.now);
       this.streamBytes += payload.length + (answer?.length ?? 0);
       if (answer === undefined) node.handleStreamEnd(request.id);
-      else {
-        const push = node.handleStreamReply(request.id, answer, this.now);
-        this.streamBytes += push?.length ?? 0;
-        if (push !== undefined) this.nodes[to]!.handleStreamPush(endpointOf(i), push, this.now);
-      }
+      else node.handleStreamReply(request.id, answer, this.now);
     }
     const driven = this.#driven[i]!;
     for (let event = driven.pollEvent(); event !== undefined; event = driven.pollEvent()) this.events[i]!.push(event);
