@@ -1,5 +1,7 @@
 /** docs/reference/limits.md has the limits of the code. */
+
 import { readFileSync } from "node:fs";
+import { streamStepBytes } from "@hearsay/core";
 import { expect, it } from "vitest";
 import { maxWaitingEventBytes } from "../../packages/serf/src/events/outgoing-events.ts";
 import { maxUserEventBytes, serfDefaults } from "../../packages/serf/src/model/config.ts";
@@ -36,6 +38,7 @@ it.each<[subject: string, ...values: string[]]>([
   ["Decompressed content of one packet", bytes(wire.maxPacketInflatedBytes)],
   ["Decompressed content of one stream", bytes(wire.maxStreamInflatedBytes)],
   ["Encrypted message in a stream", bytes(wire.maxSealedStreamBytes)],
+  ["Least progress of an incoming stream, or of a stream with keys or counters", bytes(streamStepBytes)],
   ["Buffered bytes of one stream", bytes(wire.maxStreamBytes)],
   ["Members in a state exchange", count(wire.maxPushPullNodes)],
   ["User state in an exchange, user message in a stream", bytes(wire.maxUserStateBytes)],

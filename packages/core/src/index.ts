@@ -50,6 +50,7 @@ export type { Member } from "./model/member.ts";
 export * from "./model/messages.ts";
 export { isOtherProcess, namedVersionBytes, processIdIn, versionBytes, withProcessId } from "./model/process-id.ts";
 export { settingWord, swimSettings } from "./model/settings.ts";
+export { replyTimeoutMs, StreamProgress, streamStepBytes } from "./model/stream-progress.ts";
 export { Swim } from "./swim.ts";
 export { evictOldest, setNewest } from "./util/bounded.ts";
 export { emptyBytes, equalBytes } from "./util/bytes.ts";

@@ -30,10 +30,17 @@ export class ZoneStreams {
   }
 
   open(stream: Stream): number {
-    const { to, timeoutMs, kind = "user" } = stream;
+    const { to, timeoutMs, isTransfer, kind = "user" } = stream;
     const id = this.newId();
     this.#open.set(id, stream);
-    this.requests.push({ id, kind, to, timeoutMs, reply: stream.onEnd !== undefined });
+    this.requests.push({
+      id,
+      kind,
+      to,
+      timeoutMs,
+      reply: stream.onEnd !== undefined,
+      ...(isTransfer && { isTransfer }),
+    });
     return id;
   }
 

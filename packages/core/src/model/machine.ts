@@ -27,6 +27,8 @@ export interface StreamRequest {
   readonly to: Endpoint;
   /** Timeout for connecting, and again for writing and reading together: ms. For a ping, it covers everything. */
   readonly timeoutMs: number;
+  /** The messages may be long, so progress renews the timeout: see `stream-progress.ts`. */
+  readonly isTransfer?: true;
   /** Whether the peer sends a reply. */
   readonly reply: boolean;
 }

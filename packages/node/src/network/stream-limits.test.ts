@@ -85,6 +85,7 @@ test("a peer that does not read its answer is disconnected at the deadline, a la
     if ("later" in reply) {
       answers.push({ id: 1, bytes });
       a.driver.run(() => {});
+      await turns();
     }
     let ms = 0;
     for (; a.driver.inbound.open > 0 && ms < 60_000; ms += 1000) {

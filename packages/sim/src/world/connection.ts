@@ -3,7 +3,17 @@
  * and a message arrives whole. An address without a process refuses the connection. A host that is down or cut off does not
  * answer, nor does one whose listen queue is full: the SYN is repeated until the request times out.
  */
-import type { Endpoint, Machine, StreamFailure, StreamMessage, StreamReply, StreamRequest } from "@hearsay/core";
+import {
+  type Endpoint,
+  type Machine,
+  replyTimeoutMs,
+  type StreamFailure,
+  type StreamMessage,
+  StreamProgress,
+  type StreamReply,
+  type StreamRequest,
+  streamStepBytes,
+} from "@hearsay/core";
 import type { TrafficListener } from "./digest.ts";
 import type { Network } from "./network.ts";
 import type { Ledger, SimNode } from "./sim-node.ts";
@@ -24,12 +34,18 @@ export interface StreamsHost<M extends Machine<E>, E> {
 const ephemeralPort = 50_000;
 /** Time until a lost SYN is repeated, as in Linux (RFC 6298, section 2.1): ms. It doubles with each loss. */
 const synTimeoutMs = 1000;
+/** Interval at which a transfer repeats a segment over a cut link: ms. */
+const resendMs = 1000;
 
 export class Connection<M extends Machine<E>, E> {
   protected readonly host: StreamsHost<M, E>;
   protected readonly from: SimNode<M, E>;
   protected readonly request: StreamRequest;
   readonly #generation: number;
+  /** Only a transfer has it. */
+  readonly #progress: StreamProgress | undefined;
+  /** When the open connection times out: world ms. */
+  #deadline = 0;
   #connecting = true;
   #settled = false;
 
@@ -38,6 +54,7 @@ export class Connection<M extends Machine<E>, E> {
     this.from = from;
     this.request = request;
     this.#generation = from.generation;
+    this.#progress = request.isTransfer && new StreamProgress();
   }
 
   /** The address from which the other end sees the connection come. */
@@ -102,13 +119,17 @@ export class Connection<M extends Machine<E>, E> {
     // A ping has one timeout for connecting, writing and the reply: `#connecting` stays true, so that the first timer
     // still counts.
     if (kind === "ping") this.#connecting = true;
-    else this.#giveUpAt(this.now + timeoutMs, () => true);
+    else this.#setDeadline(timeoutMs);
     this.count(this.from, to, payload.length);
     const { generation } = to;
     const delay = this.delay(this.from, to, payload.length);
     if (delay === Number.POSITIVE_INFINITY) return;
     this.host.at(this.now + delay, () => {
-      this.#transfer(this.from, to, payload.length, () => this.#arrive(to, generation, payload));
+      this.#transfer(this.from, to, payload.length, () => {
+        if (this.#progress && payload.length > streamStepBytes)
+          this.#setDeadline(replyTimeoutMs(payload.length, timeoutMs));
+        this.#arrive(to, generation, payload);
+      });
     });
   }
 
@@ -118,8 +139,14 @@ export class Connection<M extends Machine<E>, E> {
     const length = segment ? segment.length : bytes;
     from.exchanged.streamBytesSent += length;
     to.exchanged.streamBytesReceived += length;
-    if (segment) this.after(segment.at - this.now, () => this.#transfer(from, to, bytes - length, done));
-    else done();
+    if (!segment) return void done();
+    const onSegment = () => {
+      if (this.#progress && !(from.alive && to.alive)) return;
+      if (this.#progress && !this.host.network.open(from, to)) return this.after(resendMs, onSegment);
+      if (this.#progress?.add(length)) this.#setDeadline(this.request.timeoutMs);
+      this.#transfer(from, to, bytes - length, done);
+    };
+    this.after(segment.at - this.now, onSegment);
   }
 
   /** Delivers the written bytes, even if the sender has ended meanwhile. */
@@ -183,6 +210,12 @@ export class Connection<M extends Machine<E>, E> {
     if (!this.isOpen) return false;
     this.#settled = true;
     return true;
+  }
+
+  #setDeadline(ms: number): void {
+    const deadline = this.now + ms;
+    this.#deadline = deadline;
+    this.#giveUpAt(deadline, () => this.#deadline === deadline);
   }
 
   #giveUpAt(time: number, stillCounts: () => boolean): void {
