@@ -80,7 +80,7 @@ test("a subscription loses none of the messages that it ignores", async () => {
   expect(valuesOf(b, "channel")).toMatchObject({ "missed_total slow-reader": 0, delivered_total: 16_500 });
 });
 
-test("a partition that outlasts the retention; without a logger, one process warning", async () => {
+test("a partition that outlasts the retention; without a logger, process warnings at once and after a minute", async () => {
   const emitWarning = vi.spyOn(process, "emitWarning").mockImplementation(() => {});
   onTestFinished(() => emitWarning.mockRestore());
   const { pool, a, b, publish } = await start({ logger: undefined, channels: { maxMessages: 10 } } as never);
@@ -106,6 +106,7 @@ test("a partition that outlasts the retention; without a logger, one process war
   });
   expect(emitWarning.mock.calls).toEqual([
     [expect.stringContaining("no member kept"), expect.objectContaining({ code: "HEARSAY_MESSAGES_LOST" })],
+    [expect.stringContaining("messages-lost for a minute"), expect.objectContaining({ code: "HEARSAY_HEALTH" })],
   ]);
   // A count in the only warning would understate the loss.
   expect(emitWarning.mock.calls[0]![0]).toMatch(/^\D*node\.health\(\)\D*$/);
