@@ -70,6 +70,9 @@ test("a name that has timed out works again when its name server returns", async
   await pool.advance("20s");
   zone.back = { ms: 1, address };
   await pool.until(node.ready(), 30_000);
+  // The name has also left the queue of silent names.
+  node.join(["lost"]).catch(() => {});
+  await pool.until(node.join(["back"]), 200);
 });
 
 test("the ports of a silent host leave room for a name that resolves later", async () => {

@@ -118,3 +118,23 @@ test("close counts a waiting join as lost, and leaves no timer", async () => {
   expect(await end("remove")).toEqual([]);
   expect(vi.getTimerCount()).toBe(0);
 });
+
+test("a finished removal delays no later join, and a finished wait causes no warning", async () => {
+  const { handlers, tell, end, advance, log } = start(ADD, REMOVE);
+  await tell("leave", "a@1", "b@2");
+  await tell("join", "a@1");
+  expect(await end("remove")).toEqual(["add: join a"]);
+  expect(await tell("join", "b@2")).toEqual(["add: join b"]);
+  expect(await advance(60_000)).toEqual([]);
+  expect([handlers.waiting, log.warn.mock.calls]).toEqual([0, []]);
+});
+
+test("a departure ends the wait of its member's join and update", async () => {
+  const { handlers, tell, end } = start(ADD, REMOVE);
+  await tell("leave", "a@1");
+  await tell("join", "a@2");
+  await tell("update", "a@2");
+  expect(await tell("failed", "a@2")).toEqual([]);
+  expect(await end("remove")).toEqual(["remove: failed a"]);
+  expect(handlers.waiting).toBe(0);
+});

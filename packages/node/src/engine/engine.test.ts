@@ -223,6 +223,8 @@ test("seeds are tried again with growing pauses, and each new error is logged as
     "joined seed 127.0.0.2:7946, which was not in the member list",
     "joined by way of 1 of the seeds",
   ]);
+  report({ type: "member-join", member: member("d", "127.0.0.5") });
+  expect(lines.slice(7), "a join is logged once").toEqual([]);
   swim.aliveCount = 1;
   report({ type: "isolated" });
   await run(1000);

@@ -139,6 +139,11 @@ describe("addresses", () => {
     expect(lastReports(...move, ["failed a@1"])).toEqual(["failed a@1", "join b@1", "update b@1"]);
   });
 
+  test("a repeated join does not repeat the update that had waited behind the first join", () => {
+    const move = [["join a@1", "join b@2"], ["update b@1"], ["failed a@1"]];
+    expect(lastReports(...move, ["join c@1"], ["failed c@1"])).toEqual(["failed c@1", "join b@1"]);
+  });
+
   test("of several members at one address, only the survivor joins", () => {
     expect(lastReports(["join me@1", "join a@1"])).toEqual([]);
     expect(lastReports(["join me@1", "join a@1"], ["failed a@1"])).toEqual(["failed a@1", "join me@1"]);

@@ -275,3 +275,17 @@ test("a bridge that returns has its summary from before", () => {
   run(bridge, 4000);
   expect(notices[0]).toMatchObject({ zones: 2, members: 45 });
 });
+
+test("notices are tentative until the bridge has inherited a definite one", () => {
+  const bridge = bridgeOf();
+  bridge.open(now);
+  const nextNotice = () => {
+    notices = [];
+    while (notices.length === 0 && now < 60_000) run(bridge, now + 100);
+    return notices[0]!;
+  };
+  const first = nextNotice();
+  expect(first.isTentative).toBe(true);
+  bridge.inherit({ ...first, isTentative: false }, now);
+  expect(nextNotice().isTentative).toBeFalsy();
+});

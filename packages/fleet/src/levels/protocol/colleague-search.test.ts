@@ -31,4 +31,9 @@ test("a bridge does not join another federation that has its port on a colleague
   search.startAt(0);
   while (search.nextDeadline() < 5000) search.handleTimeout(search.nextDeadline());
   expect(joined).toEqual([{ address: "10.0.0.2", port: 8302 }]);
+
+  // An answer counts for one search, because another federation can take over the port.
+  listeners["10.0.0.2"] = "y.staging";
+  while (search.nextDeadline() < 25_000) search.handleTimeout(search.nextDeadline());
+  expect(joined).toHaveLength(1);
 });

@@ -134,3 +134,21 @@ test("a zone counts as lost after 15 s without a bridge", () => {
   table.handleTimeout(16_000);
   expect([table.notice(place, own).lost, table.nextDeadline()]).toEqual([["b"], 1000 + 86_400_000]);
 });
+
+test("a zone that was shut down is retired until one of its bridges returns", () => {
+  const table = twoBridges();
+  for (const name of ["x.b", "y.b"]) table.setBridge(name, endpoint, "left", 1000);
+  expect(table.isRetired("b")).toBe(true);
+  table.setBridge("z.b", endpoint, "alive", 2000);
+  expect(table.isRetired("b")).toBe(false);
+});
+
+test("an inherited zone is dropped when a later notice omits it", () => {
+  const noticeOf = (from: ZoneTable) => ({ ...from.notice(place, own), eventTime: 0, aggregates: [], regional: [] });
+  const table = new ZoneTable();
+  table.inherit(noticeOf(twoBridges()), "a", 0);
+  expect(table.reachable()).toMatchObject([{ zone: "b" }]);
+  table.inherit(noticeOf(new ZoneTable()), "a", 1000);
+  table.handleTimeout(60_000);
+  expect([table.reachable(), table.lost()]).toEqual([[], []]);
+});

@@ -1,7 +1,7 @@
 /** Gateways forget no device while a stage is bad, and forget silent devices at all other times. In virtual time. */
 
 import { expect, test } from "vitest";
-import { changeRollout } from "./operator.ts";
+import { changeRollout, startRollout } from "./operator.ts";
 import { operatorOf } from "./testing/fake-records.ts";
 import { minute, rollOut } from "./testing/fleet-rollout.ts";
 
@@ -62,4 +62,15 @@ test("a bad stage passes if its devices return", async () => {
 test("the silent devices that a stage tolerates are forgotten", async () => {
   const { remembered } = await withSilentCanaries(2);
   expect(remembered()).toBe(0);
+});
+
+test("a bad stage ends with its roll-out, also at a gateway that misses the other counts", async () => {
+  const { fleet, records, run } = await withSilentCanaries(9);
+  const rememberedByA = () => records.gateways().find(({ name }) => name === "a")!.count.away;
+  expect(rememberedByA()).toBeGreaterThan(0);
+  await changeRollout(operatorOf(records), "app", "back", undefined);
+  await startRollout(operatorOf(records), "app", "3", { stages: [0.25, 1], forMs: 20 * minute });
+  for (const name of ["b", "c"]) fleet.setStatus(name, "failed");
+  await run(1);
+  expect(rememberedByA()).toBe(0);
 });
