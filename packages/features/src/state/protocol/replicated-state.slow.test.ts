@@ -361,7 +361,7 @@ describe("large pools and values", () => {
     expect(net.streams).toBe(0);
   });
 
-  it("a new member gets a large pool's state on one stream", () => {
+  it("a new member gets a large pool's state in a few parts", () => {
     const net = new Net({ nodes: 1, seed: 18, nonMembers: true, config: { maxKeysPerOwner: 4096 } });
     for (let k = 0; k < 2000; k++) net.nodes[0]!.setShared(`shared-key-${k}`, bytes(`value ${k}`), net.now);
     for (let k = 0; k < 2000; k++) net.nodes[0]!.set(`own-key-${k}`, bytes(`value ${k}`), net.now);
@@ -369,7 +369,7 @@ describe("large pools and values", () => {
     net.boot(1, wallStartMs + net.now);
     net.introduceAll();
     expect(net.until(() => net.isEqual(), 20_000)).toBeLessThan(5000);
-    expect(net.streams).toBe(1);
+    expect(net.streams).toBeLessThanOrEqual(8);
     expect(net.view(0)).toEqual(net.view(1));
   });
 

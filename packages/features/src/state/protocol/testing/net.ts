@@ -215,7 +215,13 @@ export class Net {
       const answer = this.nodes[to]!.handleStreamRequest(endpointOf(i), payload, this.now);
       this.streamBytes += payload.length + (answer?.length ?? 0);
       if (answer === undefined) node.handleStreamEnd(request.id);
-      else node.handleStreamReply(request.id, answer, this.now);
+      else {
+        // The machines of 0.9.0 and earlier return the writes for a second stream.
+        const push: unknown = node.handleStreamReply(request.id, answer, this.now);
+        if (!(push instanceof Uint8Array)) continue;
+        this.streamBytes += push.length;
+        this.nodes[to]!.handleStreamPush(endpointOf(i), push, this.now);
+      }
     }
     const driven = this.#driven[i]!;
     for (let event = driven.pollEvent(); event !== undefined; event = driven.pollEvent()) this.events[i]!.push(event);
