@@ -1,5 +1,5 @@
 /**
- * The overlay network of a busy pool: a node's neighbours are the live peers on both sides of it on two hash rings. The relation is
+ * The overlay network of the flood: a node's neighbours are the live peers on both sides of it on two hash rings. The relation is
  * mutual, and few links connect zones. A bridge has further neighbours among the bridges of other zones.
  */
 import type { Zone } from "@hearsay/core";
