@@ -219,7 +219,7 @@ esac
       await rows("Shared keys").toEqual([["feature/search", value, expect.stringMatching(/ago by alice$/), "Edit"]]);
 
       // The reports of the roll-out are left out.
-      await rows("Keys of members").toEqual([["load", "bob", "0.25"]]);
+      await rows("Keys of members").toEqual([["load", "bob", '"0.25"']]);
       expect((await command("state get -member=bob load"))[0]).toEqual(["0.25"]);
       await rows("Counters").toEqual([["visits", "1,234", "0"]]);
       expect((await command("counter list"))[0]).toEqual(["visits", "1234", "own 0"]);

@@ -3,7 +3,7 @@
 import { createTestPool } from "hearsay/testing";
 import { expect, it } from "vitest";
 
-const logger = { debug() {}, info() {}, warn() {}, error() {} };
+const logger = { trace() {}, debug() {}, info() {}, warn() {}, error() {} };
 
 it.each([
   { setting: "maxSharedKeys", remedy: 100, deletes: false, bytes: 1 },

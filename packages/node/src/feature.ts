@@ -213,6 +213,8 @@ export interface ApiHost<Settings = unknown> extends MainHost<Settings> {
   readonly stop: Stop;
   /** See `awaitsJoin` in `join-wait.ts`. */
   awaitsJoin(): boolean;
+  /** See `DataWait.isWaiting`. */
+  awaitsData(): boolean;
   hasListener(name: string): boolean;
   /** Emits a public event. `make` is called only if the event has a listener. */
   emit(name: string, make: () => unknown): void;

@@ -14,11 +14,7 @@ export function readQuery(text: URLSearchParams, schema: QuerySchema | undefined
   const entries = schema?.entries ?? {};
   const values: Record<string, unknown> = {};
   for (const key of new Set(text.keys())) {
-    if (!Object.hasOwn(entries, key)) {
-      const known = Object.keys(entries);
-      const hint = known.length === 0 ? "this route has none" : `this route has ${known.join(", ")}`;
-      throw new HttpProblem(400, "BAD_REQUEST", `unknown parameter "${key}": ${hint}`);
-    }
+    if (!Object.hasOwn(entries, key)) throw unknownName("parameter", key, entries);
     const all = text.getAll(key);
     const isRepeatable = isList(entries[key]);
     if (!isRepeatable && all.length > 1) throw new HttpProblem(400, "BAD_REQUEST", `${key}: given more than once`);
@@ -86,7 +82,19 @@ function checked(schema: v.GenericSchema, value: unknown): unknown {
   if (value === undefined) throw new HttpProblem(400, "BAD_REQUEST", "this route needs a body: a JSON object");
   const [issue] = issues;
   const path = v.getDotPath(issue);
+  if (issue.expected === "never" && issue.path?.length === 1)
+    throw unknownName("field", String(path), fieldsOf(schema));
   throw new HttpProblem(400, "BAD_REQUEST", `${path === null ? "" : `${path}: `}${issue.message}`);
+}
+
+function unknownName(kind: "parameter" | "field", name: string, known: object): HttpProblem {
+  const names = Object.keys(known).join(", ") || "none";
+  return new HttpProblem(400, "BAD_REQUEST", `unknown ${kind} "${name}": this route has ${names}`);
+}
+
+function fieldsOf(schema: unknown): object {
+  const { entries = {}, wrapped } = schema as { readonly entries?: object; readonly wrapped?: unknown };
+  return wrapped === undefined ? entries : fieldsOf(wrapped);
 }
 
 function isList(schema: unknown): boolean {

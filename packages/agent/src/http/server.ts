@@ -206,7 +206,7 @@ export class HttpServer implements AsyncDisposable {
     const { content } = route;
     if (content !== undefined) return answerFile(request, response, await inTime(() => content(call), gone));
     const isRead = route.method === "GET";
-    if (!isRead) await checkChange(request, route, call, this.#routes);
+    if (!isRead) await inTime(() => checkChange(request, route, call, this.#routes), gone);
     // An error such as 404 takes precedence over the preconditions.
     const answer = await inTime(async () => route.run?.(call), gone);
     if (isRead && isNotModified(request, {})) response.writeHead(304, { "cache-control": "no-store" }).end();

@@ -5,6 +5,7 @@ import { type Context, type OperationTable, operation } from "@hearsay/agent/ope
 import { Refusal } from "@hearsay/agent/operations/refusal";
 import * as s from "@hearsay/agent/operations/shape";
 import type { NodeError } from "@hearsay/node/api/errors";
+import { FETCH_LIMIT_MS, firstFetch } from "../state/node/first-fetch.ts";
 import { scope, stateErrors } from "../state/operations.ts";
 import type { Counter, CounterApi } from "./node/counter-api.ts";
 
@@ -28,10 +29,11 @@ export const COUNTER_OPERATIONS = {
     list: operation({
       input: { scope },
       output: s.struct({ counters: s.list(counter) }),
-      rpc: { command: "counter-list" },
+      rpc: { command: "counter-list", limitMs: FETCH_LIMIT_MS },
       http: { route: "GET /v1/counters", summary: "All counters." },
       // Yields regularly: the value of each counter is a sum over all processes that ever counted.
-      async run({ node }: Context<CounterApi>, { scope }) {
+      async run({ node, signal }: Context<CounterApi>, { scope }) {
+        await firstFetch({ node, signal }, { kind: "counters", scope });
         const counters: CounterRecord[] = [];
         let sliceBegan = performance.now();
         for (const name of node.counters({ scope })) {
@@ -46,9 +48,12 @@ export const COUNTER_OPERATIONS = {
     get: operation({
       input: { name: s.text(), scope },
       output: counter,
-      rpc: { command: "counter-get", field: "Counter" },
+      rpc: { command: "counter-get", field: "Counter", limitMs: FETCH_LIMIT_MS },
       http: { route: "GET /v1/counters/{name}", summary: "One counter. A counter that does not exist is 0." },
-      run: ({ node }: Context<CounterApi>, { name, scope }) => recordOf(node.counter(name, { scope })),
+      async run({ node, signal }: Context<CounterApi>, { name, scope }) {
+        await firstFetch({ node, signal }, { kind: "counters", scope });
+        return recordOf(node.counter(name, { scope }));
+      },
     }),
     add: operation({
       input: {
@@ -84,9 +89,10 @@ export const COUNTER_OPERATIONS = {
     }),
     delete: operation({
       input: { name: s.text(), scope },
-      rpc: { command: "counter-delete" },
+      rpc: { command: "counter-delete", limitMs: FETCH_LIMIT_MS },
       http: { route: "DELETE /v1/counters/{name}", summary: "Deletes a counter on all members." },
       async run({ node, signal }: Context<CounterApi>, { name, scope }) {
+        await firstFetch({ node, signal }, { kind: "counters", scope });
         if (await node.counter(name, { scope }).delete({ signal })) return;
         throw new Refusal(404, "UNKNOWN_COUNTER", `no counter is called "${name}"`, "No such counter");
       },

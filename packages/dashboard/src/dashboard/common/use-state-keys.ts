@@ -35,3 +35,8 @@ export function valueText({ value, valueBase64 }: Pick<StateKey, "value" | "valu
   if (valueBase64 !== undefined) return `(${plural(atob(valueBase64).length, "byte")})`;
   return clipped(typeof value === "string" ? value : JSON.stringify(value));
 }
+
+/** As `valueText`, but with texts in quotes, so that the text "false" differs from the boolean. */
+export function typedValueText(entry: Pick<StateKey, "value" | "valueBase64">): string {
+  return typeof entry.value === "string" ? clipped(JSON.stringify(entry.value)) : valueText(entry);
+}

@@ -8,7 +8,7 @@ import { Mark, MemberLink } from "../common/mark.tsx";
 import { Search, Table } from "../common/table.tsx";
 import { ageText, countText, numberText, plural, short } from "../common/text.ts";
 import { usePolled } from "../common/use-polled.ts";
-import { type KeyPage, useStateKeys, valueText } from "../common/use-state-keys.ts";
+import { type KeyPage, typedValueText, useStateKeys, valueText } from "../common/use-state-keys.ts";
 import { Listen } from "./listen.tsx";
 import { type Draft, type SharedKey, WriteKey } from "./write-key.tsx";
 
@@ -82,7 +82,7 @@ export function PoolDataView(): JSX.Element {
           cells={(row) =>
             [
               short(row.key, KEY_LETTERS),
-              <code key="value">{valueText(row)}</code>,
+              <code key="value">{typedValueText(row)}</code>,
               `${ageText(dashboard.now() - Date.parse(row.time))} ago by ${short(row.writer)}`,
               // The form cannot hold bytes, and would offer to delete the key.
               row.value !== undefined &&
@@ -174,7 +174,7 @@ export function PoolDataView(): JSX.Element {
           cells={(row) => [
             short(row.key, KEY_LETTERS),
             <MemberLink key="member" name={row.member} />,
-            <code key="value">{valueText(row)}</code>,
+            <code key="value">{typedValueText(row)}</code>,
           ]}
         >
           {partial(own.answer)}

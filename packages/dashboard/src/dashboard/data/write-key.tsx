@@ -4,7 +4,7 @@ import { ActionForm, Field } from "../actions/action-form.tsx";
 import { useDashboard } from "../common/dashboard.ts";
 import { Pairs } from "../common/pairs.tsx";
 import { clipped, short } from "../common/text.ts";
-import { type KeyPage, type StateKey, valueText } from "../common/use-state-keys.ts";
+import { type KeyPage, type StateKey, typedValueText } from "../common/use-state-keys.ts";
 
 export interface SharedKey extends Omit<StateKey, "member"> {
   readonly writer: string;
@@ -28,9 +28,7 @@ export function WriteKey({ scope, draft: { key, value }, onDraft }: WriteKeyProp
   const present = () =>
     api.json<KeyPage<SharedKey>>(`v1/shared?scope=${scope}&prefix=${encodeURIComponent(key)}`).then(
       ({ entries: [old] }) =>
-        old?.key === key
-          ? `${old.value === undefined ? valueText(old) : clipped(JSON.stringify(old.value))}, written by ${short(old.writer)}`
-          : "The key does not exist.",
+        old?.key === key ? `${typedValueText(old)}, written by ${short(old.writer)}` : "The key does not exist.",
       (error: Error) => `Not known: ${error.message}`,
     );
   return (

@@ -10,7 +10,7 @@ import { activityAddress, rolloutAddress } from "../common/route.ts";
 import { addressText, clipped, millisecondsText, short, timeText } from "../common/text.ts";
 import { useCoordinates } from "../common/use-coordinates.ts";
 import { usePolled } from "../common/use-polled.ts";
-import { useStateKeys, valueText } from "../common/use-state-keys.ts";
+import { typedValueText, useStateKeys } from "../common/use-state-keys.ts";
 import { healthOf } from "../map/colours.ts";
 import { lookOf } from "../pool/look.ts";
 import { troubleOf, useRollouts } from "../versions/rollout.ts";
@@ -72,7 +72,7 @@ export function MemberPage({ name }: { readonly name: string }): JSX.Element {
             {keys.length === 0 ? (
               <p class="muted">{answer ? "It has no replicated keys." : `Not known: ${problem ?? "no answer yet"}.`}</p>
             ) : (
-              <Pairs pairs={keys.map((entry) => [entry.key, valueText(entry)])} />
+              <Pairs pairs={keys.map((entry) => [entry.key, typedValueText(entry)])} />
             )}
           </section>
         )}

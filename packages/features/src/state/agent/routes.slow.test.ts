@@ -38,6 +38,25 @@ test("own keys, and those of other members", async () => {
   }
 });
 
+test.each(["state", "shared"] as const)("a key in /v1/%s may keep its inner slashes", async (map) => {
+  await using agent = await HttpTest.start();
+  for (const key of ["a/b/c", "a/", "a//c", "/a"]) {
+    const { status } = await agent.ask(`PUT /v1/${map}/${key}`, { body: { value: 1 } });
+    expect(status).toBe(key === "a/b/c" ? 204 : 404);
+  }
+  expect(await agent.ask(`GET /v1/${map}/a%2Fb/c`)).toMatchObject({ body: { key: "a/b/c" } });
+  await agent.ask(`DELETE /v1/${map}/a/b/c`);
+  expect(agent.node[map].count()).toBe(0);
+});
+
+test.each([
+  ["PUT /v1/shared/k", { value: 1, ttl: 5 }, "value, valueBase64, ttlMs"],
+  ["POST /v1/counters/c", { ttl: 5 }, "amount, ttlMs"],
+])("%s answers an unknown field with the known ones", async (route, body, known) => {
+  await using agent = await HttpTest.start();
+  expect((await agent.ask(route, { body })).body.message).toBe(`unknown field "ttl": this route has ${known}`);
+});
+
 test("a key with a time to live", async () => {
   const { agent } = await pool();
   await using _ = agent;

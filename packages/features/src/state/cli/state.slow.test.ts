@@ -22,6 +22,12 @@ const file = (name: string, content: string | Uint8Array): string => {
   return path;
 };
 
+test.each(["get", "delete"])("at a terminal, %s of a missing own key mentions -shared", async (verb) => {
+  const typed = (...words: string[]) => stand.run(["state", verb, ...words], { errColumns: 80 });
+  expect(await typed("k")).toMatchObject({ code: 1, err: expect.stringContaining("add -shared") });
+  expect(await typed("-shared", "k")).toMatchObject({ code: 1, err: expect.stringMatching(/No such key\n$/) });
+});
+
 describe("set", () => {
   test.each<[string[], unknown]>([
     [["k", "0.5"], "0.5"],
@@ -37,6 +43,17 @@ describe("set", () => {
     expect(stand.node.state.get("k")).toEqual(value);
     await stand.ok("state", "set", "-shared", ...words);
     expect(stand.node.shared.get("k")).toEqual(value);
+  });
+
+  test.each([
+    [["k", "false"], true],
+    [["-shared", "k", '{"on":1}'], true],
+    [["k", "blue"], false],
+    [["-json", "k", "false"], false],
+  ])("notes a text that looks like JSON, only at a terminal: %j", async (words, hasNote) => {
+    const { code, err } = await stand.run(["state", "set", ...words], { errColumns: 80 });
+    expect([code, err.includes("-json")]).toEqual([0, hasNote]);
+    expect(await stand.run(["state", "set", ...words])).toMatchObject({ code: 0, err: "" });
   });
 
   test("bytes from a file, as they are", async () => {

@@ -89,6 +89,7 @@ class MirroredState implements StatePort, Copy<StateBatch> {
   readonly setShared: StatePort["setShared"];
   readonly deleteShared: StatePort["deleteShared"];
   readonly saveState: StatePort["saveState"];
+  readonly hasRestored: StatePort["hasRestored"];
   readonly #listeners: StateListener[] = [];
   readonly #maps = new Map<string, Map<string, Uint8Array>>();
   readonly #shared = new Map<string, StoredShared>();
@@ -105,6 +106,7 @@ class MirroredState implements StatePort, Copy<StateBatch> {
     this.setShared = calls.setShared;
     this.deleteShared = calls.deleteShared;
     this.saveState = calls.saveState;
+    this.hasRestored = calls.hasRestored;
   }
 
   listen(listener: StateListener): void {

@@ -27,7 +27,7 @@ export type JsonShape<T> = T extends JsonValue | undefined
 
 /** Options of a write to a key or a counter. */
 export interface SetOptions extends CallOptions {
-  /** Time to live: ms, a whole number of at least 1. The key is then deleted on every member. Default: none. */
+  /** Time to live: ms, a whole number of at least 1. The key is then deleted on every member. Default: none, also if the key had one. */
   readonly ttl?: number;
   /** Same as `ttl`, which takes precedence. */
   readonly ttlMs?: number;
@@ -132,8 +132,9 @@ export interface MemberState extends ReadValue {
 }
 
 /**
- * The map of keys that this member alone writes and all members read, such as its load or schema version. The keys live as long
- * as the process: one that starts again begins without keys, and the other members then delete the earlier ones.
+ * The map of keys that this member alone writes and all members read, such as its load or schema version. A restarted member
+ * begins without keys, and the other members then delete its earlier ones. The keys of a member that has left or failed stay readable
+ * for up to a day, unless they have a `ttl`.
  *
  * Writes reject with NodeError BAD_KEY_NAME (not 1 to 255 bytes of well-formed text), VALUE_TOO_LARGE (over
  * `state.maxValueBytes` as stored), BAD_VALUE (JSON cannot hold it), TOO_MANY_KEYS, BAD_OPTION (`ttl`), UNSUPPORTED (`state:
@@ -163,6 +164,7 @@ export interface NodeState extends MemberState, WriteValue {
 
 /**
  * The map of keys that every member may write. The last write wins, by a hybrid logical clock, then by the writer's name.
+ * Until `ready()` resolves, the pool's keys may be missing here.
  * Errors are as for `NodeState`. Writes also reject with TOO_MANY_KEYS when the tombstones reach the limit of keys.
  *
  * With `levels`, all zones share a further map (`scope: "all"`), and the zones of each region share another
@@ -186,7 +188,10 @@ export interface SharedState extends ReadValue, WriteValue {
   scan(prefix?: string, after?: string, options?: ScopeOptions): IterableIterator<SharedEntry>;
   /** Number of keys. */
   count(options?: ScopeOptions): number;
-  /** Deletes a key. Resolves to whether it existed. */
+  /**
+   * Deletes a key on all members, if this node has it. Resolves to whether this node had the key. Otherwise the call changes nothing, and a
+   * write that has not arrived yet survives. For a switch that must win across a partition, write `false` instead.
+   */
   delete(key: string, options?: CallOptions & ScopeOptions): Promise<boolean>;
   /** As `NodeState.watch`. */
   watch<T = StateValue>(
@@ -210,8 +215,9 @@ export interface KeysApi {
    */
   readonly state: NodeState;
   /**
-   * Keys that every member may write.
+   * Keys that every member may write. A node that has just started lacks the pool's keys until `ready()` resolves.
    * @example
+   * await node.ready();
    * await node.shared.set("search-enabled", true);
    * const isEnabled = node.shared.get("search-enabled");
    */

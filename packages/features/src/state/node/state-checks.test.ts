@@ -17,6 +17,7 @@ test("a time to live is a whole number of milliseconds, up to 2^42", () => {
     expect(checkWrite("shared.set", { ttlMs: ttl })).toEqual({ ttl });
   }
   for (const ttl of [0, 1.5, 2 ** 42 + 1]) {
+    expect(() => checkWrite("state.set", { ttl })).toThrow("milliseconds");
     expect(() => checkWrite("counter.add", { ttl })).toThrow(refused("BAD_OPTION", "ttl"));
     expect(() => checkWrite("counter.add", { ttlMs: ttl })).toThrow(refused("BAD_OPTION", "ttlMs"));
   }

@@ -7,7 +7,6 @@ import { NodeError, optionError, show } from "@hearsay/node/api/errors";
 import type { Scope } from "@hearsay/node/api/serf-api";
 import { checkScope } from "@hearsay/node/options/call-checks";
 import { callOptions, lenient } from "@hearsay/node/options/call-options";
-import { checkSetting } from "@hearsay/node/options/option-checks";
 import { reservedPrefixOf } from "./reserved-keys.ts";
 import type { ScopeOptions, SetOptions, WatchOptions } from "./state-api.ts";
 
@@ -22,9 +21,12 @@ export function checkKeyName(key: unknown): string {
 /** @throws NodeError BAD_OPTION */
 export function checkWrite(method: string, options: SetOptions | undefined): SetOptions {
   const { signal, ttlMs, ttl = ttlMs } = callOptions(method, options, ["ttl", "ttlMs", ...scopeOf(method), "signal"]);
-  const written = ttl === ttlMs ? "ttlMs" : "ttl";
+  if (ttl !== undefined && !(Number.isInteger(ttl) && ttl >= 1 && ttl <= MAX_TTL_MS)) {
+    const problem = `is out of range; want a whole number of milliseconds from 1 to ${MAX_TTL_MS}, such as 30000 for 30 s`;
+    throw optionError(Object.is(ttl, ttlMs) ? "ttlMs" : "ttl", ttl, problem);
+  }
   return {
-    ...(ttl === undefined ? {} : { ttl: Number(checkSetting(written, ttl, [1, MAX_TTL_MS, true])) }),
+    ...(ttl === undefined ? {} : { ttl }),
     ...(signal ? { signal } : {}),
   };
 }

@@ -1,0 +1,31 @@
+/** Warns a program that misses a shared key before the pool's keys have arrived, and then writes a default over the pool's value. */
+
+import type { ApiHost } from "@hearsay/node/feature";
+import { warnOnce } from "@hearsay/node/log/process-warning";
+
+/** Largest number of missed keys that are remembered. */
+const MAX_MISSES = 1024;
+
+export class EarlyDefaults {
+  readonly #host: ApiHost;
+  /** The keys whose latest read has missed. Undefined after the node's only warning. */
+  #missed: Set<string> | undefined = new Set();
+
+  constructor(host: ApiHost) {
+    this.#host = host;
+  }
+
+  onRead(key: string, isFound: boolean): void {
+    if (isFound) this.#missed?.delete(key);
+    else if (this.#missed && this.#missed.size < MAX_MISSES && this.#host.node.isSyncing) this.#missed.add(key);
+  }
+
+  onWrite(key: string): void {
+    const { node, logger } = this.#host;
+    if (!this.#missed?.has(key) || !node.isSyncing) return;
+    this.#missed = undefined;
+    const text = `the shared key ${JSON.stringify(key)} was read and then written before the pool's keys had arrived, which replaces any value that the pool has; await node.ready() first`;
+    if (logger) logger.warn({ key }, text);
+    else warnOnce("HEARSAY_DATA", text);
+  }
+}

@@ -1,0 +1,57 @@
+/**
+ * Lets the clients of an agent wait for the first fetch of the pool's data. Until then, a node cannot tell a missing key or counter from one
+ * that is on its way. Not part of the public API, whose reads are synchronous.
+ */
+
+import { throwIfAborted } from "@hearsay/node/api/errors";
+import type { Scope } from "@hearsay/node/api/serf-api";
+import type { ApiHost } from "@hearsay/node/feature";
+import { pause } from "@hearsay/node/time/pause";
+import type { DataKind, StatePort } from "./state-port.ts";
+
+const POLL_MS = 25;
+
+/** Time for which an RPC client waits for a command that may wait for the fetch: ms. */
+export const FETCH_LIMIT_MS = 50_000;
+
+export const firstFetchMethod = Symbol.for("hearsay.firstFetch");
+
+/** The data that a client needs. */
+interface Needed {
+  readonly kind: DataKind;
+  /** The first fetch covers only the zone, which is the default. */
+  readonly scope?: Scope | undefined;
+  /** The arrival of this shared key also ends the wait. */
+  readonly sharedKey?: string | undefined;
+}
+
+/** Returns undefined if the node has nothing to wait for. */
+type FirstFetch = (needed: Needed, signal: AbortSignal) => Promise<void> | undefined;
+
+export interface FetchWait {
+  readonly [firstFetchMethod]: FirstFetch;
+}
+
+/** Resolves when the node has the data, or does not expect it soon. @throws NodeError ABORTED, LEFT, CLOSED */
+export async function firstFetch(
+  { node, signal }: { readonly node: object; readonly signal: AbortSignal },
+  needed: Needed,
+): Promise<void> {
+  await (node as Partial<FetchWait>)[firstFetchMethod]?.(needed, signal);
+}
+
+/** The node's side of `firstFetch`. @param port undefined: the node has no replicated state */
+export function firstFetchOf(host: ApiHost, port: StatePort | undefined): FirstFetch {
+  if (!port) return () => undefined;
+  const isOnItsWay = ({ scope = "zone", sharedKey }: Needed) =>
+    scope === "zone" && host.awaitsData() && (sharedKey === undefined || !port.getShared(sharedKey));
+  const wait = async (needed: Needed, signal: AbortSignal) => {
+    if (await port.hasRestored(needed.kind)) return;
+    while (isOnItsWay(needed)) {
+      await pause(host.node.scheduler.time, POLL_MS, signal);
+      throwIfAborted(signal, "waiting for the pool's data");
+      host.node.requireOpen();
+    }
+  };
+  return (needed, signal) => (isOnItsWay(needed) ? wait(needed, signal) : undefined);
+}
