@@ -2,7 +2,7 @@
 import { randomBytes } from "node:crypto";
 import { createNode, type HearsayNode } from "hearsay";
 import { expect, onTestFinished, test, vi } from "vitest";
-import { eighthRelease, fourthRelease, releasedLibrary } from "../../scripts/released.mjs";
+import { eighthRelease, fourthRelease, ninthRelease, releasedLibrary } from "../../scripts/released.mjs";
 import { loopback } from "../../tests/loopback.ts";
 import { sleep, waitFor } from "../harness.ts";
 
@@ -42,6 +42,7 @@ async function expectQuiet(nodes: readonly HearsayNode[]): Promise<void> {
 test.each([
   ["0.4.0", fourthRelease],
   ["0.8.0", eighthRelease],
+  ["0.9.0", ninthRelease],
 ])("a pool mixed with %s converges under steady writes, and then falls quiet", async (_, commit) => {
   const older = await releasedLibrary(commit);
   const nodes: HearsayNode[] = [];

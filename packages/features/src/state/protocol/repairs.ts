@@ -144,6 +144,7 @@ export class Repairs {
     const repair: Repair = new Repair(this.#parts, places, now, {
       to,
       purpose: isHandoff ? "handoff" : "repair",
+      hasOtherSource: isHandoff && this.handedBytes > 0,
       onStep: (step) => {
         if (isHandoff) this.#onHandoffStep(repair, step);
         else if (repair.isSlow) repair.isCancelled = !slowRepair.admit(address, "self", step.answer, step.now);
