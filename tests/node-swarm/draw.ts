@@ -9,6 +9,7 @@ import { drawFirmwareHistory, FIRMWARE_SEEDS } from "./draw-firmware.ts";
 import { drawMajorityHistory, MAJORITY_SEEDS } from "./draw-majority.ts";
 import { drawNewcomerHistory, drawOwnerHistory, NEWCOMER_SEEDS, OWNER_SEEDS } from "./draw-owners.ts";
 import { drawRecoveryHistory, RECOVERY_SEEDS } from "./draw-recovery.ts";
+import { drawRepairHistory, REPAIR_SEEDS } from "./draw-repairs.ts";
 import { drawReunionHistory, REUNION_SEEDS } from "./draw-reunions.ts";
 import { drawWriteHistory, WRITE_SEEDS } from "./draw-writes.ts";
 import { type DeviceSpec, type Ending, type History, type NodeSpec, RESET, type Scope, type Step } from "./history.ts";
@@ -28,6 +29,7 @@ type Kind = () => { readonly now: readonly Step[]; readonly later?: readonly Ste
 
 export function drawHistory(seed: number): History {
   if (seed > RECOVERY_SEEDS) return drawRecoveryHistory(seed);
+  if (seed > REPAIR_SEEDS) return drawRepairHistory(seed);
   if (seed > FIRMWARE_SEEDS) return drawFirmwareHistory(seed);
   if (seed > EVENT_SEEDS) return drawEventHistory(seed);
   if (seed > WRITE_SEEDS) return drawWriteHistory(seed);

@@ -51,6 +51,8 @@ export type Call = { readonly on: string } & (
   | { readonly do: "add"; readonly counter: string; readonly scope: Scope }
   | { readonly do: "reset"; readonly scope: Scope }
   | { readonly do: "save" }
+  // Writes `count` new keys at once.
+  | { readonly do: "fill"; readonly map: "state" | "shared"; readonly count: number; readonly bytes: number }
   // The shared keys of an aged pool. A node with a wrong clock skips these three calls.
   | { readonly do: "put"; readonly key: string; readonly ttl?: number }
   | { readonly do: "remove"; readonly key: string }
@@ -171,6 +173,8 @@ export interface History {
   readonly firmware?: Firmware;
   /** The nodes send user events and queries, and use no other feature. */
   readonly hasOnlyEvents?: true;
+  /** The only call is `fill`. Its keys have to cross a thin link `copies` times. */
+  readonly repairs?: { readonly copies: number };
   /** The nodes write until all faults have ended, and use no other feature. */
   readonly writes?: SteadyWrites;
   readonly nodes: readonly NodeSpec[];

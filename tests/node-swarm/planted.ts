@@ -106,6 +106,16 @@ export const cases: Case[] = [
       patch(node.state, "set", (real) => async (key: string, value: Uint8Array) => key === "n0/1" || real(key, value)),
     historyOf([wait(4000)], { writes: { maps: ["state"], rate: 2, keys: 2, bytes: 0 } }),
   ],
+  [
+    "repairs: late",
+    (node) =>
+      patch(
+        node.shared,
+        "set",
+        (real) => async (key: string, value: Uint8Array) => key === "item/1" || real(key, value),
+      ),
+    historyOf([{ do: "fill", on: "n0", map: "shared", count: 2, bytes: 0 }, wait(31_000)], { repairs: { copies: 1 } }),
+  ],
   ["members: list", (node) => patch(node, "members", (real) => () => real().slice(1)), historyOf([])],
   [
     "restarts: no event",

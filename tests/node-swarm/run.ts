@@ -23,6 +23,7 @@ import { OwnKeyChecker } from "./checkers/own-keys.ts";
 import { OwnerChecker } from "./checkers/owners.ts";
 import { RateLimitChecker } from "./checkers/rate-limits.ts";
 import { RecoveryChecker } from "./checkers/recovery.ts";
+import { RepairChecker } from "./checkers/repairs.ts";
 import { RequestChecker } from "./checkers/requests.ts";
 import { RestartChecker } from "./checkers/restarts.ts";
 import { RingChecker } from "./checkers/rings.ts";
@@ -124,6 +125,7 @@ class Run implements Context {
       (history.owners && OwnerChecker) ??
       (history.firmware && FirmwareChecker) ??
       (history.writes && SteadyWriteChecker) ??
+      (history.repairs && RepairChecker) ??
       (history.hasOnlyEvents && EventChecker);
     const several = history.servers ? [IdleServerChecker, OldKeyChecker] : usual;
     this.#checkers = [MemberChecker, ...(only ? [only] : several), RecoveryChecker].map((Kind) => new Kind(this));

@@ -6,6 +6,7 @@ import { FIRMWARE_SEEDS, LOST_GATEWAYS_SEEDS, NEVER_WAKES_SEEDS } from "./draw-f
 import { MAJORITY_SEEDS } from "./draw-majority.ts";
 import { NEWCOMER_SEEDS, OWNER_SEEDS } from "./draw-owners.ts";
 import { RECOVERY_SEEDS } from "./draw-recovery.ts";
+import { REPAIR_SEEDS } from "./draw-repairs.ts";
 import { REUNION_SEEDS } from "./draw-reunions.ts";
 import { WRITE_SEEDS } from "./draw-writes.ts";
 
@@ -34,6 +35,7 @@ const series: readonly Series[] = [
   { base: FIRMWARE_SEEDS, last: 80, inCi: [1, 4] },
   { base: NEVER_WAKES_SEEDS, last: 30, inCi: [2] },
   { base: LOST_GATEWAYS_SEEDS, last: 12, inCi: [1] },
+  { base: REPAIR_SEEDS, last: 60, inCi: [1, 2, 3] },
   // These fail if a merge deletes keys that a peer merely lacks, or if flap damping outlasts a crash loop by minutes.
   { base: RECOVERY_SEEDS, last: 60, inCi: [1, 2, 3, 4, 5] },
 ];
