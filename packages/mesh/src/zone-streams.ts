@@ -30,7 +30,7 @@ export class ZoneStreams {
   }
 
   open(stream: Stream): number {
-    const { to, timeoutMs, isTransfer, kind = "user" } = stream;
+    const { to, timeoutMs, isTransfer, onProgress, kind = "user" } = stream;
     const id = this.newId();
     this.#open.set(id, stream);
     this.requests.push({
@@ -39,7 +39,7 @@ export class ZoneStreams {
       to,
       timeoutMs,
       reply: stream.onEnd !== undefined,
-      ...(isTransfer && { isTransfer }),
+      ...(isTransfer && { isTransfer, onProgress }),
     });
     return id;
   }

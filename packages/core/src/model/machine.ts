@@ -29,6 +29,8 @@ export interface StreamRequest {
   readonly timeoutMs: number;
   /** The messages may be long, so progress renews the timeout: see `stream-progress.ts`. */
   readonly isTransfer?: true;
+  /** Called by the driver whenever progress renews the timeout. It may only take a note, because no poll follows. */
+  readonly onProgress?: (() => void) | undefined;
   /** Whether the peer sends a reply. */
   readonly reply: boolean;
 }

@@ -143,7 +143,10 @@ export class Connection<M extends Machine<E>, E> {
     const onSegment = () => {
       if (this.#progress && !(from.alive && to.alive)) return;
       if (this.#progress && !this.host.network.open(from, to)) return this.after(resendMs, onSegment);
-      if (this.#progress?.add(length)) this.#setDeadline(this.request.timeoutMs);
+      if (this.#progress?.add(length)) {
+        this.#setDeadline(this.request.timeoutMs);
+        this.request.onProgress?.();
+      }
       this.#transfer(from, to, bytes - length, done);
     };
     this.after(segment.at - this.now, onSegment);

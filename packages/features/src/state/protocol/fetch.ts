@@ -13,6 +13,8 @@ import { maxStreams, Repair, type RepairParts, type Step } from "./repair.ts";
 const maxRepairs = 64;
 /** A peer without parts is asked for all keys at once if they take at most this many bytes. */
 const smallBytes = 256 * 1024;
+/** Maximum number of steps within messages that count as progress: 64 MiB. A peer may fail in each message. */
+const maxSteps = 4096;
 const root = 0;
 const sample = firstChild(root);
 const lastChild = sample + fanOut - 1;
@@ -36,6 +38,8 @@ export class StateFetch {
   #mostAnswers = 0;
   /** Number of full parts with new writes, in this fetch and the earlier ones. */
   #newParts = 0;
+  /** Number of steps within long messages, likewise. */
+  #steps = 0;
   #isLarge = false;
   #peerSendsParts = false;
   /** Whether an answer without parts may have left writes out, so that its tree node needs a further repair. */
@@ -61,6 +65,7 @@ export class StateFetch {
       this.#isInDoubt = earlier.#answers === 0;
       this.#mostAnswers = earlier.#mostAnswers;
       this.#newParts = earlier.#newParts;
+      this.#steps = earlier.#steps;
       if (earlier.#repair) earlier.#repair.isCancelled = true;
     }
     this.#ask(sample, now);
@@ -73,7 +78,7 @@ export class StateFetch {
 
   /** See `HeldData.progress`. A fetch that only repeats an earlier one makes no progress. */
   get progress(): number {
-    return this.#mostAnswers + Math.min(this.#newParts, maxStreams);
+    return this.#mostAnswers + Math.min(this.#newParts, maxStreams) + Math.min(this.#steps, maxSteps);
   }
 
   #ask(node: number, now: number): void {
@@ -84,6 +89,10 @@ export class StateFetch {
       to: this.#to,
       purpose: "fetch",
       onStep: (step) => this.#onStep(step),
+      onProgress: () => {
+        // The host of a frozen peer accepts a long request, too.
+        if (this.#answers > 0) this.#steps++;
+      },
       onEnd: (completedAt) => this.#onRepairEnd(node, completedAt),
     });
   }

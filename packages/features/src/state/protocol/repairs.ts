@@ -1,9 +1,8 @@
 /** Starts a repair (`repair.ts`) when a peer differs by more than packets can carry soon, and answers the repairs of peers. */
-import { type Endpoint, setNewest } from "@hearsay/core";
+import { type Endpoint, setNewest, streamStepBytes } from "@hearsay/core";
 import { Backlog } from "./backlog.ts";
 import { type StateMessage, treeIds } from "./codec/messages.ts";
 import type { OverflowedDeltas, Place } from "./maps/packing.ts";
-import type { Offers } from "./offers.ts";
 import { addressOf } from "./peers.ts";
 import { Repair, type RepairParts, type Step } from "./repair.ts";
 import type { SlowRepair } from "./slow-repair.ts";
@@ -29,7 +28,6 @@ const maxFruitless = 1024;
 const progressBytes = 128 * 1024;
 
 interface RepairsParts extends RepairParts {
-  readonly offers: Offers;
   readonly slowRepair: SlowRepair;
   readonly receiver: { readonly maxItems: number };
   readonly isLeaving: boolean;
@@ -37,7 +35,7 @@ interface RepairsParts extends RepairParts {
 }
 
 export class Repairs {
-  /** Size of the writes that heirs have confirmed: bytes. */
+  /** Size of the writes that heirs have confirmed or are receiving: bytes. */
   handedBytes = 0;
   /** The receiver of a leave's data, and the speed of the first slow part to it. */
   heir: { readonly address: string; slowBytesPerMs?: number | undefined } | undefined;
@@ -123,6 +121,7 @@ export class Repairs {
     if (this.#running.has(address) || (this.heir && this.#running.has(this.heir.address))) return false;
     if (address === this.heir?.address) return !this.#backsOff(address);
     if (isPeerBusy || slowRepair.isBusy(now) || slowRepair.isWith(address, now)) return false;
+    if (this.#parts.wholeMaps.mayBring(undefined, now)) return false;
     // Fast repairs take turns. A slow peer does not hold up the others.
     for (const { isSlow, askedAt } of this.#running.values())
       if (!isSlow && now < askedAt + 2 * config.streamTimeoutMs) return false;
@@ -148,6 +147,9 @@ export class Repairs {
       onStep: (step) => {
         if (isHandoff) this.#onHandoffStep(repair, step);
         else if (repair.isSlow) repair.isCancelled = !slowRepair.admit(address, "self", step.answer, step.now);
+      },
+      onProgress: () => {
+        if (isHandoff && repair.isEnlarged) this.handedBytes += streamStepBytes;
       },
       onEnd: (completedAt) => {
         if (this.#running.get(address) === repair) this.#running.delete(address);

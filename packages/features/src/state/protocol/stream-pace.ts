@@ -1,5 +1,5 @@
 /**
- * Congestion control for the streams of `offers.ts`. A stream has a fixed time limit, and its receiver applies only a whole message.
+ * Congestion control for the streams of `offers.ts`. A receiver applies only a whole message.
  * So the durations of recent streams set the size of the next chunk, and tell gossip and anti-entropy to send less.
  */
 import { type Lateness, setNewest } from "@hearsay/core";
