@@ -48,7 +48,7 @@ test("a state file with the field hadHistory is whole", async () => {
   expect(new TextDecoder().decode(pool.disk(0).read("/s"))).toContain('"hadHistory":true');
 });
 
-describe.each(["0.5.0", "0.6.0", "0.7.0", "0.8.0"])("%s", (version) => {
+describe.each(["0.5.0", "0.6.0", "0.7.0", "0.8.0", "0.9.0"])("%s", (version) => {
   test.each([
     ["27h", []],
     ["75h", ["2026-01-04T00:00:00.000Z"]],

@@ -25,6 +25,7 @@ const samples = [
   { version: "0.6.0", writtenAt: Date.parse("2026-12-30T04:20:00Z"), port: 58259, devicePort: 37605 },
   { version: "0.7.0", writtenAt: Date.parse("2026-12-31T06:27:00Z"), port: 46638, devicePort: 56301 },
   { version: "0.8.0", writtenAt: Date.parse("2026-12-31T18:35:00Z"), port: 54424, devicePort: 37976 },
+  { version: "0.9.0", writtenAt: Date.parse("2027-01-01T08:41:00Z"), port: 40814, devicePort: 54271 },
 ];
 const bind = "127.0.0.1:0";
 let folder: string;
