@@ -437,12 +437,18 @@ describe("heartbeats", () => {
     const net = new Net({ nodes: 10, seed: 20, config: { heartbeatIntervalMs: 1000 } });
     for (const node of net.nodes) node.set("here", bytes("1"), 0);
     net.run(30_000);
-    const heartbeats = net.events[0]!.filter((event) => event.type === "heartbeat");
-    const of3 = heartbeats.filter(({ owner }) => owner === "node-3").map(({ heartbeat }) => heartbeat);
-    expect(of3.length).toBeGreaterThan(10);
-    expect(of3).toEqual([...of3].sort((a, b) => a - b));
-    expect(new Set(of3).size).toBe(of3.length);
-    expect(of3.at(-1)).toBeGreaterThan(20);
+    const series = net.events.flatMap((events, receiver) => {
+      const heartbeats = events.filter((event) => event.type === "heartbeat");
+      const others = [...net.up].filter((i) => i !== receiver).map(nameOf);
+      return others.map((name) => heartbeats.filter(({ owner }) => owner === name).map(({ heartbeat }) => heartbeat));
+    });
+    for (const received of series) {
+      expect(received.length).toBeGreaterThan(1);
+      expect(received).toEqual([...new Set(received)].sort((a, b) => a - b));
+    }
+    // Exchanges choose random peers, so only the mean of all pairs is stable: a heartbeat arrives about every 2.5 s.
+    expect(series.flat().length / series.length).toBeGreaterThan(10);
+    expect(series.reduce((sum, received) => sum + received.at(-1)!, 0) / series.length).toBeGreaterThan(25);
   });
 });
 
