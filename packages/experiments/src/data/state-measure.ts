@@ -9,7 +9,6 @@ import type { StateEvent } from "@hearsay/features/state/protocol/types";
 import { StatePool } from "@hearsay/sim/pools/state-pool";
 import { ownKey, sharedKey, valueFor } from "@hearsay/sim/pools/state-warm";
 import { advance, advanceUntil, type Progress } from "@hearsay/sim/report/experiment";
-import type { Latency } from "@hearsay/sim/world/latency";
 
 export interface StateWork {
   readonly seed: number;
@@ -22,7 +21,8 @@ export interface StateWork {
   readonly gossipIntervalMs: number;
   readonly syncIntervalMs: number;
   readonly loss: number;
-  readonly latency: Latency;
+  /** Median of one packet's delay. */
+  readonly latencyMs: number;
   readonly restMs: number;
   /** Number of measured changes for each kind of map. */
   readonly changes: number;
@@ -53,6 +53,8 @@ export interface StatePoint {
   readonly changes: readonly Change[];
 }
 
+/** Standard deviation of the logarithm of delays, as in `lanLatency`. */
+const latencySigma = 0.4;
 /** Time before the first measurement: ms. */
 const settleMs = 3000;
 /** Rounds after which a change that has not reached all nodes is abandoned. */
@@ -80,12 +82,12 @@ class Measuring {
   #written = 0;
 
   static *begin(work: StateWork, progress: (share: number) => Progress): Generator<Progress, Measuring, void> {
-    const { seed, nodes, keysPerNode, valueBytes, loss, latency } = work;
+    const { seed, nodes, keysPerNode, valueBytes, loss, latencyMs } = work;
     const { mode, gossipNodes, gossipIntervalMs, syncIntervalMs } = work;
     const creation = StatePool.create({
       seed,
       nodes,
-      network: { loss, latency },
+      network: { loss, latency: { kind: "lognormal", medianMs: latencyMs, sigma: latencySigma } },
       config: { mode, gossipNodes, gossipIntervalMs, syncIntervalMs },
       contents: { keysPerNode, sharedKeys: 1, valueBytes },
     });

@@ -67,9 +67,9 @@ export class StateOutput {
     ]);
     this.#growth = report.plot(
       "growth",
-      "One change: ticks until all members have it",
+      `One change: time to reach all nodes, latency ${base.latencyMs} ms`,
       { title: "nodes", scale: "log" },
-      { title: base.gossipNodes > 0 ? "gossip ticks" : "rounds of anti-entropy" },
+      { title: "ms" },
     );
     this.#restPlot = report.plot(
       "rest",
@@ -85,12 +85,14 @@ export class StateOutput {
     const scaled = this.#fullState(point, memberlistIntervalMs(nodes));
     this.#addRest(point, scaled, this.#fullState(point, syncIntervalMs));
     for (const map of ["own", "shared"] as const) this.#addChanges(point, map, scaled);
-    const { gossipNodes, mode } = point.work;
-    const theory: Epidemic =
-      gossipNodes > 0 ? { mode: "push", nodes, fanout: gossipNodes, loss: 0 } : { mode, nodes, fanout: 1, loss: 0 };
-    const name = `${theory.mode} to ${theory.fanout} in synchronous rounds`;
-    this.#report.series(this.#growth, name, "theory").points.push([nodes, theoryRounds(theory, 1)]);
-    this.#report.series(this.#growth, "log2 of nodes", "theory").points.push([nodes, Math.log2(nodes)]);
+    this.#addTheory(point.work);
+  }
+
+  #addTheory({ nodes, gossipNodes, mode, latencyMs, syncIntervalMs }: StateWork): void {
+    const add = (name: string, ms: number) =>
+      this.#report.series(this.#growth, name, "theory").points.push([nodes, ms]);
+    if (gossipNodes > 0) add("latency x log2 of nodes", latencyMs * Math.log2(nodes));
+    else add(`${mode} in synchronous rounds`, syncIntervalMs * theoryRounds({ mode, nodes, fanout: 1, loss: 0 }, 1));
   }
 
   #fullState({ work, fullStateBytes }: StatePoint, intervalMs: number): FullState {
@@ -132,7 +134,7 @@ export class StateOutput {
       fullS: full.everyoneMs / 1000,
       fullKib: full.bytesPerNode / 1024,
     });
-    if (ticks !== null) this.#report.series(this.#growth, `${map} key`).points.push([nodes, ticks]);
+    if (row.everyoneMs !== null) this.#report.series(this.#growth, `${map} key`).points.push([nodes, row.everyoneMs]);
   }
 
   get #tickMs(): number {
@@ -209,7 +211,8 @@ export class StateOutput {
     const rest = this.#rest.rows.at(-1)!;
     const changes = withLargest(this.#changes.rows, "nodes");
     this.#report.conclusions.push(
-      `A change takes ${duration(changes, "everyoneMs", "ms")} to reach all ${rest.nodes} nodes (medians), and costs each node ${range(changes, "bytes")} bytes.`,
+      `A change takes ${duration(changes, "everyoneMs", "ms")} to reach all ${rest.nodes} nodes (medians) if a packet takes ` +
+        `${this.#base.latencyMs} ms, and costs each node ${range(changes, "bytes")} bytes.`,
       ...shortfall(changes, "incomplete", "Changes that did not reach all nodes"),
       `At rest, a node sends ${figure(rest.bytes)} bytes/s. Exchanging the full state every ${rest.fullEveryS} s would cost ` +
         `${figure(rest.fullBytes)} bytes/s.`,
@@ -223,6 +226,8 @@ export class StateOutput {
       `Every node has ${keysPerNode} keys with values of ${valueBytes} bytes, and starts with the keys of all nodes and one ` +
         `shared key. Times are medians of ${changes} changes. Packets and bytes are means of the traffic beyond that at rest, until ` +
         `the last node has stopped retransmitting. A tick is ${tick}. Bytes exclude UDP and IP headers.`,
+      "With gossip, a write waits for a twentieth of a tick, and then takes one packet's delay for each hop between neighbours. " +
+        "The number of hops grows with the logarithm of the number of nodes.",
       "Full exchange: calculated, not simulated. The size is that of one encoded message with all data. Each node starts one " +
         "exchange per interval and answers one on average, which costs 2 x size / interval. memberlist's interval is 30 s, plus 30 " +
         "s for each doubling above 32 members, rounded up. A change needs one interval per round of a push-pull epidemic with one " +

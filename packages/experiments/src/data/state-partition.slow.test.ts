@@ -81,6 +81,8 @@ describe("the expected state after writes", () => {
       writes.act(i % 4, i % 2 === 0 ? 0 : 1);
       pool.world.run(50);
     }
+    // This write has not left its node yet.
+    for (const before = writes.counts.writes; writes.counts.writes === before; ) writes.act(0, 0);
     expect(writes.counts.writes).toBeGreaterThan(20);
     expect(writes.counts.deletions).toBeGreaterThan(5);
     expect(writes.counts.contested).toBeGreaterThan(2);

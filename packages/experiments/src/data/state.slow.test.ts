@@ -42,13 +42,16 @@ describe("state", () => {
     expect(bytes).toBeLessThan(500 * (32 + 16) + 100 * 40 + 200);
   });
 
-  it("brings a change to all nodes in about as many ticks as the logarithm of their number", () => {
-    for (const { nodes, incomplete, ticks, log, worstMs } of rowsOf(report, "changes")) {
+  it("brings a change to all nodes in about as many hops as the logarithm of their number", () => {
+    const [waitMs, latencyMs] = [200 / 20, 10];
+    expect(report.conclusions[0]).toContain(`a packet takes ${latencyMs} ms`);
+    for (const { nodes, incomplete, everyoneMs, log, worstMs } of rowsOf(report, "changes")) {
       expect(incomplete, `${nodes}`).toBe(0);
-      expect(ticks, `${nodes}`).toBeLessThanOrEqual((log as number) + 1);
-      expect(worstMs, `${nodes}`).toBeLessThan(2 * 200 * (log as number));
+      expect(everyoneMs, `${nodes}`).toBeLessThan(waitMs + latencyMs * ((log as number) + 1));
+      expect(worstMs, `${nodes}`).toBeLessThan(waitMs + 2 * latencyMs * (log as number));
     }
     const [ten, , hundred] = rowsOf(report, "changes").map(({ everyoneMs }) => everyoneMs as number);
+    expect(hundred! - ten!).toBeGreaterThan(latencyMs);
     expect(hundred! / ten!).toBeLessThan(5);
   });
 

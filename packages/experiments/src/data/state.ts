@@ -7,7 +7,6 @@ import type { ExchangeMode } from "@hearsay/features/state/protocol/config/confi
 import { stateHeapMb } from "@hearsay/sim/pools/state-warm";
 import type { Experiment, Progress, Settings } from "@hearsay/sim/report/experiment";
 import type { Report } from "@hearsay/sim/report/report";
-import type { Latency } from "@hearsay/sim/world/latency";
 import { epidemicModes } from "../spread/epidemic.ts";
 import { numberList } from "../spread/spread-figures.ts";
 import { SettingReader } from "../tools/read-settings.ts";
@@ -19,8 +18,6 @@ const ladder = [10, 30, 100, 300, 1000];
 const mostNodes = 3000;
 /** Largest pool in which the modes are compared: nodes. */
 const mostCompared = 300;
-/** Standard deviation of the logarithm of delays, as in `lanLatency`. */
-const latencySigma = 0.4;
 
 export const state: Experiment = {
   name: "state",
@@ -47,7 +44,7 @@ export const state: Experiment = {
     },
     {
       name: "gossipNodes",
-      help: "members that a new write is gossiped to; 0: anti-entropy only",
+      help: "members that each round repeats a write to; 0: anti-entropy only",
       kind: "integer",
       default: 3,
       min: 0,
@@ -83,7 +80,8 @@ export const state: Experiment = {
       name: "latencyMs",
       help: "median of one packet's delay (log-normal), ms",
       kind: "number",
-      default: 0.5,
+      // With a LAN's latency, the writer's wait would hide the number of hops.
+      default: 10,
       min: 0.01,
       max: 1000,
     },
@@ -110,7 +108,6 @@ class State {
     const read = new SettingReader(state, settings);
     const given = numberList("nodes", settings.nodes, 2, mostNodes);
     this.#sizes = given.length === 1 ? [...ladder.filter((size) => size < given[0]!), ...given] : given;
-    const latency: Latency = { kind: "lognormal", medianMs: read.number("latencyMs"), sigma: latencySigma };
     this.#base = {
       keysPerNode: read.number("keys"),
       valueBytes: read.number("valueBytes"),
@@ -119,7 +116,7 @@ class State {
       gossipIntervalMs: read.number("gossipIntervalMs"),
       syncIntervalMs: read.number("syncIntervalMs"),
       loss: read.number("loss"),
-      latency,
+      latencyMs: read.number("latencyMs"),
       restMs: read.number("restMs"),
       changes: read.number("repeat"),
     };

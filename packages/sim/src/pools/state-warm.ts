@@ -42,6 +42,8 @@ const askedAt = -1_800_000;
 const answerAt = -1;
 /** Limit on the messages of an exchange, which needs at most seven. */
 const mostMessages = 16;
+/** Gossip rounds after which a writer without peers has nothing left to send. */
+const drainRounds = 3;
 const nowhere: Endpoint = { address: "", port: 0 };
 
 /**
@@ -108,8 +110,9 @@ class WarmStart {
     const { members, config } = this.#options;
     const state = this.#state(members[index]!.name, config);
     this.#write(state, state.name);
-    // Without peers, the pending broadcasts are dropped.
-    state.handleTimeout(writtenAt + 2 * config.gossipIntervalMs);
+    // Without peers, the pending broadcasts and reminders are dropped.
+    for (let round = 1; round <= drainRounds; round++)
+      state.handleTimeout(writtenAt + 2 * round * config.gossipIntervalMs);
     return state;
   }
 
