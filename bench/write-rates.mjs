@@ -9,11 +9,12 @@ import { createTestPool } from "hearsay/testing";
 
 const seconds = 8;
 const loads = [
-  { members: 10, perSecond: 5, bytes: 100 },
-  { members: 10, perSecond: 100, bytes: 100 },
-  { members: 100, perSecond: 100, bytes: 100 },
-  { members: 10, perSecond: 1000, bytes: 100 },
-  { members: 10, perSecond: 100, bytes: 3000 },
+  { members: 10, perSecond: 5, bytes: 100, gossipIntervalMs: 200 },
+  { members: 10, perSecond: 100, bytes: 100, gossipIntervalMs: 200 },
+  { members: 10, perSecond: 100, bytes: 100, gossipIntervalMs: 500 },
+  { members: 100, perSecond: 100, bytes: 100, gossipIntervalMs: 200 },
+  { members: 10, perSecond: 1000, bytes: 100, gossipIntervalMs: 200 },
+  { members: 10, perSecond: 100, bytes: 3000, gossipIntervalMs: 200 },
 ];
 
 /** The bytes that all members have sent, and the streams that they have opened.
@@ -30,8 +31,8 @@ function trafficOf(pool) {
 }
 
 /** @param {(typeof loads)[number]} load */
-async function measure({ members, perSecond, bytes }) {
-  const pool = await createTestPool(members);
+async function measure({ members, perSecond, bytes, gossipIntervalMs }) {
+  const pool = await createTestPool({ nodes: Array(members).fill({ state: { gossipIntervalMs } }) });
   await pool.advance("20s");
   /** @type {Map<string, number>} */
   const writtenAt = new Map();
@@ -52,11 +53,11 @@ async function measure({ members, perSecond, bytes }) {
   await pool.close();
   const p99 = delays.sort((a, b) => a - b)[Math.floor(0.99 * delays.length)] ?? Number.NaN;
   const rates = [(after.bytes - before.bytes) / 1000, after.streams - before.streams];
-  return [(p99 / 1000).toFixed(1), ...rates.map((sum) => Math.round(sum / members / seconds))];
+  return [Math.round(p99), ...rates.map((sum) => Math.round(sum / members / seconds))];
 }
 
 console.log(
-  "| Members | Writes a second in the pool | Value, bytes | Delay p99, s | One member sends, kB/s | One member opens, TCP streams a second |",
+  "| Members | Writes a second in the pool | Value, bytes | Interval, ms | Delay p99, ms | One member sends, kB/s | One member opens, TCP streams a second |",
 );
-console.log("| ---: | ---: | ---: | ---: | ---: | ---: |");
+console.log("| ---: | ---: | ---: | ---: | ---: | ---: | ---: |");
 for (const load of loads) console.log(`| ${[...Object.values(load), ...(await measure(load))].join(" | ")} |`);

@@ -92,7 +92,7 @@ export function plan(inputs: PlanInputs): Plan {
 function notes(inputs: PlanInputs): string[] {
   const list = [
     "Figures are those of a node with default options, and without keys, counters, channels or rings.",
-    "Keys: a member repeats rare writes to random peers, and passes steady writes once to its neighbours.",
+    "Keys: members pass a write on at once; under load, once per interval. The fan-out governs repetitions.",
     "Steady writes cost each member about three times their bytes; values above a packet cost them once.",
     "Bytes are payload, without label and encryption; IP and UDP add 28 bytes to each packet.",
     "Push/pulls count in full. Compression, which is on by default, saves up to about two thirds.",
