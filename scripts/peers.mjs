@@ -214,20 +214,19 @@ export async function bringNpmPeers() {
   ]);
 }
 
-/** Simulations take about a third less CPU time on this version than on Node.js 20. */
-const fastNodeVersion = "26.15.1";
+/** The versions of Node.js for the simulations. They take about a third less CPU time on `fast` than on the `oldest` supported one. */
+export const nodeVersions = { fast: "26.15.1", oldest: "20.19.0" };
 
-/** Installs that version, and returns the path of its program. Where it cannot be installed or run, returns the running Node.js. */
-export async function bringFastNode() {
+/** Installs a version of Node.js, and returns the path of its program. Where it cannot be installed or run, returns the running Node.js.
+ *  @param {string} version */
+export async function bringNode(version) {
   const name = `node-${process.platform}-${process.arch}`;
-  const entry = `${name}@${fastNodeVersion}`;
+  const entry = `${name}@${version}`;
   const isPublished = process.platform === "linux" && ["x64", "arm64"].includes(process.arch);
   if (isPublished) await npmInstall(entry, [entry]);
   const program = cachedProgram(entry, `node_modules/${name}/bin/node`);
   if (program && (await run(program, ["--version"])).code === 0) return program;
-  process.stderr.write(
-    `hearsay: Node.js ${fastNodeVersion} is not available, so the simulations run on ${process.version}\n`,
-  );
+  process.stderr.write(`hearsay: Node.js ${version} is not available, so the simulations run on ${process.version}\n`);
   return process.execPath;
 }
 
