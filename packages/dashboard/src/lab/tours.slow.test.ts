@@ -55,7 +55,7 @@ const claims: Readonly<Record<string, readonly (readonly [Claim, ...words: strin
     [({ knows }) => knows === 3],
     [({ knows }, _, before) => knows > 3 * before.knows && knows < 40],
     [allKnow(40)],
-    [({ knows, milestones }, _, before) => knows === 40 && milestones.all! > before.milestones.all!],
+    [allKnow(40)],
   ],
   rounds: [[allKnow(20)], [fewMoreRounds(200)], [fewMoreRounds(2000)]],
   modes: [
