@@ -1,6 +1,9 @@
-/** Reloads of `deploy/app` under the real PM2 with its default `kill_timeout`, under traffic, while a fourth member is frozen. */
+/**
+ * Reloads of `deploy/app` under the real PM2 with its default `kill_timeout`, under traffic, while a fourth member is frozen.
+ * A real worker can answer late, so counts may be inexact here. The rate limit's `reload.slow.test.ts` asserts exact counts in virtual time.
+ */
 import { randomInt } from "node:crypto";
-import { existsSync, readFileSync, writeFileSync } from "node:fs";
+import { appendFileSync, existsSync, readFileSync, writeFileSync } from "node:fs";
 import { hostname } from "node:os";
 import { join } from "node:path";
 import { rendezvous } from "hearsay";
@@ -19,6 +22,19 @@ const OWN_LEAVE = /^(\S+): member-leave \1$/gm;
 /** The frozen member starts first, and so has the first port. */
 const FROZEN = `${hostname()}:7946`;
 
+/** An addition to the application: appends one byte to a file for each fallback, because a worker's metrics end with the worker. */
+const fallbackRecorder = `
+  import { appendFileSync } from "node:fs";
+  let recorded = 0;
+  function recordFallbacks() {
+    const [{ value }] = node.metrics().find(({ name }) => name === "hearsay_rate_limit_fallbacks_total").samples;
+    appendFileSync(new URL("fallbacks", import.meta.url), ".".repeat(value - recorded));
+    recorded = value;
+  }
+  setInterval(recordFallbacks, 250);
+  process.on("exit", recordFallbacks);
+`;
+
 /** Polls often, because a stop follows a join at once. A member that freezes later has inherited further counts. */
 async function until(read: () => number, least: number): Promise<void> {
   await expect.poll(read, { interval: 10, timeout: mendedMs }).toBeGreaterThanOrEqual(least);
@@ -28,6 +44,8 @@ async function startSite(pool: Pool) {
   const folder = await installApplication(projects);
   const config = join(folder, "pm2.config.cjs");
   writeFileSync(config, readFileSync(config, "utf8").replace(/kill_timeout: .*/, ""));
+  appendFileSync(join(folder, "app.mjs"), fallbackRecorder);
+  const fallbacks = () => readFileSync(join(folder, "fallbacks")).length;
   const { address } = pool.place("host");
   const place = [`HEARSAY_SEEDS=${address}`, `HOST=${address}`, `METRICS=${address}:9464-9479`];
   // The default `kill_timeout` leaves a request 480 ms, and its count can wait twice for a frozen member.
@@ -58,7 +76,7 @@ async function startSite(pool: Pool) {
   const blocked = Array.from({ length: BLOCKED }, () => addresses.splice(randomInt(addresses.length), 1)[0]!);
   await traffic.start(blocked, CLIENTS, 100);
 
-  /** The clients whose counts the member has owned while it ran. Only these may pass the limit. */
+  /** The clients whose counts the member has owned while it ran. Only these may pass the limit without a fallback. */
   const ownClients = new Set<string>();
   function noteOwnClients(): void {
     const names = new Set([FROZEN]);
@@ -69,20 +87,30 @@ async function startSite(pool: Pool) {
   }
   noteOwnClients();
 
+  const admissionsOf = (clients: readonly string[]) =>
+    traffic.faults.filter((fault) => clients.some((client) => fault === `blocked client ${client}: 200`));
+  const extraAdmissions = (clients: readonly string[]) =>
+    admissionsOf(clients.filter((client) => !ownClients.has(client))).length;
+
   async function check(): Promise<void> {
+    const fallbacksInDeploys = fallbacks();
     await traffic.finish();
     const failures = count(/member-failed/g);
     const stopsBeforeVerdict = log("out").split("member-failed")[0]!.match(OWN_LEAVE)?.length ?? 0;
-    console.log({ ...traffic.counts, failures, stopsBeforeVerdict, ownClients: ownClients.size }, log("error"));
+    const ofLimit = { ownClients: ownClients.size, extraAdmissions: extraAdmissions(blocked), fallbacksInDeploys };
+    console.log({ ...traffic.counts, failures, stopsBeforeVerdict, ...ofLimit }, log("error"));
     const stops = DEPLOYS * WORKERS;
-    const allowed = Array.from(ownClients, (client) => `blocked client ${client}: 200`);
-    expect.soft(traffic.faults.filter((fault) => !allowed.includes(fault))).toEqual([]);
+    const admissions = new Set(admissionsOf(blocked));
+    expect.soft(traffic.faults.filter((fault) => !admissions.has(fault))).toEqual([]);
     expect.soft(traffic.counts.notRecovered).toBe(0);
     expect.soft(traffic.counts.recovered).toBeGreaterThanOrEqual(DEPLOYS * CLIENTS);
     expect([...new Set(ofPm2.match(/exited with code.*/g))]).toEqual(["exited with code [0] via signal [SIGINT]"]);
     expect(count(/^(\S+): member-leave (?!\1$)/gm)).toBeGreaterThanOrEqual(stops * WORKERS);
     expect(count(OWN_LEAVE)).toBe(stops);
     expect(count(/member-failed \S+:7946$/gm)).toBe(failures);
+    await expect.poll(fallbacks).toBeGreaterThanOrEqual(extraAdmissions(blocked));
+    // The quiet clients return after the last deploy, so an earlier fallback does not excuse the loss of their counts.
+    await expect.poll(() => fallbacks() - fallbacksInDeploys).toBeGreaterThanOrEqual(extraAdmissions(traffic.quiet));
   }
   const exits = () => ofPm2.match(/exited with code/g)?.length ?? 0;
   return {
@@ -97,7 +125,7 @@ async function startSite(pool: Pool) {
 }
 
 describe("PM2's reload", needs("PM2 on Linux", pm2 !== undefined && process.platform === "linux"), () => {
-  test("a member freezes before each stop: no request is cut, no session is lost, and only its own counts suffer", async () => {
+  test("a member freezes before each stop: no request is cut, no session is lost, and the other counts survive", async () => {
     await using pool = new Pool("frozen");
     const { member, traffic, count, exits, noteOwnClients, check, reload } = await startSite(pool);
     const joins = () => count(/member-join/g);

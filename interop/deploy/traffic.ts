@@ -47,12 +47,16 @@ export class Traffic implements Disposable {
     const loop = async (ms: number, step: (turn: number) => unknown) => {
       for (let turn = 0; this.#isRunning; turn++) await Promise.all([step(turn), sleep(ms)]);
     };
-    // The second half of the blocked clients is quiet until the end, so that no server remembers their counts.
     this.#loops = [
       loop(100, (turn) => this.#jobs.push(this.#job(turn, jobMs))),
       loop(100, (turn) => this.#expectRefusal(blocked[turn % (blocked.length >> 1)]!)),
       loop(20, () => this.#expectRefusal(blocked[0]!, this.#keepAlive)),
     ];
+  }
+
+  /** The second half of the blocked clients is quiet until `finish`, so that no server remembers their counts. */
+  get quiet(): readonly string[] {
+    return this.#blocked.slice(this.#blocked.length >> 1);
   }
 
   untilConnected(): Promise<unknown> {

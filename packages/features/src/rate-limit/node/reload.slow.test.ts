@@ -2,7 +2,7 @@
  * A process manager stops a worker by a signal, and kills it soon after: PM2 after 1.6 s. In that time the worker ends its open requests and
  * leaves, whatever the other members do.
  */
-import type { HearsayNode } from "hearsay";
+import { type HearsayNode, rendezvous } from "hearsay";
 import { createTestPool, type TestPool } from "hearsay/testing";
 import { describe, expect, onTestFinished, test } from "vitest";
 import { keys, storeOf } from "./testing/stores.ts";
@@ -113,5 +113,56 @@ test("hits of new workers are exact and in time while workers leave and return i
       expect(await hit(i)).toEqual([++count]);
       expect(pool.now() - began).toBeLessThan(250);
     }
+  }
+});
+
+test("counts stay exact while workers are replaced beside a frozen member, unless that member has owned them", async () => {
+  await using pool = await createTestPool(4);
+  const open = (node: HearsayNode) => ({ node, store: storeOf(node, HOUR_MS, { timeoutMs: 150 }) });
+  const workers = pool.nodes.map(open);
+  const frozen = workers.shift()!.node;
+  await pool.advance("5s");
+
+  const counts = new Map(keys.map((key) => [key, [] as Promise<number>[]]));
+  const hit = (key: string, { store } = workers[0]!) =>
+    counts.get(key)!.push(store.increment(key).then(({ totalHits }) => totalHits));
+  const exactKeys = new Set(keys);
+  function excuseKeysOfFrozen(): void {
+    const names = [frozen.name, ...workers.map(({ node }) => node.name)];
+    for (const key of keys) if (rendezvous(` ${HOUR_MS} ${key}`, names, 1)[0] === frozen.name) exactKeys.delete(key);
+  }
+  // The other keys are quiet during the deploys, so that only the hand-over keeps their counts.
+  const busyKeys = keys.slice(0, 13);
+  let turn = 0;
+  async function serve(ms: number, servers: typeof workers): Promise<void> {
+    for (const end = pool.now() + ms; pool.now() < end; turn++) {
+      hit(busyKeys[turn % busyKeys.length]!, servers[turn % servers.length]);
+      await pool.advance(20);
+    }
+  }
+
+  excuseKeysOfFrozen();
+  for (const key of keys) hit(key);
+  // PM2 replaces two workers, then the third.
+  for (const length of [2, 1, 2, 1]) {
+    for (let i = 0; i < length; i++) {
+      const node = await pool.add();
+      await pool.until(node.ready());
+      workers.push(open(node));
+    }
+    await pool.advance(20);
+    pool.pause(0, 1600);
+    await serve(400, workers.slice(-length));
+    const left = Promise.all(workers.splice(0, length).map(({ node }) => node.leave()));
+    excuseKeysOfFrozen();
+    await serve(2000, workers);
+    await pool.until(left);
+  }
+  for (const key of keys) hit(key);
+
+  expect(exactKeys.size).toBeGreaterThan(keys.length / 3);
+  for (const key of exactKeys) {
+    const answers = await pool.until(Promise.all(counts.get(key)!));
+    expect(answers, key).toEqual(answers.map((_, i) => i + 1));
   }
 });
