@@ -6,8 +6,8 @@
  */
 import { connect } from "node:net";
 import { buffer } from "node:stream/consumers";
-import { ByteBuffer } from "../../packages/wire/dist/byte-buffer.js";
-import { LzwDecoder } from "../../packages/wire/dist/lzw-decoder.js";
+import { ByteBuffer } from "../../packages/wire/dist/bytes/byte-buffer.js";
+import { LzwDecoder } from "../../packages/wire/dist/compression/lzw-decoder.js";
 
 const MAX_LIST_BYTES = 2 ** 26;
 const emptyPushPull = Buffer.from("\x06\x83\xa4Join\xc3\xa5Nodes\x00\xacUserStateLen\x00", "latin1");

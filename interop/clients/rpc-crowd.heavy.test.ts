@@ -2,7 +2,7 @@
 import { connect } from "node:net";
 import { expect, test } from "vitest";
 import { RpcClient } from "../../packages/agent/src/rpc/client/client.ts";
-import { encode } from "../../packages/agent/src/rpc/messages.ts";
+import { encode } from "../../packages/agent/src/rpc/messages/messages.ts";
 import { hasSerf, Pool, patient, sleep, untilAllSee } from "../harness.ts";
 
 test.skipIf(!hasSerf)("200 clients, one of which never reads, do not disturb gossip", async () => {

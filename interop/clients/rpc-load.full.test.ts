@@ -6,8 +6,8 @@ import { readFileSync } from "node:fs";
 import { connect, type Socket } from "node:net";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { RpcClient } from "../../packages/agent/src/rpc/client/client.ts";
-import { encode } from "../../packages/agent/src/rpc/messages.ts";
-import { ValueSplitter } from "../../packages/agent/src/rpc/value-splitter.ts";
+import { encode } from "../../packages/agent/src/rpc/messages/messages.ts";
+import { ValueSplitter } from "../../packages/agent/src/rpc/messages/value-splitter.ts";
 import { type MsgpackInput, Reader, readValue } from "../../packages/wire/src/index.ts";
 import { type Agent, all, hasSerf, Pool, patient, untilAllSee } from "../harness.ts";
 

@@ -13,7 +13,7 @@ import { maxOpenAnswers } from "../../packages/serf/src/queries/answerable-queri
 import { maxQueryTimeoutMs } from "../../packages/serf/src/queries/asking.ts";
 import { maxOpenQueries } from "../../packages/serf/src/queries/pending-responses.ts";
 import { maxRelayFactor } from "../../packages/serf/src/queries/responses.ts";
-import * as wire from "../../packages/wire/src/limits.ts";
+import * as wire from "../../packages/wire/src/checks/limits.ts";
 
 const rows = new Map(
   readFileSync(new URL("../../docs/reference/limits.md", import.meta.url), "utf8")

@@ -47,5 +47,5 @@ test("no type is defined outside the table", () => {
     .filter((path) => /(?<!\.test)\.ts$/.test(path))
     .filter((path) => /\w(Type|Byte) = 0x[ef][0-9a-f];/.test(readFileSync(new URL(path, packages), "utf8")));
   // The label is a header of memberlist's packets, outside any user message.
-  expect(defining.sort()).toEqual(["core/src/model/extension-types.ts", "wire/src/label.ts"]);
+  expect(defining.sort()).toEqual(["core/src/model/extension-types.ts", "wire/src/framing/label.ts"]);
 });

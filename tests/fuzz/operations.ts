@@ -1,7 +1,7 @@
 /** The RPC messages of the features' operations, as targets of the fuzzer. */
 import type { OperationTable } from "../../packages/agent/src/operations/operation.ts";
 import { partsOf, type Shape } from "../../packages/agent/src/operations/shape.ts";
-import { answerOf, requestOf } from "../../packages/agent/src/rpc/operation-messages.ts";
+import { answerOf, requestOf } from "../../packages/agent/src/rpc/messages/operation-messages.ts";
 import { CHANNEL_OPERATIONS } from "../../packages/features/src/channels/operations.ts";
 import { COUNTER_OPERATIONS } from "../../packages/features/src/counters/operations.ts";
 import { IDENTITY_OPERATIONS } from "../../packages/features/src/identity/operations.ts";

@@ -2,7 +2,7 @@
 import { EventEmitter } from "node:events";
 import type { Socket } from "node:net";
 import { RpcConnection } from "@hearsay/agent/rpc/client/connection";
-import { encode } from "@hearsay/agent/rpc/messages";
+import { encode } from "@hearsay/agent/rpc/messages/messages";
 import { Fifo, MemberState, NameMap, NameTable, RateLimiter } from "@hearsay/core";
 import { OwnList } from "@hearsay/features/channels/protocol/peers/own-list";
 import { ZoneReport } from "@hearsay/fleet/levels/protocol/zone-report";

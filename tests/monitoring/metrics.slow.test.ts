@@ -10,7 +10,7 @@ import { rateLimitMetricSpecs } from "../../packages/features/src/rate-limit/nod
 import { requestMetricSpecs } from "../../packages/features/src/requests/node/feature.ts";
 import { jobMetricSpecs } from "../../packages/features/src/schedule/node/metrics.ts";
 import { socketIoMetricSpecs } from "../../packages/features/src/socket-io/node/metrics.ts";
-import { rolloutMetricSpecs } from "../../packages/fleet/src/rollouts/node/metrics.ts";
+import { rolloutMetricSpecs } from "../../packages/fleet/src/rollouts/node/progress/metrics.ts";
 import { createTestPool } from "../../packages/hearsay/src/test-pool/index.ts";
 import type { MetricSpec } from "../../packages/node/src/metrics/metric-table.ts";
 import { nodeMetricSpecs } from "../../packages/node/src/metrics/node-metrics.ts";

@@ -134,7 +134,7 @@ describe("names of features", () => {
     [/^features\/requests\/node\/tracing\.ts/, /^channel/, "the channels of node:diagnostics_channel"],
     [/^(mesh|node|agent)\//, /^damp/, "the public field `Member.damped`, and the events that set it"],
     [
-      /^(core\/(model\/evidence|swim)|serf\/serf|node\/(explain|local-port)|agent\/rpc\/evidence-text)\.ts/,
+      /^(core\/(model\/evidence|swim)|serf\/serf|node\/(explain|local-port)|agent\/rpc\/messages\/evidence-text)\.ts/,
       /^(phi|revoked|has crashed)/,
       "the public type `Evidence`, and its texts",
     ],

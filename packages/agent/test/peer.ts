@@ -1,8 +1,8 @@
 /** A bare RPC client for tests of the server: it writes values and reads values, and checks nothing. */
 import { connect, type Socket } from "node:net";
 import { type MsgpackInput, type MsgpackValue, Reader, readValue } from "@hearsay/wire";
-import { encode } from "../src/rpc/messages.ts";
-import { ValueSplitter } from "../src/rpc/value-splitter.ts";
+import { encode } from "../src/rpc/messages/messages.ts";
+import { ValueSplitter } from "../src/rpc/messages/value-splitter.ts";
 
 export type Fields = Record<string, unknown>;
 

@@ -4,7 +4,7 @@
  */
 import { Reader, readValue } from "@hearsay/wire";
 import { vi } from "vitest";
-import { ValueSplitter } from "../src/rpc/value-splitter.ts";
+import { ValueSplitter } from "../src/rpc/messages/value-splitter.ts";
 
 /** A line for each value, without the handshake and the token, which all connections begin with. Ends with `vi.restoreAllMocks`. */
 export function noteRpcValues(): string[] {

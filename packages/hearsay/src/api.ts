@@ -12,7 +12,7 @@ import type { AggregateApi } from "@hearsay/fleet/aggregates/node/aggregate-api"
 import type { GatewayOptions } from "@hearsay/fleet/devices/node/device-api";
 import type { FileApi, FileEvents, FileNodeOptions } from "@hearsay/fleet/files/node/file-api";
 import type { LevelsApi, LevelsEvents, LevelsNodeOptions } from "@hearsay/fleet/levels/node/levels-api";
-import type { RolloutApi, RolloutNodeOptions } from "@hearsay/fleet/rollouts/node/rollout-api";
+import type { RolloutApi, RolloutNodeOptions } from "@hearsay/fleet/rollouts/node/model/rollout-api";
 import type { BaseEventMap, BaseNode } from "@hearsay/node/api/api";
 import type { BaseOptions } from "@hearsay/node/api/options-api";
 

@@ -3,7 +3,7 @@ import type { StreamMessage } from "@hearsay/core";
 import { describe, expect, test } from "vitest";
 import { openAll, readAll, sealAll } from "../testing/collector.ts";
 import { fixedNonce, nodeCipher } from "../testing/node-cipher.ts";
-import { Keyring } from "./keyring.ts";
+import { Keyring } from "./encryption/keyring.ts";
 import { createCodec, type MemberlistCodecOptions } from "./memberlist-codec.ts";
 
 const key = (byte: number) => new Uint8Array(16).fill(byte);

@@ -2,15 +2,15 @@
 import type { PushPullNode } from "@hearsay/core";
 import { expect, test } from "vitest";
 import { openAll } from "../testing/collector.ts";
-import { ByteBuffer } from "./byte-buffer.ts";
-import { ByteWriter } from "./byte-writer.ts";
-import { EncryptingPeers } from "./encrypting-peers.ts";
-import { LzwEncoder } from "./lzw-encoder.ts";
+import { ByteBuffer } from "./bytes/byte-buffer.ts";
+import { NameCache } from "./bytes/name-cache.ts";
+import { LzwEncoder } from "./compression/lzw-encoder.ts";
+import { EncryptingPeers } from "./encryption/encrypting-peers.ts";
 import { createCodec } from "./memberlist-codec.ts";
-import { writeNode } from "./message-writer.ts";
-import { Writer } from "./msgpack-writer.ts";
-import { NameCache } from "./name-cache.ts";
-import { NodeDecoder } from "./node-decoder.ts";
+import { writeNode } from "./messages/message-writer.ts";
+import { NodeDecoder } from "./messages/node-decoder.ts";
+import { ByteWriter } from "./msgpack/byte-writer.ts";
+import { Writer } from "./msgpack/msgpack-writer.ts";
 
 test("a buffer doubles up to its limit, keeps its contents, and is freed if it has become too large", () => {
   const buffer = new ByteBuffer();

@@ -3,16 +3,16 @@ import { decode, encode } from "@msgpack/msgpack";
 import { describe, expect, test } from "vitest";
 import { readAll } from "../testing/collector.ts";
 import { hex, lcgBytes, unhex } from "../testing/vectors.ts";
-import { ByteBuffer } from "./byte-buffer.ts";
-import { Compressor } from "./compressor.ts";
-import { LzwDecoder } from "./lzw-decoder.ts";
-import { LzwEncoder } from "./lzw-encoder.ts";
+import { ByteBuffer } from "./bytes/byte-buffer.ts";
+import { encodeUtf8, readUtf8, readUtf8Lossy } from "./bytes/utf8.ts";
+import { Compressor } from "./compression/compressor.ts";
+import { LzwDecoder } from "./compression/lzw-decoder.ts";
+import { LzwEncoder } from "./compression/lzw-encoder.ts";
 import { createCodec } from "./memberlist-codec.ts";
-import { compressHeaderBytes } from "./message-writer.ts";
-import { Reader } from "./msgpack-reader.ts";
-import { type MsgpackValue, readValue } from "./msgpack-value.ts";
-import { type Dialect, type MsgpackInput, Writer } from "./msgpack-writer.ts";
-import { encodeUtf8, readUtf8, readUtf8Lossy } from "./utf8.ts";
+import { compressHeaderBytes } from "./messages/message-writer.ts";
+import { Reader } from "./msgpack/msgpack-reader.ts";
+import { type MsgpackValue, readValue } from "./msgpack/msgpack-value.ts";
+import { type Dialect, type MsgpackInput, Writer } from "./msgpack/msgpack-writer.ts";
 
 const written = (value: MsgpackInput | MsgpackValue, dialect: Dialect) =>
   new Writer({ dialect }).value(value as MsgpackInput).finish();

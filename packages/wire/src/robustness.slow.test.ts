@@ -3,8 +3,8 @@ import { expect, test } from "vitest";
 import { copyMessage } from "../testing/collector.ts";
 import { corpus, mutate, Random } from "../testing/mutate.mjs";
 import { hex } from "../testing/vectors.ts";
-import { MessageDecoder } from "./message-decoder.ts";
-import { NameCache } from "./name-cache.ts";
+import { NameCache } from "./bytes/name-cache.ts";
+import { MessageDecoder } from "./messages/message-decoder.ts";
 
 const recorded = corpus(new URL("../../../interop/vectors/memberlist/", import.meta.url));
 

@@ -3,7 +3,7 @@
  * nodes.
  */
 import { createCipheriv, createDecipheriv, createSecretKey } from "node:crypto";
-import type { Cipher } from "../src/cipher.ts";
+import type { Cipher } from "../src/encryption/cipher.ts";
 
 export function nodeCipher(bytes: Uint8Array): Cipher {
   const key = createSecretKey(bytes);

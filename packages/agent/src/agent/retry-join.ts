@@ -9,7 +9,7 @@ import type { JoinResult, Logger } from "@hearsay/node/api/api";
 import type { ConditionLog } from "@hearsay/node/log/condition-log";
 import type { AgentConfig } from "../config/config.ts";
 import { formatDuration } from "../duration.ts";
-import { joinErrorText, oneLine } from "../rpc/join-error.ts";
+import { joinErrorText, oneLine } from "../rpc/commands/join-error.ts";
 
 /** Interval at which the member list is checked while an admission may be under way: ms. */
 const ADMISSION_POLL_MS = 50;

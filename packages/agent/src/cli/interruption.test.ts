@@ -3,7 +3,7 @@ import { once } from "node:events";
 import { createServer, type Server, type Socket } from "node:net";
 import { afterEach, beforeEach, expect, test } from "vitest";
 import { main } from "../../test/composed.ts";
-import { encode } from "../rpc/messages.ts";
+import { encode } from "../rpc/messages/messages.ts";
 
 let server: Server;
 let sockets: Socket[];

@@ -2,7 +2,7 @@
 import type { IncomingMessage } from "node:http";
 import * as v from "valibot";
 import { roundedInteger } from "../rounded-integer.ts";
-import { oneLine } from "../rpc/join-error.ts";
+import { oneLine } from "../rpc/commands/join-error.ts";
 import { HttpProblem } from "./base/problem.ts";
 import type { QuerySchema } from "./base/route.ts";
 

@@ -4,8 +4,8 @@ import { createNode, metricsText } from "hearsay";
 import { afterEach, expect, test, vi } from "vitest";
 import { startNode } from "../../test/pool.ts";
 import { agent, endAgents, failure, ok } from "../../test/running-agents.ts";
-import { RPC_ERRORS } from "../rpc/errors.ts";
-import { encodeResponse } from "../rpc/messages.ts";
+import { RPC_ERRORS } from "../rpc/messages/errors.ts";
+import { encodeResponse } from "../rpc/messages/messages.ts";
 import { agentMetricsText } from "./agent-metrics.ts";
 
 afterEach(endAgents);

@@ -1,7 +1,7 @@
 import { afterEach, expect, test, vi } from "vitest";
 import { TestHost } from "../../test/host.ts";
 import { HANDSHAKE, Peer, request } from "../../test/peer.ts";
-import { COMMANDS } from "./commands.ts";
+import { COMMANDS } from "./commands/commands.ts";
 import { RpcServer } from "./server.ts";
 
 let server: RpcServer | undefined;

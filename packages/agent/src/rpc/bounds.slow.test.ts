@@ -9,10 +9,10 @@ import { needsLinux } from "../../../../tests/needs.ts";
 import { TestHost } from "../../test/host.ts";
 import { memberRecord, showMembers } from "../../test/members.ts";
 import { Peer, request } from "../../test/peer.ts";
-import { BackpressureWriter } from "./backpressure-writer.ts";
-import { encode } from "./messages.ts";
-import { OpenQueries } from "./open-queries.ts";
+import { encode } from "./messages/messages.ts";
 import { RpcServer } from "./server.ts";
+import { BackpressureWriter } from "./streams/backpressure-writer.ts";
+import { OpenQueries } from "./streams/open-queries.ts";
 
 let node: HearsayNode;
 let host: TestHost;

@@ -2,10 +2,10 @@
 import { beforeEach, expect, test } from "vitest";
 import type { AgentEvent } from "../agent-event.ts";
 import { LogRingBuffer } from "../log/log-ring-buffer.ts";
-import type { BackpressureWriter } from "./backpressure-writer.ts";
-import { ClientStreams } from "./client-streams.ts";
-import { EventFilter } from "./event-filter.ts";
-import { EncodedBody } from "./messages.ts";
+import { EncodedBody } from "./messages/messages.ts";
+import type { BackpressureWriter } from "./streams/backpressure-writer.ts";
+import { ClientStreams } from "./streams/client-streams.ts";
+import { EventFilter } from "./streams/event-filter.ts";
 
 let isOpen: boolean;
 let sent: number;

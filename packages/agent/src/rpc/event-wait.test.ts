@@ -1,7 +1,7 @@
 import { NodeError } from "hearsay";
 import { afterEach, expect, test, vi } from "vitest";
-import { EVENT_COMMANDS } from "./event-commands.ts";
-import { encode } from "./messages.ts";
+import { EVENT_COMMANDS } from "./commands/event-commands.ts";
+import { encode } from "./messages/messages.ts";
 
 afterEach(() => vi.useRealTimers());
 

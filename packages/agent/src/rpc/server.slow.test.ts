@@ -5,7 +5,7 @@ import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
 import { TestHost } from "../../test/host.ts";
 import { memberRecord } from "../../test/members.ts";
 import { HANDSHAKE, Peer, request } from "../../test/peer.ts";
-import { encode } from "./messages.ts";
+import { encode } from "./messages/messages.ts";
 import { RpcServer } from "./server.ts";
 
 let host: TestHost;

@@ -4,11 +4,11 @@ import { createServer, type Server, type Socket } from "node:net";
 import { ConditionLog } from "@hearsay/node/log/condition-log";
 import type { AgentEvent } from "../agent-event.ts";
 import type { RpcHost } from "../operations/host.ts";
-import type { Command } from "./command.ts";
-import { COMMANDS } from "./commands.ts";
-import { eventBody } from "./event-messages.ts";
-import type { EncodedBody } from "./messages.ts";
-import { operationCommands } from "./operation-commands.ts";
+import type { Command } from "./commands/command.ts";
+import { COMMANDS } from "./commands/commands.ts";
+import { operationCommands } from "./commands/operation-commands.ts";
+import { eventBody } from "./messages/event-messages.ts";
+import type { EncodedBody } from "./messages/messages.ts";
 import { type OpenCounts, Session } from "./session.ts";
 
 interface RpcServerOptions {

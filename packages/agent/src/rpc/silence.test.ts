@@ -1,7 +1,7 @@
 import { type AddressInfo, createServer, type Socket } from "node:net";
 import { afterEach, expect, test, vi } from "vitest";
 import { RpcClient } from "./client/client.ts";
-import { encodeResponse } from "./messages.ts";
+import { encodeResponse } from "./messages/messages.ts";
 
 afterEach(() => vi.useRealTimers());
 

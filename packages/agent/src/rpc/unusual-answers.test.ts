@@ -5,12 +5,12 @@ import { FILE_OPERATIONS } from "@hearsay/fleet/files/operations";
 import type { MsgpackInput } from "@hearsay/wire";
 import { expect, test } from "vitest";
 import { memberRecord } from "../../test/members.ts";
-import { decodeCoordinate } from "./coordinate-messages.ts";
-import { decodeHealth } from "./diagnosis-messages.ts";
-import { decodeQueryRecord, decodeStreamRecord } from "./event-messages.ts";
-import { decodeMembers, encode, memberBody } from "./messages.ts";
-import { answerOf, decodeShape } from "./operation-messages.ts";
-import { decodeExplanation } from "./why.ts";
+import { decodeCoordinate } from "./messages/coordinate-messages.ts";
+import { decodeHealth } from "./messages/diagnosis-messages.ts";
+import { decodeQueryRecord, decodeStreamRecord } from "./messages/event-messages.ts";
+import { decodeMembers, encode, memberBody } from "./messages/messages.ts";
+import { answerOf, decodeShape } from "./messages/operation-messages.ts";
+import { decodeExplanation } from "./messages/why.ts";
 
 const decodeIdentity = (bytes: Uint8Array) => decodeShape(answerOf(IDENTITY_OPERATIONS.operations.show)!, bytes);
 const decodeFiles = (bytes: Uint8Array) => decodeShape(answerOf(FILE_OPERATIONS.operations.list)!, bytes);

@@ -9,8 +9,8 @@ import { expect, test } from "vitest";
 import { TestHost } from "../../test/host.ts";
 import { changeMembers, showCoordinates } from "../../test/members.ts";
 import { AgentPool } from "../../test/pool.ts";
+import { ValueSplitter } from "./messages/value-splitter.ts";
 import { RpcServer } from "./server.ts";
-import { ValueSplitter } from "./value-splitter.ts";
 
 interface Frame {
   readonly dir: "request" | "response" | "close";

@@ -1,6 +1,6 @@
 /** Connects the page to the simulator: the page is drawn again after changes, but only some times a second. */
 import { useEffect, useState } from "preact/hooks";
-import { Lab } from "./lab.ts";
+import { Lab } from "./model/lab.ts";
 
 const betweenMs = 80;
 

@@ -2,7 +2,7 @@
 import { type Context, type OperationTable, operation } from "@hearsay/agent/operations/operation";
 import { Refusal } from "@hearsay/agent/operations/refusal";
 import * as s from "@hearsay/agent/operations/shape";
-import type { RolloutApi, RolloutStartOptions, RolloutStatus } from "./node/rollout-api.ts";
+import type { RolloutApi, RolloutStartOptions, RolloutStatus } from "./node/model/rollout-api.ts";
 
 type Call = Context<RolloutApi>;
 

@@ -1,7 +1,7 @@
 /** The public types of `hearsay/testing`. */
 
 import type { Device } from "@hearsay/fleet/devices/node/device-api";
-import type { DeviceOptions } from "@hearsay/fleet/rollouts/node/rollout-api";
+import type { DeviceOptions } from "@hearsay/fleet/rollouts/node/model/rollout-api";
 import type { HearsayNode, NodeOptions } from "../api.ts";
 
 /** Options about sockets and threads, which a node in memory does not have. The pool ends its nodes itself. */

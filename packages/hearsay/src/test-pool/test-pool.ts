@@ -2,7 +2,7 @@
 
 import { type Endpoint, Rng } from "@hearsay/core";
 import type { Device } from "@hearsay/fleet/devices/node/device-api";
-import { createDeviceOn } from "@hearsay/fleet/rollouts/node/create-device";
+import { createDeviceOn } from "@hearsay/fleet/rollouts/node/devices/create-device";
 import { NodeError, optionError } from "@hearsay/node/api/errors";
 import { withCopiedKeys } from "@hearsay/node/keys/encryption-key";
 import type { Binding } from "@hearsay/node/network/binding";

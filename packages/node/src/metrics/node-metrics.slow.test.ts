@@ -1,6 +1,6 @@
 /** Metrics of nodes with real sockets, in this thread and isolated. */
 
-import { rolloutMetricSpecs } from "@hearsay/fleet/rollouts/node/metrics";
+import { rolloutMetricSpecs } from "@hearsay/fleet/rollouts/node/progress/metrics";
 import type { HearsayNode } from "hearsay/api";
 import { afterEach, describe, expect, test } from "vitest";
 import { channelMetricSpecs } from "../../../features/src/channels/node/metrics.ts";

@@ -164,7 +164,7 @@ export function bandwidthGroup(inputs: PlanInputs, b: Bandwidth): FigureGroup {
       b.probeBytesPerSecond,
       "bytes/s",
       inputs.loss > 0 ? "(ping + ack + lost share x (relays + stream))/T" : "(ping + ack)/T",
-      `${papers.swim} 3.1; wire/src/sizes.ts`,
+      `${papers.swim} 3.1; wire/src/messages/sizes.ts`,
     ),
     figure(
       "gossipBytesPerSecond",
@@ -231,7 +231,7 @@ export function pushPullGroup(b: Bandwidth): FigureGroup {
         value: b.pushPullExchangeBytes,
         unit: "bytes",
         formula: "2 x (head + n x entry)",
-        source: "wire/src/sizes.ts",
+        source: "wire/src/messages/sizes.ts",
       },
       {
         key: "poolPerSecond",

@@ -200,7 +200,7 @@ export function limitsOf(inputs: PlanInputs): Limit[] {
       unit: "bytes",
       beyond: "lists are refused when encrypted; without encryption at twice that",
       formula: "head + n x entry <= 20 MiB",
-      source: "wire/src/limits.ts",
+      source: "wire/src/checks/limits.ts",
     });
     add({
       key: "settling",

@@ -1,6 +1,6 @@
 /** Helpers for commands that select members on the client side, so that they work with every agent. */
 import type { RpcClient } from "../../rpc/client/client.ts";
-import type { MemberRecord } from "../../rpc/messages.ts";
+import type { MemberRecord } from "../../rpc/messages/messages.ts";
 import { CommandError } from "../spec.ts";
 
 /** Compares exact values, unlike `hearsay members`, which matches patterns. */

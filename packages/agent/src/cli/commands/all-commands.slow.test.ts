@@ -14,8 +14,8 @@ import { recording } from "../../../test/recording.ts";
 import { noteRpcValues } from "../../../test/rpc-values.ts";
 import { noteTimers } from "../../../test/sleeps.ts";
 import { RpcConnection } from "../../rpc/client/connection.ts";
-import type { Command } from "../../rpc/command.ts";
-import { COMMANDS } from "../../rpc/commands.ts";
+import type { Command } from "../../rpc/commands/command.ts";
+import { COMMANDS } from "../../rpc/commands/commands.ts";
 import { VERSION } from "../../version.ts";
 import { RPC_FLAGS } from "../client/rpc-connection.ts";
 

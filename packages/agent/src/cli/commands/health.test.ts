@@ -2,7 +2,7 @@
 import { afterEach, beforeEach, expect, test } from "vitest";
 import { CliStand } from "../../../test/cli.ts";
 import { memberRecord, showMembers } from "../../../test/members.ts";
-import { COMMANDS } from "../../rpc/commands.ts";
+import { COMMANDS } from "../../rpc/commands/commands.ts";
 
 let stand: CliStand;
 beforeEach(async () => {

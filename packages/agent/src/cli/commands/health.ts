@@ -2,7 +2,7 @@
 import type { Health } from "@hearsay/node/api/api";
 import { type HealthFacts, judge, requireMembers } from "@hearsay/node/health";
 import { type RpcClient, RpcError } from "../../rpc/client/client.ts";
-import { RPC_ERRORS } from "../../rpc/errors.ts";
+import { RPC_ERRORS } from "../../rpc/messages/errors.ts";
 import { withAgent } from "../client/rpc-connection.ts";
 import { json, parseFormat, printable } from "../output.ts";
 import { type Call, CommandError } from "../spec.ts";

@@ -1,6 +1,6 @@
 /** `hearsay members`: lists all members in Serf's format, sorted by name. */
 import { formatEndpoint } from "@hearsay/core";
-import type { MemberRecord } from "../../rpc/messages.ts";
+import type { MemberRecord } from "../../rpc/messages/messages.ts";
 import { withAgent } from "../client/rpc-connection.ts";
 import { type Format, json, parseFormat, sorted, table } from "../output.ts";
 import { type Call, CommandError } from "../spec.ts";

@@ -3,7 +3,7 @@ import { PassThrough } from "node:stream";
 import type { ReadStream, WriteStream } from "node:tty";
 import { afterEach, expect, test } from "vitest";
 import { agent, cli, endAgents, signal } from "../../../test/running-agents.ts";
-import type { MemberRecord } from "../../rpc/messages.ts";
+import type { MemberRecord } from "../../rpc/messages/messages.ts";
 import { columnsOf, paint } from "../terminal-line.ts";
 import { Choice } from "./top/choice.ts";
 import { MemberWatch } from "./top/member-watch.ts";

@@ -9,7 +9,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { COMMAND_SPECS, main } from "../../../test/composed.ts";
-import { encode } from "../../rpc/messages.ts";
+import { encode } from "../../rpc/messages/messages.ts";
 import { RPC_FLAGS } from "../client/rpc-connection.ts";
 import type { CommandSpec } from "../spec.ts";
 

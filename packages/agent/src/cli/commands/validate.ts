@@ -1,7 +1,7 @@
 /** `hearsay validate`: checks configuration files without starting an agent. */
 import type { Program } from "../../agent/feature.ts";
 import { validate } from "../../agent/validate.ts";
-import { oneLine } from "../../rpc/join-error.ts";
+import { oneLine } from "../../rpc/commands/join-error.ts";
 import { printable } from "../output.ts";
 import type { Call } from "../spec.ts";
 

@@ -1,7 +1,7 @@
 /** `hearsay why NODE`: prints the evidence for a member's status. */
 import { wrap } from "@hearsay/core";
-import { evidenceText } from "../../rpc/evidence-text.ts";
-import type { ExplanationRecord } from "../../rpc/why.ts";
+import { evidenceText } from "../../rpc/messages/evidence-text.ts";
+import type { ExplanationRecord } from "../../rpc/messages/why.ts";
 import { withHearsayAgent } from "../client/hearsay-agent.ts";
 import { json, parseFormat, printable } from "../output.ts";
 import type { Call } from "../spec.ts";

@@ -7,7 +7,7 @@ import { setImmediate as nextTurn } from "node:timers/promises";
 import type { BaseNode, Member } from "@hearsay/node/api/api";
 import { onAbort } from "@hearsay/node/api/on-abort";
 import type { IncomingQuery, UserEvent } from "@hearsay/node/api/serf-api";
-import { PendingQueries } from "../../rpc/pending-queries.ts";
+import { PendingQueries } from "../../rpc/streams/pending-queries.ts";
 import { eventText } from "./event-stream.ts";
 import { memberJson, payloadJson } from "./json.ts";
 

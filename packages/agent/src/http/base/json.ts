@@ -1,7 +1,7 @@
 /** The JSON forms of members, evidence and payloads in the HTTP API, with their schemas. */
 import type { Explanation, Member } from "@hearsay/node/api/api";
 import * as v from "valibot";
-import { evidenceText } from "../../rpc/evidence-text.ts";
+import { evidenceText } from "../../rpc/messages/evidence-text.ts";
 import { described, integer, text, valuesByName } from "./describe.ts";
 import { HttpProblem } from "./problem.ts";
 

@@ -1,6 +1,6 @@
 /** Routes that change the agent's membership: join, leave, force-leave and tags. */
 import * as v from "valibot";
-import { joinErrorText, oneLine } from "../../rpc/join-error.ts";
+import { joinErrorText, oneLine } from "../../rpc/commands/join-error.ts";
 import { described, integer, switchParameter, valuesByName } from "../base/describe.ts";
 import { memberJson, memberSchema } from "../base/json.ts";
 import { HttpProblem } from "../base/problem.ts";

@@ -1,6 +1,6 @@
 /** Routes for queries: asking members, answering a query of another member, and the test of reachability. */
 import * as v from "valibot";
-import { isReservedQuery } from "../../rpc/event-commands.ts";
+import { isReservedQuery } from "../../rpc/commands/event-commands.ts";
 import { described, integer, text, valuesByName, whole } from "../base/describe.ts";
 import { payloadBytes, payloadEntries, payloadJson } from "../base/json.ts";
 import { HttpProblem } from "../base/problem.ts";

@@ -1,6 +1,6 @@
 /** RPC calls that return their result: an error answer becomes an RpcError, and a body is decoded. */
 import type { CallOptions } from "@hearsay/node/api/api";
-import type { ResponseHeader } from "../messages.ts";
+import type { ResponseHeader } from "../messages/messages.ts";
 import type { CallSpec, RpcConnection } from "./connection.ts";
 import { messageOf, RpcError } from "./rpc-error.ts";
 

@@ -2,7 +2,7 @@ import { createServer, type Server } from "node:net";
 import { afterEach, beforeEach, describe, expect, onTestFinished, test, vi } from "vitest";
 import { TestHost } from "../../../test/host.ts";
 import { changeMembers } from "../../../test/members.ts";
-import { encode } from "../messages.ts";
+import { encode } from "../messages/messages.ts";
 import { RpcServer } from "../server.ts";
 import { RpcClient } from "./client.ts";
 

@@ -2,7 +2,7 @@
 import { EventEmitter } from "node:events";
 import type { Socket } from "node:net";
 import { expect, test } from "vitest";
-import { encode } from "../messages.ts";
+import { encode } from "../messages/messages.ts";
 import { RpcConnection } from "./connection.ts";
 
 class AgentSocket extends EventEmitter {

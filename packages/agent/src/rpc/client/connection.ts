@@ -8,8 +8,8 @@ import type { Socket } from "node:net";
 import type { CallOptions } from "@hearsay/node/api/api";
 import { onAbort } from "@hearsay/node/api/on-abort";
 import type { MsgpackInput } from "@hearsay/wire";
-import { type Decoded, DONE, decodeResponseHeader, encode, type ResponseHeader } from "../messages.ts";
-import { ValueSplitter } from "../value-splitter.ts";
+import { type Decoded, DONE, decodeResponseHeader, encode, type ResponseHeader } from "../messages/messages.ts";
+import { ValueSplitter } from "../messages/value-splitter.ts";
 import { RecordStream } from "./record-stream.ts";
 import { abortedError, messageOf, RpcError } from "./rpc-error.ts";
 

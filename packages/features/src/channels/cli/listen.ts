@@ -7,7 +7,7 @@ import { scopeOf } from "@hearsay/agent/cli/scope";
 import { type Call, CommandError, type Io } from "@hearsay/agent/cli/spec";
 import { cut, jsonValue, named, valueText } from "@hearsay/agent/cli/value-text";
 import type { RpcError } from "@hearsay/agent/rpc/client/rpc-error";
-import { MAX_SENT_VALUE_BYTES } from "@hearsay/agent/rpc/value-splitter";
+import { MAX_SENT_VALUE_BYTES } from "@hearsay/agent/rpc/messages/value-splitter";
 import { CHANNEL_OPERATIONS, type ChannelRecord } from "../operations.ts";
 import { PositionFile } from "./position-file.ts";
 import { noChannels } from "./publish.ts";

@@ -1,11 +1,11 @@
 /** Replicated state over RPC: requests, answers and limits. */
 
-import type { BackpressureWriter } from "@hearsay/agent/rpc/backpressure-writer";
-import { encode } from "@hearsay/agent/rpc/messages";
-import { OpenWatches } from "@hearsay/agent/rpc/open-watches";
-import { decodeShape } from "@hearsay/agent/rpc/operation-messages";
-import type { QueuedRecord } from "@hearsay/agent/rpc/record-queue";
+import { encode } from "@hearsay/agent/rpc/messages/messages";
+import { decodeShape } from "@hearsay/agent/rpc/messages/operation-messages";
 import { RpcServer } from "@hearsay/agent/rpc/server";
+import type { BackpressureWriter } from "@hearsay/agent/rpc/streams/backpressure-writer";
+import { OpenWatches } from "@hearsay/agent/rpc/streams/open-watches";
+import type { QueuedRecord } from "@hearsay/agent/rpc/streams/record-queue";
 import { type MsgpackInput, Reader, readValue } from "@hearsay/wire";
 import type { HearsayNode } from "hearsay";
 import { afterEach, beforeEach, describe, expect, test } from "vitest";

@@ -3,7 +3,7 @@
  * continues.
  */
 
-import { encode } from "@hearsay/agent/rpc/messages";
+import { encode } from "@hearsay/agent/rpc/messages/messages";
 import { RpcServer } from "@hearsay/agent/rpc/server";
 import { Rng } from "@hearsay/core";
 import type { MsgpackInput } from "@hearsay/wire";

@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { realDisk } from "@hearsay/node/disk/disk";
 import { afterAll, expect, test } from "vitest";
 import { errorText, plainText } from "../../../../node/src/testing/plain-text.ts";
-import { rolloutDuty } from "../../rollouts/node/device-rollouts.ts";
+import { rolloutDuty } from "../../rollouts/node/devices/device-rollouts.ts";
 import { maxScheduleMs } from "../protocol/schedule.ts";
 import { readDevice, saveDevice } from "./device-file.ts";
 import { checkPower, deviceSettings } from "./device-options.ts";

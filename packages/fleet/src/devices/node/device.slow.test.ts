@@ -7,7 +7,7 @@ import { closedAddress } from "../../../../../tests/loopback.ts";
 import { until } from "../../../../node/src/testing/fake-machine.ts";
 import { variants } from "../../../../node/src/testing/variants.ts";
 import type { PoolFile } from "../../files/node/file-api.ts";
-import { createDevice } from "../../rollouts/node/create-device.ts";
+import { createDevice } from "../../rollouts/node/devices/create-device.ts";
 import { deviceStand } from "../../rollouts/node/testing/device-stand.ts";
 import { DeviceLink } from "../protocol/device-link.ts";
 

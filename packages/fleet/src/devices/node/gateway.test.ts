@@ -5,8 +5,8 @@ import { Scheduler } from "@hearsay/node/time/scheduler";
 import { afterEach, expect, test } from "vitest";
 import { turns } from "../../../../node/src/testing/fake-machine.ts";
 import { recordingLogger } from "../../../../node/src/testing/recording-logger.ts";
-import { GatewayRollouts } from "../../rollouts/node/gateway-rollouts.ts";
-import { recordsOf } from "../../rollouts/node/records.ts";
+import { GatewayRollouts } from "../../rollouts/node/gateways/gateway-rollouts.ts";
+import { recordsOf } from "../../rollouts/node/model/records.ts";
 import { FakeRecords } from "../../rollouts/node/testing/fake-records.ts";
 import { DeviceKeys } from "../protocol/device-keys.ts";
 import {

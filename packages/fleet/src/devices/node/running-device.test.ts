@@ -11,7 +11,7 @@ import { turns, until } from "../../../../node/src/testing/fake-machine.ts";
 import { FakeTime } from "../../../../node/src/testing/fake-time.ts";
 import { errorText } from "../../../../node/src/testing/plain-text.ts";
 import { recordingLogger } from "../../../../node/src/testing/recording-logger.ts";
-import { createDeviceOn } from "../../rollouts/node/create-device.ts";
+import { createDeviceOn } from "../../rollouts/node/devices/create-device.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "hearsay-running-device-"));
 afterAll(() => rmSync(folder, { recursive: true, force: true }));

@@ -8,10 +8,10 @@
  */
 import { setTimeout as sleep } from "node:timers/promises";
 import { runScript } from "@hearsay/agent/handlers/run-script";
-import { oneLine } from "@hearsay/agent/rpc/join-error";
+import { oneLine } from "@hearsay/agent/rpc/commands/join-error";
 import type { BaseNode, Logger } from "@hearsay/node/api/api";
 import { NodeError } from "@hearsay/node/api/errors";
-import type { RolloutApi, RolloutOptions } from "../node/rollout-api.ts";
+import type { RolloutApi, RolloutOptions } from "../node/model/rollout-api.ts";
 
 /** Time between two attempts to learn the installed version: ms. */
 const RETRY_MS = 30_000;

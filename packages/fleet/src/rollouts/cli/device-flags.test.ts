@@ -11,7 +11,7 @@ const SEED = "no gateway";
 
 let options: object;
 beforeEach(async () => {
-  vi.spyOn(await import("../node/create-device.ts"), "createDevice").mockImplementation(async (given) => {
+  vi.spyOn(await import("../node/devices/create-device.ts"), "createDevice").mockImplementation(async (given) => {
     const { logger: _, signal: __, ...rest } = given;
     options = rest;
     throw new Error("only the options are wanted");
@@ -59,7 +59,7 @@ test.each([
   [["-log-level=err"], /^$/],
   [["-log-format=json"], /^\{[^\n]*"hello"[^\n]*\}\n$/],
 ])("the log with %j", async (flags, expected) => {
-  vi.spyOn(await import("../node/create-device.ts"), "createDevice").mockImplementation(async ({ logger }) => {
+  vi.spyOn(await import("../node/devices/create-device.ts"), "createDevice").mockImplementation(async ({ logger }) => {
     logger!.debug({}, "details");
     logger!.info({}, "hello");
     throw new Error("that is all");
@@ -75,7 +75,7 @@ test.each([
 });
 
 test("a signal while it starts", async () => {
-  vi.spyOn(await import("../node/create-device.ts"), "createDevice").mockImplementation(async ({ signal }) => {
+  vi.spyOn(await import("../node/devices/create-device.ts"), "createDevice").mockImplementation(async ({ signal }) => {
     process.emit("SIGTERM");
     await new Promise(setImmediate);
     throw signal!.reason;

@@ -7,11 +7,11 @@ import { readValue } from "@hearsay/agent/config/setting-values";
 import { agentSettings } from "@hearsay/agent/config/settings";
 import { parseDuration } from "@hearsay/agent/duration";
 import { AgentLog } from "@hearsay/agent/log/agent-log";
-import { oneLine } from "@hearsay/agent/rpc/join-error";
+import { oneLine } from "@hearsay/agent/rpc/commands/join-error";
 import type { Logger } from "@hearsay/node/api/api";
 import type { Device } from "../../devices/node/device-api.ts";
 import { commandOptions } from "../agent/rollout-handlers.ts";
-import type { DeviceOptions, RolloutOptions } from "../node/rollout-api.ts";
+import type { DeviceOptions, RolloutOptions } from "../node/model/rollout-api.ts";
 
 export async function run({ flags, io }: Call): Promise<number> {
   const options = deviceOptions(flags, io.env);
@@ -37,7 +37,7 @@ export async function run({ flags, io }: Call): Promise<number> {
       const { signal: _, ...part } = commandOptions(() => name, rollout, command, stop.signal, checkTimeoutMs);
       rollouts[rollout] = { ...part, apply: (...given) => noted(installing, part.apply(...given)) };
     }
-    const { createDevice } = await import("../node/create-device.ts");
+    const { createDevice } = await import("../node/devices/create-device.ts");
     await using device = await createDevice({ ...options, rollouts, logger, signal: stop.signal });
     running = device;
     ({ name } = device);

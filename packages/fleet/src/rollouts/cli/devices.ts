@@ -3,7 +3,7 @@
 import { withHearsayAgent } from "@hearsay/agent/cli/client/hearsay-agent";
 import { json, parseFormat, table } from "@hearsay/agent/cli/output";
 import type { Call } from "@hearsay/agent/cli/spec";
-import type { DeviceOverview } from "../../rollouts/node/rollout-api.ts";
+import type { DeviceOverview } from "../node/model/rollout-api.ts";
 import { ROLLOUT_OPERATIONS } from "../operations.ts";
 
 export async function run(call: Call): Promise<number> {

@@ -7,7 +7,7 @@ import { type Call, CommandError, UsageError } from "@hearsay/agent/cli/spec";
 import { clockText, dateText } from "@hearsay/agent/cli/time-text";
 import { formatDuration, parseDuration } from "@hearsay/agent/duration";
 import type { CallsOf } from "@hearsay/agent/rpc/client/operation-calls";
-import type { RolloutDevices, RolloutFindings, RolloutStartOptions, RolloutStatus } from "../node/rollout-api.ts";
+import type { RolloutDevices, RolloutFindings, RolloutStartOptions, RolloutStatus } from "../node/model/rollout-api.ts";
 import { ROLLOUT_OPERATIONS, type RolloutChange } from "../operations.ts";
 
 /** Time between two looks of `wait`: ms. */

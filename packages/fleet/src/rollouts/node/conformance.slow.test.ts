@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { afterEach, describe, expect, test, vi } from "vitest";
 import { recordingLogger } from "../../../../node/src/testing/recording-logger.ts";
 import { Nodes, outcome, variants } from "../../../../node/src/testing/variants.ts";
-import type { RolloutOptions, RolloutStartOptions } from "./rollout-api.ts";
+import type { RolloutOptions, RolloutStartOptions } from "./model/rollout-api.ts";
 
 describe.each(variants)("$where", (variant) => {
   const here = test.skipIf(variant.missing);

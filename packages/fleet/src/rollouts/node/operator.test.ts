@@ -4,9 +4,9 @@ import { expect, test } from "vitest";
 import { errorText, plainText } from "../../../../node/src/testing/plain-text.ts";
 import type { DeviceCount, GatewayCount } from "../protocol/device-count.ts";
 import type { Report } from "../protocol/member.ts";
+import type { RolloutStartOptions } from "./model/rollout-api.ts";
 import { changeRollout, startRollout } from "./operator.ts";
-import type { RolloutStartOptions } from "./rollout-api.ts";
-import { deviceOverview, statusOf } from "./status.ts";
+import { deviceOverview, statusOf } from "./progress/status.ts";
 import { FakeRecords, operatorOf } from "./testing/fake-records.ts";
 
 async function poolOf(reports: Readonly<Record<string, Report>>) {

@@ -9,9 +9,9 @@ import { Scheduler, systemTime } from "@hearsay/node/time/scheduler";
 import type { HearsayNode, NodeOptions } from "hearsay/api";
 import { createNode, createNodeOn } from "hearsay/node";
 import { afterAll, describe, expect, test } from "vitest";
-import { Attempts } from "./attempts.ts";
-import { Guard } from "./guard.ts";
-import { stateFiles } from "./state-files.ts";
+import { stateFiles } from "./devices/state-files.ts";
+import { Attempts } from "./members/attempts.ts";
+import { Guard } from "./model/guard.ts";
 import { FakeRecords } from "./testing/fake-records.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "hearsay-real-rollouts-"));

@@ -1,5 +1,5 @@
 /** Compares the agent's member list with the one before, and keeps the latest changes of statuses. */
-import type { MemberRecord } from "../../../rpc/messages.ts";
+import type { MemberRecord } from "../../../rpc/messages/messages.ts";
 import type { Status } from "../../status-words.ts";
 
 export interface StatusChange {

@@ -1,6 +1,6 @@
 /** The view of `hearsay top`: counts, the member list, and the latest changes. Members that need attention come first. */
 import { formatEndpoint } from "@hearsay/core";
-import type { MemberRecord } from "../../../rpc/messages.ts";
+import type { MemberRecord } from "../../../rpc/messages/messages.ts";
 import { printable } from "../../output.ts";
 import { STATUS_LOOKS, type Status } from "../../status-words.ts";
 import { cell, columnsOf, type Line, type Piece, rule } from "../../terminal-line.ts";

@@ -7,8 +7,8 @@ import { createNode } from "hearsay/node";
 import { afterAll, afterEach } from "vitest";
 import type { Device } from "../../../devices/node/device-api.ts";
 import type { PoolFile } from "../../../files/node/file-api.ts";
-import { createDevice } from "../create-device.ts";
-import type { DeviceOptions } from "../rollout-api.ts";
+import { createDevice } from "../devices/create-device.ts";
+import type { DeviceOptions } from "../model/rollout-api.ts";
 
 /** To be called once in a test file. Closes and deletes everything after the tests. */
 export function deviceStand() {

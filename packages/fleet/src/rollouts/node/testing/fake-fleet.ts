@@ -7,11 +7,11 @@ import { Scheduler } from "@hearsay/node/time/scheduler";
 import { FakeTime } from "../../../../../node/src/testing/fake-time.ts";
 import { recordingLogger } from "../../../../../node/src/testing/recording-logger.ts";
 import type { DeviceState } from "../../protocol/device-part.ts";
-import { DeviceRollouts } from "../device-rollouts.ts";
-import { GatewayRollouts } from "../gateway-rollouts.ts";
-import { type Records, recordsOf } from "../records.ts";
-import type { RolloutOptions } from "../rollout-api.ts";
-import { StageJudge } from "../stage-judge.ts";
+import { DeviceRollouts } from "../devices/device-rollouts.ts";
+import { GatewayRollouts } from "../gateways/gateway-rollouts.ts";
+import { type Records, recordsOf } from "../model/records.ts";
+import type { RolloutOptions } from "../model/rollout-api.ts";
+import { StageJudge } from "../progress/stage-judge.ts";
 import { plainDevice } from "./fake-records.ts";
 
 const usualStepMs = 1000;

@@ -4,9 +4,9 @@ import type { StatePort, StoredShared } from "@hearsay/features/state/node/state
 import type { Member } from "@hearsay/node/api/api";
 import { realDisk } from "@hearsay/node/disk/disk";
 import { FakeTime } from "../../../../../node/src/testing/fake-time.ts";
-import { Guard } from "../guard.ts";
+import { Guard } from "../model/guard.ts";
+import { type Records, recordsOf } from "../model/records.ts";
 import type { OperatorContext } from "../operator.ts";
-import { type Records, recordsOf } from "../records.ts";
 
 export class FakeRecords {
   readonly time = new FakeTime();

@@ -1,0 +1,156 @@
+/** The page's side of the simulator, with a worker that answers only when a test says so. */
+import { defaultSettings } from "@hearsay/experiments/lab/index";
+import { expect, test } from "vitest";
+import type { Frame, Request } from "../simulator/protocol.ts";
+import { Lab } from "./lab.ts";
+
+const nothing: Frame = {
+  now: 0,
+  processes: new Uint8Array(),
+  sides: new Uint8Array(),
+  stages: new Uint8Array(),
+  messages: new Float64Array(),
+  story: undefined,
+  script: [],
+  scenario: undefined,
+};
+
+function open() {
+  const requests: Request[] = [];
+  const worker = { postMessage: (request: Request) => requests.push(request) } as unknown as Worker;
+  const lab = new Lab(worker);
+  return {
+    lab,
+    /** The requests since the last call. */
+    sent: () => requests.splice(0),
+    answer: (frame: Partial<Frame> = {}) =>
+      worker.onmessage!({ data: { ...nothing, ...frame } } as MessageEvent<Frame>),
+  };
+}
+
+test("time runs with the display, but a long pause of the display is not made up for", () => {
+  const { lab, sent, answer } = open();
+  expect(sent()).toEqual([{ type: "start", settings: defaultSettings, script: [] }]);
+  expect(lab.isStarting).toBe(true);
+  lab.tick(16);
+  // A third request waits until the simulator has answered one.
+  lab.tick(16);
+  expect(sent()).toEqual([{ type: "run", ms: 16, budgetMs: 20 }]);
+  answer();
+  expect(lab.isStarting).toBe(false);
+  lab.chosenSpeed = 3;
+  lab.tick(60_000);
+  expect(sent()).toEqual([{ type: "run", ms: 750, budgetMs: 250 }]);
+  lab.pause();
+  answer();
+  lab.tick(16);
+  expect(sent()).toEqual([]);
+});
+
+test("a step plays for half a second", () => {
+  const { lab } = open();
+  lab.pause();
+  lab.step();
+  lab.tick(250);
+  expect(lab.isPlaying).toBe(true);
+  lab.tick(250);
+  expect(lab.isPlaying).toBe(false);
+  // The next start has no end.
+  lab.play();
+  for (let i = 0; i < 10; i++) lab.tick(250);
+  expect(lab.isPlaying).toBe(true);
+});
+
+test("time runs again after an action", () => {
+  const { lab } = open();
+  lab.pause();
+  lab.act({ type: "heal" });
+  expect(lab.isPlaying).toBe(true);
+});
+
+test("while one moment is computed, only the latest other one is remembered", () => {
+  const { lab, sent, answer } = open();
+  answer();
+  sent();
+  for (const to of [100, 200, 300]) lab.seek(to);
+  expect(sent()).toEqual([{ type: "seek", to: 100 }]);
+  answer({ now: 100 });
+  expect(sent()).toEqual([{ type: "seek", to: 300 }]);
+  answer({ now: 300 });
+  expect(sent()).toEqual([]);
+});
+
+test("a new pool repeats the last action, unless that healed the network or a tour begins", () => {
+  const { lab, sent } = open();
+  const kill = { type: "kill", member: 3 } as const;
+  lab.act(kill);
+  lab.act({ type: "heal" });
+  sent();
+  lab.change({ members: 10 });
+  const settings = { ...defaultSettings, members: 10 };
+  expect(sent()).toEqual([
+    { type: "start", settings, script: [{ at: 1000, action: kill }] },
+    { type: "seek", to: 1000 },
+  ]);
+  lab.change({ seed: 2 }, false);
+  expect(sent()).toEqual([{ type: "start", settings: { ...settings, seed: 2 }, script: [] }]);
+  lab.change({ seed: 3 });
+  expect(sent()).toHaveLength(1);
+});
+
+test("a look back keeps the time line, an action ends it there, and a new pool begins a new one", () => {
+  const { lab, answer } = open();
+  answer();
+  lab.seek(5000);
+  answer({ now: 5000 });
+  lab.seek(1000);
+  answer({ now: 1000 });
+  expect(lab.reachedMs).toBe(5000);
+  lab.act({ type: "kill", member: 1 });
+  answer({ now: 1000 });
+  expect(lab.reachedMs).toBe(1000);
+  lab.change({});
+  expect(lab.reachedMs).toBe(0);
+});
+
+test("messages fly until they arrive, at most 250 at once, and disappear with the moment that they belong to", () => {
+  const { lab, answer } = open();
+  answer();
+  lab.chosenSpeed = 1;
+  /** So many messages that take a second. */
+  const messages = (count: number) =>
+    Float64Array.from(Array.from({ length: count }, (_, i) => [i, 0, 0, 0, 1000]).flat());
+  lab.look();
+  answer({ messages: messages(300) });
+  expect(lab.flights).toHaveLength(250);
+  expect(lab.flights[0]!.from).toBe(50);
+  for (let i = 0; i < 3; i++) lab.tick(250);
+  expect(lab.flights).toHaveLength(250);
+  lab.tick(250);
+  expect(lab.flights).toEqual([]);
+  answer({ messages: messages(5) });
+  expect(lab.flights).toHaveLength(5);
+  answer();
+  lab.seek(0);
+  answer({ messages: messages(5) });
+  expect(lab.flights).toEqual([]);
+});
+
+test("the scenario stays until a newer one comes", () => {
+  const { lab, answer } = open();
+  answer({ scenario: "nodes 100" });
+  lab.tick(16);
+  answer();
+  expect(lab.frame?.scenario).toBe("nodes 100");
+});
+
+test.each<[string, (lab: Lab) => void]>([
+  ["a pool", (lab) => lab.change({ crashReports: true })],
+  ["an action", (lab) => lab.act({ type: "accuse", by: 1, member: 2 })],
+])("%s that no scenario can repeat removes the earlier scenario", (_, request) => {
+  const { lab, answer } = open();
+  answer({ scenario: "nodes 100" });
+  request(lab);
+  answer();
+  expect(lab.frame?.scenario).toBeUndefined();
+});

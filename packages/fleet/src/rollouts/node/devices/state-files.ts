@@ -1,0 +1,37 @@
+/** Keeps the state of a device's roll-outs on its disk, because the device may restart while it installs a version. */
+
+import { join } from "node:path";
+import type { Disk } from "@hearsay/node/disk/disk";
+import { replaceFile } from "@hearsay/node/disk/replace-file";
+import type { DeviceState } from "../../protocol/device-part.ts";
+import { readReport } from "../../protocol/member.ts";
+import { readSavedJson } from "../model/saved-json.ts";
+
+export interface StateFiles {
+  /** Undefined if there is no valid state. */
+  load(name: string): Promise<DeviceState | undefined>;
+  save(name: string, state: DeviceState): Promise<void>;
+}
+
+/** @param folder undefined: nothing is kept */
+export function stateFiles(folder: string | undefined, disk: Disk): StateFiles {
+  const pathOf = (name: string) => join(folder!, `rollout-${name}.state`);
+  return {
+    async load(name) {
+      return folder === undefined ? undefined : readState(await readSavedJson(pathOf(name), disk));
+    },
+    async save(name, state) {
+      if (folder !== undefined) await replaceFile(pathOf(name), [JSON.stringify(state)], { disk });
+    },
+  };
+}
+
+function readState(value: unknown): DeviceState | undefined {
+  const { report, failures, waits, isTorn, fetching } = Object(value) as Partial<Record<keyof DeviceState, unknown>>;
+  const read = readReport(report);
+  const isCount = (one: unknown): one is number => Number.isSafeInteger(one) && Number(one) >= 0;
+  if (!read || !isCount(failures) || !isCount(waits)) return undefined;
+  const { version, ms } = Object(fetching) as { version?: unknown; ms?: unknown };
+  const spent = typeof version === "string" && isCount(ms) ? { fetching: { version, ms } } : {};
+  return { report: read, failures, waits, ...spent, ...(isTorn === true ? { isTorn } : {}) };
+}

@@ -1,0 +1,112 @@
+/** A gateway's write-ahead log for one roll-out: puts each installation into the pool's records before the device may begin it. */
+
+import { pause } from "@hearsay/node/time/pause";
+import { isOlderGateway, type Unaccounted } from "../../protocol/device-count.ts";
+import { expectedPeriod, hasTried, isAway } from "../../protocol/device-reports.ts";
+import type { Ledger } from "../../protocol/ledger.ts";
+import { type Report, targetOf } from "../../protocol/member.ts";
+import type { Plan } from "../../protocol/plan.ts";
+import { CanarySample } from "./canary-sample.ts";
+import { type LedgerContext, type LedgerKind, LedgerStore } from "./ledger-store.ts";
+
+/** Time that gossip gets to pass a record on before the device begins: ms. */
+const SPREAD_MS = 500;
+
+const installationsKind: LedgerKind = {
+  list: "devices",
+  isKeptBy: (count) => !isOlderGateway(count),
+  isLost: isAway,
+  writeProblem: "installations cannot be recorded, so the canaries have to wait",
+};
+
+export class InstallationLog {
+  readonly plan: Plan;
+  /** Follows some devices from the end of their installation to their next wake-up. */
+  readonly sample: CanarySample;
+  readonly #context: LedgerContext;
+  readonly #store: LedgerStore;
+  readonly #ledger: Ledger;
+  /** Devices whose installation is open only for an announcement that has no answer yet. */
+  readonly #unanswered = new Set<string>();
+
+  constructor(name: string, plan: Plan, context: LedgerContext) {
+    this.plan = plan;
+    this.sample = new CanarySample(name, plan, context);
+    this.#context = context;
+    this.#store = new LedgerStore(installationsKind, name, plan, context);
+    this.#ledger = this.#store.ledger;
+  }
+
+  get isFull(): boolean {
+    return this.#ledger.isFull;
+  }
+
+  get isBlocked(): boolean {
+    return this.#ledger.isBlocked(this.#context.time.now());
+  }
+
+  /** Whether the device has an open installation. */
+  has(device: string): boolean {
+    return this.#store.has(device);
+  }
+
+  /** For a device that this process has not heard from: a time at which it was already healthy with the version, if the records prove one. */
+  healthyAt(device: string, report: Report): number | undefined {
+    const sampledAt = this.sample.heardAt(device);
+    if (this.has(device) || report.version !== this.plan.version) return undefined;
+    // An earlier healthy report has closed the installation.
+    return sampledAt ?? (hasTried(this.plan, report) ? Number.NEGATIVE_INFINITY : undefined);
+  }
+
+  /** Records an announced installation. Resolves to false if the record is full or cannot be written. `answer` must follow. */
+  async begin(device: string, periodMs: number): Promise<boolean> {
+    const { time } = this.#context;
+    if (!this.has(device)) this.#unanswered.add(device);
+    const isRecorded = this.#store.isStored(device);
+    if (!this.#ledger.open(device, "announced", expectedPeriod(periodMs), time.now())) return false;
+    const written = this.#store.write();
+    // A device that has fallen asleep during the wait must not wait again at each wake-up.
+    if (isRecorded) return true;
+    if (!(await written)) return false;
+    await pause(time, SPREAD_MS, this.#store.closed);
+    // The refusal of a repeated announcement may have withdrawn the installation.
+    return this.has(device);
+  }
+
+  /** Takes in the answer to an announcement. A refusal withdraws the installation, unless the device may have begun earlier. */
+  answer(device: string, mayBegin: boolean): void {
+    const isFirst = this.#unanswered.delete(device);
+    if (mayBegin || !isFirst || !this.has(device)) return;
+    this.#ledger.withdraw(device);
+    void this.#store.write();
+  }
+
+  /**
+   * Takes in a report that announces no installation.
+   * @param isUnwoken whether the device is healthy with the version, and has not woken again with it
+   */
+  note(device: string, report: Report, periodMs: number, isUnwoken: boolean): void {
+    const isOpen = this.has(device);
+    if (!isUnwoken) this.sample.remove(device);
+    else if (isOpen || this.sample.heardAt(device) !== undefined) this.sample.add(device, periodMs);
+    const hasTarget = targetOf(report) === this.plan.version;
+    const isUnproven = hasTried(this.plan, report) && report.health !== "healthy";
+    if (!isOpen && !isUnproven) return;
+    if (hasTarget) this.#unanswered.delete(device);
+    const progress = report.health === "unhealthy" ? "unhealthy" : "tried";
+    if (hasTarget && report.health === "healthy") this.#ledger.succeed(device);
+    else
+      this.#ledger.open(device, hasTarget ? progress : "untried", expectedPeriod(periodMs), this.#context.time.now());
+    void this.#store.write();
+  }
+
+  /** The open installations that are in no gateway's memory, as far as this gateway answers for them. */
+  count(): Unaccounted {
+    return this.#store.count();
+  }
+
+  close(): void {
+    this.#store.close();
+    this.sample.close();
+  }
+}
