@@ -104,7 +104,8 @@ test("a zone behind a broken link is reported as lost, and gets the missed event
   world.partition(cutOff);
   world.run(40_000);
   run.send("during", 1, 5);
-  world.run(5_000);
+  // Members learn of a lost zone after 40 to 60 s.
+  world.run(20_000);
   expect(run.got("during")).toEqual([10, 10]);
   expect(run.levelsEvents.filter((event) => event.endsWith("zone-lost zone-0")).length).toBe(10);
   expect(run.levelsEvents.length).toBe(20);
