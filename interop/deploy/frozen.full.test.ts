@@ -24,11 +24,12 @@ const FROZEN = `${hostname()}:7946`;
 
 /** An addition to the application: appends one byte to a file for each fallback, because a worker's metrics end with the worker. */
 const fallbackRecorder = `
-  import { appendFileSync } from "node:fs";
+  import { openSync, writeSync } from "node:fs";
+  const file = openSync(new URL("fallbacks", import.meta.url), "a");
   let recorded = 0;
   function recordFallbacks() {
     const [{ value }] = node.metrics().find(({ name }) => name === "hearsay_rate_limit_fallbacks_total").samples;
-    appendFileSync(new URL("fallbacks", import.meta.url), ".".repeat(value - recorded));
+    writeSync(file, ".".repeat(value - recorded));
     recorded = value;
   }
   setInterval(recordFallbacks, 250);
