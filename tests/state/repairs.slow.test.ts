@@ -2,6 +2,7 @@
 import type { HearsayNode } from "hearsay";
 import type { TestPool } from "hearsay/testing";
 import { describe, expect, test } from "vitest";
+import type { MemoryPool } from "../../packages/hearsay/src/test-pool/test-pool.ts";
 import { keyPool, maps } from "./key-pool.ts";
 
 const megabit = { bytesPerSecond: 125_000 };
@@ -9,7 +10,8 @@ const isBehind = (node: HearsayNode) => node.health().reasons.some(({ code }) =>
 const lossesIn = (warnings: string[]) => warnings.filter((text) => text.includes("lost"));
 
 function blockTcp(pool: TestPool, index: number, ways: ("into" | "from")[]) {
-  for (const way of ways) pool.world.resetStreams(pool.world.nodes[index]!, way);
+  const { world } = pool as MemoryPool;
+  for (const way of ways) world.resetStreams(world.nodes[index]!, way);
 }
 
 describe.each(maps)("node.%s", (map) => {

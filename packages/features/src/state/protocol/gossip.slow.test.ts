@@ -58,7 +58,10 @@ describe.each(["own", "shared"])("%s keys", (kind) => {
     const { packets, streams } = net;
     write(0, 100);
     net.run(2000);
-    expect([missing(), net.packets - packets, net.streams - streams]).toEqual([0, 10 * 8, 0]);
+    expect([missing(), net.streams - streams]).toEqual([0, 0]);
+    // Each node repeats the write six times. The flood adds one to three packets for each node, and the writer two more.
+    expect(net.packets - packets).toBeGreaterThanOrEqual(10 * 7);
+    expect(net.packets - packets).toBeLessThanOrEqual(10 * 9 + 2);
   });
 
   it("the largest value arrives beside steady pulls of smaller ones", () => {

@@ -217,8 +217,8 @@ export class Net {
       if (answer === undefined) node.handleStreamEnd(request.id);
       else {
         // The machines of 0.9.0 and earlier return the writes for a second stream.
-        const push: unknown = node.handleStreamReply(request.id, answer, this.now);
-        if (!(push instanceof Uint8Array)) continue;
+        const push = node.handleStreamReply(request.id, answer, this.now);
+        if (push === undefined) continue;
         this.streamBytes += push.length;
         this.nodes[to]!.handleStreamPush(endpointOf(i), push, this.now);
       }
