@@ -9,7 +9,7 @@ import { root, runMain, SetupError } from "./bootstrap.mjs";
 
 /** Files that contain the version, and the text around it. */
 const places = [
-  { files: ["packages/node/src/version.ts"], around: /(VERSION = ")[^"]+/g },
+  { files: ["packages/node/src/api/version.ts"], around: /(VERSION = ")[^"]+/g },
   { files: ["README.md"], around: /(hearsay-)\d[^ ]*(?=\.tgz)/g },
   { files: ["docs/agent/commands.md"], around: /(^Hearsay v)\d+\.\d+\.\S+/gm },
   {

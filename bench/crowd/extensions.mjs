@@ -11,7 +11,7 @@ import { noStamp } from "../../packages/features/dist/state/protocol/codec/hlc.j
 import { Section } from "../../packages/features/dist/state/protocol/codec/messages.js";
 import { generationHash } from "../../packages/features/dist/state/protocol/maps/process-generations.js";
 import { ReplicatedState } from "../../packages/features/dist/state/protocol/replicated-state.js";
-import { openEnvelope, Sealer } from "../../packages/mesh/dist/envelope.js";
+import { openEnvelope, Sealer } from "../../packages/mesh/dist/model/envelope.js";
 import { exchange } from "./doors.mjs";
 
 /** @import { Door, Reply } from "./doors.mjs" */

@@ -1,11 +1,11 @@
 /** A simulated pool whose members have one extension, which sends and records frames. */
 
-import { withCapabilities } from "@hearsay/mesh/capabilities";
-import { connectionLimits } from "@hearsay/mesh/connection-table";
-import type { Frame } from "@hearsay/mesh/connections/contract";
+import { connectionLimits } from "@hearsay/mesh/connections/connection-table";
 import { ExtendedSerf } from "@hearsay/mesh/extended-serf";
-import type { Extension, ExtensionFactory, ZoneScope } from "@hearsay/mesh/extension";
-import type { MeshOptions } from "@hearsay/mesh/types";
+import type { Frame } from "@hearsay/mesh/model/contract";
+import type { Extension, ExtensionFactory, ZoneScope } from "@hearsay/mesh/model/extension";
+import type { MeshOptions } from "@hearsay/mesh/model/types";
+import { withCapabilities } from "@hearsay/mesh/peers/capabilities";
 import type { SerfOptions, Tags } from "@hearsay/serf";
 import { PoolOfSerfs, type SerfPoolOptions } from "@hearsay/sim/pools/serf-pool";
 import { onTestFinished } from "vitest";

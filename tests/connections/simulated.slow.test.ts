@@ -1,9 +1,9 @@
 /** Long-lived connections between members, in the simulator. */
 import { Rng } from "@hearsay/core";
 import { Identity, identityExtension } from "@hearsay/features/identity/protocol/extension";
-import { Step } from "@hearsay/mesh/connection-handshake";
-import { ConnectionTable, connectionLimits } from "@hearsay/mesh/connection-table";
-import { type Frame, maxFrameBytes, smallFrameBytes } from "@hearsay/mesh/connections/contract";
+import { Step } from "@hearsay/mesh/connections/connection-handshake";
+import { ConnectionTable, connectionLimits } from "@hearsay/mesh/connections/connection-table";
+import { type Frame, maxFrameBytes, smallFrameBytes } from "@hearsay/mesh/model/contract";
 import { nodeCipher, randomNonces } from "@hearsay/node/keys/cipher";
 import { createCodec, Keyring } from "@hearsay/wire";
 import { describe, expect, test } from "vitest";

@@ -1,6 +1,6 @@
 /** Members that fail and return again and again, as the application on another node sees them with and without flap damping. */
 
-import type { DampableEvent } from "@hearsay/mesh/types";
+import type { DampableEvent } from "@hearsay/mesh/model/types";
 import type { SerfOptions } from "@hearsay/serf";
 import { type ExtendedNode, ExtendedPool } from "@hearsay/sim";
 import type { ExtendedEvent } from "@hearsay/sim/pools/hearsay-machine";

@@ -1,5 +1,5 @@
 /** In a large pool a few members judge a crash, as fast and as safely as all would. */
-import { angleOf } from "@hearsay/mesh/ring";
+import { angleOf } from "@hearsay/mesh/peers/ring";
 import { ExtendedPool } from "@hearsay/sim";
 import { expect, it } from "vitest";
 

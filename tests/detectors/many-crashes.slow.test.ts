@@ -1,5 +1,5 @@
 /** Crashes in any pattern are known within 1.5 s, and the search for them fails no living member. */
-import { angleOf } from "@hearsay/mesh/ring";
+import { angleOf } from "@hearsay/mesh/peers/ring";
 import { ExtendedPool } from "@hearsay/sim";
 import { createTestPool, type TestPool } from "hearsay/testing";
 import { describe, expect, it } from "vitest";

@@ -10,17 +10,17 @@ import {
 } from "@hearsay/core";
 import { Identity } from "@hearsay/features/identity/protocol/extension";
 import type { Signer } from "@hearsay/features/identity/protocol/signer";
-import { encodeClockNotice } from "@hearsay/features/state/protocol/clock-notice";
-import { Capability, capabilitiesOf, capabilityTag } from "@hearsay/mesh/capabilities";
-import type { CapablePeer } from "@hearsay/mesh/capable-peers";
+import { encodeClockNotice } from "@hearsay/features/state/protocol/model/clock-notice";
 import type { Extensions } from "@hearsay/mesh/extensions";
-import { ReplicaHandoff } from "@hearsay/mesh/replica-handoff";
+import { Capability, capabilitiesOf, capabilityTag } from "@hearsay/mesh/peers/capabilities";
+import type { CapablePeer } from "@hearsay/mesh/peers/capable-peers";
+import { ReplicaHandoff } from "@hearsay/mesh/transfers/replica-handoff";
 import { Facade } from "@hearsay/sim/facade";
 import type { ExtendedEvent } from "@hearsay/sim/pools/hearsay-machine";
 import { announcedTags, type ExtensionSettings } from "@hearsay/sim/pools/hearsay-machine";
 import { createCodec } from "@hearsay/wire";
 import { describe, expect, it } from "vitest";
-import { openEnvelope, Sealer } from "../../packages/mesh/src/envelope.ts";
+import { openEnvelope, Sealer } from "../../packages/mesh/src/model/envelope.ts";
 import { keyPairOf } from "../identities.ts";
 
 /** Letters that only some settings, or only whole nodes, add. */

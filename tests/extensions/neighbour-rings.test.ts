@@ -3,7 +3,7 @@
 import { neighbourRing } from "@hearsay/features/broadcast-tree/protocol/neighbours";
 import { watchRing } from "@hearsay/features/detectors/protocol/crash/watched-members";
 import { ObserverRing } from "@hearsay/features/detectors/protocol/cut/observer-ring";
-import { Ring } from "@hearsay/mesh/ring";
+import { Ring } from "@hearsay/mesh/peers/ring";
 import { expect, test } from "vitest";
 
 const names = Array.from({ length: 30 }, (_, i) => `node-${i}`);

@@ -3,7 +3,7 @@ import { lanConfig, type StreamMessage } from "@hearsay/core";
 import type { ExtendedSerf } from "@hearsay/sim/facade";
 import type { ExtendedOptions, ExtensionSettings } from "@hearsay/sim/pools/hearsay-machine";
 import { afterEach, beforeEach, expect, test } from "vitest";
-import { capabilityTag } from "../../packages/mesh/src/capabilities.ts";
+import { capabilityTag } from "../../packages/mesh/src/peers/capabilities.ts";
 import { endpointOf, Network } from "../machine-network.ts";
 
 const value = Uint8Array.of(1, 2);

@@ -2,8 +2,8 @@
 import { counterMessageType } from "@hearsay/core";
 import type { ExtendedSerf } from "@hearsay/sim/facade";
 import { beforeEach, expect, test } from "vitest";
-import { capabilityTag, fits } from "../../packages/mesh/src/capabilities.ts";
-import { Sealer } from "../../packages/mesh/src/envelope.ts";
+import { Sealer } from "../../packages/mesh/src/model/envelope.ts";
+import { capabilityTag, fits } from "../../packages/mesh/src/peers/capabilities.ts";
 import { endpointOf, Network } from "../machine-network.ts";
 
 const [question, answer, bulk] = [Uint8Array.of(0xf1, 1), Uint8Array.of(0xf1, 2), Uint8Array.of(3, 4)];

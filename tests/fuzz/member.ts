@@ -12,7 +12,7 @@ import {
 } from "@hearsay/core";
 import type { ExtendedSerf } from "@hearsay/sim/facade";
 import { decodeClaimMessage } from "../../packages/features/src/identity/protocol/messages.ts";
-import { openEnvelope, Sealer } from "../../packages/mesh/src/envelope.ts";
+import { openEnvelope, Sealer } from "../../packages/mesh/src/model/envelope.ts";
 import type { Random } from "../../packages/wire/testing/mutate.mjs";
 import { takeRuns } from "./coverage.ts";
 import { Digester } from "./digest.ts";

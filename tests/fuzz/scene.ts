@@ -14,8 +14,8 @@ import { crc32 } from "@hearsay/wire";
 import { encodeReports } from "../../packages/features/src/detectors/protocol/crash/messages.ts";
 import { encodeClaimMessage } from "../../packages/features/src/identity/protocol/messages.ts";
 import { issueRevocation } from "../../packages/features/src/identity/protocol/revocation.ts";
-import { encodeClockNotice } from "../../packages/features/src/state/protocol/clock-notice.ts";
-import { Sealer } from "../../packages/mesh/src/envelope.ts";
+import { encodeClockNotice } from "../../packages/features/src/state/protocol/model/clock-notice.ts";
+import { Sealer } from "../../packages/mesh/src/model/envelope.ts";
 
 /**
  * `open`: every member may speak about every other; the cut detector. `signed`: with signed claims and the phi accrual detector.

@@ -9,7 +9,7 @@ import {
   signedBytes,
 } from "../../packages/features/src/identity/protocol/signed-claim.ts";
 import { SignedClaims } from "../../packages/features/src/identity/protocol/signed-claims.ts";
-import { withCapabilities } from "../../packages/mesh/src/capabilities.ts";
+import { withCapabilities } from "../../packages/mesh/src/peers/capabilities.ts";
 import { keyPairOf, signerOf } from "../identities.ts";
 
 const endpointOf = (n: number): Endpoint => ({ address: `10.0.0.${n}`, port: 7946 });

@@ -8,7 +8,7 @@ import { ExtendedPool } from "@hearsay/sim";
 import type { ExtendedSerf, Facade } from "@hearsay/sim/facade";
 import { expect, it } from "vitest";
 import { encodeClaimMessage } from "../../packages/features/src/identity/protocol/messages.ts";
-import { Sealer } from "../../packages/mesh/src/envelope.ts";
+import { Sealer } from "../../packages/mesh/src/model/envelope.ts";
 import { identities, keyPairOf, signerOf } from "../identities.ts";
 
 const refusalOf = (machine: ExtendedSerf) => (machine as Facade).scope.get(Acceptance).cause;

@@ -1,6 +1,6 @@
 /** A node with `lazySeeds` whose program does not join says so, and waits cheaply. Time is virtual. */
 
-import { LocalPort } from "@hearsay/node/local-port";
+import { LocalPort } from "@hearsay/node/port/local-port";
 import type { NodeOptions } from "hearsay";
 import { schedule } from "hearsay/app";
 import { createTestPool, type TestPool } from "hearsay/testing";

@@ -1,8 +1,8 @@
 /** A silent name server delays neither the other seeds nor the program's lookups. Time is virtual. */
 
 import { promises as dns } from "node:dns";
-import { LocalPort } from "@hearsay/node/local-port";
 import { systemResolver } from "@hearsay/node/network/resolve";
+import { LocalPort } from "@hearsay/node/port/local-port";
 import type { TimeSource } from "@hearsay/node/time/scheduler";
 import { createTestPool } from "hearsay/testing";
 import { expect, onTestFinished, test, vi } from "vitest";

@@ -7,7 +7,7 @@ import { Fifo, MemberState, NameMap, NameTable, RateLimiter } from "@hearsay/cor
 import { OwnList } from "@hearsay/features/channels/protocol/peers/own-list";
 import { ZoneReport } from "@hearsay/fleet/levels/protocol/zone-report";
 import type { ExtendedSerf } from "@hearsay/mesh/extended-serf";
-import { AsyncQueue } from "@hearsay/node/async-queue";
+import { AsyncQueue } from "@hearsay/node/events/async-queue";
 import type { SerfMember } from "@hearsay/serf";
 import { describe, expect, it } from "vitest";
 import { Tombstones } from "../../packages/core/src/claims/tombstones.ts";

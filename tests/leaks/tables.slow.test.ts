@@ -4,8 +4,8 @@
  */
 import { once } from "node:events";
 import { type AddressInfo, createServer } from "node:net";
-import { SeenPeers } from "@hearsay/mesh/capable-peers";
 import { Extensions } from "@hearsay/mesh/extensions";
+import { SeenPeers } from "@hearsay/mesh/peers/capable-peers";
 import { NameTable, type SerfOptions } from "@hearsay/serf";
 import { type ExtendedNode, ExtendedPool } from "@hearsay/sim";
 import type { ExtendedSerf } from "@hearsay/sim/facade";

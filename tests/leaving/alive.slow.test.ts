@@ -1,5 +1,5 @@
 /** A member that begins to stop leaves its peers' `alive()` before it leaves the pool. */
-import { stopOf } from "@hearsay/node/stop";
+import { stopOf } from "@hearsay/node/port/stop";
 import type { HearsayNode } from "hearsay";
 import { createTestPool, type TestPool } from "hearsay/testing";
 import { expect, test } from "vitest";

@@ -5,7 +5,7 @@ import { describe, expect, onTestFinished, test, vi } from "vitest";
 import { type Switchboard, switchboardMethod } from "../../packages/features/src/socket-io/node/feature.ts";
 import { range, startCluster } from "../../packages/features/src/socket-io/node/testing/cluster.ts";
 import { WideHandoff } from "../../packages/fleet/src/levels/protocol/wide-handoff.ts";
-import { stopOf } from "../../packages/node/src/stop.ts";
+import { stopOf } from "../../packages/node/src/port/stop.ts";
 
 const never = () => new Promise<never>(() => {});
 

@@ -1,5 +1,5 @@
 /** Without a deadline, only a lack of progress ends the transfers of a leave. */
-import { STALLED_MS } from "@hearsay/node/stop";
+import { STALLED_MS } from "@hearsay/node/port/stop";
 import { createTestPool } from "hearsay/testing";
 import { expect, test } from "vitest";
 import { metric, storeOf } from "../../packages/features/src/rate-limit/node/testing/stores.ts";

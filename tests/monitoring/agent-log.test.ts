@@ -1,4 +1,4 @@
-import type { MeshEvent } from "@hearsay/mesh/types";
+import type { MeshEvent } from "@hearsay/mesh/model/types";
 import type { ExtendedEvent } from "@hearsay/sim/pools/hearsay-machine";
 import type { Logger } from "hearsay";
 import { expect, test } from "vitest";

@@ -1,5 +1,5 @@
 /** The promises of docs/guides/cache.md. */
-import { Candidates } from "@hearsay/node/rendezvous";
+import { Candidates } from "@hearsay/node/selection/rendezvous";
 import { KEYS } from "./facts.ts";
 import {
   AFTERMATH_MS,

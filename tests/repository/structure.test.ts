@@ -111,7 +111,7 @@ describe("names of features", () => {
   /** Files, the words that they may use, and the reason. */
   const exceptions: readonly (readonly [files: RegExp, words: RegExp, reason: string])[] = [
     [
-      /^(mesh\/extension|core\/context\/(peer-choice|zoned-peers)|features\/state\/protocol\/neighbours)\.ts|^features\/channels\//,
+      /^(mesh\/model\/extension|core\/context\/(peer-choice|zoned-peers)|features\/state\/protocol\/model\/neighbours)\.ts|^features\/channels\//,
       /^bridge/,
       "a role in every scope over several zones",
     ],
@@ -126,7 +126,7 @@ describe("names of features", () => {
       "the dashboard's figures, and its requests for them",
     ],
     [
-      /^(mesh\/key-result|node\/(api\/serf-api|keys\/device-count|serf-calls))\.ts|^(agent|fleet\/levels)\/.*\/(wide-)?key(s|-messages|-change)\.ts/,
+      /^(mesh\/model\/key-result|node\/(api\/serf-api|keys\/device-count|calls\/serf-calls))\.ts|^(agent|fleet\/levels)\/.*\/(wide-)?key(s|-messages|-change)\.ts/,
       /^(device|gateway)/,
       "the public field `KeyResult.devices`, which any member can ask for",
     ],
@@ -134,12 +134,12 @@ describe("names of features", () => {
     [/^features\/requests\/node\/tracing\.ts/, /^channel/, "the channels of node:diagnostics_channel"],
     [/^(mesh|node|agent)\//, /^damp/, "the public field `Member.damped`, and the events that set it"],
     [
-      /^(core\/(model\/evidence|swim)|serf\/serf|node\/(explain|local-port)|agent\/rpc\/messages\/evidence-text)\.ts/,
+      /^(core\/(model\/evidence|swim)|serf\/serf|node\/(health\/explain|port\/local-port)|agent\/rpc\/messages\/evidence-text)\.ts/,
       /^(phi|revoked|has crashed)/,
       "the public type `Evidence`, and its texts",
     ],
     [
-      /^mesh\/types\.ts/,
+      /^mesh\/model\/types\.ts/,
       /^(revoked|no ticket)/,
       "the causes of the event `acceptance`, a published type of the simulator",
     ],
@@ -149,7 +149,7 @@ describe("names of features", () => {
       "texts that name the option which a wide scope needs",
     ],
     [
-      /^(node\/(health|log\/drop-text)|agent\/http\/openapi)\.ts/,
+      /^(node\/(health\/health|log\/drop-text)|agent\/http\/openapi)\.ts/,
       /^(shared keys|and counters|replicated state)/,
       "texts that use the docs' words for the data of all extensions",
     ],
@@ -163,7 +163,11 @@ describe("names of features", () => {
       /^(device|rollout|file prefix)/,
       "the table of reserved keys, which a node hides even if it lacks their feature",
     ],
-    [/^mesh\/(extension|connection-table|connections\/link)\.ts/, /^process id/, "a connection belongs to one process"],
+    [
+      /^mesh\/(model\/extension|connections\/(connection-table|link))\.ts/,
+      /^process id/,
+      "a connection belongs to one process",
+    ],
     [/^(core|serf|wire)\//, /^process id/, "claims and leaves name their process"],
     [/^fleet\/levels\//, /^aggregate/, "the reports of a zone have a field for summaries of aggregates"],
     [/^node\/log\/diagnostics\.ts/, /^channel/, "`node:diagnostics_channel`"],

@@ -9,8 +9,8 @@ import { expect, it } from "vitest";
 import { idOf, TreeEncoder } from "../../packages/features/src/broadcast-tree/protocol/messages.ts";
 import { encodeReports } from "../../packages/features/src/detectors/protocol/crash/messages.ts";
 import { encodeClaimMessage } from "../../packages/features/src/identity/protocol/messages.ts";
-import { clockQuestion, encodeClockNotice } from "../../packages/features/src/state/protocol/clock-notice.ts";
-import { openEnvelope, Sealer } from "../../packages/mesh/src/envelope.ts";
+import { clockQuestion, encodeClockNotice } from "../../packages/features/src/state/protocol/model/clock-notice.ts";
+import { openEnvelope, Sealer } from "../../packages/mesh/src/model/envelope.ts";
 import {
   encodeJoin,
   encodeLeave,

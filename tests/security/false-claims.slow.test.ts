@@ -21,7 +21,7 @@ import { encodeClaimMessage } from "../../packages/features/src/identity/protoco
 import { encodeClaim, noNonce, signedBytes } from "../../packages/features/src/identity/protocol/signed-claim.ts";
 import type { NodeWrite } from "../../packages/features/src/state/protocol/codec/messages.ts";
 import { forged } from "../../packages/features/src/state/protocol/testing/forge.ts";
-import { Sealer } from "../../packages/mesh/src/envelope.ts";
+import { Sealer } from "../../packages/mesh/src/model/envelope.ts";
 import { encodeLeave, encodeQuery, encodeState } from "../../packages/serf/src/model/encode.ts";
 import { encodeKeyRequest } from "../../packages/serf/src/queries/key-messages.ts";
 import { identities, signerOf } from "../identities.ts";

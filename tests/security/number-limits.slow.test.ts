@@ -18,7 +18,7 @@ import { CounterTable } from "../../packages/features/src/counters/protocol/coun
 import { encodeReports } from "../../packages/features/src/detectors/protocol/crash/messages.ts";
 import { maxCounter } from "../../packages/features/src/state/protocol/config/config.ts";
 import { forged } from "../../packages/features/src/state/protocol/testing/forge.ts";
-import { Sealer } from "../../packages/mesh/src/envelope.ts";
+import { Sealer } from "../../packages/mesh/src/model/envelope.ts";
 import { encodeLeave, encodeQuery, encodeState, encodeUserEvent } from "../../packages/serf/src/model/encode.ts";
 import { maxLTime, maxLTimeJump, maxSteps } from "../../packages/serf/src/model/lamport.ts";
 import { identities } from "../identities.ts";

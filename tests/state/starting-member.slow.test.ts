@@ -1,7 +1,7 @@
 /** Keys and counters on a member that has just started: for the clients of an agent, and for programs. Time is virtual. */
 import { COUNTER_OPERATIONS } from "@hearsay/features/counters/operations";
 import { STATE_OPERATIONS } from "@hearsay/features/state/operations";
-import { LocalPort } from "@hearsay/node/local-port";
+import { LocalPort } from "@hearsay/node/port/local-port";
 import type { HearsayNode } from "hearsay";
 import { createTestPool, type TestNodeOptions, type TestPool } from "hearsay/testing";
 import { describe, expect, test, vi } from "vitest";

@@ -1,5 +1,5 @@
 /** Selections read a member again only after a reported change. Here whole nodes show that no kind of change goes unreported. */
-import { isCandidate, serving } from "@hearsay/node/member-selector";
+import { isCandidate, serving } from "@hearsay/node/selection/member-selector";
 import fc from "fast-check";
 import { type HearsayNode, type Member, rendezvous } from "hearsay";
 import { createTestPool } from "hearsay/testing";

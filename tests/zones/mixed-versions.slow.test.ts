@@ -3,7 +3,7 @@
  * later capabilities: the others then send it only what that version knows. `interop/versions/zones.test.ts` has members that really
  * are older.
  */
-import { capabilitiesOf } from "@hearsay/mesh/capabilities";
+import { capabilitiesOf } from "@hearsay/mesh/peers/capabilities";
 import { encodeTags } from "@hearsay/serf";
 import { announcedTags } from "@hearsay/sim/pools/hearsay-machine";
 import type { HearsayNode, Logger } from "hearsay";
@@ -12,7 +12,7 @@ import { BridgeRole } from "../../packages/fleet/src/levels/protocol/bridge-role
 import { rankOf } from "../../packages/fleet/src/levels/protocol/ranking.ts";
 import type { TestNodeOptions } from "../../packages/hearsay/src/test-pool/api.ts";
 import { createTestPool } from "../../packages/hearsay/src/test-pool/test-pool.ts";
-import { CapablePeers } from "../../packages/mesh/src/capable-peers.ts";
+import { CapablePeers } from "../../packages/mesh/src/peers/capable-peers.ts";
 
 /** Capabilities of the first release, of the first version with levels, and of the first one with all data of other zones. */
 const [firstRelease, firstLevels, allData] = ["sca", "scalb", "scalbgue"];

@@ -24,7 +24,7 @@ test("scripts/version.mjs sets the version in all files, including dependencies 
     "package-lock.json",
     "README.md",
     "docs/agent/commands.md",
-    "packages/node/src/version.ts",
+    "packages/node/src/api/version.ts",
   ];
   const scripts = ["version", "bootstrap", "manifest"].map((name) => `scripts/${name}.mjs`);
   const copy = mkdtempSync(join(tmpdir(), "hearsay-version-"));

@@ -1,5 +1,5 @@
 /** The versions that the agent reports. */
-export { VERSION } from "@hearsay/node/version";
+export { VERSION } from "@hearsay/node/api/version";
 
 /** Default Serf protocol version, and the oldest that is supported. */
 export const SERF_PROTOCOL = 5;

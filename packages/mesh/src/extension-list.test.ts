@@ -1,6 +1,6 @@
 import { expect, test, vi } from "vitest";
-import { CapablePeers } from "./capable-peers.ts";
 import { ExtensionList } from "./extension-list.ts";
+import { CapablePeers } from "./peers/capable-peers.ts";
 
 test("the holders of all data are found with a few reads for each peer", () => {
   const [list, peers, count] = [new ExtensionList(), new CapablePeers(), 300];

@@ -1,9 +1,9 @@
 /** When a node ends its wait for the data and the members. Whole nodes are in `hearsay/src/test-pool/ready.slow.test.ts`. */
 import { Lateness, Rng } from "@hearsay/core";
 import { expect, test } from "vitest";
-import type { PendingMembers } from "./extension.ts";
 import type { Extensions } from "./extensions.ts";
 import { FirstSync, firstSyncLimitMs, type JoinProgress, MemberWait } from "./first-sync.ts";
+import type { PendingMembers } from "./model/extension.ts";
 
 /** Runs a node whose join ends after 8 s. Returns when and how its wait ends. */
 function endOfWait(before: JoinProgress, awaitsProof: (now: number) => boolean) {

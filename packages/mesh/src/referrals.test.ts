@@ -1,6 +1,6 @@
 import { lanConfig, Rng, referralType } from "@hearsay/core";
 import { expect, test } from "vitest";
-import type { ZoneScope } from "./extension.ts";
+import type { ZoneScope } from "./model/extension.ts";
 import { decodeReferral, Referrals } from "./referrals.ts";
 
 test("a busy seed refers a few joiners in an interval to each living member", () => {

@@ -6,7 +6,7 @@
  *     0xfb   the member: address, 16 bytes; port, u16   the seed, in the same form
  */
 import { addressBytes, addressText, type Endpoint, mappedBytes, type Rng, referralType } from "@hearsay/core";
-import type { ZoneScope } from "./extension.ts";
+import type { ZoneScope } from "./model/extension.ts";
 
 export interface Referral {
   readonly member: Endpoint;

@@ -1,5 +1,5 @@
 /** Finds the silent peers of a node that stops, so that all steps of the stop together wait for them only once. */
-import type { ZoneScope } from "./extension.ts";
+import type { ZoneScope } from "./model/extension.ts";
 
 /** Most pings of one round, so that their acks fit the receive buffer. A larger pool is asked only where it has connections. */
 const maxPings = 100;

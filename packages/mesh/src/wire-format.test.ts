@@ -4,11 +4,11 @@ import { idOf, TreeEncoder } from "@hearsay/features/broadcast-tree/protocol/mes
 import { encodeReports } from "@hearsay/features/detectors/protocol/crash/messages";
 import { encodeEcho, encodeRecords } from "@hearsay/features/detectors/protocol/cut/messages";
 import { encodeClaimMessage } from "@hearsay/features/identity/protocol/messages";
-import { clockQuestion, encodeClockNotice } from "@hearsay/features/state/protocol/clock-notice";
+import { clockQuestion, encodeClockNotice } from "@hearsay/features/state/protocol/model/clock-notice";
 import { encodeNotice, encodeSummary } from "@hearsay/fleet/levels/protocol/messages";
 import { encodeRemoteQuery, encodeRemoteResponse } from "@hearsay/fleet/levels/protocol/query-messages";
 import { expect, test } from "vitest";
-import { Sealer } from "./envelope.ts";
+import { Sealer } from "./model/envelope.ts";
 
 const endpoint = { address: "10.0.0.1", port: 7946 };
 const signature = new Uint8Array(64).fill(0xaa);

@@ -1,6 +1,6 @@
 /** The present work of a node and its features, for the dashboards. Not part of the public API. */
 
-import { keyOfCopies } from "./version.ts";
+import { keyOfCopies } from "./api/version.ts";
 
 export const activityMethod = keyOfCopies("activity");
 

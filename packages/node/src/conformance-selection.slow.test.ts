@@ -1,7 +1,7 @@
 /** `alive`, `owner` and `owners`, over both kinds of node, while members come, change and go. */
 import { afterEach, describe, expect, test } from "vitest";
 import { createMemberlist } from "./memberlist.ts";
-import { rendezvous } from "./rendezvous.ts";
+import { rendezvous } from "./selection/rendezvous.ts";
 import { until } from "./testing/fake-machine.ts";
 import { at, Nodes, variants } from "./testing/variants.ts";
 

@@ -2,9 +2,9 @@
 import { SerfError, type SerfErrorCode } from "@hearsay/serf";
 import { describe, expect, test } from "vitest";
 import { abortable, bindError, NodeError, show, systemCode, throwIfAborted } from "./api/errors.ts";
+import { withNodeErrors } from "./calls/serf-errors.ts";
 import { fileProblem } from "./disk/file-problem.ts";
 import { systemWords } from "./network/system-words.ts";
-import { withNodeErrors } from "./serf-errors.ts";
 import { errorText } from "./testing/plain-text.ts";
 
 const systemError = (code: string) => Object.assign(new Error(`${code}: system text`), { code });

@@ -1,14 +1,14 @@
 /** Tests small parts of a node: members as programs see them, shared codecs and names, key operations, printing. */
 import { inspect } from "node:util";
 import { nodeIdentity } from "@hearsay/features/identity/node/node-identity";
-import { capabilitiesOf, withCapabilities } from "@hearsay/mesh/capabilities";
+import { capabilitiesOf, withCapabilities } from "@hearsay/mesh/peers/capabilities";
 import { expect, test } from "vitest";
-import { memberFor } from "./member.ts";
-import { Observable } from "./observable.ts";
+import { keyResult, poolKeys } from "./calls/pool-keys.ts";
+import { Observable } from "./events/observable.ts";
+import { memberFor } from "./members/member.ts";
 import { poolSettings } from "./options/options.ts";
 import { seededPlatform } from "./platform/platform.ts";
 import { codecFor, freshRng, keyringOf, seenMembers, sharedNames } from "./platform/shared-parts.ts";
-import { keyResult, poolKeys } from "./pool-keys.ts";
 import { FakeTime } from "./testing/fake-time.ts";
 import { WallClock } from "./time/wall-clock.ts";
 

@@ -15,8 +15,8 @@ import type { AggregateSettings } from "@hearsay/fleet/aggregates/protocol/aggre
 import { AggregatesExtension } from "@hearsay/fleet/aggregates/protocol/extension";
 import { FileStreams } from "@hearsay/fleet/files/protocol/extension";
 import { LevelsPort } from "@hearsay/fleet/levels/protocol/extension";
-import { Capability } from "@hearsay/mesh/capabilities";
-import type { ExtensionClass } from "@hearsay/mesh/extension";
+import type { ExtensionClass } from "@hearsay/mesh/model/extension";
+import { Capability } from "@hearsay/mesh/peers/capabilities";
 import type { SerfMember, SerfOptions, Tags } from "@hearsay/serf";
 import { type ExtendedPoolOptions, machineOptions } from "./pools/extended-pool.ts";
 import { announcedTags, type ExtendedEvent, HearsayMachine } from "./pools/hearsay-machine.ts";

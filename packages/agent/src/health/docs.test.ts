@@ -1,6 +1,6 @@
 /** docs/production/health-checks.md explains all reasons and exit codes, and docs/agent/troubleshooting.md the conditions among the reasons. */
 import { readFileSync } from "node:fs";
-import { judge } from "@hearsay/node/health";
+import { judge } from "@hearsay/node/health/health";
 import { expect, test } from "vitest";
 import { parts } from "../../test/composed.ts";
 import { RecentConditions } from "./recent-conditions.ts";
@@ -9,7 +9,7 @@ const read = (path: string) => readFileSync(new URL(path, import.meta.url), "utf
 const page = read("../../../../docs/production/health-checks.md");
 
 test("each reason, and the output of the example", () => {
-  const sources = read("../../../node/src/health.ts") + read("./clock-jumps.ts");
+  const sources = read("../../../node/src/health/health.ts") + read("./clock-jumps.ts");
   const reasons = [...sources.matchAll(/code: "([\w-]+)",\s*severity: "([\w-]+)"/g)];
   expect(reasons.length).toBeGreaterThan(5);
   for (const [, code, severity] of reasons) expect(page).toContain(`| \`${code}\` | \`${severity}\` |`);

@@ -4,8 +4,8 @@
  */
 import { Rng, retransmitLimit } from "@hearsay/core";
 import { type ExchangeMode, stateDefaults } from "@hearsay/features/state/protocol/config/config";
+import type { StateEvent } from "@hearsay/features/state/protocol/model/types";
 import type { ReplicatedState } from "@hearsay/features/state/protocol/replicated-state";
-import type { StateEvent } from "@hearsay/features/state/protocol/types";
 import { StatePool } from "@hearsay/sim/pools/state-pool";
 import { ownKey, sharedKey, valueFor } from "@hearsay/sim/pools/state-warm";
 import { advance, advanceUntil, type Progress } from "@hearsay/sim/report/experiment";

@@ -4,7 +4,7 @@ import { once } from "node:events";
 import { createServer } from "node:http";
 import type { BaseNode } from "@hearsay/node/api/api";
 import { NodeError, systemCode } from "@hearsay/node/api/errors";
-import { requireMembers } from "@hearsay/node/health";
+import { requireMembers } from "@hearsay/node/health/health";
 import { METRICS_CONTENT_TYPE, metricsText } from "@hearsay/node/metrics/text";
 import { checkBindRange } from "@hearsay/node/options/address-options";
 

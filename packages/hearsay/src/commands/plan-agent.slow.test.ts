@@ -3,7 +3,7 @@
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { LocalPort } from "@hearsay/node/local-port";
+import { LocalPort } from "@hearsay/node/port/local-port";
 import { afterAll, afterEach, expect, onTestFinished, test, vi } from "vitest";
 import { agent, endAgents, ok, signal } from "../../../agent/test/running-agents.ts";
 

@@ -1,6 +1,6 @@
 /** The frames that wait for one peer. Small and large frames have separate lanes, so that a small frame never waits for a large one. */
 import { Fifo } from "@hearsay/core";
-import { type Frame, smallFrameBytes } from "./contract.ts";
+import { type Frame, smallFrameBytes } from "../model/contract.ts";
 
 export class QueuedFrame implements Frame {
   readonly length: number;

@@ -1,6 +1,6 @@
 /** The frames that a link hands out stay intact, although it reuses buffers and its driver frees what it has not lent. */
 import { expect, test } from "vitest";
-import { maxFrameBytes } from "./contract.ts";
+import { maxFrameBytes } from "../model/contract.ts";
 import { FrameQueue, QueuedFrame } from "./frame-queue.ts";
 import { IncomingBudget } from "./incoming-budget.ts";
 import { batchBytes, Link, type LinkHost } from "./link.ts";

@@ -3,10 +3,10 @@
  * `BaseNode` in `api.ts`.
  */
 
-import type { KeyResult } from "@hearsay/mesh/key-result";
+import type { KeyResult } from "@hearsay/mesh/model/key-result";
 import type { CallOptions } from "./cancellation.ts";
 
-export type { DeviceKeyCount, KeyResult, KeyResultOfZone } from "@hearsay/mesh/key-result";
+export type { DeviceKeyCount, KeyResult, KeyResultOfZone } from "@hearsay/mesh/model/key-result";
 
 /** Receivers: the members of this pool, of all zones in its region, or of all zones. */
 export type Scope = "zone" | "region" | "all";

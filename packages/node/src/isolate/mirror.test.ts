@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import type { Member, MemberEvent, NodeStats } from "../api/api.ts";
 import { NodeError } from "../api/errors.ts";
-import type { PortEvent } from "../node-port.ts";
+import type { PortEvent } from "../port/node-port.ts";
 import { Mirror } from "./mirror.ts";
 import { plainError, reviveError } from "./protocol.ts";
 

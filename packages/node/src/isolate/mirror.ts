@@ -6,8 +6,8 @@
  */
 
 import type { Member, WallEvidence } from "../api/api.ts";
-import { EVENT_BUFFER } from "../event-stream.ts";
-import type { NodePort, PortEvent } from "../node-port.ts";
+import { EVENT_BUFFER } from "../events/event-stream.ts";
+import type { NodePort, PortEvent } from "../port/node-port.ts";
 import type { Batch, LogLine } from "./protocol.ts";
 
 /** The source of the present data when a batch is created. */

@@ -10,7 +10,7 @@ import type { Member, WallEvidence } from "../api/api.ts";
 import { NodeError } from "../api/errors.ts";
 import type { QueryRecord, Scope } from "../api/serf-api.ts";
 import { initialMeasures, type NodeMeasures, packMeasures, unpackMeasures } from "../metrics/measures.ts";
-import type { PortEvent } from "../node-port.ts";
+import type { PortEvent } from "../port/node-port.ts";
 import { features, settingsOf } from "../testing/all-features.ts";
 import { recordingLogger } from "../testing/recording-logger.ts";
 import {

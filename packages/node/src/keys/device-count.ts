@@ -1,7 +1,7 @@
 /** Adds up the gateways' counts of devices by encryption key. Any member can run a key operation, so this is not part of a gateway. */
 
-import { Capability, capabilitiesOf } from "@hearsay/mesh/capabilities";
-import type { DeviceKeyCount } from "@hearsay/mesh/key-result";
+import type { DeviceKeyCount } from "@hearsay/mesh/model/key-result";
+import { Capability, capabilitiesOf } from "@hearsay/mesh/peers/capabilities";
 import type { KeyOperationResult, SerfMember } from "@hearsay/serf";
 
 /** Periods after which a gateway knows its devices. The second period is for a late or failed check-in. */

@@ -20,8 +20,8 @@ const counted = (path: string, pattern: RegExp) =>
 
 const core = union("../../../core/src/model/drop-reason.ts", "DropReason");
 const serf = union("../../../serf/src/model/types.ts", "SerfDropReason");
-const extended = union("../../../mesh/src/types.ts", "ExtensionDropReason");
-const state = union("../../../features/src/state/protocol/types.ts", "StateDropReason").map(
+const extended = union("../../../mesh/src/model/types.ts", "ExtensionDropReason");
+const state = union("../../../features/src/state/protocol/model/types.ts", "StateDropReason").map(
   (reason) => `state: ${reason}`,
 );
 const aggregates = ["stats", "#closedCounts"].flatMap((field) =>

@@ -1,6 +1,6 @@
 /** Texts for the drop reasons in the log: the problem, its likely cause and the remedy. */
 import type { DropReason } from "@hearsay/core";
-import type { ExtensionDropReason } from "@hearsay/mesh/types";
+import type { ExtensionDropReason } from "@hearsay/mesh/model/types";
 import type { SerfDropReason } from "@hearsay/serf";
 
 export interface DropText {

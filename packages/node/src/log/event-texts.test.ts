@@ -1,7 +1,7 @@
 /** Tests what is logged for each event of the protocol machine, and the warnings about conditions. */
 
 import { Lateness, type SwimEvent } from "@hearsay/core";
-import type { MeshEvent } from "@hearsay/mesh/types";
+import type { MeshEvent } from "@hearsay/mesh/model/types";
 import { expect, test } from "vitest";
 import { Conditions } from "../engine/conditions.ts";
 import { features } from "../testing/all-features.ts";

@@ -1,6 +1,6 @@
 /** The one warning about the losses of a leave: its advice, and a logger that joins its parts into one line. */
 
-import type { ZoneScope } from "@hearsay/mesh/extension";
+import type { ZoneScope } from "@hearsay/mesh/model/extension";
 import type { Logger } from "../api/api.ts";
 
 /** The `event` or `condition` of these warnings, in the order of their texts. */

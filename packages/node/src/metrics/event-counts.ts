@@ -1,7 +1,7 @@
 /** Counts and times the events of a node's protocol machine for its metrics. */
 
 import type { SwimEvent } from "@hearsay/core";
-import type { MeshEvent } from "@hearsay/mesh/types";
+import type { MeshEvent } from "@hearsay/mesh/model/types";
 import { Histogram, histogramLimits } from "../time/histogram.ts";
 
 export const eventCountNames = [

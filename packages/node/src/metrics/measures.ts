@@ -4,7 +4,7 @@
  */
 
 import type { Swim, SwimCounters } from "@hearsay/core";
-import { ConnectionTable } from "@hearsay/mesh/connection-table";
+import { ConnectionTable } from "@hearsay/mesh/connections/connection-table";
 import type { ExtendedSerf } from "@hearsay/mesh/extended-serf";
 import type { HealthReason, NodeStats } from "../api/api.ts";
 import type { MemberlistStats } from "../api/memberlist-api.ts";

@@ -1,5 +1,5 @@
 /** The work of `ReplacedMembers` in a mass failure, counted as its calls to the node. */
-import type { MeshEvent } from "@hearsay/mesh/types";
+import type { MeshEvent } from "@hearsay/mesh/model/types";
 import { expect, test, vi } from "vitest";
 import { ReplacedMembers } from "./replaced-members.ts";
 

@@ -1,9 +1,9 @@
 /** Checks the arguments of a node's methods and converts them for the protocol machine. */
 
 import { types } from "node:util";
-import { requiredLetters, signingLetters, withCapabilities } from "@hearsay/mesh/capabilities";
-import { publicKeyTag } from "@hearsay/mesh/key-tag";
-import type { WideScope } from "@hearsay/mesh/scope-names";
+import { publicKeyTag } from "@hearsay/mesh/model/key-tag";
+import { requiredLetters, signingLetters, withCapabilities } from "@hearsay/mesh/peers/capabilities";
+import type { WideScope } from "@hearsay/mesh/peers/scope-names";
 import { encodeTags, type QueryRequest, SerfError } from "@hearsay/serf";
 import { NodeError, optionError } from "../api/errors.ts";
 import type { QueryOptions, Scope } from "../api/serf-api.ts";

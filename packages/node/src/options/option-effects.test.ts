@@ -1,6 +1,6 @@
 /** Tests which settings each option of `createNode` changes, and what it refuses. */
 
-import { capabilityTag } from "@hearsay/mesh/capabilities";
+import { capabilityTag } from "@hearsay/mesh/peers/capabilities";
 import type { NodeOptions } from "hearsay/api";
 import { expect, test } from "vitest";
 import { settingsOf } from "../testing/all-features.ts";

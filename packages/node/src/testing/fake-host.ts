@@ -2,7 +2,7 @@
 
 import type { NodeOptions } from "hearsay/api";
 import type { Scope } from "../api/serf-api.ts";
-import type { Host, NodeScope } from "../feature.ts";
+import type { Host, NodeScope } from "../port/feature.ts";
 import { settingsOf } from "./all-features.ts";
 import { FakeTime } from "./fake-time.ts";
 import { recordingLogger } from "./recording-logger.ts";

@@ -4,7 +4,7 @@
  */
 import { type ProfileName, profiles, type SwimConfig, swimSettings } from "@hearsay/core";
 import { hostGraceRange } from "@hearsay/features/detectors/protocol/crash/host-watch";
-import { defaultMaxSmallPool } from "@hearsay/mesh/types";
+import { defaultMaxSmallPool } from "@hearsay/mesh/model/types";
 import { limits } from "@hearsay/wire";
 
 /** The size, settings and network of the pool to plan. */

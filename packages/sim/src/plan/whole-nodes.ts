@@ -5,7 +5,7 @@ import { lossIntervals } from "@hearsay/features/broadcast-tree/protocol/member-
 import { judgeCount } from "@hearsay/features/detectors/protocol/crash/jury";
 import { packets, pauseMs } from "@hearsay/features/dial-back/protocol/extension";
 import { sampleSize } from "@hearsay/features/processes/protocol/confirmed-leave";
-import { defaultMaxSmallPool } from "@hearsay/mesh/types";
+import { defaultMaxSmallPool } from "@hearsay/mesh/model/types";
 import type { Bandwidth } from "./bandwidth.ts";
 import type { Figure, FigureGroup } from "./figure.ts";
 import { isLargePool, type PlanInputs } from "./inputs.ts";

@@ -2,8 +2,8 @@
 import type { SwimConfig } from "@hearsay/core";
 import { heartbeatDefaults } from "@hearsay/features/detectors/protocol/phi/heartbeats";
 import { inheritedGossip } from "@hearsay/features/state/protocol/config/config";
-import { SeenPeers } from "@hearsay/mesh/capable-peers";
-import type { ExtensionClass } from "@hearsay/mesh/extension";
+import type { ExtensionClass } from "@hearsay/mesh/model/extension";
+import { SeenPeers } from "@hearsay/mesh/peers/capable-peers";
 import type { NameTable, SerfOptions, Tags } from "@hearsay/serf";
 import type { SimNode } from "../world/sim-node.ts";
 import type { World } from "../world/world.ts";

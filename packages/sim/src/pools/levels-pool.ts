@@ -11,7 +11,7 @@ import { bridgeConfig, bridgeLinks } from "@hearsay/fleet/levels/protocol/bridge
 import { Levels } from "@hearsay/fleet/levels/protocol/levels";
 import { rankOf, senderKeyOf } from "@hearsay/fleet/levels/protocol/ranking";
 import type { LevelsEvent, LevelsOptions, UpperRequest } from "@hearsay/fleet/levels/protocol/types";
-import { zoneOf } from "@hearsay/mesh/scope-names";
+import { zoneOf } from "@hearsay/mesh/peers/scope-names";
 import type { SerfOptions, SerfUserEvent, Tags } from "@hearsay/serf";
 import { NodeEndpoint } from "../world/node-endpoint.ts";
 import { World, type WorldOptions } from "../world/world.ts";

@@ -17,8 +17,8 @@ import {
   stateMessageType,
   type Transmit,
 } from "@hearsay/core";
+import type { StateEvent } from "@hearsay/features/state/protocol/model/types";
 import type { ReplicatedState } from "@hearsay/features/state/protocol/replicated-state";
-import type { StateEvent } from "@hearsay/features/state/protocol/types";
 
 /** The part that has opened a stream. A stream's id is the part's own id times `kinds`, plus this value. */
 const Kind = { swim: 0, ask: 1 } as const;

@@ -4,8 +4,8 @@
  */
 import { Rng, type SwimConfig, type SwimOptions } from "@hearsay/core";
 import { inheritedGossip, type StateConfig, stateDefaults } from "@hearsay/features/state/protocol/config/config";
+import type { StateEvent } from "@hearsay/features/state/protocol/model/types";
 import type { ReplicatedState } from "@hearsay/features/state/protocol/replicated-state";
-import type { StateEvent } from "@hearsay/features/state/protocol/types";
 import type { SimNode } from "../world/sim-node.ts";
 import type { World, WorldOptions } from "../world/world.ts";
 import { endpointOf, Pool } from "./pool.ts";

@@ -7,8 +7,8 @@
 import type { Endpoint, Rng } from "@hearsay/core";
 import { decodeStateMessage } from "@hearsay/features/state/protocol/codec/decode";
 import type { StateConfig } from "@hearsay/features/state/protocol/config/config";
+import type { StateDecoder } from "@hearsay/features/state/protocol/model/types";
 import { ReplicatedState } from "@hearsay/features/state/protocol/replicated-state";
-import type { StateDecoder } from "@hearsay/features/state/protocol/types";
 import { encodeUtf8 } from "@hearsay/wire";
 
 /** Keys and values of a pool. */

@@ -4,7 +4,7 @@
  */
 import { emptyBytes, Swim, type SwimEvent, type SwimOptions } from "@hearsay/core";
 import { ChannelsExtension } from "@hearsay/features/channels/protocol/extension";
-import { publicKeyTag } from "@hearsay/mesh/key-tag";
+import { publicKeyTag } from "@hearsay/mesh/model/key-tag";
 import { SerfError } from "@hearsay/serf";
 import type { DetectorLayer } from "../checkers/checkers.ts";
 import { extendedMachines } from "../pools/extended-pool.ts";

@@ -1,5 +1,5 @@
 /** `hearsay alive`: lists the alive members with certain tags, for example the backends of a load balancer. */
-import { serving } from "@hearsay/node/member-selector";
+import { serving } from "@hearsay/node/selection/member-selector";
 import { ownName } from "../client/member-choice.ts";
 import { withAgent } from "../client/rpc-connection.ts";
 import { parseFormat } from "../output.ts";

@@ -1,6 +1,6 @@
 /** `hearsay health`: tells by its exit code whether an agent is live and ready, for container checks and scripts. */
 import type { Health } from "@hearsay/node/api/api";
-import { type HealthFacts, judge, requireMembers } from "@hearsay/node/health";
+import { type HealthFacts, judge, requireMembers } from "@hearsay/node/health/health";
 import { type RpcClient, RpcError } from "../../rpc/client/client.ts";
 import { RPC_ERRORS } from "../../rpc/messages/errors.ts";
 import { withAgent } from "../client/rpc-connection.ts";

@@ -1,5 +1,10 @@
 /** `hearsay keys`: manages the encryption keys of the whole pool. */
-import { type DeviceKeyCount, type KeyResult, type KeyResultOfZone, lockOutWarning } from "@hearsay/mesh/key-result";
+import {
+  type DeviceKeyCount,
+  type KeyResult,
+  type KeyResultOfZone,
+  lockOutWarning,
+} from "@hearsay/mesh/model/key-result";
 import type { KeyOptions } from "@hearsay/node/api/serf-api";
 import type { RpcClient } from "../../rpc/client/client.ts";
 import { withHearsayAgent } from "../client/hearsay-agent.ts";

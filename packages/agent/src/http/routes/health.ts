@@ -3,7 +3,7 @@
  * codes of the reasons: the messages contain names and addresses of members.
  */
 import type { Health, HealthReason } from "@hearsay/node/api/api";
-import { requireMembers } from "@hearsay/node/health";
+import { requireMembers } from "@hearsay/node/health/health";
 import * as v from "valibot";
 import { described, switchParameter, text } from "../base/describe.ts";
 import { HttpProblem } from "../base/problem.ts";

@@ -4,7 +4,7 @@
  */
 
 import { createHash } from "node:crypto";
-import { type DeviceKeyCount, lockOutWarning } from "@hearsay/mesh/key-result";
+import { type DeviceKeyCount, lockOutWarning } from "@hearsay/mesh/model/key-result";
 import type { BaseNode } from "@hearsay/node/api/api";
 import type { KeyResult } from "@hearsay/node/api/serf-api";
 import { checkKey } from "@hearsay/node/keys/encryption-key";

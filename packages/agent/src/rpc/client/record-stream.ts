@@ -4,7 +4,7 @@
  */
 
 import { onAbort, type StopListening } from "@hearsay/node/api/on-abort";
-import { AsyncQueue } from "@hearsay/node/async-queue";
+import { AsyncQueue } from "@hearsay/node/events/async-queue";
 import { abortedError, type RpcError } from "./rpc-error.ts";
 
 /** Estimated memory of a buffered record in addition to its bytes. */

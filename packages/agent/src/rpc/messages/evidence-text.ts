@@ -1,6 +1,6 @@
 /** Describes each piece of evidence in one line, for `hearsay why`. */
 import type { EvidenceType } from "@hearsay/core";
-import { waitTexts } from "@hearsay/node/explain";
+import { waitTexts } from "@hearsay/node/health/explain";
 import type { EvidenceRecord } from "./why.ts";
 
 type Details = EvidenceRecord["details"];

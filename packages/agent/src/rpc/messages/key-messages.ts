@@ -1,5 +1,5 @@
 /** The body of the answer to a key command, which is sent even if the command failed. */
-import type { KeyResult } from "@hearsay/mesh/key-result";
+import type { KeyResult } from "@hearsay/mesh/model/key-result";
 import { field, type MsgpackInput } from "@hearsay/wire";
 import { decoder, textMap } from "./messages.ts";
 

@@ -1,6 +1,6 @@
 /** The broadcast tree in a node. It has no API: user events, queries and membership news use it by themselves. */
 
-import type { Feature } from "@hearsay/node/feature";
+import type { Feature } from "@hearsay/node/port/feature";
 import { treeExtension } from "../protocol/extension.ts";
 import { newsExtension } from "../protocol/member-news.ts";
 

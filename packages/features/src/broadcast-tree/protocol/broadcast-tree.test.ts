@@ -1,7 +1,7 @@
 /** The limits and times of one member of the broadcast tree. Whole pools are in `tests/extensions/broadcast-tree.slow.test.ts`. */
 import { Rng } from "@hearsay/core";
-import { type CapablePeer, CapablePeers } from "@hearsay/mesh/capable-peers";
-import { OwnZone } from "@hearsay/mesh/own-zone";
+import { type CapablePeer, CapablePeers } from "@hearsay/mesh/peers/capable-peers";
+import { OwnZone } from "@hearsay/mesh/peers/own-zone";
 import { SerfType } from "@hearsay/serf";
 import { beforeEach, expect, test } from "vitest";
 import { BroadcastTree } from "./broadcast-tree.ts";

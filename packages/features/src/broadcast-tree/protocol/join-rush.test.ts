@@ -1,6 +1,6 @@
 /** A rush of joins, and a slow joiner's excuse during it, last only for a bounded time. */
 import { Lateness, lanConfig, type Member } from "@hearsay/core";
-import type { ZoneScope } from "@hearsay/mesh/extension";
+import type { ZoneScope } from "@hearsay/mesh/model/extension";
 import { expect, test } from "vitest";
 import { JoinRush } from "./join-rush.ts";
 import { ListDigests } from "./list-digests.ts";

@@ -1,5 +1,5 @@
 /** The neighbours of a member in the broadcast tree: the next member on each side of two hash rings, which connect all members. */
-import { Ring, type RingShape } from "@hearsay/mesh/ring";
+import { Ring, type RingShape } from "@hearsay/mesh/peers/ring";
 
 /** With two rings, a member that gets nothing from its neighbours has lost four of them at once. */
 const shape: RingShape = { seeds: [0, 1], count: 1, sides: 2 };

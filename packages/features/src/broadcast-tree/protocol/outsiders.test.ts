@@ -1,5 +1,5 @@
 import { Rng } from "@hearsay/core";
-import { OwnZone } from "@hearsay/mesh/own-zone";
+import { OwnZone } from "@hearsay/mesh/peers/own-zone";
 import { expect, test } from "vitest";
 import { Outsiders } from "./outsiders.ts";
 

@@ -3,7 +3,7 @@
  * broadcast as by memberlist's gossip, which chooses its receivers at random among all members.
  */
 import type { Rng } from "@hearsay/core";
-import type { OwnZone } from "@hearsay/mesh/own-zone";
+import type { OwnZone } from "@hearsay/mesh/peers/own-zone";
 import { pickSome } from "@hearsay/mesh/rapid-gossip";
 
 export class Outsiders {

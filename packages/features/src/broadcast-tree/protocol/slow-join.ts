@@ -2,7 +2,7 @@
  * Decides whether this node is a slow joiner in a rush of joins, and so accuses no member (`Carrier.isSwamped`). All such joiners
  * probe the same first members, whose queues then overflow.
  */
-import type { ZoneScope } from "@hearsay/mesh/extension";
+import type { ZoneScope } from "@hearsay/mesh/model/extension";
 import type { JoinRush } from "./join-rush.ts";
 
 /** A joiner with a short list cannot see the rush. It assumes that the rush lasts this many times as long as its join. */

@@ -1,5 +1,5 @@
 /** Subscriptions that move between members, losses on quiet channels, and the cost of quiet channels when a member ends. */
-import { stopOf } from "@hearsay/node/stop";
+import { stopOf } from "@hearsay/node/port/stop";
 import type { HearsayNode, SubscribeOptions } from "hearsay";
 import { createTestPool, type TestNodeOptions } from "hearsay/testing";
 import { describe, expect, onTestFinished, test, vi } from "vitest";

@@ -1,8 +1,8 @@
 /** Reports the lost messages of a node: as a warning at most once a minute, and as a reason of `health()` for three minutes. */
 
 import type { HealthReason } from "@hearsay/node/api/api";
-import type { ApiHost } from "@hearsay/node/feature";
 import { warnOnce } from "@hearsay/node/log/process-warning";
+import type { ApiHost } from "@hearsay/node/port/feature";
 
 /** Shortest time between two warnings: ms. */
 const REPEAT_MS = 60_000;

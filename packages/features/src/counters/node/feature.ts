@@ -1,9 +1,9 @@
 /** Replicated counters in a node. With a state file, an addition is written to its log before the call resolves. */
 
 import { optionError } from "@hearsay/node/api/errors";
-import type { ApiPart, Feature } from "@hearsay/node/feature";
 import { requireScope } from "@hearsay/node/options/call-checks";
 import { callOptions } from "@hearsay/node/options/call-options";
+import type { ApiPart, Feature } from "@hearsay/node/port/feature";
 import { stateFeature } from "../../state/node/feature.ts";
 import type { ScopeOptions } from "../../state/node/state-api.ts";
 import { checkName, checkWrite, scopeIn } from "../../state/node/state-checks.ts";

@@ -1,6 +1,6 @@
 /** The main thread's copy of the worker's counters in one scope, by generation, so that reading is synchronous. */
 
-import type { Collector, Copy, Link } from "@hearsay/node/feature";
+import type { Collector, Copy, Link } from "@hearsay/node/port/feature";
 import { stateFeature } from "../../state/node/feature.ts";
 import type { CounterGeneration, GenerationDelta } from "../protocol/counter-generation.ts";
 import { CounterInstances } from "../protocol/counter-instances.ts";

@@ -20,7 +20,7 @@
  * Ids and bounds are 8 bytes. A malformed message is refused as a whole, before any part is applied.
  */
 import { counterMessageType } from "@hearsay/core";
-import { maxProofBytes } from "@hearsay/mesh/attestor";
+import { maxProofBytes } from "@hearsay/mesh/model/attestor";
 import { FixedReader, FixedWriter, field, Reader, utf8Length, Writer } from "@hearsay/wire";
 import type { GenerationDelta, SignedDelta } from "./counter-generation.ts";
 import { bucketCount, maxCounterNameBytes, maxWriterBytes } from "./counter-limits.ts";

@@ -1,7 +1,7 @@
 /** Deletion and expiry of counters are refused while a member of the first release is alive, which supports neither. */
 import { Rng } from "@hearsay/core";
-import { Capability } from "@hearsay/mesh/capabilities";
-import { CapablePeers } from "@hearsay/mesh/capable-peers";
+import { Capability } from "@hearsay/mesh/peers/capabilities";
+import { CapablePeers } from "@hearsay/mesh/peers/capable-peers";
 import { expect, test } from "vitest";
 import { ReplicatedState } from "../../state/protocol/replicated-state.ts";
 import { CounterTable } from "./counter-table.ts";

@@ -1,7 +1,7 @@
 /** Reads phi accrual, announced stops and flap damping from the protocol machine of a node. */
 
 import type { Member } from "@hearsay/node/api/api";
-import type { Host, Service } from "@hearsay/node/feature";
+import type { Host, Service } from "@hearsay/node/port/feature";
 import type { SerfMember } from "@hearsay/serf";
 import { CrashExtension } from "../protocol/crash/extension.ts";
 import { DampingExtension } from "../protocol/extension.ts";

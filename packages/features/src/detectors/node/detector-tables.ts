@@ -1,6 +1,6 @@
 /** What the failure detectors and flap damping add to the tables of a node. */
 
-import type { MeshEvent } from "@hearsay/mesh/types";
+import type { MeshEvent } from "@hearsay/mesh/model/types";
 import { optionError } from "@hearsay/node/api/errors";
 import type { FeatureTables } from "@hearsay/node/options/feature-tables";
 import { checkNames, checkSetting, inOptionWords } from "@hearsay/node/options/option-checks";

@@ -1,5 +1,5 @@
 /** Tests when a node asks for heartbeats, and how phi reaches the main thread. */
-import { Capability } from "@hearsay/mesh/capabilities";
+import { Capability } from "@hearsay/mesh/peers/capabilities";
 import type { Member } from "@hearsay/node/api/api";
 import { expect, test, vi } from "vitest";
 import { fakeHost } from "../../../../node/src/testing/fake-host.ts";

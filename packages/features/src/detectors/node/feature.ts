@@ -1,9 +1,9 @@
 /** The failure detectors besides SWIM's probes, and flap damping, in a node. */
 
-import { Capability } from "@hearsay/mesh/capabilities";
+import { Capability } from "@hearsay/mesh/peers/capabilities";
 import type { Member } from "@hearsay/node/api/api";
 import type { NodeSettings } from "@hearsay/node/api/settings";
-import type { ApiHost, ApiPart, Feature } from "@hearsay/node/feature";
+import type { ApiHost, ApiPart, Feature } from "@hearsay/node/port/feature";
 import type { StateUser } from "../../state/node/feature.ts";
 import { withState } from "../../state/node/state-errors.ts";
 import { dampingExtension, detectorExtensions } from "../protocol/extension.ts";

@@ -1,6 +1,6 @@
 /** The main thread's copy of the members' phi, which the worker sends once a second. */
 
-import type { Collector, Copy, Link } from "@hearsay/node/feature";
+import type { Collector, Copy, Link } from "@hearsay/node/port/feature";
 import type { DetectorCalls, PhiPort } from "./detector-calls.ts";
 
 /** Time between two updates: ms. */

@@ -1,5 +1,5 @@
 /** The failure detectors besides SWIM's probes, and flap damping, as extensions. */
-import type { Extension, ExtensionFactory, ZoneScope } from "@hearsay/mesh/extension";
+import type { Extension, ExtensionFactory, ZoneScope } from "@hearsay/mesh/model/extension";
 import type { SerfEvent } from "@hearsay/serf";
 import { CrashExtension } from "./crash/extension.ts";
 import { CutExtension } from "./cut/extension.ts";

@@ -1,5 +1,5 @@
 /** Echoes: tests whether a new TCP connection to a member carries full-sized packets in both directions. */
-import type { ZoneScope } from "@hearsay/mesh/extension";
+import type { ZoneScope } from "@hearsay/mesh/model/extension";
 import { dialMs } from "./extension.ts";
 import { decodePath, encodePath, PathKind, pathRevision } from "./path-messages.ts";
 

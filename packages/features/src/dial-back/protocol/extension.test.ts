@@ -1,6 +1,6 @@
 /** Dial-backs in a simulated pool with firewalls. Each node has a host of its own, unless a test gives it an address. */
 import { ExtendedSerf } from "@hearsay/mesh/extended-serf";
-import type { Extension } from "@hearsay/mesh/extension";
+import type { Extension } from "@hearsay/mesh/model/extension";
 import type { SerfOptions } from "@hearsay/serf";
 import { PoolOfSerfs } from "@hearsay/sim/pools/serf-pool";
 import fc from "fast-check";

@@ -6,8 +6,8 @@
  * advertised address gets it on its own stream.
  */
 import { Capability, type Endpoint, minStallMs, pathMessageType, type Rng, TokenBucket } from "@hearsay/core";
-import { type CapablePeer, isAble } from "@hearsay/mesh/capable-peers";
-import type { Extension, ExtensionEvent, ZoneScope } from "@hearsay/mesh/extension";
+import type { Extension, ExtensionEvent, ZoneScope } from "@hearsay/mesh/model/extension";
+import { type CapablePeer, isAble } from "@hearsay/mesh/peers/capable-peers";
 import { Echoes, type EchoResult, maxStallMs, paddingBytes } from "./echoes.ts";
 import { DialBack, type DialBackEvent, dialMs, replyMs } from "./extension.ts";
 import { decodePath, encodePath, type Finding, PathKind } from "./path-messages.ts";

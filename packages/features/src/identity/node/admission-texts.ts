@@ -1,6 +1,6 @@
 /** What the log and the health of a node say about its own admission: why members refuse it, and when its ticket ends. */
 
-import type { RefusalCause } from "@hearsay/mesh/types";
+import type { RefusalCause } from "@hearsay/mesh/model/types";
 
 const renew = "issue a new one with hearsay identity issue, and restart the node with it";
 

@@ -1,7 +1,7 @@
 /** Signed claims in a node. */
 
 import type { NodeSettings } from "@hearsay/node/api/settings";
-import type { ApiPart, Calls, Feature, Host } from "@hearsay/node/feature";
+import type { ApiPart, Calls, Feature, Host } from "@hearsay/node/port/feature";
 import { identityExtension } from "../protocol/extension.ts";
 import { PartialRefusal } from "../protocol/partial-refusal.ts";
 import type { Signer } from "../protocol/signer.ts";

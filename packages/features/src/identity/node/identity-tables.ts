@@ -1,6 +1,6 @@
 /** What signed claims add to the tables of a node. */
 
-import type { MeshEvent } from "@hearsay/mesh/types";
+import type { MeshEvent } from "@hearsay/mesh/model/types";
 import type { NodeSettings } from "@hearsay/node/api/settings";
 import { normal } from "@hearsay/node/log/drop-text";
 import type { NodeNumbers } from "@hearsay/node/metrics/measures";

@@ -1,7 +1,7 @@
 /** Logs, in the mode `enforce`, what signed key queries do not protect. */
 
 import type { ExtendedSerf } from "@hearsay/mesh/extended-serf";
-import type { MeshEvent } from "@hearsay/mesh/types";
+import type { MeshEvent } from "@hearsay/mesh/model/types";
 import type { Logger } from "@hearsay/node/api/api";
 import { Identity } from "../protocol/extension.ts";
 import type { SignedClaimSettings } from "./identity-options.ts";

@@ -1,8 +1,8 @@
 /** Implements `node.identity` for a node in this thread and for the mirror of an isolated node: checks the arguments. */
 
 import { optionError, unlessAborted } from "@hearsay/node/api/errors";
-import type { Calls } from "@hearsay/node/feature";
 import { callOptions } from "@hearsay/node/options/call-options";
+import type { Calls } from "@hearsay/node/port/feature";
 import { revocationBytesOf } from "./authority.ts";
 import type { NodeIdentity } from "./identity-api.ts";
 import type { IdentityCalls } from "./identity-calls.ts";

@@ -1,6 +1,6 @@
 /** Tickets and revocations of the authority as bytes, and the keys that names belong to. */
 
-import { publicKeyIn, publicKeyOf } from "@hearsay/mesh/key-tag";
+import { publicKeyIn, publicKeyOf } from "@hearsay/mesh/model/key-tag";
 import { expect, test } from "vitest";
 import { isRevocation, issueRevocation, revocationId, revokedKey } from "./revocation.ts";
 import { isAdmitted, issueTicket, ticketBytes, validUntil } from "./ticket.ts";

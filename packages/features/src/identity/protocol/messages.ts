@@ -15,7 +15,7 @@
  * The claims prove themselves, so their senders need not be members yet.
  */
 import { claimMessageType } from "@hearsay/core";
-import type { RefusalReason } from "@hearsay/mesh/types";
+import type { RefusalReason } from "@hearsay/mesh/model/types";
 import { encodeUtf8, FixedReader, FixedWriter, readUtf8 } from "@hearsay/wire";
 import { revocationBytes } from "./revocation.ts";
 import { decodeSignedClaim, nonceBytes, type SignedClaim, signedLength } from "./signed-claim.ts";

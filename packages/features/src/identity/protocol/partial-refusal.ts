@@ -3,8 +3,8 @@
  * new key for a known name. Any peer can forge a refusal, so the node asks that member for its entry, until the member lists the node.
  */
 import { isEntryOf } from "@hearsay/mesh/acceptance";
-import type { Extension, ZoneScope } from "@hearsay/mesh/extension";
-import type { RefusalReason } from "@hearsay/mesh/types";
+import type { Extension, ZoneScope } from "@hearsay/mesh/model/extension";
+import type { RefusalReason } from "@hearsay/mesh/model/types";
 import type { IdentityEvent } from "./types.ts";
 
 /** Time before each question: ms. */

@@ -3,7 +3,7 @@
  * request. Members that cannot sign are the exception, so any holder of the encryption key can send a request in their name.
  */
 import type { MemberView } from "@hearsay/core";
-import { revisionOf } from "@hearsay/mesh/capabilities";
+import { revisionOf } from "@hearsay/mesh/peers/capabilities";
 import { decodeTags, type KeyGuard, type KeyVerdict } from "@hearsay/serf";
 import { encodeUtf8 } from "@hearsay/wire";
 import type { SignedClaims } from "./signed-claims.ts";

@@ -8,7 +8,7 @@
  *
  * Keys that are not listed are forgotten when the member is removed from the member list.
  */
-import type { RefusalReason } from "@hearsay/mesh/types";
+import type { RefusalReason } from "@hearsay/mesh/model/types";
 
 export interface TrustSettings {
   /** Public keys by member name. Default none. */

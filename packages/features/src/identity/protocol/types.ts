@@ -1,6 +1,6 @@
 /** Settings, views and events of signed claims, and what they need from their node. */
 import type { Alive, Dead, Endpoint, Lateness, MemberView, Rng, Zone } from "@hearsay/core";
-import type { RefusalReason } from "@hearsay/mesh/types";
+import type { RefusalReason } from "@hearsay/mesh/model/types";
 import type { Signer } from "./signer.ts";
 import type { KnownKey, TrustSettings } from "./trust.ts";
 

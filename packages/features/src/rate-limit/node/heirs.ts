@@ -3,8 +3,8 @@
  * takes them, and passes them on later. Copies merge by their maximum, so a count may reach both.
  */
 
-import { Candidates } from "@hearsay/node/rendezvous";
-import { PATIENCE_MS } from "@hearsay/node/stop";
+import { PATIENCE_MS } from "@hearsay/node/port/stop";
+import { Candidates } from "@hearsay/node/selection/rendezvous";
 import type { KeyCount } from "./messages.ts";
 import type { Owners } from "./owners.ts";
 

@@ -1,6 +1,6 @@
 /** The counts of one ring in a node: takes each hit to the owner of its key, and counts the hits of this node's own keys. */
 
-import type { Phase } from "@hearsay/node/stop";
+import type { Phase } from "@hearsay/node/port/stop";
 import { pause } from "@hearsay/node/time/pause";
 import type { NodeRing } from "../../ring/node/node-ring.ts";
 import type { KeyCount } from "./messages.ts";

@@ -1,7 +1,7 @@
 /** Requests to one member in a node. */
 
-import type { ApiHost, ApiPart, Feature } from "@hearsay/node/feature";
 import { counter, gauge, type MetricSpec, readMetrics } from "@hearsay/node/metrics/metric-table";
+import type { ApiHost, ApiPart, Feature } from "@hearsay/node/port/feature";
 import { Requests } from "../protocol/requests.ts";
 import { durationLimits } from "./handler-times.ts";
 import * as mirror from "./mirror.ts";

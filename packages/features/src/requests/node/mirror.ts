@@ -1,7 +1,7 @@
 /** Requests with `isolate`. No notice is dropped: the machine's limits bound their number. */
 
 import { performance } from "node:perf_hooks";
-import type { Collector, Copy, Link } from "@hearsay/node/feature";
+import type { Collector, Copy, Link } from "@hearsay/node/port/feature";
 import type { Command, Notice } from "../protocol/requests.ts";
 import type { RequestPort } from "./request-service.ts";
 

@@ -1,7 +1,7 @@
 /** Passes batches of commands to the machine of requests, and its notices back. */
 
-import type { ExtensionEvent } from "@hearsay/mesh/extension";
-import type { Host, Service } from "@hearsay/node/feature";
+import type { ExtensionEvent } from "@hearsay/mesh/model/extension";
+import type { Host, Service } from "@hearsay/node/port/feature";
 import { pause } from "@hearsay/node/time/pause";
 import { type Command, type Notice, Requests } from "../protocol/requests.ts";
 

@@ -1,6 +1,6 @@
 /** The machine of requests beside a connection that is full, or not read yet. */
 import { Rng } from "@hearsay/core";
-import { type CapablePeer, CapablePeers } from "@hearsay/mesh/capable-peers";
+import { type CapablePeer, CapablePeers } from "@hearsay/mesh/peers/capable-peers";
 import { expect, test } from "vitest";
 import { headOf, readMessage, requestHead } from "./messages.ts";
 import { Requests } from "./requests.ts";

@@ -1,7 +1,7 @@
 /** Presents a node's member list to the machine of a hand-over. */
 
-import { revisionOf } from "@hearsay/mesh/capabilities";
-import { Candidates } from "@hearsay/node/rendezvous";
+import { revisionOf } from "@hearsay/mesh/peers/capabilities";
+import { Candidates } from "@hearsay/node/selection/rendezvous";
 import type { HolderList, View } from "../protocol/contract.ts";
 import { markOf } from "../protocol/drain-tag.ts";
 import type { HandOverHost, Holder, RingView } from "./hand-over-contract.ts";

@@ -4,7 +4,7 @@
  * other owner is left.
  */
 
-import { connectionRevision } from "@hearsay/mesh/connections/contract";
+import { connectionRevision } from "@hearsay/mesh/model/contract";
 import type { HealthReason } from "@hearsay/node/api/api";
 import { pause } from "@hearsay/node/time/pause";
 import type { Survey } from "../../dial-back/protocol/witnesses.ts";

@@ -1,13 +1,13 @@
 /** Scheduled jobs in a node. Every member keeps the status of the pool's jobs, also if its program has registered none. */
 
-import { revisionOf } from "@hearsay/mesh/capabilities";
+import { revisionOf } from "@hearsay/mesh/peers/capabilities";
 import type { HealthReason, Member } from "@hearsay/node/api/api";
 import { NodeError } from "@hearsay/node/api/errors";
-import type { ApiHost, Feature } from "@hearsay/node/feature";
+import { keyOfCopies } from "@hearsay/node/api/version";
 import { LivingMembers } from "@hearsay/node/members/living-members";
 import { readMetrics } from "@hearsay/node/metrics/metric-table";
-import { Candidates } from "@hearsay/node/rendezvous";
-import { keyOfCopies } from "@hearsay/node/version";
+import type { ApiHost, Feature } from "@hearsay/node/port/feature";
+import { Candidates } from "@hearsay/node/selection/rendezvous";
 import { requestsOf } from "../../requests/node/feature.ts";
 import { ringFeature } from "../../ring/node/feature.ts";
 import { markOf, Stage } from "../../ring/protocol/drain-tag.ts";

@@ -2,7 +2,7 @@
 
 import type { Member } from "@hearsay/node/api/api";
 import { diffSorted } from "@hearsay/node/members/sorted-lists";
-import { Selection } from "@hearsay/node/selection";
+import { Selection } from "@hearsay/node/selection/selection";
 import { pause } from "@hearsay/node/time/pause";
 import type { HandOverHost, RingView } from "../../ring/node/hand-over-contract.ts";
 import { stateFeature } from "../../state/node/feature.ts";

@@ -1,10 +1,10 @@
 /** The Socket.IO adapter of one namespace. Each call serves the local clients at once, and goes to the other servers. */
 
 import { NodeError, optionError } from "@hearsay/node/api/errors";
+import { VERSION } from "@hearsay/node/api/version";
 import { warnOnce } from "@hearsay/node/log/process-warning";
 import { callOptions } from "@hearsay/node/options/call-options";
 import { MAX_DELAY_MS } from "@hearsay/node/time/scheduler";
-import { VERSION } from "@hearsay/node/version";
 import { Adapter, type BroadcastOptions, type Session as Persisted, type Room } from "socket.io-adapter";
 import { Acknowledgements, sendSockets } from "./answers.ts";
 import { type Switchboard, switchboardMethod } from "./feature.ts";

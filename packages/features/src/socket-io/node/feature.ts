@@ -1,11 +1,11 @@
 /** The part of the Socket.IO adapter that every node has: it passes frames to the node's servers, or answers that there is none. */
 
 import { serverLinkMessageType } from "@hearsay/core";
-import type { ApiHost, ApiPart, Feature } from "@hearsay/node/feature";
+import { keyOfCopies } from "@hearsay/node/api/version";
 import { readMetrics } from "@hearsay/node/metrics/metric-table";
-import type { NodePort } from "@hearsay/node/node-port";
-import type { Stop } from "@hearsay/node/stop";
-import { keyOfCopies } from "@hearsay/node/version";
+import type { ApiHost, ApiPart, Feature } from "@hearsay/node/port/feature";
+import type { NodePort } from "@hearsay/node/port/node-port";
+import type { Stop } from "@hearsay/node/port/stop";
 import { lossesOf } from "../../channels/node/feature.ts";
 import type { Losses } from "../../channels/node/losses.ts";
 import { FrameKind, Frames, KEY_AT } from "../protocol/frames.ts";

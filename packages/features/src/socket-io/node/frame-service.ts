@@ -1,6 +1,6 @@
 /** Passes the frames of Socket.IO servers to the machine, and its notices back. */
 
-import type { Host, Service } from "@hearsay/node/feature";
+import type { Host, Service } from "@hearsay/node/port/feature";
 import { Frames, type Notice, type Outgoing } from "../protocol/frames.ts";
 
 export type FramePort = Pick<FrameService, "send" | "onNotices">;

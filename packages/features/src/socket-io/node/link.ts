@@ -10,7 +10,7 @@
  */
 
 import { Fifo } from "@hearsay/core";
-import { smallFrameBytes } from "@hearsay/mesh/connections/contract";
+import { smallFrameBytes } from "@hearsay/mesh/model/contract";
 import { FrameKind, type Outgoing } from "../protocol/frames.ts";
 import { newFrame } from "./feature.ts";
 import { type Hello, MiB, malformed } from "./messages.ts";

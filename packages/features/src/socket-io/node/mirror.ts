@@ -1,6 +1,6 @@
 /** The frames of Socket.IO servers with `isolate`. The machine bounds the frames that wait for the main thread. */
 
-import type { Collector, Copy, Link } from "@hearsay/node/feature";
+import type { Collector, Copy, Link } from "@hearsay/node/port/feature";
 import type { Notice, Outgoing } from "../protocol/frames.ts";
 import type { FramePort, FrameService } from "./frame-service.ts";
 

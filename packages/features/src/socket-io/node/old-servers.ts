@@ -3,7 +3,7 @@
  * one channel, and answers travel as requests.
  */
 
-import { connectionRevision } from "@hearsay/mesh/connections/contract";
+import { connectionRevision } from "@hearsay/mesh/model/contract";
 import type { BaseNode } from "@hearsay/node/api/api";
 import { withoutContext } from "@hearsay/node/api/async-context";
 import { NodeError } from "@hearsay/node/api/errors";

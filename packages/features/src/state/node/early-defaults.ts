@@ -1,7 +1,7 @@
 /** Warns a program that misses a shared key before the pool's keys have arrived, and then writes a default over the pool's value. */
 
-import type { ApiHost } from "@hearsay/node/feature";
 import { warnOnce } from "@hearsay/node/log/process-warning";
+import type { ApiHost } from "@hearsay/node/port/feature";
 
 /** Largest number of missed keys that are remembered. */
 const MAX_MISSES = 1024;

@@ -5,7 +5,7 @@
 
 import { throwIfAborted } from "@hearsay/node/api/errors";
 import type { Scope } from "@hearsay/node/api/serf-api";
-import type { ApiHost } from "@hearsay/node/feature";
+import type { ApiHost } from "@hearsay/node/port/feature";
 import { pause } from "@hearsay/node/time/pause";
 import type { DataKind, StatePort } from "./state-port.ts";
 

@@ -3,7 +3,7 @@
  * succession arrive as one.
  */
 
-import type { Collector, Copy, Link } from "@hearsay/node/feature";
+import type { Collector, Copy, Link } from "@hearsay/node/port/feature";
 import { stateDefaults } from "../protocol/config/config.ts";
 import type { WithState } from "./state-options.ts";
 import type { RawChange, RawSharedChange, StateListener, StatePort, StoredKey, StoredShared } from "./state-port.ts";

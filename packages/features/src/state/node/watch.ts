@@ -1,7 +1,7 @@
 /** Streams of changed keys for `watch`, each with its own prefix and buffer. */
 
 import { onAbort } from "@hearsay/node/api/on-abort";
-import { EVENT_BUFFER, EventStream } from "@hearsay/node/event-stream";
+import { EVENT_BUFFER, EventStream } from "@hearsay/node/events/event-stream";
 import type { TurnBudget } from "@hearsay/node/time/turn-budget";
 
 /** Largest size of the values that wait for one reader: bytes as stored. A single change may exceed it. */

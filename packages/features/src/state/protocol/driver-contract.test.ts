@@ -1,10 +1,10 @@
 /** What the driver of a state machine relies on: borrowed arguments are not kept, and all counts and events are right. */
 import { Rng } from "@hearsay/core";
 import { expect, test } from "vitest";
+import type { StateEvent } from "./model/types.ts";
 import { ReplicatedState } from "./replicated-state.ts";
 import { forged } from "./testing/forge.ts";
 import { bytes, endpointOf, Net, text, wallStartMs } from "./testing/net.ts";
-import type { StateEvent } from "./types.ts";
 
 function eventsOf(node: ReplicatedState): StateEvent[] {
   const events: StateEvent[] = [];

@@ -1,7 +1,7 @@
 /** Opens and reads the aggregates of a node in its protocol machine. Bridges combine the estimates of several zones. */
 
 import type { Scope } from "@hearsay/node/api/serf-api";
-import type { Host } from "@hearsay/node/feature";
+import type { Host } from "@hearsay/node/port/feature";
 import { levelsFeature } from "../../levels/node/feature.ts";
 import { AggregatesExtension } from "../protocol/extension.ts";
 import type { AggregateReading } from "./aggregate-api.ts";

@@ -1,8 +1,8 @@
 /** Aggregates in a node. */
 
 import { withState } from "@hearsay/features/state/node/state-errors";
-import type { ApiPart, Feature } from "@hearsay/node/feature";
 import { checkScope, requireScope } from "@hearsay/node/options/call-checks";
+import type { ApiPart, Feature } from "@hearsay/node/port/feature";
 import { aggregatesExtension } from "../protocol/extension.ts";
 import type { AggregateApi } from "./aggregate-api.ts";
 import { AggregateCalls, type AggregatePort } from "./aggregate-calls.ts";

@@ -3,7 +3,7 @@
  * received. The worker sends the readings once a second.
  */
 
-import type { Collector, Copy, Link } from "@hearsay/node/feature";
+import type { Collector, Copy, Link } from "@hearsay/node/port/feature";
 import type { AggregateReading } from "./aggregate-api.ts";
 import type { AggregatePort, AggregateTerms } from "./aggregate-calls.ts";
 

@@ -1,6 +1,6 @@
 /** Passes the requests of devices to this node's gateway, which opens when its duty has read its file. */
 
-import type { Service } from "@hearsay/node/feature";
+import type { Service } from "@hearsay/node/port/feature";
 import type { DeviceRequestEvent } from "../protocol/extension.ts";
 import type { MakeGatewayDuty } from "./duties.ts";
 import { DeviceGateway, type GatewayContext } from "./gateway.ts";

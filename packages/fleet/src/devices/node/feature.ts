@@ -2,7 +2,7 @@
 
 import { stateFeature } from "@hearsay/features/state/node/feature";
 import type { NodeSettings } from "@hearsay/node/api/settings";
-import type { Feature, Host } from "@hearsay/node/feature";
+import type { Feature, Host } from "@hearsay/node/port/feature";
 import { filesFeature } from "../../files/node/feature.ts";
 import { DeviceStreams, devicesExtension } from "../protocol/extension.ts";
 import { DeviceCalls } from "./device-calls.ts";

@@ -3,12 +3,12 @@
 import { type Endpoint, emptyBytes, formatEndpoint, Rng } from "@hearsay/core";
 import { filePrefix } from "@hearsay/features/state/node/reserved-keys";
 import type { StatePort } from "@hearsay/features/state/node/state-port";
-import { Capability } from "@hearsay/mesh/capabilities";
 import type { ExtendedSerf } from "@hearsay/mesh/extended-serf";
+import { Capability } from "@hearsay/mesh/peers/capabilities";
 import type { Logger } from "@hearsay/node/api/api";
+import type { CommandRunner } from "@hearsay/node/calls/serf-calls";
 import { ConditionLog } from "@hearsay/node/log/condition-log";
 import type { Platform } from "@hearsay/node/platform/platform";
-import type { CommandRunner } from "@hearsay/node/serf-calls";
 import { crc32 } from "@hearsay/wire";
 import type { FileCalls } from "../../files/node/file-calls.ts";
 import { type DeviceKeys, expectedPeriodMs } from "../protocol/device-keys.ts";

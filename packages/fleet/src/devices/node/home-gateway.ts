@@ -1,5 +1,5 @@
 /** Each device has one home gateway, which reads its reports, so that no device is counted twice. */
-import { rendezvous } from "@hearsay/node/rendezvous";
+import { rendezvous } from "@hearsay/node/selection/rendezvous";
 
 /**
  * @param device name of the device

@@ -1,8 +1,8 @@
 /** Requests of devices as an extension. Devices are no members, so their messages have no envelope. */
 import { deviceMessageType, type Endpoint } from "@hearsay/core";
-import { Capability } from "@hearsay/mesh/capabilities";
-import { type CapablePeer, isAble } from "@hearsay/mesh/capable-peers";
-import type { Extension, ExtensionFactory, SerfHooks, ZoneScope } from "@hearsay/mesh/extension";
+import type { Extension, ExtensionFactory, SerfHooks, ZoneScope } from "@hearsay/mesh/model/extension";
+import { Capability } from "@hearsay/mesh/peers/capabilities";
+import { type CapablePeer, isAble } from "@hearsay/mesh/peers/capable-peers";
 import { DeviceKeys } from "./device-keys.ts";
 
 /** To be answered with `ZoneScope.answer`, not before the listener has returned. `body` has its type byte first. */

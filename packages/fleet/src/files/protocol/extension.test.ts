@@ -1,5 +1,5 @@
 /** The limits and the ends of requests over a connection, with peers that the test plays. */
-import type { CapablePeer } from "@hearsay/mesh/capable-peers";
+import type { CapablePeer } from "@hearsay/mesh/peers/capable-peers";
 import { expect, test } from "vitest";
 import { type FileStreamEvent, FileStreams } from "./extension.ts";
 import { encodeRequest } from "./messages.ts";

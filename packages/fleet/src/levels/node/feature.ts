@@ -1,9 +1,9 @@
 /** The connection of a node with other zones. */
 
 import { unlessAborted } from "@hearsay/node/api/errors";
-import type { ApiPart, Calls, Feature, Host } from "@hearsay/node/feature";
 import { requireScope } from "@hearsay/node/options/call-checks";
 import { callOptions } from "@hearsay/node/options/call-options";
+import type { ApiPart, Calls, Feature, Host } from "@hearsay/node/port/feature";
 import { levelsExtension } from "../protocol/extension.ts";
 import type { LevelsApi } from "./levels-api.ts";
 import { levelsTables } from "./levels-tables.ts";

@@ -1,8 +1,8 @@
 /** Hands over a leaving node's data of several zones to a member that stays. */
 
-import type { WideScope } from "@hearsay/mesh/scope-names";
+import type { WideScope } from "@hearsay/mesh/peers/scope-names";
 import type { Logger } from "@hearsay/node/api/api";
-import { STALLED_MS } from "@hearsay/node/stop";
+import { STALLED_MS } from "@hearsay/node/port/stop";
 import type { TimeSource } from "@hearsay/node/time/scheduler";
 import type { Levels } from "../protocol/levels.ts";
 

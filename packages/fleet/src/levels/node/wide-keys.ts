@@ -5,8 +5,8 @@
 
 import { evictOldest, type Rng } from "@hearsay/core";
 import { Identity } from "@hearsay/features/identity/protocol/extension";
-import { Capability } from "@hearsay/mesh/capabilities";
 import type { ExtendedSerf } from "@hearsay/mesh/extended-serf";
+import { Capability } from "@hearsay/mesh/peers/capabilities";
 import type { Logger } from "@hearsay/node/api/api";
 import { abortable, NodeError } from "@hearsay/node/api/errors";
 import type { KeyResult } from "@hearsay/node/api/serf-api";

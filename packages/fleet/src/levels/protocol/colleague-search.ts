@@ -6,9 +6,9 @@
  * with this one. So a colleague must first answer a ping with its name.
  */
 import type { Endpoint } from "@hearsay/core";
-import { Capability } from "@hearsay/mesh/capabilities";
 import type { ExtendedSerf } from "@hearsay/mesh/extended-serf";
-import { upperName } from "@hearsay/mesh/scope-names";
+import { Capability } from "@hearsay/mesh/peers/capabilities";
+import { upperName } from "@hearsay/mesh/peers/scope-names";
 import { rankOf } from "./ranking.ts";
 import type { LevelsHost } from "./types.ts";
 

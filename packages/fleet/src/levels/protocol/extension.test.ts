@@ -1,5 +1,5 @@
 import { Capability, channelMessageType, stateMessageType } from "@hearsay/core";
-import type { ZoneScope } from "@hearsay/mesh/extension";
+import type { ZoneScope } from "@hearsay/mesh/model/extension";
 import { expect, test } from "vitest";
 import { LevelsPort } from "./extension.ts";
 

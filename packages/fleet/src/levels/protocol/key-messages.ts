@@ -11,7 +11,7 @@
  */
 
 import { emptyBytes, levelsMessageType } from "@hearsay/core";
-import type { DeviceKeyCount, KeyResult } from "@hearsay/mesh/key-result";
+import type { DeviceKeyCount, KeyResult } from "@hearsay/mesh/model/key-result";
 import type { KeyOperation } from "@hearsay/serf";
 import { field, Writer } from "@hearsay/wire";
 import { messageKind } from "./messages.ts";

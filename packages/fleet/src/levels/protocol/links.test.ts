@@ -2,7 +2,7 @@
 
 import { Rng } from "@hearsay/core";
 import type { ExtendedSerf } from "@hearsay/mesh/extended-serf";
-import type { Extension } from "@hearsay/mesh/extension";
+import type { Extension } from "@hearsay/mesh/model/extension";
 import { beforeEach, expect, test } from "vitest";
 import { Links, type LinksOptions } from "./links.ts";
 import { scoreOf } from "./ranking.ts";

@@ -5,7 +5,7 @@
  * - to a new bridge whose tentative notice omits a zone;
  * - to a newcomer while a zone is lost, because a quick deploy can replace all members before a new bridge sends its first notice.
  */
-import { Capability } from "@hearsay/mesh/capabilities";
+import { Capability } from "@hearsay/mesh/peers/capabilities";
 import { encodeNotice, type Notice, shifted, zonesIn } from "./messages.ts";
 import { rankOf } from "./ranking.ts";
 import type { RemoteView } from "./remote-view.ts";

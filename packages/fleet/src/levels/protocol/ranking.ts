@@ -4,7 +4,7 @@
  */
 
 import { fnvBasis, fnvText } from "@hearsay/core";
-import { finish } from "@hearsay/mesh/hash";
+import { finish } from "@hearsay/mesh/peers/hash";
 
 /** Score of a name for a key: FNV-1a with a final mix, 32 bits. The highest score is the first. */
 export function scoreOf(name: string, key: number): number {

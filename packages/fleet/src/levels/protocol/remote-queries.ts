@@ -8,8 +8,8 @@
  * A query is repeated until it is confirmed. Responses are sent once, like those of Serf.
  */
 import type { Rng } from "@hearsay/core";
-import type { WideScope } from "@hearsay/mesh/scope-names";
-import { upperName, zoneOf } from "@hearsay/mesh/scope-names";
+import type { WideScope } from "@hearsay/mesh/peers/scope-names";
+import { upperName, zoneOf } from "@hearsay/mesh/peers/scope-names";
 import type { QueryRequest } from "@hearsay/serf";
 import { messageKind } from "./messages.ts";
 import {

@@ -4,9 +4,9 @@
  */
 
 import { stateDefaults } from "@hearsay/features/state/protocol/config/config";
-import { revisionOf } from "@hearsay/mesh/capabilities";
+import { revisionOf } from "@hearsay/mesh/peers/capabilities";
 import { NodeError } from "@hearsay/node/api/errors";
-import type { NodePort } from "@hearsay/node/node-port";
+import type { NodePort } from "@hearsay/node/port/node-port";
 
 /** Name of the query. Only members of revision 2 get it, and their programs do not. The answer is ms since 1970, in decimal. */
 export const clockQuery = "_hearsay_clock";

@@ -1,6 +1,6 @@
 /** The senders of a channel whose messages this node holds. */
 import { evictOldest } from "@hearsay/core";
-import { finish, hashNumber, hashText } from "@hearsay/mesh/hash";
+import { finish, hashNumber, hashText } from "@hearsay/mesh/peers/hash";
 import { Sender, type SenderPlace } from "./sender.ts";
 import type { SenderLog } from "./sender-log.ts";
 import { type ChannelContext, isElsewhere, type OwnPlace } from "./types.ts";

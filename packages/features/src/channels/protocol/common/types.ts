@@ -1,7 +1,7 @@
 /** Types that the parts of a channel share. */
 import type { Lateness, Rng, Zone } from "@hearsay/core";
-import type { Connections } from "@hearsay/mesh/connections/contract";
-import type { Silences } from "@hearsay/mesh/silences";
+import type { Connections } from "@hearsay/mesh/model/contract";
+import type { Silences } from "@hearsay/mesh/peers/silences";
 import type { Delays } from "../peers/delays.ts";
 import type { Directory } from "../peers/directory.ts";
 import { type ChannelMessage, datedRevision } from "../peers/messages.ts";

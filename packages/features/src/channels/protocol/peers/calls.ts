@@ -1,5 +1,5 @@
 /** Idempotent calls to other members. Each member has a window of open calls, which are repeated with exponential backoff. */
-import type { Silences } from "@hearsay/mesh/silences";
+import type { Silences } from "@hearsay/mesh/peers/silences";
 import type { Call, CallMessage, Reply } from "./call-messages.ts";
 import type { Transport } from "./transport.ts";
 

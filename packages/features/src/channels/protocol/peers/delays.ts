@@ -2,7 +2,7 @@
  * Limits how long new subscriptions wait for each member: less than a second in any minute, for all of them together. A member that
  * has used up its time names its starts after `ready`. All times are monotonic ms.
  */
-import type { Silences } from "@hearsay/mesh/silences";
+import type { Silences } from "@hearsay/mesh/peers/silences";
 
 const windowMs = 60_000;
 /** A member's time in one window. It covers two repeated questions. */

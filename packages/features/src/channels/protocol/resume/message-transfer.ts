@@ -2,8 +2,8 @@
  * A leaving member transfers the messages that no other member has to a member that stays, its heir. The positions of all logs go first,
  * so that the messages which do not arrive count as missed. If the heir refuses or is silent, a further heir gets everything, too.
  */
-import type { Transfer } from "@hearsay/mesh/extension";
-import { type Silences, stopPatienceMs } from "@hearsay/mesh/silences";
+import type { Transfer } from "@hearsay/mesh/model/extension";
+import { type Silences, stopPatienceMs } from "@hearsay/mesh/peers/silences";
 import type { SenderLog } from "../common/sender-log.ts";
 import type { Reply } from "../peers/call-messages.ts";
 import type { Calls } from "../peers/calls.ts";

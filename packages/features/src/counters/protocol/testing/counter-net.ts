@@ -1,6 +1,6 @@
 /** Simulated network of nodes with counters, without delay: each packet arrives at once, is lost or is duplicated. */
 import { Rng } from "@hearsay/core";
-import type { Attestor } from "@hearsay/mesh/attestor";
+import type { Attestor } from "@hearsay/mesh/model/attestor";
 import { CounterSync, type CounterSyncSettings, type CounterSyncStats } from "../counter-sync.ts";
 import { type CounterLimits, CounterTable } from "../counter-table.ts";
 

@@ -4,7 +4,7 @@
  *
  * A member that is no judge in its own view, or is of an older release, forwards a report to the whole pool. All members then judge.
  */
-import { angleOf, Ring, type RingShape } from "@hearsay/mesh/ring";
+import { angleOf, Ring, type RingShape } from "@hearsay/mesh/peers/ring";
 import { watchRing } from "./watched-members.ts";
 
 /** The first revision of the protocol with reports of the kind "evidence". */

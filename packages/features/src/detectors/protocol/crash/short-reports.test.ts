@@ -1,4 +1,4 @@
-import { CapablePeers } from "@hearsay/mesh/capable-peers";
+import { CapablePeers } from "@hearsay/mesh/peers/capable-peers";
 import { expect, it } from "vitest";
 import { type CrashReport, decodeReports, type ObserverReport } from "./messages.ts";
 import { ShortReports } from "./short-reports.ts";

@@ -3,8 +3,8 @@
  * and one packet holds over 50 reports. The receiver restores each report, and checks it like any other.
  */
 import type { Endpoint } from "@hearsay/core";
-import type { CapablePeers } from "@hearsay/mesh/capable-peers";
-import { finish, hashText } from "@hearsay/mesh/hash";
+import type { CapablePeers } from "@hearsay/mesh/peers/capable-peers";
+import { finish, hashText } from "@hearsay/mesh/peers/hash";
 import type { RecordFormat } from "@hearsay/mesh/rapid-gossip";
 import { type CrashReport, encodeReports, type ObserverReport, reportLength, type ShortReport } from "./messages.ts";
 

@@ -1,6 +1,6 @@
 /** Twelve members with the cut detector in virtual time. Complete nodes are in `sim/src/pools/cut-pool.slow.test.ts`. */
 import { type Alive, Rng } from "@hearsay/core";
-import { CapablePeers } from "@hearsay/mesh/capable-peers";
+import { CapablePeers } from "@hearsay/mesh/peers/capable-peers";
 import { beforeEach, expect, test } from "vitest";
 import { CutDetector } from "./cut-detector.ts";
 

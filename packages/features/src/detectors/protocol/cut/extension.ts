@@ -1,8 +1,8 @@
 /** The cut detector as an extension: the observers of a member decide about it in place of a failed probe. */
 import { cutMessageType } from "@hearsay/core";
-import { Capability, capabilitiesOf } from "@hearsay/mesh/capabilities";
-import { livingMember } from "@hearsay/mesh/capable-peers";
-import type { Extension, SerfHooks, ZoneScope } from "@hearsay/mesh/extension";
+import type { Extension, SerfHooks, ZoneScope } from "@hearsay/mesh/model/extension";
+import { Capability, capabilitiesOf } from "@hearsay/mesh/peers/capabilities";
+import { livingMember } from "@hearsay/mesh/peers/capable-peers";
 import { decodeTags, type SerfEvent } from "@hearsay/serf";
 import { CutDetector } from "./cut-detector.ts";
 

@@ -2,7 +2,7 @@
  * The members that observe a member: the ones before it on a ring of hashed names. All members derive the same observers from the
  * same member list, without a message. Unlike `Ring`, this class keeps all places, and ignores zones.
  */
-import { angleOf, comparePlaces, type Place } from "@hearsay/mesh/ring";
+import { angleOf, comparePlaces, type Place } from "@hearsay/mesh/peers/ring";
 import { mostObservers } from "./thresholds.ts";
 
 export class ObserverRing {

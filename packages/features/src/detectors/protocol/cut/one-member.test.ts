@@ -1,6 +1,6 @@
 /** What one member with the cut detector checks, sends and decides. A whole cluster is in `cut-detector.test.ts`. */
 import { Rng } from "@hearsay/core";
-import { CapablePeers } from "@hearsay/mesh/capable-peers";
+import { CapablePeers } from "@hearsay/mesh/peers/capable-peers";
 import { beforeEach, expect, test } from "vitest";
 import { CutDetector } from "./cut-detector.ts";
 import { CutMessageKind, decodeCutMessage, encodeEcho, encodeRecords, type RecordKind } from "./messages.ts";

@@ -14,9 +14,9 @@
  * Lifeguard paper). Meanwhile this node suspects no member and leaves that to others (`isReceivingNothing`).
  */
 import { type Endpoint, Fifo, Lateness } from "@hearsay/core";
-import type { Peer } from "../../../state/protocol/peers.ts";
+import type { Peer } from "../../../state/protocol/model/peers.ts";
+import type { PeerStatus, StateEvent } from "../../../state/protocol/model/types.ts";
 import type { ReplicatedState } from "../../../state/protocol/replicated-state.ts";
-import type { PeerStatus, StateEvent } from "../../../state/protocol/types.ts";
 import { type PhiChange, PhiDetector, type PhiInspection } from "./phi.ts";
 import type { PhiSettings } from "./phi-config.ts";
 import { type PhiModel, phiOfSilence } from "./phi-tail.ts";

@@ -8,7 +8,7 @@
  * The items are in sorted lists, each for a whole subtree: one list for the root, until that is long, then one for each of its
  * children, and so on. Most pools have hundreds of items, for which a table of leaves would take several times the memory.
  */
-import { finish, hashText } from "@hearsay/mesh/hash";
+import { finish, hashText } from "@hearsay/mesh/peers/hash";
 
 export const fanOut = 16;
 export const firstLeaf = 1 + 16 + 256;

@@ -1,4 +1,4 @@
-import { hashText } from "@hearsay/mesh/hash";
+import { hashText } from "@hearsay/mesh/peers/hash";
 import { expect, test } from "vitest";
 import { decodeStateMessage } from "../codec/decode.ts";
 import { encodeDeletionLine, encodeDigest, MessageBuilder } from "../codec/encode.ts";

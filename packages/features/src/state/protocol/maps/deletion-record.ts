@@ -3,7 +3,7 @@
  * earlier writes of its key are obsolete. A line says nothing about other keys, so it holds however long a node was away.
  * A merge keeps the later stamp of each key, then the latest lines. So the result does not depend on the order of merges.
  */
-import { finish, hashNumber, hashText } from "@hearsay/mesh/hash";
+import { finish, hashNumber, hashText } from "@hearsay/mesh/peers/hash";
 import { HashTree } from "../codec/hash-tree.ts";
 import { compareStamps, noStamp, type Stamp } from "../codec/hlc.ts";
 import { keyIdOf } from "../codec/key-id.ts";

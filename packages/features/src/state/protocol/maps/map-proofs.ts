@@ -10,7 +10,7 @@
  * Copies drop tombstones at different times, so the hash does not cover them.
  */
 
-import type { Attestor } from "@hearsay/mesh/attestor";
+import type { Attestor } from "@hearsay/mesh/model/attestor";
 import { Writer } from "@hearsay/wire";
 import type { NodeWrite, OwnerDelta } from "../codec/messages.ts";
 import type { OwnerMap } from "./owner-map.ts";

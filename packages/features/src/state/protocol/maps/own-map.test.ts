@@ -6,10 +6,10 @@ import { firstLeaf } from "../codec/hash-tree.ts";
 import type { OwnerDelta, OwnerLine, StateMessage } from "../codec/messages.ts";
 import type { StateConfig } from "../config/config.ts";
 import { stateDefaults } from "../config/config.ts";
+import type { StateEvent } from "../model/types.ts";
 import { ReplicatedState } from "../replicated-state.ts";
 import { forged } from "../testing/forge.ts";
 import { bytes, endpointOf, text, wallStartMs } from "../testing/net.ts";
-import type { StateEvent } from "../types.ts";
 import { NodeMaps } from "./node-maps.ts";
 
 function start(config: Partial<StateConfig> = {}): ReplicatedState {

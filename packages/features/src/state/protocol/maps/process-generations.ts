@@ -4,7 +4,7 @@
  * only one of the two takes the short heartbeats of the other for those of the one it knows, until it has received both
  * maps.
  */
-import { finish, hashNumber, hashText } from "@hearsay/mesh/hash";
+import { finish, hashNumber, hashText } from "@hearsay/mesh/peers/hash";
 import type { OwnerMap } from "./owner-map.ts";
 
 /** One generation of an owner with the state of its heartbeats. `map.heartbeat` is the last accepted value. */

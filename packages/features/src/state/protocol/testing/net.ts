@@ -3,11 +3,11 @@
  * The same seed gives the same run.
  */
 import { type Endpoint, Rng } from "@hearsay/core";
-import type { Attestor } from "@hearsay/mesh/attestor";
+import type { Attestor } from "@hearsay/mesh/model/attestor";
 import { encodeUtf8, readUtf8 } from "@hearsay/wire";
 import type { StateConfig } from "../config/config.ts";
+import type { StateEvent } from "../model/types.ts";
 import { ReplicatedState } from "../replicated-state.ts";
-import type { StateEvent } from "../types.ts";
 
 export const wallStartMs = 1_800_000_000_000;
 

@@ -7,7 +7,7 @@ import { channelsExtension } from "@hearsay/features/channels/protocol/extension
 import { countersExtension } from "@hearsay/features/counters/protocol/extension";
 import { stateExtension } from "@hearsay/features/state/protocol/extension";
 import { ExtendedSerf } from "@hearsay/mesh/extended-serf";
-import type { ExtensionEvent } from "@hearsay/mesh/extension";
+import type { ExtensionEvent } from "@hearsay/mesh/model/extension";
 import { createCodec } from "@hearsay/wire";
 import { Links, type LinksOptions } from "../links.ts";
 import type { LevelsEvent, LevelsHost } from "../types.ts";

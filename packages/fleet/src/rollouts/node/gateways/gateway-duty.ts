@@ -2,7 +2,7 @@
 
 import { stateFeature } from "@hearsay/features/state/node/feature";
 import type { WithState } from "@hearsay/features/state/node/state-options";
-import type { Host } from "@hearsay/node/feature";
+import type { Host } from "@hearsay/node/port/feature";
 import { aggregatesFeature } from "../../../aggregates/node/feature.ts";
 import type { MakeGatewayDuty } from "../../../devices/node/duties.ts";
 import { homeGateway } from "../../../devices/node/home-gateway.ts";

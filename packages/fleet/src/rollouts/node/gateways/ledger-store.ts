@@ -1,8 +1,8 @@
 /** Keeps a gateway's `Ledger` in the pool's shared keys: reads and writes in batches, and takes over the records of former gateways. */
 
-import { finish, hashText } from "@hearsay/mesh/hash";
+import { finish, hashText } from "@hearsay/mesh/peers/hash";
 import type { Logger } from "@hearsay/node/api/api";
-import { rendezvous } from "@hearsay/node/rendezvous";
+import { rendezvous } from "@hearsay/node/selection/rendezvous";
 import { pause } from "@hearsay/node/time/pause";
 import type { TimeSource } from "@hearsay/node/time/scheduler";
 import type { DeviceCount, Unaccounted } from "../../protocol/device-count.ts";

@@ -2,7 +2,7 @@
 
 import type { StatePort, StoredShared } from "@hearsay/features/state/node/state-port";
 import type { Member } from "@hearsay/node/api/api";
-import { rendezvous } from "@hearsay/node/rendezvous";
+import { rendezvous } from "@hearsay/node/selection/rendezvous";
 import { Scheduler } from "@hearsay/node/time/scheduler";
 import { FakeTime } from "../../../../../node/src/testing/fake-time.ts";
 import { recordingLogger } from "../../../../../node/src/testing/recording-logger.ts";

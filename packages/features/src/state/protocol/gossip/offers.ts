@@ -1,0 +1,269 @@
+/**
+ * Lazy push of the writes that exceed a round's packets: a node lists their versions, and the peer pulls those that it lacks.
+ *
+ *   offer             ──>          by packet, if it fits one
+ *                     <──   wants  on a stream
+ *   the wanted writes ──>          the reply
+ *
+ * Both messages of a stream also carry their sender's waiting offers. A node has one such stream to a peer at a time, and pulls an
+ * item from one peer at a time. So a write arrives once, and a slow link sets the pace.
+ * Members of 0.8.0 and earlier take an offer for a digest of anti-entropy, and answer it with their wants.
+ */
+
+import { type Endpoint, evictOldest, type Lateness, type Rng, setNewest } from "@hearsay/core";
+import type { Exchange } from "../anti-entropy/exchange.ts";
+import { encodeKeyWant, encodeOwnerLine, MessageBuilder } from "../codec/encode.ts";
+import { requestHead, Section, type StateMessage } from "../codec/messages.ts";
+import type { StateConfig } from "../config/config.ts";
+import type { NodeMaps } from "../maps/node-maps.ts";
+import type { Item, OverflowedDeltas } from "../maps/packing.ts";
+import { addressOf, type Peers } from "../model/peers.ts";
+import { idOf, type Line, maxWaiting, type Updates, type Version } from "../model/updates.ts";
+import type { SlowRepair } from "../streams/slow-repair.ts";
+import { maxChunkBytes, StreamPace } from "../streams/stream-pace.ts";
+import type { OnReply } from "../streams/stream-requests.ts";
+import type { WholeMaps } from "../streams/whole-maps.ts";
+import { maxListed, OfferLink } from "./offer-link.ts";
+import { Rewrites } from "./rewrites.ts";
+
+/** Maximum number of peers with waiting offers. Beyond this the offers of the longest-waiting peer are left to anti-entropy. */
+const maxLinks = 32;
+/** More offers than this are a burst. On a slow link they wait for a stream. */
+export const fewOffers = 4;
+/** Maximum number of pulls in each gossip interval. */
+const pullsPerRound = 3;
+/** Gossip intervals between two pulls of a key that is rewritten all the time, unless anti-entropy runs more often. */
+const rewriteRounds = 5;
+
+interface OfferParts {
+  readonly config: StateConfig;
+  readonly peers: Peers;
+  readonly maps: NodeMaps;
+  readonly updates: Updates;
+  readonly exchange: Exchange;
+  readonly wholeMaps: WholeMaps;
+  readonly slowRepair: SlowRepair;
+  readonly mayPull: boolean;
+  readonly isLeaving: boolean;
+  send(to: Endpoint, bytes: Uint8Array): void;
+  wallAt(now: number): number;
+  /** Applies a message. Undefined: it was refused. */
+  receive(from: Endpoint, bytes: Uint8Array, now: number): StateMessage | undefined;
+}
+
+export class Offers {
+  /** When the next stream may be due: monotonic ms. */
+  deadline = Number.POSITIVE_INFINITY;
+  readonly pace: StreamPace;
+  readonly rewrites: Rewrites;
+  readonly #parts: OfferParts;
+  readonly #rng: Rng;
+  /** By address, in the order in which the peers get a stream. */
+  readonly #links = new Map<string, OfferLink>();
+  /** The addresses to which a stream is open. */
+  readonly #open = new Set<string>();
+  /** The items that these streams pull, and since when: monotonic ms. */
+  readonly #pulledAt = new Map<string, number>();
+  #openedAt = Number.NEGATIVE_INFINITY;
+
+  constructor(parts: OfferParts, rng: Rng, lateness: Lateness | undefined) {
+    this.#parts = parts;
+    this.#rng = rng;
+    this.pace = new StreamPace(parts.config.streamTimeoutMs, lateness);
+    this.rewrites = new Rewrites(Math.min(rewriteRounds * parts.config.gossipIntervalMs, parts.config.syncIntervalMs));
+  }
+
+  /** Whether this node has offers to send. */
+  get areWaiting(): boolean {
+    for (const { outgoing } of this.#links.values()) if (outgoing.size > 0) return true;
+    return false;
+  }
+
+  add(to: Endpoint, lines: readonly Line[]): void {
+    if (lines.length === 0) return;
+    const { outgoing } = this.#linkTo(to);
+    for (const line of lines) {
+      const id = idOf(line);
+      // A writer's reminder may be older than the waiting offer.
+      if (!outgoing.has(id) || this.#parts.updates.isCurrent(line)) setNewest(outgoing, id, line, maxWaiting);
+    }
+  }
+
+  /**
+   * Offers the writes that did not fit into an answer of anti-entropy. While peers pull from this node, such writes are mostly on
+   * their way already, and a stream of anti-entropy would send them twice. Returns whether to go without that stream.
+   */
+  takeOver(to: Endpoint, { items, bytes, oversize }: OverflowedDeltas, now: number): boolean {
+    const { config } = this.#parts;
+    if (!oversize && bytes <= config.streamThresholdBytes)
+      return this.pace.isRecent("saturated", now) && this.pace.isRecent("slow", now);
+    if (!this.pace.isRecent("served", now) || bytes > maxChunkBytes || items.length === 0) return false;
+    this.addOnStream(to, items, now);
+    return true;
+  }
+
+  /** Offers these items on a stream, which also serves a peer that cannot open streams. */
+  addOnStream(to: Endpoint, items: readonly Item[], now: number): void {
+    this.add(to, this.#parts.updates.linesOf(items));
+    this.#linkTo(to).needsStream = true;
+    this.#arm(now);
+  }
+
+  /** Asks a peer to start a repair, with one packet that offers some of the items that the peer lacks. */
+  invite(to: Endpoint, items: readonly Item[]): void {
+    if (items.length === 0) return;
+    const link = new OfferLink(to);
+    for (const line of this.#parts.updates.linesOf(items.slice(0, fewOffers))) link.outgoing.set(idOf(line), line);
+    const builder = new MessageBuilder(this.#parts.config.maxPacketBytes);
+    link.takeOffers(builder, this.#rng);
+    this.#parts.send(to, builder.finish({ ...requestHead, hasMore: true }));
+  }
+
+  /** Withdraws the offers of versions that a peer holds. */
+  onHeld(peer: Endpoint, versions: readonly Version[]): void {
+    const outgoing = this.#links.get(addressOf(peer))?.outgoing;
+    if (!outgoing?.size) return;
+    for (const version of versions) if (this.#parts.updates.isCurrent(version)) outgoing.delete(idOf(version));
+  }
+
+  /** Sends each peer a packet of offers, unless they wait for a stream. Call it in each gossip round. */
+  flush(now: number): void {
+    for (const [address, link] of this.#links) {
+      // Packets have no congestion control and no compression.
+      if (link.outgoing.size > fewOffers && this.pace.isRecent("slow", now)) link.needsStream = true;
+      if (link.outgoing.size > 0 && !link.needsStream) {
+        const builder = new MessageBuilder(this.#parts.config.maxPacketBytes);
+        link.takeOffers(builder, this.#rng);
+        this.#parts.send(link.to, builder.finish(requestHead));
+      }
+      if (link.isIdle) this.#links.delete(address);
+      else this.#arm(now);
+    }
+  }
+
+  /** Schedules a pull of the offered versions that this node lacks. */
+  onOffered(from: Endpoint, lines: readonly Line[], now: number): void {
+    const wallMs = this.#parts.wallAt(now);
+    const lacking = lines.slice(0, maxListed).filter((line) => this.#parts.updates.lacks(line, wallMs));
+    if (lacking.length === 0) return;
+    const { incoming } = this.#linkTo(from);
+    for (const line of lacking) setNewest(incoming, idOf(line), line, maxWaiting);
+    this.#arm(now);
+  }
+
+  /** Builds the reply on a peer's stream. */
+  answer(from: Endpoint, message: StateMessage, now: number): Uint8Array {
+    const address = addressOf(from);
+    const link = this.#links.get(address) ?? new OfferLink(from);
+    const { builder } = this.#parts.exchange.packWanted(from, message, this.pace.chunkBytes(address, now), now);
+    if (!builder.isEmpty) this.pace.onServed(address, builder.bytes, now);
+    if (message.keyWants.length >= maxListed) this.pace.onFullList(now);
+    // A firewall may admit only the streams that the peer opens.
+    if (this.pace.isRecent("failed", now)) this.#addWants(builder, this.#lackingOf(link, now));
+    link.takeOffers(builder, this.#rng);
+    return builder.finish({ ...requestHead, initiator: false });
+  }
+
+  /** Opens a stream to the first peer that needs one. */
+  handleTimeout(now: number): void {
+    if (now < this.deadline) return;
+    for (const [address, link] of this.#links) {
+      if (this.#open.has(address)) continue;
+      const wants = this.#lackingOf(link, now, (id) => this.#isDue(id, now));
+      if (link.isIdle) this.#links.delete(address);
+      else if (wants.length > 0 || link.needsStream) {
+        setNewest(this.#links, address, link, maxLinks);
+        this.#pull(link, wants, now);
+        break;
+      }
+    }
+    this.deadline = this.#links.size > 0 ? now + this.#pauseMs : Number.POSITIVE_INFINITY;
+  }
+
+  get #pauseMs(): number {
+    return this.#parts.config.gossipIntervalMs / pullsPerRound;
+  }
+
+  #arm(now: number): void {
+    this.deadline = Math.min(this.deadline, Math.max(now, this.#openedAt + this.#pauseMs));
+  }
+
+  #linkTo(to: Endpoint): OfferLink {
+    const address = addressOf(to);
+    const link = this.#links.get(address) ?? new OfferLink(to);
+    this.#links.set(address, link);
+    evictOldest(this.#links, maxLinks);
+    return link;
+  }
+
+  /** The peer's offers that this node still lacks, for one message. Drops the others. */
+  #lackingOf({ incoming }: OfferLink, now: number, isDue: (id: string) => boolean = () => true): Line[] {
+    const wallMs = this.#parts.wallAt(now);
+    const lines: Line[] = [];
+    for (const [id, line] of incoming) {
+      if (!this.#parts.mayPull || !this.#parts.updates.lacks(line, wallMs)) incoming.delete(id);
+      else if (isDue(id) && !("owner" in line && this.#parts.wholeMaps.mayBring(line.owner, now))) lines.push(line);
+      if (lines.length === maxListed) break;
+    }
+    return lines;
+  }
+
+  #isDue(id: string, now: number): boolean {
+    const pulledAt = this.#pulledAt.get(id);
+    const isOnItsWay = pulledAt !== undefined && now - pulledAt < this.pace.patienceMs(now);
+    return !isOnItsWay && !this.#parts.slowRepair.brings(id, now) && !this.rewrites.mustWait(id, now);
+  }
+
+  #pull(link: OfferLink, wants: readonly Line[], now: number): void {
+    const { config, exchange } = this.#parts;
+    const hasFullList = Math.max(wants.length, link.outgoing.size) >= maxListed;
+    if (hasFullList) this.pace.onFullList(now);
+    const builder = new MessageBuilder(config.maxStreamBytes);
+    this.#addWants(builder, wants);
+    link.takeOffers(builder, this.#rng);
+    const ids = wants.map(idOf);
+    for (const id of ids) this.#pulledAt.set(id, now);
+    this.#openedAt = now;
+    this.#request(link.to, builder.finish(requestHead), wants, now, (reply) => {
+      const before = exchange.checksum;
+      if (reply) {
+        this.pace.onReply(addressOf(link.to), reply.now - now, hasFullList, reply.now);
+        this.#onReply(link.to, reply.bytes, reply.now);
+      } else if (wants.length > 0) {
+        // Behind a firewall, this node gets a signed map only if the peer opens a further stream.
+        if (this.#parts.peers.takesProofs(link.to) && !this.pace.isRecent("failed", now)) this.invite(link.to, wants);
+        this.pace.onFailure(now + config.streamTimeoutMs);
+      }
+      const madeProgress = exchange.checksum !== before;
+      for (const [i, id] of ids.entries()) {
+        if (this.#pulledAt.get(id) === now) this.#pulledAt.delete(id);
+        if (!madeProgress && link.incoming.get(id) === wants[i]) link.incoming.delete(id);
+      }
+    });
+  }
+
+  /** Applies a reply. If the reply has wants, a second stream carries those writes. */
+  #onReply(from: Endpoint, bytes: Uint8Array, now: number): void {
+    const message = this.#parts.receive(from, bytes, now);
+    // A leaving node needs its link for the heir.
+    if (message === undefined || this.#parts.isLeaving) return;
+    const wanted = this.#parts.exchange.packWanted(from, message, maxChunkBytes, now).builder;
+    if (!wanted.isEmpty) this.#request(from, wanted.finish({ ...requestHead, gc: message.gc }), [], now);
+  }
+
+  #request(to: Endpoint, bytes: Uint8Array, wants: readonly Line[], now: number, onReply?: OnReply): void {
+    this.#open.add(addressOf(to));
+    const owners = wants.flatMap((want) => ("owner" in want ? want.owner : []));
+    this.#parts.wholeMaps.pull(to, bytes, owners, now, (reply) => {
+      this.#open.delete(addressOf(to));
+      onReply?.(reply);
+    });
+  }
+
+  #addWants(builder: MessageBuilder, wants: readonly Line[]): void {
+    for (const want of wants) {
+      if ("key" in want) builder.add(Section.keyWants, encodeKeyWant(want.key));
+      else builder.add(Section.ownerWants, encodeOwnerLine(this.#parts.maps.line(want.owner)!));
+    }
+  }
+}

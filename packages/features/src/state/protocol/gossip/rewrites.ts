@@ -1,0 +1,54 @@
+/**
+ * Rate limit on pulls of keys that are rewritten all the time, so that their rewrites merge. A key may be pulled three times in a row, and
+ * then once in each period (a token bucket). The map of an owner waits only if all keys of its last delta have used up their tokens.
+ */
+import { setNewest } from "@hearsay/core";
+import type { StateMessage } from "../codec/messages.ts";
+import { idOf, maxWaiting } from "../model/updates.ts";
+import { maxListed } from "./offer-link.ts";
+
+const bucketSize = 3;
+
+export class Rewrites {
+  readonly #periodMs: number;
+  /** By key or item, least recently received first: when its bucket is full again, monotonic ms. */
+  readonly #fullAt = new Map<string, number>();
+
+  constructor(periodMs: number) {
+    this.#periodMs = periodMs;
+  }
+
+  /** @param id see `idOf` */
+  mustWait(id: string, now: number): boolean {
+    return (this.#fullAt.get(id) ?? now) > now + (bucketSize - 1) * this.#periodMs;
+  }
+
+  /** Counts the writes that a pull or a repair has brought. */
+  count({ deltas, writes }: StateMessage, now: number): void {
+    for (const [id, at] of this.#fullAt) {
+      if (at > now) break;
+      this.#fullAt.delete(id);
+    }
+    for (const write of writes.slice(-maxListed)) this.#takeToken(idOf(write), now);
+    for (const delta of deltas) {
+      const id = idOf(delta);
+      const times = delta.writes.slice(-maxListed).map(({ key }) => this.#takeToken(`${id}\0${key}`, now));
+      if (times.length > 0)
+        setNewest(
+          this.#fullAt,
+          id,
+          times.reduce((a, b) => Math.min(a, b)),
+          maxWaiting,
+        );
+    }
+  }
+
+  #takeToken(id: string, now: number): number {
+    const fullAt = Math.min(
+      Math.max(now, this.#fullAt.get(id) ?? now) + this.#periodMs,
+      now + bucketSize * this.#periodMs,
+    );
+    setNewest(this.#fullAt, id, fullAt, maxWaiting);
+    return fullAt;
+  }
+}

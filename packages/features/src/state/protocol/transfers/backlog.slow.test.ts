@@ -1,0 +1,69 @@
+/** Bulk writes: a large difference reaches all members within seconds, even if the maps already hold many keys. */
+import { describe, expect, it } from "vitest";
+import { bytes, Net } from "../testing/net.ts";
+import { Backlog } from "./backlog.ts";
+
+const write = (net: Net, from: number, count: number, value = "v") => {
+  for (let i = from; i < from + count; i++) net.nodes[0]!.setShared(`key/${i}`, bytes(value), net.now);
+};
+
+describe("bulk writes into a map that holds keys already", () => {
+  it.each([
+    { there: 0, written: 2000 },
+    { there: 1000, written: 2000 },
+    { there: 2000, written: 500 },
+  ])("$written into $there are everywhere within 10 s", ({ there, written }) => {
+    const net = new Net({ nodes: 4, seed: 11, tickMs: 50 });
+    write(net, 0, there);
+    net.until(() => net.isEqual(), 60_000);
+    net.run(20_000);
+    write(net, there, written);
+    const ms = net.until(() => net.isEqual(), 60_000);
+    expect(ms).toBeLessThan(10_000);
+    expect(net.nodes[3]!.sharedEntries()).toHaveLength(there + written);
+  });
+
+  it("opens few streams for a steady flow of writes into a large map", () => {
+    const net = new Net({ nodes: 4, seed: 12, tickMs: 50 });
+    write(net, 0, 2000);
+    net.until(() => net.isEqual(), 60_000);
+    net.run(20_000);
+    const streams = () => net.nodes.reduce((sum, { counters }) => sum + counters.streams, 0);
+    const before = streams();
+    for (let i = 0; i < 200; i++) {
+      write(net, (i * 10) % 2000, 10, `at ${i}`);
+      net.run(100);
+    }
+    expect(streams() - before).toBeLessThan(20);
+  });
+});
+
+describe("Backlog", () => {
+  it("waits for three rounds, and longer after an unproductive stream", () => {
+    const backlog = new Backlog(1000);
+    const lastsAt = (from: number) => {
+      for (let now = from; ; now += 500) if (backlog.see(now, false)) return now - from;
+    };
+    expect(lastsAt(0)).toBe(3000);
+    backlog.onStream(false);
+    expect(lastsAt(10_000)).toBe(6000);
+    expect(backlog.see(20_000, true)).toBe(false);
+    backlog.onStream(true);
+    expect(lastsAt(30_000)).toBe(3000);
+    expect(backlog.see(40_000, true)).toBe(true);
+  });
+
+  it("waits anew after a stream, also if the difference goes on", () => {
+    const backlog = new Backlog(1000);
+    const differs = (...times: number[]) => times.map((now) => backlog.see(now, false));
+    expect(differs(0, 1000, 2000, 3000)).toEqual([false, false, false, true]);
+    backlog.onStream(true);
+    expect(differs(3500, 4500, 5500, 6500)).toEqual([false, false, false, true]);
+  });
+
+  it("treats a difference after a pause as new", () => {
+    const backlog = new Backlog(1000);
+    for (const now of [0, 1000, 2000, 5000, 6000, 7000]) expect(backlog.see(now, false)).toBe(false);
+    expect(backlog.see(8000, false)).toBe(true);
+  });
+});

@@ -1,0 +1,107 @@
+/** When a leaving node asks which member, until one has everything. The data themselves: `tests/state/graceful-leave.slow.test.ts`. */
+import { Lateness } from "@hearsay/core";
+import { beforeEach, expect, it } from "vitest";
+import type { HeldData } from "../model/extension.ts";
+import type { CapablePeer } from "../peers/capable-peers.ts";
+import { ReplicaHandoff } from "./replica-handoff.ts";
+
+const peer = (name: string): CapablePeer => ({ name, endpoint: { address: name, port: 1 }, can: "", alive: true });
+let candidates: CapablePeer[];
+let asked: string[];
+let held: { state: boolean; counters: boolean };
+let handoff: ReplicaHandoff;
+
+beforeEach(() => {
+  candidates = ["a", "b"].map(peer);
+  asked = [];
+  held = { state: false, counters: false };
+  let to = "";
+  const state = {
+    beginLeaving: () => asked.push("state"),
+    handOff: ({ name }: CapablePeer) => {
+      to = name;
+    },
+    askHandoff: () => asked.push(to),
+    get isHandedOff() {
+      return held.state;
+    },
+  };
+  const counters = {
+    beginLeaving: () => asked.push("counters"),
+    handOff: ({ name }: CapablePeer) => expect(name).toBe(to),
+    askHandoff: () => {},
+    get isHandedOff() {
+      return held.counters;
+    },
+  };
+  handoff = new ReplicaHandoff([state, counters] as unknown as HeldData[], () => candidates, new Lateness());
+});
+
+/** Runs all deadlines up to `end`. Returns the members asked, with the time of the first request to each. */
+function run(end: number): string[] {
+  const lines: string[] = [];
+  while (handoff.nextDeadline() <= end) {
+    const now = handoff.nextDeadline();
+    handoff.handleTimeout(now);
+    if (!lines.at(-1)?.startsWith(asked.at(-1)!)) lines.push(`${asked.at(-1)} ${now}`);
+  }
+  return lines;
+}
+
+it("asks every 50 ms until a member has the keys and the counters", () => {
+  handoff.start(0);
+  expect([asked, handoff.hasPeer]).toEqual([["state", "counters", "a"], true]);
+  run(100);
+  expect(asked.slice(2)).toEqual(["a", "a", "a"]);
+  held.state = true;
+  expect([handoff.isDone, handoff.isOver(100)]).toEqual([false, false]);
+  held.counters = true;
+  expect([handoff.isDone, handoff.isOver(100), handoff.nextDeadline()]).toEqual([true, true, Number.POSITIVE_INFINITY]);
+});
+
+it("tries another member after 300 ms without an answer, then after 600 ms", () => {
+  handoff.start(0);
+  expect(run(2200)).toEqual(["a 50", "b 300", "a 900", "b 2100"]);
+});
+
+it("stays with a member that answers", () => {
+  handoff.start(0);
+  for (let now = 250; now < 2000; now += 250) {
+    expect(run(now).at(-1) ?? "a").toMatch(/^a/);
+    handoff.onAnswer("a", now);
+    handoff.onAnswer("b", now);
+  }
+});
+
+it("does not blame a member for a pause of this process", () => {
+  handoff.start(0);
+  for (const now of [5000, 5050]) handoff.handleTimeout(now);
+  expect(asked.at(-1)).toBe("a");
+  handoff.handleTimeout(5100);
+  expect(asked.at(-1)).toBe("a");
+  handoff.handleTimeout(5150);
+  expect(asked.at(-1)).toBe("b");
+});
+
+it("goes on with another member when the present one leaves, and is over without any", () => {
+  handoff.start(0);
+  candidates = [peer("b")];
+  expect(handoff.isOver(10)).toBe(false);
+  expect(asked.at(-1)).toBe("b");
+  candidates = [];
+  expect([handoff.isOver(20), handoff.isDone, handoff.hasPeer]).toEqual([true, false, false]);
+  expect(handoff.nextDeadline()).toBe(Number.POSITIVE_INFINITY);
+});
+
+it("does not ask a member again that is leaving now", () => {
+  handoff.start(0);
+  candidates = [peer("b")];
+  handoff.handleTimeout(10);
+  expect(asked.at(-1)).toBe("b");
+});
+
+it("is over at once in a pool without capable members", () => {
+  candidates = [];
+  handoff.start(0);
+  expect([handoff.isOver(0), handoff.hasPeer]).toEqual([true, false]);
+});
