@@ -206,7 +206,19 @@ describe("names of features", () => {
   });
 });
 
-test("outside wire, no folder has over 30 source files", () => {
-  const folders = allSources.filter(({ path }) => layerOf(path) !== "wire").map(({ path }) => dirname(path));
-  expect([...new Set(folders)].filter((folder) => folders.filter((one) => one === folder).length > 30)).toEqual([]);
+test("no folder has over 24 source files", () => {
+  const folders = allSources.map(({ path }) => dirname(path));
+  expect([...new Set(folders)].filter((folder) => folders.filter((one) => one === folder).length > 24)).toEqual([]);
 });
+
+// ARCHITECTURE.md lists the folders of the features.
+test.each(Object.keys(mayImport).filter((layer) => !/^(features|fleet)/.test(layer)))(
+  "the README of %s lists its folders",
+  (name) => {
+    const readme = readFileSync(new URL(`../../packages/${name}/README.md`, import.meta.url), "utf8");
+    const listed = Array.from(readme.matchAll(/^\| `([\w-]+)/gm), ([, folder]) => folder);
+    const own = allSources.filter(({ path }) => packageOf(path) === name);
+    const folders = new Set(own.flatMap(({ path }) => dirname(path).split("/")[1] ?? []));
+    expect([...folders].filter((folder) => !listed.includes(folder))).toEqual([]);
+  },
+);
