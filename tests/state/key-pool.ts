@@ -5,7 +5,7 @@ import { createTestPool } from "hearsay/testing";
 import { onTestFinished } from "vitest";
 
 export const maps = ["state", "shared"] as const;
-type MapName = (typeof maps)[number];
+export type MapName = (typeof maps)[number];
 
 /** Starts a pool without compression. `options` has the settings of single nodes, by index. */
 export async function keyPool(size: number, options: Record<number, NodeOptions> = {}) {
@@ -42,6 +42,14 @@ export async function keyPool(size: number, options: Record<number, NodeOptions>
 
 function trafficOf(node: HearsayNode) {
   const { stateBytesSent, statePacketsSent, streamsSent } = node.stats();
-  const received = node.metrics().find(({ name }) => name.startsWith("hearsay_stream_received_bytes"))!;
-  return { stateBytesSent, statePacketsSent, streamsSent, streamBytesReceived: received.samples[0]!.value };
+  const metrics = node.metrics();
+  const streamBytes = (way: "sent" | "received") =>
+    metrics.find(({ name }) => name.startsWith(`hearsay_stream_${way}_bytes`))!.samples[0]!.value;
+  return {
+    stateBytesSent,
+    statePacketsSent,
+    streamsSent,
+    streamBytesSent: streamBytes("sent"),
+    streamBytesReceived: streamBytes("received"),
+  };
 }
