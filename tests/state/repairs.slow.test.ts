@@ -124,11 +124,11 @@ describe.each(maps)("node.%s", (map) => {
 
   test("a newcomer does not gossip the keys that it has fetched", async () => {
     const { pool, write, countAt } = await keyPool(4);
-    await write(map, 10, 80);
+    await write(map, 100, 80);
     await pool.advance("5s");
     const newcomer = await pool.add();
     await pool.advance("1s");
-    expect(countAt(newcomer, map)).toBe(10);
+    expect(countAt(newcomer, map)).toBe(100);
     expect(newcomer.stats().stateBytesSent).toBeLessThan(1500);
   });
 });
