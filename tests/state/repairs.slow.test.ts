@@ -122,6 +122,28 @@ describe.each(maps)("node.%s", (map) => {
     expect(lossesIn(warnings)).toEqual([]);
   });
 
+  test.each([
+    [100, 3000],
+    [300, undefined],
+  ])("a batch before a leave arrives over %i ms of latency, with the deadline %s", async (ms, timeoutMs) => {
+    const { pool, writer, write, countAt } = await keyPool(2);
+    (pool as MemoryPool).world.network.set({ latency: { kind: "constant", ms } });
+    await write(map, 300, 5000);
+    await pool.until(writer.leave({ timeoutMs }));
+    expect(countAt(pool.nodes[1]!, map)).toBe(300);
+  });
+
+  test("a newcomer changes from a thin source to a fast one", async () => {
+    const { pool, write, countAt } = await keyPool(2);
+    await write(map, 300, 5000);
+    await pool.advance("5s");
+    pool.setLink(0, { bytesPerSecond: 16_000 });
+    pool.pause(1, "2s");
+    const newcomer = await pool.add({ compression: false });
+    await pool.until(newcomer.ready(), "15s");
+    expect(countAt(newcomer, map)).toBe(300);
+  });
+
   test("a newcomer does not gossip the keys that it has fetched", async () => {
     const { pool, write, countAt } = await keyPool(4);
     await write(map, 100, 80);

@@ -44,15 +44,7 @@ import type { StateConfig } from "../config/config.ts";
 import type { Heartbeats } from "../heartbeats/heartbeats.ts";
 import type { NodeMaps } from "../maps/node-maps.ts";
 import type { OwnerMap } from "../maps/owner-map.ts";
-import {
-  type Item,
-  OverflowedDeltas,
-  type Place,
-  packDeletions,
-  packDeltas,
-  packWrites,
-  shuffle,
-} from "../maps/packing.ts";
+import { OverflowedDeltas, type Place, packDeletions, packDeltas, packWrites, shuffle } from "../maps/packing.ts";
 import { compareLines, type SharedEntry, type SharedMap } from "../maps/shared-map.ts";
 import type { Peers } from "../model/peers.ts";
 
@@ -234,7 +226,7 @@ export class Exchange {
     wants: StateMessage,
     limit: number,
     now: number,
-  ): { builder: MessageBuilder; rest: Item[] } {
+  ): { builder: MessageBuilder; rest: OverflowedDeltas } {
     const { maxStreamBytes } = this.#config;
     const builder = new MessageBuilder(Math.min(limit, maxStreamBytes));
     const plan = newPlan(wants);
@@ -242,7 +234,7 @@ export class Exchange {
     this.#giveWanted(wants, plan);
     this.#pack(peer, plan, builder, builder.remainingBytes, overflowed, now);
     if (overflowed.oversize && limit < maxStreamBytes) return this.packWanted(peer, wants, 2 * limit, now);
-    return { builder, rest: overflowed.items };
+    return { builder, rest: overflowed };
   }
 
   /** Changes with each write that this node applies. */

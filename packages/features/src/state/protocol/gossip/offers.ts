@@ -197,12 +197,12 @@ export class Offers {
   }
 
   /** The peer's offers that this node still lacks, for one message. Drops the others. */
-  #lackingOf({ incoming }: OfferLink, now: number, isDue: (id: string) => boolean = () => true): Line[] {
+  #lackingOf({ to, incoming }: OfferLink, now: number, isDue: (id: string) => boolean = () => true): Line[] {
     const wallMs = this.#parts.wallAt(now);
     const lines: Line[] = [];
     for (const [id, line] of incoming) {
       if (!this.#parts.mayPull || !this.#parts.updates.lacks(line, wallMs)) incoming.delete(id);
-      else if (isDue(id) && !("owner" in line && this.#parts.wholeMaps.mayBring(line.owner, now))) lines.push(line);
+      else if (isDue(id) && ("key" in line || this.#parts.wholeMaps.mayPull(line.owner, to, now))) lines.push(line);
       if (lines.length === maxListed) break;
     }
     return lines;

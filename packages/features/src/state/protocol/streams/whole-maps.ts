@@ -1,18 +1,22 @@
 /**
  * The open streams that may bring signed maps. A proof covers a whole map, so such a map cannot travel in parts, and may occupy a thin
- * link for minutes. Its receiver therefore pulls it, and asks no further peer meanwhile.
+ * link for minutes. Its receiver therefore pulls it, and asks at most one further peer meanwhile.
  */
 import type { Endpoint } from "@hearsay/core";
-import type { Peers } from "../model/peers.ts";
+import { addressOf, type Peers } from "../model/peers.ts";
 import type { OnReply, StreamRequests } from "./stream-requests.ts";
 
 /** Time for a stream to show its first progress, before another peer is asked: ms. */
 const patienceMs = 3000;
+/** After this time a second peer is asked, because the thin link may be the first peer's: ms. */
+const secondSourceMs = 10_000;
 
 /** "any": a repair does not know which map exceeds its parts. */
 type Owners = readonly string[] | "any";
 
 interface Pull {
+  readonly to: Endpoint;
+  readonly since: number;
   readonly owners: Owners;
   /** The stream counts until this time: monotonic ms. */
   until: number;
@@ -30,7 +34,7 @@ export class WholeMaps {
 
   /** Like `StreamRequests.send`, for a message that asks for the maps of these owners. */
   pull(to: Endpoint, bytes: Uint8Array, owners: Owners, now: number, onReply: OnReply, onProgress?: () => void): void {
-    const pull = { owners, until: now + patienceMs };
+    const pull = { to, since: now, owners, until: now + patienceMs };
     if (this.#peers.takesProofs(to)) this.#pulls.add(pull);
     const onEnd: OnReply = (reply) => {
       this.#pulls.delete(pull);
@@ -47,10 +51,20 @@ export class WholeMaps {
     return [...this.#pulls].flatMap(({ owners, until }) => (owners !== "any" && now < until ? owners : []));
   }
 
-  /** Whether the map of this owner may be on its way. Without an owner: whether an unknown map is on its way. */
-  mayBring(owner: string | undefined, now: number): boolean {
-    for (const { owners, until } of this.#pulls)
-      if (now < until && (owners === "any" || (owner !== undefined && owners.includes(owner)))) return true;
-    return false;
+  /** Whether an unknown map may be on its way. */
+  mayBringAny(now: number): boolean {
+    return [...this.#pulls].some(({ owners, until }) => owners === "any" && now < until);
+  }
+
+  /** Whether to ask this peer for an owner's map. Of two sources, one is the owner. */
+  mayPull(owner: string, from: Endpoint, now: number): boolean {
+    const [first, second] = [...this.#pulls].filter(
+      ({ owners, until }) => now < until && (owners === "any" || owners.includes(owner)),
+    );
+    if (first === undefined) return true;
+    const home = this.#peers.find(owner)?.endpoint;
+    if (second || home === undefined || now < first.since + secondSourceMs) return false;
+    const isOwner = (peer: Endpoint) => addressOf(peer) === addressOf(home);
+    return isOwner(from) !== isOwner(first.to);
   }
 }

@@ -76,6 +76,10 @@ export class StateFetch {
     return this.#repair !== undefined && (this.#answers > 0 || !this.#isInDoubt);
   }
 
+  get slowBytesPerMs(): number | undefined {
+    return this.#repair?.sizes.slowBytesPerMs;
+  }
+
   /** See `HeldData.progress`. A fetch that only repeats an earlier one makes no progress. */
   get progress(): number {
     return this.#mostAnswers + Math.min(this.#newParts, maxStreams) + Math.min(this.#steps, maxSteps);
