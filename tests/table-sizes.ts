@@ -45,6 +45,7 @@ export const limitedTables: ReadonlyMap<string, number> = new Map([
   ["ZoneTable.#zones[].summaries[].summary.failures", 16],
   ["ZoneTable.#zones[].departed.summary.failures", 16],
   ["UnreachedSeeds.#reached", 1024], // MAX_REACHED
+  ["StreamPace.#fastestMs", 32], // maxPeers
 ]);
 
 /**
