@@ -129,7 +129,7 @@ describe.each(maps)("node.%s", (map) => {
     const { pool, writer, write, countAt } = await keyPool(2);
     (pool as MemoryPool).world.network.set({ latency: { kind: "constant", ms } });
     await write(map, 300, 5000);
-    await pool.until(writer.leave({ timeoutMs }));
+    await pool.until(writer.leave(timeoutMs ? { timeoutMs } : {}));
     expect(countAt(pool.nodes[1]!, map)).toBe(300);
   });
 
