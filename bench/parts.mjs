@@ -39,6 +39,7 @@ export const parts = {
   "write-rates": "bench/write-rates.mjs",
   files: "bench/content-speed.mjs",
   "files-capped": "bench/content.mjs",
+  "rare-writes": "bench/steady-writes.mjs --keys 100 --rate 2",
   "steady-writes": "bench/steady-writes.mjs",
   "old-pool": "bench/old-pool.mjs --tenfold --million",
   leave: "bench/leave.mjs",
