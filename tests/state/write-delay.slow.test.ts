@@ -14,16 +14,21 @@ describe.each(maps)("node.%s", (map) => {
     }
   });
 
-  test("keys that are set 1 ms apart arrive together", async () => {
+  test("keys that are set 2 ms apart arrive together, but an endless row does not wait", async () => {
     const { pool, write } = await keyPool(3);
     const times: number[] = [];
     pool.nodes[1]!.on(`${map}-change`, () => times.push(pool.now()));
-    for (let i = 0; i < 3; i++) {
+    for (let i = 0; i < 10; i++) {
       await write(map, 1, 10);
-      await pool.advance(1);
+      await pool.advance(2);
     }
     await pool.advance("1s");
-    expect(times).toEqual(Array(3).fill(times[0]));
+    expect(times).toEqual(Array(10).fill(times[0]));
+    for (let i = 0; i < 12; i++) {
+      await write(map, 1, 10);
+      await pool.advance(5);
+    }
+    expect(times.length).toBeGreaterThan(10);
   });
 
   test("the budget bounds the packets of frequent writes, and a longer interval saves packets", async () => {
