@@ -326,15 +326,15 @@ describe("a stream", () => {
     return { a, b, request: request! };
   };
 
-  it("carries what fits no packet, by request, reply and a final push", () => {
+  it("carries what fits no packet, by request, reply and a confirmed push", () => {
     const { a, b, request } = asked();
     expect(request.to).toEqual(endpointOf("b"));
     const question = a.payload(request.id)!;
     const answer = b.read(b.scope.handleRequest(question, endpointOf("a"), 20_000)!.bytes, false);
-    a.scope.handleEnd(request.id, answer, 20_000);
+    a.scope.run(20_000, () => a.scope.handleEnd(request.id, answer, 20_000));
     const push = a.it.pollStream()!;
-    expect(push.reply).toBe(false);
-    expect(b.scope.handleRequest(a.payload(push.id)!, endpointOf("a"), 20_000)).toEqual({ bytes: undefined });
+    expect(push.reply).toBe(true);
+    expect(b.scope.handleRequest(a.payload(push.id)!, endpointOf("a"), 20_000)?.bytes).toBeDefined();
     expect(b.it.state.getShared("large")?.value.length).toBe(large.length);
     expect(a.payload(request.id)).toBeUndefined();
   });

@@ -164,6 +164,19 @@ export class Exchange {
     return onePerNode(places.filter(({ tree, node }) => tree === Tree.keys && node > 0));
   }
 
+  /**
+   * The shared keys that an answer wants. A member of 0.7.0 or earlier wants no key below its watermark, but lists the leaves that
+   * lack such keys. See `StateMessage.gc`.
+   */
+  keysWantedBy({ keyWants, digests, gc }: StateMessage): readonly string[] {
+    if (gc.ms === noStamp.ms) return keyWants;
+    const leaves = onePerNode(digests).filter(
+      ({ tree, node, complete }) => tree === Tree.keys && complete && isLeaf(node),
+    );
+    const listed = new Set(leaves.flatMap(({ keys }) => keys.map(({ key }) => key)));
+    return [...keyWants, ...leaves.flatMap(({ node }) => this.#keys.names(node).filter((key) => !listed.has(key)))];
+  }
+
   /** Number of items under these tree nodes. */
   countUnder(places: readonly Place[]): number {
     return places.reduce((sum, { tree, node }) => sum + this.#tree(tree).count(node), 0);
