@@ -1,4 +1,4 @@
-/** The metrics count the bytes of streams at both ends, and apart from those of long-lived connections. */
+/** The metrics count the bytes of streams at both ends, separately from the bytes of long-lived connections. */
 import { createNode, type HearsayNode } from "hearsay";
 import { createTestPool } from "hearsay/testing";
 import { expect, test, vi } from "vitest";
