@@ -5,7 +5,7 @@ import { type Context, type OperationTable, operation } from "@hearsay/agent/ope
 import { Refusal } from "@hearsay/agent/operations/refusal";
 import * as s from "@hearsay/agent/operations/shape";
 import type { NodeError } from "@hearsay/node/api/errors";
-import { FETCH_LIMIT_MS, firstFetch } from "../state/node/first-fetch.ts";
+import { FETCH_LIMIT_MS, firstFetch } from "../state/fetch-wait.ts";
 import { scope, stateErrors } from "../state/operations.ts";
 import type { Counter, CounterApi } from "./node/counter-api.ts";
 

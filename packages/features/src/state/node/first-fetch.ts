@@ -11,13 +11,10 @@ import type { DataKind, StatePort } from "./state-port.ts";
 
 const POLL_MS = 25;
 
-/** Time for which an RPC client waits for a command that may wait for the fetch: ms. */
-export const FETCH_LIMIT_MS = 50_000;
-
 export const firstFetchMethod = Symbol.for("hearsay.firstFetch");
 
 /** The data that a client needs. */
-interface Needed {
+export interface Needed {
   readonly kind: DataKind;
   /** The first fetch covers only the zone, which is the default. */
   readonly scope?: Scope | undefined;
@@ -32,15 +29,7 @@ export interface FetchWait {
   readonly [firstFetchMethod]: FirstFetch;
 }
 
-/** Resolves when the node has the data, or does not expect it soon. @throws NodeError ABORTED, LEFT, CLOSED */
-export async function firstFetch(
-  { node, signal }: { readonly node: object; readonly signal: AbortSignal },
-  needed: Needed,
-): Promise<void> {
-  await (node as Partial<FetchWait>)[firstFetchMethod]?.(needed, signal);
-}
-
-/** The node's side of `firstFetch`. @param port undefined: the node has no replicated state */
+/** The node's side of `fetch-wait.ts`. @param port undefined: the node has no replicated state */
 export function firstFetchOf(host: ApiHost, port: StatePort | undefined): FirstFetch {
   if (!port) return () => undefined;
   const isOnItsWay = ({ scope = "zone", sharedKey }: Needed) =>
