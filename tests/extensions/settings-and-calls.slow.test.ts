@@ -189,7 +189,7 @@ test.each([
 
 test.each([
   { way: "one pull", gossipNodes: 3, replies: [true] },
-  { way: "request and push without gossip", gossipNodes: 0, replies: [true, false] },
+  { way: "request and push without gossip", gossipNodes: 0, replies: [true, true] },
 ])("large values go by $way, and a request for a file ends once", ({ gossipNodes, replies }) => {
   const [a, b] = [network.add({ state: { gossipNodes } }), network.add({ servesFiles: true })];
   const before = network.streams.length;

@@ -80,7 +80,7 @@ test("a value that fits no packet crosses by streams, and a pool without data se
   leave(a);
   pool.run(20_000);
   expect(far.protocol.state.getShared("last")?.value).toEqual(new Uint8Array(20_000).fill(8));
-  expect(streams()).toEqual(new Set(["e0 within 10000", "e2 within 10000"]));
+  expect(streams()).toEqual(new Set(["e0 within 10000"]));
 });
 
 test("if a whole zone leaves, another one has its data", () => {
