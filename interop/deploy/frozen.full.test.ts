@@ -113,7 +113,8 @@ async function startSite(pool: Pool) {
     // The quiet clients return after the last deploy, so an earlier fallback does not excuse the loss of their counts.
     await expect.poll(() => fallbacks() - fallbacksInDeploys).toBeGreaterThanOrEqual(extraAdmissions(traffic.quiet));
   }
-  const exits = () => ofPm2.match(/exited with code/g)?.length ?? 0;
+  // Without a daemon, PM2 prints each line of its log twice.
+  const exits = () => ofPm2.match(/PM2 log: .* exited with code/g)?.length ?? 0;
   return {
     member,
     traffic,
