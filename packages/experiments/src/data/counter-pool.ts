@@ -7,7 +7,8 @@ import { CounterSync, type CounterSyncSettings } from "@hearsay/features/counter
 import { CounterTable } from "@hearsay/features/counters/protocol/counter-table";
 import type { SimNode } from "@hearsay/sim/world/sim-node";
 import { World } from "@hearsay/sim/world/world";
-import { nameOf, SharedMemberList, TransportAdapter } from "../tools/transport-adapter.ts";
+import { nameOf, SharedMemberList } from "../tools/transport-adapter.ts";
+import { CounterMachine } from "./counter-machine.ts";
 
 interface CounterPoolOptions {
   readonly seed: number;
@@ -23,7 +24,7 @@ interface CounterPoolOptions {
 }
 
 interface Member {
-  readonly node: SimNode<TransportAdapter<CounterSync>, never>;
+  readonly node: SimNode<CounterMachine, never>;
   stored: Uint8Array | undefined;
 }
 
@@ -46,7 +47,7 @@ export interface Verdict {
 }
 
 export class CounterPool {
-  readonly world: World<TransportAdapter<CounterSync>, never>;
+  readonly world: World<CounterMachine, never>;
   /** Sum of all adds so far. */
   added = 0n;
   readonly #options: CounterPoolOptions;
@@ -177,7 +178,7 @@ export class CounterPool {
 
   /** Bytes sent by all members so far. */
   get bytes(): number {
-    return this.world.nodes.reduce((sum, { traffic }) => sum + traffic.bytesSent, 0);
+    return this.world.nodes.reduce((sum, { traffic }) => sum + traffic.bytesSent + traffic.streamBytesSent, 0);
   }
 
   #join(index: number): void {
@@ -185,16 +186,17 @@ export class CounterPool {
     this.#members.push({ node, stored: undefined });
   }
 
-  #machine(index: number): TransportAdapter<CounterSync> {
+  #machine(index: number): CounterMachine {
     const counterGeneration = ++this.#generations;
     const table = new CounterTable({ writer: nameOf(index), counterGeneration });
-    const sync = new CounterSync(
-      table,
-      this.#rng.fork(`sync ${counterGeneration}`),
-      this.world.now,
-      this.#options.settings,
+    const rng = this.#rng.fork(`sync ${counterGeneration}`);
+    const { world } = this;
+    return new CounterMachine(
+      (streams) => new CounterSync(table, rng, world.now, this.#options.settings, undefined, undefined, streams),
+      this.#memberList,
+      world.fidelity.codec,
+      () => world.now,
     );
-    return new TransportAdapter(sync, this.#memberList, this.world.fidelity.codec);
   }
 
   #notifyPeers(): void {

@@ -2,7 +2,7 @@
  * Adapter that runs a machine of replicated data as a node of the world: each message travels in its own packet, and
  * peers are nodes by number. Membership is not measured: all nodes share one `SharedMemberList`.
  */
-import type { Codec, Endpoint, Machine, Rng, StreamReply, Transmit } from "@hearsay/core";
+import type { Codec, Endpoint, Machine, Rng, StreamMessage, StreamReply, StreamRequest, Transmit } from "@hearsay/core";
 import { addressOf, memberPort } from "@hearsay/sim/pools/pool";
 import { indexOf, NodeEndpoint } from "@hearsay/sim/world/node-endpoint";
 
@@ -84,7 +84,7 @@ export class TransportAdapter<T extends MessageMachine> implements Machine<never
     if (packet === undefined) return false;
     out.buffer.set(packet.bytes);
     out.length = packet.bytes.length;
-    out.to = this.#memberList.endpoints[Number(packet.to.slice(1))]!;
+    out.to = this.endpointOf(packet.to);
     return true;
   }
 
@@ -96,11 +96,15 @@ export class TransportAdapter<T extends MessageMachine> implements Machine<never
     return this.nextDeadline();
   }
 
-  // Streams and events are not used
+  protected endpointOf(name: string): Endpoint {
+    return this.#memberList.endpoints[Number(name.slice(1))]!;
+  }
+
+  // This adapter has no events, and leaves streams to its subclasses.
 
   handleSendFailure(): void {}
 
-  handleStreamRequest(): StreamReply {
+  handleStreamRequest(_from: Endpoint, _message: StreamMessage): StreamReply {
     return { bytes: undefined };
   }
 
@@ -108,15 +112,15 @@ export class TransportAdapter<T extends MessageMachine> implements Machine<never
     return { bytes: undefined };
   }
 
-  streamPayload(): undefined {
+  streamPayload(_id: number): Uint8Array | undefined {
     return undefined;
   }
 
-  handleStreamReply(): void {}
+  handleStreamReply(_id: number, _message: StreamMessage): void {}
 
-  handleStreamEnd(): void {}
+  handleStreamEnd(_id: number): void {}
 
-  pollStream(): undefined {
+  pollStream(): StreamRequest | undefined {
     return undefined;
   }
 
