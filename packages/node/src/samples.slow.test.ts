@@ -89,12 +89,14 @@ test("guides/replicated-state.md and counters.md", async () => {
   using _ = vi.spyOn(process, "memoryUsage").mockImplementation(() => {
     throw new Error("EMFILE");
   });
-  const programs = [...samples("guides/replicated-state.md"), ...samples("guides/counters.md")];
+  // `interop/programs/key-programs.test.ts` runs the whole programs.
+  const fragments = samples("guides/replicated-state.md").filter((program) => !program.includes("await run("));
+  const programs = [...fragments, ...samples("guides/counters.md")];
   expect(programs.length).toBeGreaterThanOrEqual(6);
   for (const program of programs) {
     await run(program, { node, os, createNode: create, stateFile: join(folder, "b"), console: silent });
   }
-  expect(node.shared.get("feature/search")).toEqual({ enabled: false });
+  expect(node.shared.get("feature/search")).toBe(false);
   expect([node.counter("jobs-done").value(), node.aggregates()]).toEqual([0n, []]);
 });
 

@@ -1,0 +1,63 @@
+/** Saves programs of the manual as projects that use the built package, and runs them as a user would. */
+import type { ChildProcess } from "node:child_process";
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { afterAll } from "vitest";
+import { root } from "../../scripts/bootstrap.mjs";
+import { mendedMs, Pool, waitFor } from "../harness.ts";
+
+export interface Terminal {
+  readonly child: ChildProcess;
+  /** Standard output and standard error. */
+  output: string;
+}
+
+/** The text of a page from its mention of a file on. */
+export const textAfter = (page: string, file: string) =>
+  readFileSync(join(root, page), "utf8").split(`\`${file}\`:`)[1]!;
+
+export async function shows(terminal: Terminal, text: string): Promise<void> {
+  const isShown = () => {
+    if (terminal.child.exitCode !== null) throw new Error(`the program has ended:\n${terminal.output}`);
+    return terminal.output.includes(text);
+  };
+  await waitFor(isShown, mendedMs, () => terminal.output);
+}
+
+/** The projects and their processes end with the test file. */
+export function printedPrograms(title: string) {
+  const pool = new Pool(title);
+  const folder = mkdtempSync(join(tmpdir(), `hearsay-${title}-`));
+  mkdirSync(join(folder, "node_modules"));
+  symlinkSync(root, join(folder, "node_modules/hearsay"));
+  for (const name of ["express", "express-rate-limit", "socket.io"])
+    symlinkSync(join(root, "node_modules", name), join(folder, "node_modules", name));
+
+  afterAll(async () => {
+    await pool[Symbol.asyncDispose]();
+    rmSync(folder, { recursive: true });
+  });
+
+  const projectOf = (file: string) => join(folder, `project of ${file}`);
+
+  /** Saves the first program of a text as a project, with a loopback address of its own, and returns that address. */
+  function save(file: string, text: string): string {
+    const { address } = pool.place("program");
+    mkdirSync(projectOf(file));
+    writeFileSync(join(projectOf(file), "package.json"), "{}");
+    writeFileSync(join(projectOf(file), file), /```js\n(.*?)```/s.exec(text)![1]!.replaceAll("127.0.0.1", address));
+    return address;
+  }
+
+  function start(file: string, ...args: string[]): Terminal {
+    // These tests may run in a container, and after a build, which sets NODE_ENV.
+    const node = ["env", "-u", "NODE_ENV", process.execPath, "--disable-warning=HEARSAY_CONTAINER_ALONE"];
+    const terminal = { child: pool.run([...node, join(projectOf(file), file), ...args]), output: "" };
+    for (const stream of [terminal.child.stdout!, terminal.child.stderr!])
+      stream.on("data", (data) => (terminal.output += data));
+    return terminal;
+  }
+
+  return { save, start, projectOf };
+}
