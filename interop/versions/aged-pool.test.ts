@@ -88,7 +88,7 @@ beforeAll(async () => {
 // The pools share one event loop, so only the tests that mostly sleep run concurrently.
 describe.each(["unsigned", "signed"])("with %s claims", (claims) => {
   test.each(releases)("a deploy from %s and back keeps a long history of counters", async (release) => {
-    const processes = release >= "0.4.0" ? 5000 : 500;
+    const processes = ["0.1.0", "0.2.0", "0.3.0"].includes(release) ? 500 : 5000;
     await using pool = new MixedPool(claims);
     pool.writeHistory(release, processes);
     const old = await pool.start(release);
