@@ -86,6 +86,11 @@ async function measure({ title, processes, countsPackets }) {
   return { cpuUs: cpuUs() - before.cpuUs, packets: (await packets()) - before.packets };
 }
 
+/** The mean of a pool's members. @param {Pool} pool */
+function residentMb({ processes }) {
+  return processes.reduce((sum, one) => sum + one.residentMb, 0) / POOL_SIZE;
+}
+
 await runMain(async () => {
   if (!(seconds > 0)) throw new SetupError(`--seconds ${flags.seconds}: want a positive number`);
   if (!(warmUpSeconds >= 0)) throw new SetupError(`--warm-up ${flags["warm-up"]}: want a number of seconds`);
@@ -99,12 +104,13 @@ await runMain(async () => {
 
   const serfUs = Number(warm[pools.findIndex(({ title }) => title === "Serf")]?.cpuUs);
   const print = (/** @type {string[]} */ ...cells) => console.log(`| ${cells.join(" | ")} |`);
-  print("per member and second", ...pools.map(({ title }) => title));
+  print("per member", ...pools.map(({ title }) => title));
   print("---", ...pools.map(() => "---:"));
-  print("cold: CPU µs", ...cold.map(({ cpuUs }) => cpuUs.toFixed(0)));
-  print("warm: CPU µs", ...warm.map(({ cpuUs }) => cpuUs.toFixed(0)));
+  print("cold: CPU µs a second", ...cold.map(({ cpuUs }) => cpuUs.toFixed(0)));
+  print("warm: CPU µs a second", ...warm.map(({ cpuUs }) => cpuUs.toFixed(0)));
   print("warm: CPU time ÷ Serf's", ...warm.map(({ cpuUs }) => (cpuUs / serfUs).toFixed(2)));
-  print("warm: packets sent", ...warm.map(({ packets }) => (packets > 0 ? packets.toFixed(1) : "")));
+  print("warm: packets sent a second", ...warm.map(({ packets }) => (packets > 0 ? packets.toFixed(1) : "")));
+  print("warm: resident memory, MB", ...pools.map((pool) => residentMb(pool).toFixed(1)));
   // Ends the members, too.
   process.exit(0);
 });

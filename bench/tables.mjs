@@ -47,22 +47,17 @@ function figures(name) {
 }
 
 function headline() {
-  return table([
-    ["Measure", "Hearsay", "Ratio", "Bare Node.js"],
-    ["---", "---:", "---", "---:"],
-    ...headlines.map(headlineRow),
-  ]);
+  return table([["Measure", "Hearsay", "Ratio"], ["---", "---:", "---"], ...headlines.map(headlineRow)]);
 }
 
 /** @param {(typeof headlines)[number]} entry */
-function headlineRow({ title, part, row, ours, other, floor, program = other }) {
+function headlineRow({ title, part, row, ours, other, program = other }) {
   const lines = saved(part)?.tables[0];
-  if (!lines) return [title, "no current result", "", ""];
+  if (!lines) return [title, "no current result", ""];
   const [heads = [], ...body] = lines.map(cellsOf);
   const cells = body.find(([first]) => first === row) ?? [];
   const [own, theirs] = [ours, other].map((column) => Number(cells[heads.indexOf(column)]));
-  const bare = floor ? cells[heads.indexOf(floor)] : "";
-  if (own && theirs) return [title, own.toFixed(0), `${(own / theirs).toFixed(2)} × ${program}`, bare ?? ""];
+  if (own && theirs) return [title, own.toFixed(0), `${(own / theirs).toFixed(2)} × ${program}`];
   throw new Error(`bench/results/${part}.json has no row "${row}" with "${ours}" and "${other}": see bench/parts.mjs`);
 }
 

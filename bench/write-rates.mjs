@@ -6,6 +6,7 @@
  */
 import { randomBytes } from "node:crypto";
 import { createTestPool } from "hearsay/testing";
+import { trafficOf } from "./pool-traffic.mjs";
 
 const seconds = 8;
 const loads = [
@@ -16,19 +17,6 @@ const loads = [
   { members: 10, perSecond: 1000, bytes: 100, gossipIntervalMs: 200 },
   { members: 10, perSecond: 100, bytes: 3000, gossipIntervalMs: 200 },
 ];
-
-/** The bytes that all members have sent, and the streams that they have opened.
- *  @param {object} pool */
-function trafficOf(pool) {
-  const { world } =
-    /** @type {{ world: { nodes: { traffic: Record<"bytesSent" | "streamBytesSent" | "streamsOpened", number> }[] } }} */ (
-      pool
-    );
-  return {
-    bytes: world.nodes.reduce((sum, { traffic }) => sum + traffic.bytesSent + traffic.streamBytesSent, 0),
-    streams: world.nodes.reduce((sum, { traffic }) => sum + traffic.streamsOpened, 0),
-  };
-}
 
 /** @param {(typeof loads)[number]} load */
 async function measure({ members, perSecond, bytes, gossipIntervalMs }) {
