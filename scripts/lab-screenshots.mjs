@@ -15,7 +15,7 @@ import { saveScreenshot } from "./screenshot.mjs";
 /** @typedef {import("playwright-core").Page} Page */
 
 const wide = { viewport: { width: 1280, height: 800 } };
-const phone = { viewport: { width: 390, height: 844 } };
+const phone = { viewport: { width: 390, height: 664 } };
 
 /** @type {readonly { name: string, isTour?: boolean, options: import("playwright-core").BrowserContextOptions }[]} */
 const pictures = [

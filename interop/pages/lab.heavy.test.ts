@@ -63,13 +63,14 @@ describe.skipIf(!hasChromium)("the lab", () => {
     });
   });
 
-  /** For each step: the counts in the middle of the ring. */
+  /** For each step: the ring's counts. */
   const tallies = {
     merge: [/^6$/, /^6 × v1$/, /^5 × v1,1 × v2$/, /[2-6] × v2$/, /^6 × v2$/, /^6 × v2$/],
     partition: [/^12 × A$/, /^12 × A$/, /^12 × A,8 × B$/, /^20 × B$/, /^20 × B$/],
   };
   const laptop = { width: 1366, height: 768 };
-  const phone = { width: 390, height: 844 };
+  /** The space that a phone's browser leaves between its bars. */
+  const phone = { width: 390, height: 664 };
 
   async function expectOnScreen({ page }: Visit, selector: string): Promise<void> {
     const screen = page.viewportSize()!;
@@ -78,6 +79,19 @@ describe.skipIf(!hasChromium)("the lab", () => {
       const outside = Math.max(-x, -y, x + width - screen.width, y + height - screen.height);
       expect(outside, String(part)).toBeLessThan(1);
     }
+  }
+
+  /** The step's list or chart needs no scrolling, and no part covers another. */
+  async function expectWholeStep(visit: Visit): Promise<void> {
+    const selector = ".tour, .ring canvas, .ring-count, .member-list, .curve, .curve-key, .costs, .comparison";
+    await expectOnScreen(visit, selector);
+    const covered = await visit.page.locator(selector).evaluateAll((parts) => {
+      const overlap = (a: DOMRect, b: DOMRect) =>
+        Math.min(a.right - b.left, b.right - a.left, a.bottom - b.top, b.bottom - a.top) > 1;
+      const boxes = parts.map((part) => part.getBoundingClientRect());
+      return boxes.filter((box) => boxes.some((other) => other !== box && overlap(box, other))).length;
+    });
+    expect(covered, visit.page.url()).toBe(0);
   }
 
   async function takeTour(id: keyof typeof tallies, input: "mouse" | "keyboard", viewport: typeof laptop) {
@@ -128,6 +142,7 @@ describe.skipIf(!hasChromium)("the lab", () => {
           await page.keyboard.press("Enter");
           label = await page.locator("button:focus", { hasNotText: "Skip ahead" }).textContent();
           await expectOnScreen(visit, ".tour, .ring, .curve:has(.previous-line)");
+          if (viewport === phone) await expectWholeStep(visit);
           await page.keyboard.press("Enter");
         }
         expect(label).toBe(title === titles.at(-1) ? "End the course" : "Next tour");
@@ -136,7 +151,8 @@ describe.skipIf(!hasChromium)("the lab", () => {
     });
   }
 
-  test("the keyboard takes the first four tours of the course", () => takeCourse(4, laptop));
+  test("the keyboard takes the first five tours of the course", () => takeCourse(5, laptop));
+  test("each step of the first seven tours fits a phone", () => takeCourse(7, phone));
   fullTest("the keyboard takes the whole course on a laptop", () => takeCourse(Number.POSITIVE_INFINITY, laptop));
   fullTest("the keyboard takes the whole course on a phone", () => takeCourse(Number.POSITIVE_INFINITY, phone));
 
@@ -253,7 +269,7 @@ describe.skipIf(!hasChromium)("the lab", () => {
       await set("Lost messages", 2);
       await visit.page.getByRole("checkbox", { name: "Lifeguard" }).uncheck();
       await visit.page.getByRole("checkbox", { name: "Indirect pings" }).uncheck();
-      await press(visit, "Repeat with another seed");
+      await press(visit, "Repeat with other random choices");
       await expect.poll(() => headline(visit)).toMatch(/^All 50 members have the rumour/);
       await visit.page.getByText("Repeat this on the command line").click();
       await expect

@@ -76,7 +76,7 @@ export function App(): JSX.Element {
         )}
       </header>
       <main class="lab">
-        <div class="bench">
+        <div class="bench" data-tour-chart={visit && (compares ? "costs" : chart)}>
           {visit && <TourCard lab={lab} {...visit} onGo={goTo} onEnd={endTour} />}
           <section class="said" aria-label="What happens">
             <p class="headline">{said.headline}</p>

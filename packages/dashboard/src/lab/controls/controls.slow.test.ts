@@ -86,7 +86,7 @@ test("each setting starts a new pool that differs in this alone", async () => {
   ] as const) {
     expect([label, await changed(label, value)]).toEqual([label, expected]);
   }
-  await browser.press("Repeat with another seed");
+  await browser.press("Repeat with other random choices");
   expect(sent()).toMatchObject([{ type: "start", settings: { seed: 0 } }]);
 });
 

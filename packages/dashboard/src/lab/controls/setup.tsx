@@ -129,9 +129,9 @@ export function Setup({ lab }: { readonly lab: Pick<Lab, "settings" | "change"> 
           />
         </label>
         <button type="button" onClick={() => lab.change({ seed: seed < mostSeed ? seed + 1 : 0 })}>
-          Repeat with another seed
+          Repeat with other random choices
         </button>
-        <span class="small muted">One seed always gives the same history.</span>
+        <span class="small muted">The same number always gives the same history.</span>
       </div>
     </section>
   );

@@ -280,14 +280,19 @@ test.each<[Subject, Partial<StoryFrame>, Partial<LabSettings>, Told]>([
       "Every member lists every other one as alive.",
     ],
   ],
-  [accused, {}, {}, ["No healthy member is suspected.", "0 wrongly suspected", slow]],
-  [accused, { suspects: 1 }, {}, ["1 healthy member is suspected.", "1 wrongly suspected", slow]],
+  [accused, {}, {}, ["No healthy member is suspected.", "0 wrongly declared dead", slow]],
+  [
+    accused,
+    { suspects: 1 },
+    {},
+    ["No healthy member is declared dead, but 1 is suspected.", "0 wrongly declared dead", slow],
+  ],
   [accused, { knows: 2, suspects: 5 }, {}, ["2 healthy members are declared dead.", "2 wrongly declared dead", slow]],
   [
     accused,
     { milestones: { firstSuspects: 9 } },
     {},
-    ["All healthy members are cleared.", "0 wrongly suspected", slow],
+    ["All healthy members are cleared.", "0 wrongly declared dead", slow],
   ],
 ])("%j %j %j", (subject, story, settings, expected) => {
   expect(told(subject, story, settings)).toEqual(expected);

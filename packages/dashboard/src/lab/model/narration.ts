@@ -219,7 +219,7 @@ function ofAccused({ knows, suspects, milestones }: StoryFrame, slow: number): N
     knows > 0
       ? `${countText(knows)} healthy ${knows === 1 ? "member is" : "members are"} declared dead.`
       : suspects > 0
-        ? `${countText(suspects)} healthy ${suspects === 1 ? "member is" : "members are"} suspected.`
+        ? `No healthy member is declared dead, but ${countText(suspects)} ${suspects === 1 ? "is" : "are"} suspected.`
         : milestones.firstSuspects === undefined
           ? "No healthy member is suspected."
           : "All healthy members are cleared.";
@@ -229,13 +229,13 @@ function ofAccused({ knows, suspects, milestones }: StoryFrame, slow: number): N
   };
 }
 
-/** The number in the middle of the ring, and what it counts. */
+/** The ring's large number, and what it counts. */
 export function countOf(settings: LabSettings, story: StoryFrame | undefined): readonly [count: number, label: string] {
   if (story === undefined) return [settings.members, "members"];
   const { subject, knows, suspects } = story;
   if (subject.kind === "rumour" || isEpidemic(settings.mode))
     return [knows, knows === 1 ? "has the rumour" : "have the rumour"];
-  if (subject.kind === "accused") return knows > 0 ? [knows, "wrongly declared dead"] : [suspects, "wrongly suspected"];
+  if (subject.kind === "accused") return [knows, "wrongly declared dead"];
   const whom = subject.kind === "member" ? `member ${subject.member}` : "a living peer";
   const counted = (count: number, verb: string, rest: string) =>
     [count, `${verb}${count === 1 ? "s" : ""} ${rest}`] as const;

@@ -44,7 +44,7 @@ function settingTexts(settings: LabSettings): string[] {
     `indirect pings ${onOrOff(settings.indirectPings > 0)}`,
     `signed claims ${onOrOff(settings.signedClaims)}`,
     `crash reports ${onOrOff(settings.crashReports)}`,
-    `seed ${seed}`,
+    `random seed ${seed}`,
   ];
 }
 

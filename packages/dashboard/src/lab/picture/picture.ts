@@ -28,6 +28,8 @@ const margin = 30;
 const labelMargin = 44;
 /** Distance between the two sides of a partition: px. */
 const gap = 30;
+/** Least distance from the middle of a link's text to the ring's left or right edge: px. */
+const linkTextSpace = 56;
 const pulseMs = 700;
 /** With dots smaller than this, all have the same shape: px. */
 const smallestShape = 2.4;
@@ -195,7 +197,10 @@ export class Picture {
     for (const [a, b] of brokenLinks) {
       const [from, to] = [this.#placeOf(a), this.#placeOf(b)];
       this.#drawCut(from, to);
-      this.#text("broken link", (from.x + to.x) / 2, (from.y + to.y) / 2);
+      // In a small ring, the text moves inwards so that no dot covers it.
+      const reach = Math.max(0, this.#ringRadius - linkTextSpace);
+      const x = Math.max(-reach, Math.min(reach, (from.x + to.x) / 2));
+      this.#text("broken link", x, (from.y + to.y) / 2);
     }
   }
 
@@ -301,7 +306,7 @@ export class Picture {
       const width = 8 * text.length;
       const x = (direction.x / length) * (distance - (isInside ? width / 2 : 0));
       const y = (direction.y / length) * (distance - (isInside ? 8 : 0));
-      if (taken.some((other) => Math.abs(other.x - x) < (other.width + width) / 2 && Math.abs(other.y - y) < 14))
+      if (taken.some((other) => Math.abs(other.x - x) < (other.width + width) / 2 && Math.abs(other.y - y) < 13))
         return;
       taken.push({ x, y, width });
       this.#text(text, x, y);
@@ -335,7 +340,7 @@ export class Picture {
       y: middle * across.y + along * across.x,
     });
     this.#drawCut(end(-ring - margin), end(ring + margin));
-    // With labels, the middle of the ring has the numbers of members.
+    // With labels, the count has the numbers of members.
     if (this.#labels) return;
     write(`side of ${far.length}`, across, 0.85 * ring, true);
     write(`side of ${near.length}`, { x: -across.x, y: -across.y }, 0.85 * ring, true);

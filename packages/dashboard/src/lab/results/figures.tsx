@@ -121,8 +121,8 @@ export function Costs({ run, previous }: Runs): JSX.Element {
       </table>
       {hasRetransmitLimit && previous && previous.settings.fanout !== settings.fanout && (
         <p class="small muted">
-          Gossip goes on until each member has sent the rumour a fixed number of times. So a higher fan-out costs a
-          stronger burst, but no more packets in total.
+          The table stops counting when all know, but gossip goes on. In a pool of 100, each member sends the rumour 12
+          times: 1,200 packets in total, at any fan-out.
         </p>
       )}
     </>

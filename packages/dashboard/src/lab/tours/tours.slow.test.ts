@@ -47,7 +47,7 @@ const packetRate = ({ cost }: StoryFrame) => cost.packets / cost.ms;
 const listed = ({ list }: Frame, wanted: string) =>
   list!.rows.filter(({ status }) => status === wanted).map(({ member }) => member);
 const isFasterAndBusier: Claim = (story, _, before) =>
-  story.knows === 1000 && story.cost.ms < before.cost.ms && packetRate(story) > packetRate(before);
+  story.knows === before.knows && story.cost.ms < before.cost.ms && packetRate(story) > packetRate(before);
 
 /** For each step: its claim, and the words that its picture must have. */
 const claims: Readonly<Record<string, readonly (readonly [Claim, ...words: string[]])[]>> = {
@@ -66,12 +66,25 @@ const claims: Readonly<Record<string, readonly (readonly [Claim, ...words: strin
     ],
     [isFasterAndBusier],
   ],
+  tuning: [
+    [allKnow(100)],
+    [isFasterAndBusier],
+    [({ cost }, _, before) => 5 * cost.ms === before.cost.ms && cost.packets === before.cost.packets],
+    [({ knows, cost }, _, before) => knows === 100 && cost.ms < before.cost.ms],
+  ],
   join: [
     [({ knows }, frame) => knows === 0 && listed(frame, "alive").join() === "19", "newcomer", "seed"],
     [({ knows }, frame) => knows === 1 && frame.list!.owner === 13 && marked(frame) === "19: unknown 0 > alive 1"],
     [({ knows }, frame) => knows < 19 && frame.list!.owner === 19 && listed(frame, "alive").length === 20],
     [({ knows }, frame) => knows === 19 && marked(frame) === "19: unknown 0 > alive 1"],
     [(_, frame) => listed(frame, "dead").join() === "13" && listed(frame, "alive").length === 19, "machine lost"],
+  ],
+  death: [
+    [(story) => story === undefined],
+    [asksThree, "machine lost", "gets no ack"],
+    [firstSuspicion],
+    [({ knows, suspects }) => knows === 1 && suspects === 48],
+    [allKnow(49)],
   ],
   merge: [
     [(_, { list }) => list!.rows.filter(({ status, version }) => status === "alive" && version === 1).length === 6],
@@ -80,13 +93,6 @@ const claims: Readonly<Record<string, readonly (readonly [Claim, ...words: strin
     [(_, frame) => marked(frame) === "3: suspect 1 > alive 2", "v2"],
     [(...state) => isCleared(...state) && state[1].versions!.join("") === "222222", "v2"],
     [({ milestones }, frame) => milestones.firstKnows === undefined && marked(frame) === "", "v2", "sent v1"],
-  ],
-  death: [
-    [(story) => story === undefined],
-    [asksThree, "machine lost", "gets no ack"],
-    [firstSuspicion],
-    [({ knows, suspects }) => knows === 1 && suspects === 48],
-    [allKnow(49)],
   ],
   faults: [
     // The first claim of the README.
@@ -180,8 +186,11 @@ test("every step stops at the state that it describes, and each tour leads to th
           all(browser.page, ".tally strong").map(({ textContent }) => textContent),
           text,
         ).toEqual(counts);
-      } else if (story)
-        expect(textOf(".ring-count strong").replace(",", ""), text).toBe(String(story.knows || story.suspects));
+      } else if (story) {
+        // The steps without and with Lifeguard count the same thing.
+        const count = story.subject.kind === "accused" ? story.knows : story.knows || story.suspects;
+        expect(textOf(".ring-count strong").replace(",", ""), text).toBe(String(count));
+      }
       if (story?.knows === story?.audience) expect(textOf(".headline"), text).not.toContain("suspects");
       const compared = steps[i]!.compares ? [story!, before!] : [];
       expect(
@@ -231,6 +240,7 @@ test("a higher fan-out ends to the left of the previous curve, at a higher packe
     { title: "fan-out 2", packets: low.packets },
   ]);
   expect(costs()[0]!.rate).toBeGreaterThan(costs()[1]!.rate!);
+  expect(textOf(".costs + p")).toContain("12 times: 1,200 packets in total");
   const zero = Number(all(browser.page, ".grid")[0]!.getAttribute("x1"));
   expect(high.ms).toBeLessThan(low.ms);
   expect((endOf(".informed-line") - zero) / (endOf(".previous-line") - zero)).toBeCloseTo(high.ms / low.ms);

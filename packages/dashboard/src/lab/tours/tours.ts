@@ -46,6 +46,7 @@ const lie: readonly LabAction[] = [{ type: "accuse", by: 4, member: 7 }];
 const after = ({ story }: Frame, milestone: keyof Milestones) => timeText(story!.milestones[milestone]!);
 const rounds = ({ story }: Frame, milestone: keyof Milestones = "all") =>
   `${Math.round(story!.milestones[milestone]! / roundMs)} rounds`;
+const packets = ({ story }: Frame) => `${countText(story!.cost.packets)} packets`;
 const first = ({ story }: Frame, stage: Stage) => `member ${story!.firstBy![stage]}`;
 const having = ({ values }: Frame, value: string) => values!.filter((one) => one === value).length;
 const asking = ({ goal }: Frame) =>
@@ -66,8 +67,14 @@ const inMode = (mode: LabSettings["mode"], text: string): TourStep => ({
   compares: mode !== "push",
   speed: 0.4,
   until: "all",
-  result: (frame) =>
-    `Half know after ${rounds(frame, "half")}, and all after ${rounds(frame)} and ${countText(frame.story!.cost.packets)} packets.`,
+  result: (frame) => `Half know after ${rounds(frame, "half")}, and all after ${rounds(frame)} and ${packets(frame)}.`,
+});
+
+const pushInRealTime = (fanout: number, intervalMs: number): Omit<TourStep, "text" | "result"> => ({
+  pool: { mode: "push", fanout, intervalMs },
+  actions: infect,
+  speed: 1,
+  until: "all",
 });
 
 export const tours: readonly Tour[] = [
@@ -137,6 +144,37 @@ export const tours: readonly Tour[] = [
     ],
   },
   {
+    id: "tuning",
+    title: "Tuning fan-out and interval",
+    steps: [
+      {
+        text: "The fan-out is the number of peers that a member tells in a round: here 1. The interval is the time between rounds: here 1 s.",
+        ...pushInRealTime(1, 1000),
+        result: (frame) => `All 100 members know after ${after(frame, "all")} and ${packets(frame)}.`,
+      },
+      {
+        text: "Now the fan-out is 3. The rumour needs fewer rounds, at the cost of more packets per round.",
+        ...pushInRealTime(3, 1000),
+        compares: true,
+        result: (frame) => `All know after ${after(frame, "all")} and ${packets(frame)}.`,
+      },
+      {
+        text: "Now the interval is 200 ms. The same rounds take a fifth of the time, so the network carries five times the packets per second.",
+        ...pushInRealTime(3, 200),
+        compares: true,
+        result: (frame) => `All know after ${after(frame, "all")} and the same ${packets(frame)}.`,
+      },
+      {
+        text: "Hearsay runs the protocol SWIM, with fan-out 3 and 200 ms as defaults. Its members also forward a new rumour at once, without waiting for a round.",
+        pool: { mode: "swim" },
+        actions: infect,
+        compares: true,
+        until: "all",
+        result: (frame) => `All know after ${after(frame, "all")} and ${packets(frame)}.`,
+      },
+    ],
+  },
+  {
     id: "join",
     title: "A newcomer finds the pool",
     chart: "none",
@@ -173,6 +211,41 @@ export const tours: readonly Tour[] = [
         chosen: 19,
         until: "all",
         result: () => "The newcomer stays in the pool: it lists the seed as dead, and all other members as alive.",
+      },
+    ],
+  },
+  {
+    id: "death",
+    title: "A death and its detection",
+    steps: [
+      {
+        text: "SWIM also detects failures: each second, every member pings a random peer. Grey lines show the pings while time runs.",
+        pool: { members: 50 },
+        until: 2000,
+        result: () => "Every ping gets its ack, so no member is suspected.",
+      },
+      {
+        text: "The machine of member 7 fails, without a last message. Soon another member pings it.",
+        actions: [{ type: "kill", member: 7 }],
+        until: "relay",
+        result: asking,
+      },
+      {
+        text: "The indirect pings get no ack either.",
+        until: "firstSuspects",
+        result: (frame) =>
+          `${after(frame, "firstSuspects")} after the failure, ${first(frame, Stage.suspects)} suspects member 7.`,
+      },
+      {
+        text: "The suspicion spreads, and then waits for some seconds, because a living member would refute it.",
+        until: "firstKnows",
+        result: (frame) =>
+          `No refutation has come. After ${after(frame, "firstKnows")}, ${first(frame, Stage.knows)} declares it dead.`,
+      },
+      {
+        text: "That verdict spreads like a rumour.",
+        until: "all",
+        result: (frame) => `All 49 others know, ${after(frame, "all")} after the failure.`,
       },
     ],
   },
@@ -219,41 +292,6 @@ export const tours: readonly Tour[] = [
         chosen: 0,
         until: 5000,
         result: () => "The receivers ignore the message. The higher version wins in any order of arrival.",
-      },
-    ],
-  },
-  {
-    id: "death",
-    title: "A death and its detection",
-    steps: [
-      {
-        text: "Each second, every member pings a random peer. Grey lines show the pings while time runs.",
-        pool: { members: 50 },
-        until: 2000,
-        result: () => "Every ping gets its ack, so no member is suspected.",
-      },
-      {
-        text: "The machine of member 7 fails, without a last message. Soon another member pings it.",
-        actions: [{ type: "kill", member: 7 }],
-        until: "relay",
-        result: asking,
-      },
-      {
-        text: "The indirect pings get no ack either.",
-        until: "firstSuspects",
-        result: (frame) =>
-          `${after(frame, "firstSuspects")} after the failure, ${first(frame, Stage.suspects)} suspects member 7.`,
-      },
-      {
-        text: "The suspicion spreads, and then waits for some seconds, because a living member would refute it.",
-        until: "firstKnows",
-        result: (frame) =>
-          `No refutation has come. After ${after(frame, "firstKnows")}, ${first(frame, Stage.knows)} declares it dead.`,
-      },
-      {
-        text: "That verdict spreads like a rumour.",
-        until: "all",
-        result: (frame) => `All 49 others know, ${after(frame, "all")} after the failure.`,
       },
     ],
   },
@@ -344,7 +382,7 @@ export const tours: readonly Tour[] = [
         actions: slow,
         until: 14_900,
         result: ({ story }) =>
-          `At the same moment, the slow members list ${story!.knows || "no"} healthy members as dead.`,
+          `At the same moment, ${story!.knows || "no"} healthy members are declared dead, and ${story!.suspects} are only suspected.`,
       },
     ],
   },
@@ -405,7 +443,7 @@ export const tours: readonly Tour[] = [
         actions: [{ type: "kill", member: 7 }],
         until: "all",
         result: (frame) =>
-          `The master has missed its heartbeats, and has told all others after ${after(frame, "all")}.`,
+          `The master gets no more heartbeats from member 7, and has told all others after ${after(frame, "all")}.`,
       },
       {
         text: "Now the machine of the master fails.",
