@@ -7,7 +7,7 @@ RUN apt-get update \
  && rm -rf /var/lib/apt/lists/*
 
 COPY hearsay-*.tgz /tmp/
-RUN npm install -g /tmp/hearsay-*.tgz \
+RUN npm install -g "$(ls -v /tmp/hearsay-*.tgz | tail -1)" \
  && rm /tmp/hearsay-*.tgz \
  && install -d /etc/hearsay \
  && install -d -o node /var/lib/hearsay

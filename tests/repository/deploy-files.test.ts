@@ -2,10 +2,14 @@
  * The unit, the image and the manifest keep the folder of files, which has the publisher's key, on storage that survives a restart.
  * Keys stay out of commits and images.
  */
-import { readFileSync } from "node:fs";
+import { execSync } from "node:child_process";
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
 import { dirname } from "node:path/posix";
-import { expect, test } from "vitest";
+import { expect, onTestFinished, test } from "vitest";
 import { parseAllDocuments } from "yaml";
+import { needsLinux } from "../needs.ts";
 
 const read = (name: string) => readFileSync(new URL(`../../deploy/${name}`, import.meta.url), "utf8");
 /** The folder that contains the folder of files. */
@@ -35,9 +39,20 @@ test("git ignores each file into which the page on containers writes a key", () 
   for (const path of written) expect(ignored).toContain(`${path.split("/")[0]}/`);
 });
 
-test("the build of an image receives only the files that the Dockerfiles copy", () => {
+test("the build of an image receives only the files that the Dockerfiles copy, and no tarball of another version", () => {
+  const { version } = JSON.parse(read("../package.json"));
   const copied = [...(read("Dockerfile") + read("app/Dockerfile")).matchAll(/^COPY (\S+)/gm)].map(
-    ([, path]) => `!${path}`,
+    ([, path]) => `!${path!.replace("*", version)}`,
   );
   expect(read("../.dockerignore").match(/^[^#\n].*/gm)).toEqual(["*", ...new Set(copied)]);
+});
+
+test("each Dockerfile installs the highest version among several tarballs", needsLinux("GNU ls"), () => {
+  const cwd = mkdtempSync(join(tmpdir(), "hearsay-tarballs-"));
+  onTestFinished(() => rmSync(cwd, { recursive: true }));
+  for (const version of ["0.9.0", "0.10.0", "0.2.0"]) writeFileSync(join(cwd, `hearsay-${version}.tgz`), "");
+  for (const file of ["Dockerfile", "app/Dockerfile"]) {
+    const words = /^RUN npm install ([^&\\]*)/m.exec(read(file))![1]!.replaceAll("/tmp/", "");
+    expect(execSync(`echo ${words}`, { cwd, encoding: "utf8" }).match(/\S+tgz/g)).toEqual(["hearsay-0.10.0.tgz"]);
+  }
 });
