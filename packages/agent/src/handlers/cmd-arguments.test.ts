@@ -8,6 +8,7 @@ test.each([
   ` ${script} plain "two words" plain`,
   `${script} >> "C:\\My Files\\log"`,
   `"node" ${script}`,
+  '"C:\\Tools -old\\note.cmd" "quoted"',
   '"C:\\Program Files (x86)\\note.exe" plain',
 ])("%s gets an outer pair of quotes", (command) => {
   expect(cmdArguments(command)).toEqual(["/C", `"${command}"`]);
@@ -22,6 +23,9 @@ test.each([
   `"${script} "doubled""`,
   `"call ${script} enclosed"`,
   '"note.cmd --text="two words""',
+  '"cut -d" " -f1"',
+  '"note.cmd --separator=" " plain"',
+  '"findstr /C:" web" >> log"',
   '"note.cmd && note.cmd"',
 ])("%s stays unchanged", (command) => {
   expect(cmdArguments(command)).toEqual(["/C", command]);
