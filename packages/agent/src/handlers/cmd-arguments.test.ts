@@ -8,6 +8,8 @@ test.each([
   ` ${script} plain "two words" plain`,
   `${script} >> "C:\\My Files\\log"`,
   `"node" ${script}`,
+  `"C:\\Program Files\\nodejs\\node" ${script}`,
+  '"C:\\Tools\\run -v2.cmd" "quoted"',
   '"C:\\Tools -old\\note.cmd" "quoted"',
   '"C:\\Program Files (x86)\\note.exe" plain',
 ])("%s gets an outer pair of quotes", (command) => {
@@ -23,6 +25,8 @@ test.each([
   `"${script} "doubled""`,
   `"call ${script} enclosed"`,
   '"note.cmd --text="two words""',
+  '"echo a" b" >> log"',
+  '"C:\\Tools\\note.cmd separator=" " plain"',
   '"cut -d" " -f1"',
   '"note.cmd --separator=" " plain"',
   '"findstr /C:" web" >> log"',

@@ -4,13 +4,12 @@
  * Such a line needs an outer pair of quotes. A command that already has that pair stays unchanged.
  */
 
-const SEVERAL_QUOTED_WORDS = /^\s*"[^"]*[^"\s]"\s.*"/;
+/** The first word is a program: its file name has no space, or has a program's extension. `"cut -d" " -f1"` is one enclosed command. */
+const SEVERAL_QUOTED_WORDS = /^\s*"(([^"]*\\)?[^"\s\\]+|[^"]*\.(exe|cmd|bat))"\s.*"/i;
 /** A program in `C:\Program Files (x86)`, for example. */
 const PATH_WITH_PARENTHESIS = /^\s*"[a-z]:\\[^":]*\([^":]*\.(exe|cmd|bat)"/i;
-/** The first quote opens a whole command, as in `"cut -d" " -f1"`. */
-const FLAG_IN_FIRST_QUOTES = /^\s*"[^"]*\s(--?|\/)\w[^"\\]*"/;
 
 export function cmdArguments(command: string): string[] {
   const losesQuotes = SEVERAL_QUOTED_WORDS.test(command) || PATH_WITH_PARENTHESIS.test(command);
-  return ["/C", losesQuotes && !FLAG_IN_FIRST_QUOTES.test(command) ? `"${command}"` : command];
+  return ["/C", losesQuotes ? `"${command}"` : command];
 }
