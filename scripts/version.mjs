@@ -10,7 +10,7 @@ import { root, runMain, SetupError } from "./bootstrap.mjs";
 /** Files that contain the version, and the text around it. */
 const places = [
   { files: ["packages/node/src/api/version.ts"], around: /(VERSION = ")[^"]+/g },
-  { files: ["README.md", ".dockerignore"], around: /(hearsay-)\d[^ ]*(?=\.tgz)/g },
+  { files: ["README.md"], around: /(hearsay-)\d[^ ]*(?=\.tgz)/g },
   { files: ["docs/agent/commands.md"], around: /(^Hearsay v)\d+\.\d+\.\S+/gm },
   {
     files: ["package.json", ...readdirSync(join(root, "packages")).map((name) => `packages/${name}/package.json`)],

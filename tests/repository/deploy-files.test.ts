@@ -39,12 +39,11 @@ test("git ignores each file into which the page on containers writes a key", () 
   for (const path of written) expect(ignored).toContain(`${path.split("/")[0]}/`);
 });
 
-test("the build of an image receives only the files that the Dockerfiles copy, and no tarball of another version", () => {
-  const { version } = JSON.parse(read("../package.json"));
+test("the build of an image receives only the files that the Dockerfiles copy, and no tarball before 0.10.0", () => {
   const copied = [...(read("Dockerfile") + read("app/Dockerfile")).matchAll(/^COPY (\S+)/gm)].map(
-    ([, path]) => `!${path!.replace("*", version)}`,
+    ([, path]) => `!${path}`,
   );
-  expect(read("../.dockerignore").match(/^[^#\n].*/gm)).toEqual(["*", ...new Set(copied)]);
+  expect(read("../.dockerignore").match(/^[^#\n].*/gm)).toEqual(["*", ...new Set(copied), "hearsay-0.?.0.tgz"]);
 });
 
 test("each Dockerfile installs the highest version among several tarballs", needsLinux("GNU ls"), () => {

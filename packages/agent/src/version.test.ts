@@ -23,7 +23,6 @@ test("scripts/version.mjs sets the version in all files, including dependencies 
     "package.json",
     "package-lock.json",
     "README.md",
-    ".dockerignore",
     "docs/agent/commands.md",
     "packages/node/src/api/version.ts",
   ];
