@@ -115,7 +115,7 @@ describe.each(["unsigned", "signed"])("with %s claims", (claims) => {
     for (const version of ["current", ...releases] as const) await pool.start(version);
     await pool.start("current", "other");
     const nodes = [...pool.nodes];
-    const keysOf = (...kinds: string[]) => kinds.flatMap((kind) => nodes.map((_, i) => `${kind}/${i}`));
+    const keysOf = (...kinds: string[]) => kinds.flatMap((kind) => nodes.map((_, i) => `${kind}/${i}`)).sort();
     for (const [i, node] of nodes.entries()) {
       await setAll(node, [`deleted/${i}`, `kept/${i}`, `replaced/${i}`]);
       for (const kind of ["revoked", "shortened"]) await node.shared.set(`${kind}/${i}`, true, { ttl: HOUR_MS });
