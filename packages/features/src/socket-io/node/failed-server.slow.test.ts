@@ -317,3 +317,29 @@ describe.each([undefined, "rooms"] as const)("routing %s", (routing) => {
     expect(kept()).toEqual([false, false, true]);
   });
 });
+
+describe.each([
+  ["holder", 0, 1],
+  ["taker", 1, 0],
+])("a move waits for a frozen server, and the %s stops with little time", (_, stopping, staying) => {
+  test.each([0, 50, 150, 400, 850])("%i ms later: all clients recover", async (laterMs) => {
+    const cluster = await startCluster({ server: { connectionStateRecovery: {} } });
+    const { pool, servers } = cluster;
+    const clients = [await cluster.client(0), await cluster.client(0), await cluster.client(1)];
+    servers[2]!.emit("said", "before");
+    await pool.advance("3s");
+    pool.pause(2, 3000);
+    clients[0]!.close();
+    clients[0]!.begin(1);
+    await pool.advance(laterMs);
+    // PM2's default `kill_timeout` reserves this time for the leave.
+    await pool.until(pool.nodes[stopping]!.leave({ timeoutMs: 800 }));
+    for (const connection of cluster.connections[stopping]!) connection.close();
+    for (const client of clients) if (!client.isOpen) await client.connect(staying);
+    await pool.advance("5s");
+    servers[2]!.emit("said", "after");
+    await pool.advance("1s");
+    expect([clients[0]!.recovered, clients[1 + stopping]!.recovered]).toEqual([true, true]);
+    for (const { heard } of clients) expect(heard).toEqual(["before", "after"]);
+  });
+});
