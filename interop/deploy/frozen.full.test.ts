@@ -7,12 +7,15 @@ import { appendFileSync, existsSync, readFileSync, writeFileSync } from "node:fs
 import { hostname } from "node:os";
 import { join } from "node:path";
 import { rendezvous } from "hearsay";
-import { describe, expect, onTestFinished, test } from "vitest";
+import { describe, expect, onTestFailed, onTestFinished, test, vi } from "vitest";
 import { findPm2 } from "../../scripts/peers.mjs";
 import { needs } from "../../tests/needs.ts";
 import { mendedMs, Pool, sleep, waitFor } from "../harness.ts";
 import { Projects, run } from "../package/projects.ts";
 import { clientAddress, installApplication, key, Traffic } from "./traffic.ts";
+
+// A wait that fails late in a test must end before the test does, so that the error names its line.
+vi.setConfig({ testTimeout: 2 * mendedMs });
 
 const pm2 = findPm2();
 const projects = new Projects();
@@ -37,8 +40,8 @@ const fallbackRecorder = `
 `;
 
 /** Polls often, because a stop follows a join at once. A member that freezes later has inherited further counts. */
-async function until(read: () => number, least: number): Promise<void> {
-  await expect.poll(read, { interval: 10, timeout: mendedMs }).toBeGreaterThanOrEqual(least);
+async function until(condition: () => boolean): Promise<void> {
+  await expect.poll(condition, { interval: 10, timeout: mendedMs }).toBe(true);
 }
 
 async function startSite(pool: Pool) {
@@ -69,6 +72,7 @@ async function startSite(pool: Pool) {
     const path = join(folder, `.pm2/logs/web-${kind}.log`);
     return existsSync(path) ? readFileSync(path, "utf8") : "";
   };
+  onTestFailed(() => console.log(ofPm2));
   const count = (pattern: RegExp) => log("out").match(pattern)?.length ?? 0;
   await waitFor(() => count(/: ready/g) === WORKERS);
   const traffic = new Traffic(`http://${address}:8080`);
@@ -135,9 +139,11 @@ describe("PM2's reload", needs("PM2 on Linux", pm2 !== undefined && process.plat
       const reloading = reload();
       // PM2 replaces two workers, then the third. The member is frozen from the first join of each batch to its last exit.
       for (const stopped of [2, 3]) {
-        await until(joins, joins() + 1);
+        const [joinsBefore, workers] = [joins(), (deploy + 1) * WORKERS + stopped];
+        // The third worker starts at the first exit, so it may have joined before the second one.
+        await until(() => joins() > joinsBefore || count(/: ready/g) >= workers);
         member.kill("SIGSTOP");
-        await until(exits, deploy * WORKERS + stopped);
+        await until(() => exits() >= deploy * WORKERS + stopped);
         member.kill("SIGCONT");
         noteOwnClients();
       }
@@ -155,7 +161,7 @@ describe("PM2's reload", needs("PM2 on Linux", pm2 !== undefined && process.plat
       const verdict = () => waitFor(() => count(/member-failed/g) > 0);
       const joins = count(/member-join/g);
       // A worker can take seconds to start, so only a freeze after its join leaves time for stops before the verdict.
-      if (moment === "before") void until(() => count(/member-join/g), joins + 1).then(() => member.kill("SIGSTOP"));
+      if (moment === "before") void until(() => count(/member-join/g) > joins).then(() => member.kill("SIGSTOP"));
       else member.kill("SIGSTOP");
       if (moment === "around") await sleep(randomInt(1000, 4000));
       if (moment === "after") await verdict();
