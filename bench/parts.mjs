@@ -92,9 +92,9 @@ export const headlines = [
     other: "Serf",
   },
   {
-    title: "Idle agent among five: memory, MB",
-    part: "rest",
-    row: "warm: resident memory, MB",
+    title: "Agent that has joined 10,000 members: memory, MB",
+    part: "crowd",
+    row: "resident memory after the join, MB",
     ours: "agent",
     other: "Serf",
   },
