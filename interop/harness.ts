@@ -14,6 +14,7 @@ import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { waitForProcesses } from "../scripts/leftovers.mjs";
 import { findPeers } from "../scripts/peers.mjs";
+import { reserveSubnet } from "../tests/loopback.ts";
 import { checkChildren, launch, mayEnd } from "./children.ts";
 import type { Host } from "./network.ts";
 
@@ -205,7 +206,7 @@ export class Pool implements AsyncDisposable {
   /** All processes of the pool and their descendants have this variable. */
   readonly #variables = { TEST_POOL: randomUUID() };
   #places = 0;
-  readonly #subnet = `127.${64 + Math.floor(Math.random() * 190)}.${Math.floor(Math.random() * 256)}`;
+  readonly #subnet = reserveSubnet();
 
   /** @param label a word with which the names of the agents begin */
   constructor(label: string) {

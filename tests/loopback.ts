@@ -12,6 +12,22 @@ export const loopback =
     : "127.0.0.1";
 
 /**
+ * Reserves a /24 subnet of loopback until this process ends, and returns its first three numbers. The lock is an abstract socket, which
+ * only Linux has. The subnets lie above the addresses that tests derive from a process number.
+ */
+export function reserveSubnet(): string {
+  for (let attempt = 0; attempt < 100; attempt++) {
+    const subnet = `127.${randomInt(200, 238)}.${randomInt(256)}`;
+    if (process.platform !== "linux") return subnet;
+    const lock = createServer().on("error", () => {});
+    // Node.js binds an exclusive path before `listen` returns.
+    lock.listen({ path: `\0hearsay-test-${subnet}`, exclusive: true }).unref();
+    if (lock.listening) return subnet;
+  }
+  throw new Error("cannot reserve a subnet of loopback: 100 abstract sockets have failed to bind");
+}
+
+/**
  * The ports of `freePort` lie below the ephemeral ports of all systems, and above the development pools. The kernel could give a
  * released ephemeral port to the test's next socket with port 0.
  */
