@@ -66,7 +66,7 @@ export const headlines = [
     row: "p99 delay, ms",
     ours: "Hearsay",
     other: "chitchat, 200 ms",
-    program: "chitchat",
+    program: "chitchat (Rust, 200 ms rounds)",
   },
   {
     title: "100 writes a second among ten members: p99 delay, ms",
@@ -74,7 +74,7 @@ export const headlines = [
     row: "p99 delay, ms",
     ours: "Hearsay",
     other: "chitchat, 200 ms",
-    program: "chitchat",
+    program: "chitchat (Rust, 200 ms rounds)",
   },
   {
     title: "100 writes a second: bytes a second of one member",
@@ -82,7 +82,7 @@ export const headlines = [
     row: "bytes a second of one member",
     ours: "Hearsay",
     other: "chitchat, 200 ms",
-    program: "chitchat",
+    program: "chitchat (Rust, 200 ms rounds)",
   },
   {
     title: "Idle agent among five: CPU µs a second",
@@ -92,9 +92,9 @@ export const headlines = [
     other: "Serf",
   },
   {
-    title: "Agent that has joined 10,000 members: memory, MB",
-    part: "crowd",
-    row: "resident memory after the join, MB",
+    title: "Idle agent among five: memory, MB",
+    part: "rest",
+    row: "warm: resident memory, MB",
     ours: "agent",
     other: "Serf",
   },
