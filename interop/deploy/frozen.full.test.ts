@@ -1,7 +1,6 @@
 /**
  * Reloads of `deploy/app` under the real PM2 with its default `kill_timeout`, under traffic, while a fourth member is frozen.
  * A real worker can answer late, so counts may be inexact here. The rate limit's `reload.slow.test.ts` asserts exact counts in virtual time.
- * A slow worker can also miss its deadline, and must then report its sessions. In `failed-server.slow.test.ts`, all sessions recover.
  */
 import { randomInt } from "node:crypto";
 import { appendFileSync, existsSync, readFileSync, writeFileSync } from "node:fs";
@@ -21,9 +20,7 @@ vi.setConfig({ testTimeout: 2 * mendedMs });
 const pm2 = findPm2();
 const projects = new Projects();
 const DEPLOYS = Number(process.env.DEPLOYS ?? 5);
-const [WORKERS, BLOCKED] = [3, 80];
-/** The traffic fits two cores. With more, a stopping worker mostly waits for a core, and PM2 kills it. */
-const [CLIENTS, JOB_MS, KEEP_ALIVE_INTERVAL_MS] = [18, 100, 200];
+const [WORKERS, CLIENTS, BLOCKED] = [3, 60, 80];
 const OWN_LEAVE = /^(\S+): member-leave \1$/gm;
 /** The frozen member starts first, and so has the first port. */
 const FROZEN = `${hostname()}:7946`;
@@ -60,7 +57,7 @@ async function startSite(pool: Pool) {
     "-i",
     `PATH=${process.env.PATH}`,
     `HOME=${folder}`,
-    "COUNT_TIMEOUT_MS=100",
+    "COUNT_TIMEOUT_MS=150",
     `HEARSAY_ENCRYPT_KEY=${key}`,
     ...place,
   ];
@@ -82,7 +79,7 @@ async function startSite(pool: Pool) {
   onTestFinished(() => traffic[Symbol.dispose]());
   const addresses = Array.from({ length: 1000 }, (_, i) => clientAddress(i));
   const blocked = Array.from({ length: BLOCKED }, () => addresses.splice(randomInt(addresses.length), 1)[0]!);
-  await traffic.start(blocked, CLIENTS, JOB_MS, KEEP_ALIVE_INTERVAL_MS);
+  await traffic.start(blocked, CLIENTS, 100);
 
   /** The clients whose counts the member has owned while it ran. Only these may pass the limit without a fallback. */
   const ownClients = new Set<string>();
@@ -110,11 +107,7 @@ async function startSite(pool: Pool) {
     const stops = DEPLOYS * WORKERS;
     const admissions = new Set(admissionsOf(blocked));
     expect.soft(traffic.faults.filter((fault) => !admissions.has(fault))).toEqual([]);
-    const leftBehind = [...log("error").matchAll(/(\d+) sessions? of Socket\.IO/g)].reduce(
-      (sum, [, n]) => sum + Number(n),
-      0,
-    );
-    expect.soft(traffic.counts.notRecovered).toBeLessThanOrEqual(leftBehind);
+    expect.soft(traffic.counts.notRecovered).toBe(0);
     expect.soft(traffic.counts.recovered).toBeGreaterThanOrEqual(DEPLOYS * CLIENTS);
     expect([...new Set(ofPm2.match(/exited with code.*/g))]).toEqual(["exited with code [0] via signal [SIGINT]"]);
     expect(count(/^(\S+): member-leave (?!\1$)/gm)).toBeGreaterThanOrEqual(stops * WORKERS);
@@ -138,7 +131,7 @@ async function startSite(pool: Pool) {
 }
 
 describe("PM2's reload", needs("PM2 on Linux", pm2 !== undefined && process.platform === "linux"), () => {
-  test("a member freezes before each stop: no request is cut, no session is lost silently, and the other counts survive", async () => {
+  test("a member freezes before each stop: no request is cut, no session is lost, and the other counts survive", async () => {
     await using pool = new Pool("frozen");
     const { member, traffic, count, exits, noteOwnClients, check, reload } = await startSite(pool);
     const joins = () => count(/member-join/g);

@@ -40,7 +40,7 @@ export class Traffic implements Disposable {
   }
 
   /** Uses up the limits of `blocked`, connects the Socket.IO clients, and begins to send requests that take `jobMs`. */
-  async start(blocked: readonly string[], clients: number, jobMs: number, keepAliveIntervalMs = 20): Promise<void> {
+  async start(blocked: readonly string[], clients: number, jobMs: number): Promise<void> {
     this.#blocked = blocked;
     for (const from of blocked) for (let i = 0; i < LIMIT; i++) await this.#post("first", from);
     await Promise.all(Array.from({ length: clients }, () => this.#connect()));
@@ -50,7 +50,7 @@ export class Traffic implements Disposable {
     this.#loops = [
       loop(100, (turn) => this.#jobs.push(this.#job(turn, jobMs))),
       loop(100, (turn) => this.#expectRefusal(blocked[turn % (blocked.length >> 1)]!)),
-      loop(keepAliveIntervalMs, () => this.#expectRefusal(blocked[0]!, this.#keepAlive)),
+      loop(20, () => this.#expectRefusal(blocked[0]!, this.#keepAlive)),
     ];
   }
 
