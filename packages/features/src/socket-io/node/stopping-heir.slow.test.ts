@@ -5,13 +5,15 @@ import { startCluster } from "./testing/cluster.ts";
 const stories = [
   { story: "a frozen server, PM2's timeout", size: 5, latencyMs: 45, firstMs: 1160, secondMs: 1160 },
   { story: "a frozen server, a shorter timeout", size: 5, latencyMs: 30, firstMs: 800, secondMs: 800 },
-  { story: "the holder has no time for another heir", size: 5, latencyMs: 60, firstMs: 800, secondMs: 9000 },
-  { story: "the only other heir is frozen", size: 3, latencyMs: 30, firstMs: 800, secondMs: 9000 },
+  { story: "the holder has no time for another heir", size: 5, latencyMs: 60, firstMs: 800, secondMs: 1750 },
+  { story: "the only other heir is frozen", size: 3, latencyMs: 30, firstMs: 800, secondMs: 1750 },
+  { story: "the other heir stops, too", size: 4, latencyMs: 2, firstMs: 1160, secondMs: 9000, thirdMs: 9000 },
+  { story: "the heir closes before its leave", size: 5, latencyMs: 45, firstMs: 1160, secondMs: 1160, closes: true },
 ];
 
 test.each(stories.flatMap((story) => [200, 250, 300].map((gapMs) => ({ ...story, gapMs }))))(
   "all sessions survive: $story, stops $gapMs ms apart",
-  async ({ size, latencyMs, firstMs, secondMs, gapMs }) => {
+  async ({ size, latencyMs, firstMs, secondMs, thirdMs, closes, gapMs }) => {
     const cluster = await startCluster({ size, server: { connectionStateRecovery: {} } });
     const { pool, servers } = cluster;
     const { world } = pool as unknown as { world: { network: { set(conditions: object): void } } };
@@ -19,16 +21,21 @@ test.each(stories.flatMap((story) => [200, 250, 300].map((gapMs) => ({ ...story,
     const clients = [await cluster.client(0), await cluster.client(1)];
     servers[2]!.emit("said", "before");
     await pool.advance("1s");
-    pool.pause(2, 2000);
+    pool.pause(2, 1300);
     // The first server that answers becomes the heir.
     for (let i = 3; i < size; i++) pool.pause(i, latencyMs + 3);
     const first = pool.nodes[0]!.leave({ timeoutMs: firstMs });
     await pool.advance(gapMs);
-    await pool.until(Promise.all([first, pool.nodes[1]!.leave({ timeoutMs: secondMs })]));
-    servers[size - 1]!.emit("said", "after");
+    if (closes) {
+      void servers[1]!.close();
+      await pool.advance(1);
+    }
+    const second = pool.nodes[1]!.leave({ timeoutMs: secondMs });
+    await pool.until(Promise.all([first, second, thirdMs && pool.nodes[3]!.leave({ timeoutMs: thirdMs })]));
+    servers[2]!.emit("said", "after");
     for (const client of clients) {
       client.close();
-      await client.connect(size - 1);
+      await client.connect(2);
     }
     await pool.advance("5s");
     for (const { recovered, heard } of clients) expect([recovered, heard]).toEqual([true, ["before", "after"]]);
