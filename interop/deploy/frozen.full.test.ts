@@ -3,8 +3,8 @@
  * A real worker can answer late, so counts may be inexact here. The rate limit's `reload.slow.test.ts` asserts exact counts in virtual time.
  */
 import { randomInt } from "node:crypto";
-import { appendFileSync, existsSync, readFileSync, writeFileSync } from "node:fs";
-import { hostname } from "node:os";
+import { existsSync, readFileSync, writeFileSync } from "node:fs";
+import { getPriority, hostname, setPriority } from "node:os";
 import { join } from "node:path";
 import { rendezvous } from "hearsay";
 import { describe, expect, onTestFailed, onTestFinished, test, vi } from "vitest";
@@ -25,7 +25,22 @@ const OWN_LEAVE = /^(\S+): member-leave \1$/gm;
 /** The frozen member starts first, and so has the first port. */
 const FROZEN = `${hostname()}:7946`;
 
-/** An addition to the application: appends one byte to a file for each fallback, because a worker's metrics end with the worker. */
+/**
+ * PM2 starts a worker while it stops another. On two cores, the loading of modules would take most of the 1.6 s that a stop has.
+ * So the loaded workers, PM2's daemon and the clients run at this nice value. Only root can raise a priority.
+ */
+const PRIORITY = process.getuid?.() === 0 ? -15 : getPriority();
+const priorityRaiser = `
+  import { readdirSync } from "node:fs";
+  import { setPriority } from "node:os";
+  // On Linux each thread has a priority. The garbage collector and the exit wait for V8's threads.
+  for (const thread of readdirSync("/proc/self/task")) setPriority(Number(thread), ${PRIORITY});
+`;
+
+/**
+ * An addition to the application: appends one byte to a file for each fallback, because a worker's metrics end with the worker.
+ * The first call compiles the code of the metrics, for which the exit has no time.
+ */
 const fallbackRecorder = `
   import { openSync, writeSync } from "node:fs";
   const file = openSync(new URL("fallbacks", import.meta.url), "a");
@@ -35,7 +50,11 @@ const fallbackRecorder = `
     writeSync(file, ".".repeat(value - recorded));
     recorded = value;
   }
-  setInterval(recordFallbacks, 250);
+  recordFallbacks();
+  process.on("SIGUSR2", () => {
+    recordFallbacks();
+    console.log("fallbacks recorded");
+  });
   process.on("exit", recordFallbacks);
 `;
 
@@ -48,8 +67,11 @@ async function startSite(pool: Pool) {
   const folder = await installApplication(projects);
   const config = join(folder, "pm2.config.cjs");
   writeFileSync(config, readFileSync(config, "utf8").replace(/kill_timeout: .*/, ""));
-  appendFileSync(join(folder, "app.mjs"), fallbackRecorder);
-  const fallbacks = () => readFileSync(join(folder, "fallbacks")).length;
+  const app = join(folder, "app.mjs");
+  writeFileSync(app, priorityRaiser + readFileSync(app, "utf8") + fallbackRecorder);
+  const formerPriority = getPriority();
+  setPriority(PRIORITY);
+  onTestFinished(() => setPriority(formerPriority));
   const { address } = pool.place("host");
   const place = [`HEARSAY_SEEDS=${address}`, `HOST=${address}`, `METRICS=${address}:9464-9479`];
   // The default `kill_timeout` leaves a request 480 ms, and its count can wait twice for a frozen member.
@@ -61,12 +83,23 @@ async function startSite(pool: Pool) {
     `HEARSAY_ENCRYPT_KEY=${key}`,
     ...place,
   ];
-  const member = pool.run(["env", ...variables, "PORT=8081", process.execPath, join(folder, "app.mjs")]);
+  const member = pool.run(["env", ...variables, "PORT=8081", process.execPath, app]);
   await new Promise((resolve) => member.stdout!.once("data", resolve));
 
   const command = [...variables, "PM2_DISCRETE_MODE=true", "PM2_DISABLE_VERSION_CHECK=true", process.execPath, pm2!];
   let ofPm2 = "";
-  const daemon = pool.run(["env", ...command, "start", config, "--no-daemon"]);
+  // The daemon inherits the priority, and its new workers do not.
+  const daemon = pool.run([
+    "chrt",
+    "--reset-on-fork",
+    "--other",
+    "0",
+    "env",
+    ...command,
+    "start",
+    config,
+    "--no-daemon",
+  ]);
   daemon.stdout!.on("data", (text) => (ofPm2 += text));
   const log = (kind: string) => {
     const path = join(folder, `.pm2/logs/web-${kind}.log`);
@@ -97,8 +130,16 @@ async function startSite(pool: Pool) {
   const extraAdmissions = (clients: readonly string[]) =>
     admissionsOf(clients.filter((client) => !ownClients.has(client))).length;
 
+  /** The sum of the metric over all workers, past and present. */
+  async function fallbacks(): Promise<number> {
+    const records = count(/fallbacks recorded/g) + WORKERS;
+    await run(folder, "env", ...command, "sendSignal", "SIGUSR2", "web");
+    await until(() => count(/fallbacks recorded/g) === records);
+    return readFileSync(join(folder, "fallbacks")).length;
+  }
+
   async function check(): Promise<void> {
-    const fallbacksInDeploys = fallbacks();
+    const fallbacksInDeploys = await fallbacks();
     await traffic.finish();
     const failures = count(/member-failed/g);
     const stopsBeforeVerdict = log("out").split("member-failed")[0]!.match(OWN_LEAVE)?.length ?? 0;
@@ -113,9 +154,10 @@ async function startSite(pool: Pool) {
     expect(count(/^(\S+): member-leave (?!\1$)/gm)).toBeGreaterThanOrEqual(stops * WORKERS);
     expect(count(OWN_LEAVE)).toBe(stops);
     expect(count(/member-failed \S+:7946$/gm)).toBe(failures);
-    await expect.poll(fallbacks).toBeGreaterThanOrEqual(extraAdmissions(blocked));
+    const allFallbacks = await fallbacks();
+    expect(allFallbacks).toBeGreaterThanOrEqual(extraAdmissions(blocked));
     // The quiet clients return after the last deploy, so an earlier fallback does not excuse the loss of their counts.
-    await expect.poll(() => fallbacks() - fallbacksInDeploys).toBeGreaterThanOrEqual(extraAdmissions(traffic.quiet));
+    expect(allFallbacks - fallbacksInDeploys).toBeGreaterThanOrEqual(extraAdmissions(traffic.quiet));
   }
   // Without a daemon, PM2 prints each line of its log twice.
   const exits = () => ofPm2.match(/PM2 log: .* exited with code/g)?.length ?? 0;
@@ -126,7 +168,7 @@ async function startSite(pool: Pool) {
     exits,
     noteOwnClients,
     check,
-    reload: () => run(folder, "env", ...command, "reload", "web"),
+    reload: () => run(folder, "nice", "-n", "15", "env", ...command, "reload", "web"),
   };
 }
 
