@@ -1,6 +1,11 @@
 /** Two servers stop shortly after each other, as in a reload of PM2. The first one offers its sessions to the second one. */
 import { expect, test } from "vitest";
-import { startCluster } from "./testing/cluster.ts";
+import { type Cluster, range, startCluster } from "./testing/cluster.ts";
+
+function setLatency({ pool }: Cluster, ms: number) {
+  const { world } = pool as unknown as { world: { network: { set(conditions: object): void } } };
+  world.network.set({ latency: { kind: "constant", ms } });
+}
 
 const stories = [
   { story: "a frozen server, PM2's timeout", size: 5, latencyMs: 45, firstMs: 1160, secondMs: 1160 },
@@ -16,8 +21,7 @@ test.each(stories.flatMap((story) => [200, 250, 300].map((gapMs) => ({ ...story,
   async ({ size, latencyMs, firstMs, secondMs, thirdMs, closes, gapMs }) => {
     const cluster = await startCluster({ size, server: { connectionStateRecovery: {} } });
     const { pool, servers } = cluster;
-    const { world } = pool as unknown as { world: { network: { set(conditions: object): void } } };
-    world.network.set({ latency: { kind: "constant", ms: latencyMs } });
+    setLatency(cluster, latencyMs);
     const clients = [await cluster.client(0), await cluster.client(1)];
     servers[2]!.emit("said", "before");
     await pool.advance("1s");
@@ -39,5 +43,39 @@ test.each(stories.flatMap((story) => [200, 250, 300].map((gapMs) => ({ ...story,
     }
     await pool.advance("5s");
     for (const { recovered, heard } of clients) expect([recovered, heard]).toEqual([true, ["before", "after"]]);
+  },
+);
+
+/** The heir stops after it has begun the second batch. The holder has no time left for another heir. */
+const batches = [
+  { story: "large sessions", bytes: 10_000, waits: false, gaps: [440, 480, 520] },
+  { story: "a client that waits at the heir", bytes: 0, waits: true, gaps: [320, 340, 360] },
+];
+
+test.each(batches.flatMap((story) => story.gaps.map((gapMs) => ({ ...story, gapMs }))))(
+  "the heir finishes a second batch: $story, stops $gapMs ms apart",
+  async ({ bytes, waits, gapMs }) => {
+    const cluster = await startCluster({ size: 4, server: { connectionStateRecovery: {} } });
+    const { pool, servers } = cluster;
+    const clients = [];
+    for (const _ of range(30)) clients.push(await cluster.client(0));
+    for (const { socket } of clients) socket.data = { text: "x".repeat(bytes) };
+    setLatency(cluster, 60);
+    servers[2]!.emit("said", "before");
+    await pool.advance("1s");
+    if (waits) {
+      clients[0]!.close();
+      clients[0]!.begin(1);
+      await pool.advance(48);
+    }
+    for (const other of [2, 3]) pool.pause(other, 63);
+    const first = pool.nodes[0]!.leave({ timeoutMs: 1160 });
+    await pool.advance(gapMs);
+    await pool.until(Promise.all([first, pool.nodes[1]!.leave({ timeoutMs: 1160 })]));
+    for (const client of clients) {
+      client.close();
+      await client.connect(2);
+    }
+    expect(clients.filter(({ recovered }) => !recovered).length).toBe(0);
   },
 );
