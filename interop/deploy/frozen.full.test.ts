@@ -22,9 +22,6 @@ const projects = new Projects();
 const DEPLOYS = Number(process.env.DEPLOYS ?? 5);
 const [WORKERS, CLIENTS, BLOCKED] = [3, 60, 80];
 const OWN_LEAVE = /^(\S+): member-leave \1$/gm;
-const CUT_WARNING = /(\d+) open requests are cut after 480 ms/g;
-/** Most stops that may cut a request at their deadline. Requests that wait for the frozen member would make more stops late. */
-const MAX_LATE_STOPS = Math.floor((DEPLOYS * WORKERS) / 7);
 /** The frozen member starts first, and so has the first port. */
 const FROZEN = `${hostname()}:7946`;
 
@@ -150,12 +147,7 @@ async function startSite(pool: Pool) {
     console.log({ ...traffic.counts, failures, stopsBeforeVerdict, ...ofLimit }, log("error"));
     const stops = DEPLOYS * WORKERS;
     const admissions = new Set(admissionsOf(blocked));
-    const hangUps = traffic.faults.filter((fault) => fault.endsWith(": socket hang up"));
-    expect.soft(traffic.faults.filter((fault) => !admissions.has(fault) && !hangUps.includes(fault))).toEqual([]);
-    // A hit may wait 1 s for a new worker, so a rare request outlasts its 480 ms. The stopping worker must report that request.
-    const cutsByStop = Array.from(log("error").matchAll(CUT_WARNING), ([, requests]) => Number(requests));
-    expect.soft(hangUps.length).toBeLessThanOrEqual(cutsByStop.reduce((sum, requests) => sum + requests, 0));
-    expect.soft(cutsByStop.length).toBeLessThanOrEqual(MAX_LATE_STOPS);
+    expect.soft(traffic.faults.filter((fault) => !admissions.has(fault))).toEqual([]);
     expect.soft(traffic.counts.notRecovered).toBe(0);
     expect.soft(traffic.counts.recovered).toBeGreaterThanOrEqual(DEPLOYS * CLIENTS);
     expect([...new Set(ofPm2.match(/exited with code.*/g))]).toEqual(["exited with code [0] via signal [SIGINT]"]);
@@ -181,7 +173,7 @@ async function startSite(pool: Pool) {
 }
 
 describe("PM2's reload", needs("PM2 on Linux", pm2 !== undefined && process.platform === "linux"), () => {
-  test("a member freezes before each stop: no request is cut early, no session is lost, and the other counts survive", async () => {
+  test("a member freezes before each stop: no request is cut, no session is lost, and the other counts survive", async () => {
     await using pool = new Pool("frozen");
     const { member, traffic, count, exits, noteOwnClients, check, reload } = await startSite(pool);
     const joins = () => count(/member-join/g);
