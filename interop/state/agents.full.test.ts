@@ -102,6 +102,8 @@ describe.skipIf(!hasSerf)("keys, counters and aggregates", () => {
       readonly mean: number;
       readonly min: number;
       readonly max: number;
+      readonly meanError: number;
+      readonly countError: number;
     }
     const read = async (agent: Agent): Promise<Reading | undefined> => {
       try {
@@ -113,8 +115,14 @@ describe.skipIf(!hasSerf)("keys, counters and aggregates", () => {
       }
     };
     for (const agent of ours) {
-      await waitFor(async () => Math.abs(((await read(agent))?.count ?? 0) - 5) < 0.05);
-      const { mean, min, max } = (await read(agent))!;
+      let reading: Reading | undefined;
+      await waitFor(async () => {
+        reading = await read(agent);
+        // An early count can be right by chance. Only the stated errors show that a reading has converged.
+        if (!reading || Math.max(reading.meanError, reading.countError) >= 0.01) return false;
+        return Math.abs(reading.count - 5) < 0.05;
+      });
+      const { mean, min, max } = reading!;
       expect(mean).toBeGreaterThan(19);
       expect(mean).toBeLessThan(21);
       expect([min, max]).toEqual([0, 40]);

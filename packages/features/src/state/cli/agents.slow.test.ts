@@ -91,8 +91,11 @@ test("five agents, one statistic", async () => {
     return code === 0 ? (JSON.parse(out) as View).reading : null;
   };
   for (const one of agents) {
-    await expect.poll(async () => (await reading(one))?.count ?? 0).toBeCloseTo(5, 1);
-    const found = (await reading(one))!;
+    // An early count can be right by chance. Only the stated error shows that a reading has converged.
+    let found: Record<string, number> = {};
+    await expect
+      .poll(async () => (found = (await reading(one)) ?? {}))
+      .toMatchObject({ count: expect.closeTo(5, 1), meanError: expect.closeTo(0, 1) });
     expect(found.mean).toBeCloseTo(1, 0);
     expect([found.min, found.max]).toEqual([-1, 3]);
   }

@@ -288,11 +288,11 @@ describe.each(variants)("$where", (variant) => {
     const good = () =>
       open.every((one) => {
         const reading = one.read();
-        return (
-          reading && reading.meanError < 0.05 && Math.abs(reading.mean - 30) < 0.5 && Math.round(reading.count) === 3
-        );
+        // The mean can converge before the count, on which the sum depends.
+        if (!reading || Math.max(reading.meanError, reading.countError) >= 0.01) return false;
+        return Math.abs(reading.mean - 30) < 0.5 && Math.round(reading.count) === 3;
       });
-    await until(good, "the mean");
+    await until(good, "the mean and the count");
     const { age, min, max, quantiles, sum, variance } = open[1]!.read()!;
     expect([min, max]).toEqual([10, 60]);
     expect(Math.abs(sum - 90)).toBeLessThan(3);
