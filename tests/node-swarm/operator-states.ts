@@ -77,7 +77,9 @@ function hasLostMajority({ history, started, nodes }: Context): boolean {
   return lost.length >= founders.length || lost.length > Math.max(1, steady.length);
 }
 
-/** docs/guides/cache.md, "A lost majority". The operator takes the names from the printed commands. */
+/**
+ * docs/production/troubleshooting.md, "A cache has lost its majority". The operator takes the names from the printed commands.
+ */
 const lostMajority: OperatorState = {
   code: "cache-minority",
   remedyText: "forceLeave",
