@@ -1,4 +1,7 @@
-/** The short form of the fault test. Each checker then has to notice a fault that is planted into the recorded history. */
+/**
+ * The short form of the fault test. Each checker then has to notice a fault that is planted into the recorded history.
+ * The test runs alone, because a rate limit keeps a client blocked only if the owner of the count answers within the time limit.
+ */
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
