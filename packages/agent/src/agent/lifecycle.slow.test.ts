@@ -1,8 +1,12 @@
 /** An agent with a node of a test pool: what it asks of the node, how parts that fail end it, and what remains when it is closed. */
+import { once } from "node:events";
+import { get } from "node:http";
 import { type AddressInfo, createServer } from "node:net";
+import { json } from "node:stream/consumers";
 import type { CallOptions, HearsayNode, NodeOptions } from "hearsay";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { loopback } from "../../../../tests/loopback.ts";
+import { suspendCloseLimits } from "../../test/close-limits.ts";
 import { type ConfigLayer, mergeConfig, program } from "../../test/composed.ts";
 import { memberRecord, showMembers } from "../../test/members.ts";
 import { AgentPool, startNode } from "../../test/pool.ts";
@@ -172,11 +176,12 @@ test("a client that still reads an answer over HTTP gets the rest, and does not 
   const large = Array.from({ length: 140 }, (_, i) => memberRecord(`x${i}`, { tags: { a: "x".repeat(100_000) } }));
   showMembers(node, [...node.members(), ...large]);
   const started = await start({ httpAddr: `${loopback}:0` });
-  const response = await fetch(`${started.httpUrl}/v1/members`);
+  const [response] = await once(get(`${started.httpUrl}/v1/members`), "response");
+  using _ = suspendCloseLimits();
   const close = vi.spyOn(node, "close");
   const closed = started.close();
   await expect.poll(() => close.mock.calls.length).toBe(1);
-  const { members } = (await response.json()) as { readonly members: readonly unknown[] };
+  const { members } = (await json(response)) as { readonly members: readonly unknown[] };
   expect(members).toHaveLength(142);
   await closed;
 });

@@ -1,10 +1,11 @@
 /** Who may use the HTTP API, and its limits. */
 import { once } from "node:events";
 import { Agent, type IncomingMessage, request } from "node:http";
-import { connect, Socket } from "node:net";
+import { connect, type Socket } from "node:net";
 import { text } from "node:stream/consumers";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { afterAll, describe, expect, test, vi } from "vitest";
+import { suspendCloseLimits } from "../../test/close-limits.ts";
 import { HttpTest, TOKEN } from "../../test/http-server.ts";
 import { memberRecord, showMembers } from "../../test/members.ts";
 import { ROUTES } from "../../test/routes.ts";
@@ -455,7 +456,9 @@ describe("a client that has not read its answer when the server closes", () => {
 
   test("gets the rest of it", async () => {
     const { agent, response } = await reading();
+    using limits = suspendCloseLimits();
     const closed = Promise.all([agent.server.close(), agent.server.close()]);
+    expect(limits.setIdleTimeout.mock.calls).toEqual([[1000]]);
     await nextTurn();
     const { members } = JSON.parse(await text(response));
     expect(members).toHaveLength(141);
@@ -465,19 +468,13 @@ describe("a client that has not read its answer when the server closes", () => {
   test("is disconnected after 5 s", async () => {
     const { agent, response } = await reading();
     const gone = once(response, "error");
-    // As if it read a little now and then.
-    const stalled = vi.spyOn(Socket.prototype, "setTimeout").mockReturnThis();
-    vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout"] });
-    try {
-      const closed = agent.server.close().then(() => "closed");
-      vi.advanceTimersByTime(4999);
-      expect(await Promise.race([closed, nextTurn("open")])).toBe("open");
-      vi.advanceTimersByTime(1);
-      expect(await closed).toBe("closed");
-    } finally {
-      vi.useRealTimers();
-      stalled.mockRestore();
-    }
+    // Without an idle timeout, the client counts as a slow reader.
+    using _ = suspendCloseLimits();
+    const closed = agent.server.close().then(() => "closed");
+    vi.advanceTimersByTime(4999);
+    expect(await Promise.race([closed, nextTurn("open")])).toBe("open");
+    vi.advanceTimersByTime(1);
+    expect(await closed).toBe("closed");
     response.resume();
     expect(await gone).toMatchObject([{ code: "ECONNRESET" }]);
   });
