@@ -35,6 +35,9 @@ test("compression shortens only the push/pulls", async () => {
 
 test.each([10, 100])("%i whole nodes have the planned traffic and memory", async (size) => {
   const { bandwidth, memory } = plan(planInputs(size, { config }));
+  // V8 discards optimized code with the last node. A second pool keeps that megabyte out of the freed bytes.
+  await using other = await createTestPool(3);
+  await other.advance("1m");
   const { udp, tcp, memoryBytes } = await measure(size, false);
   await setImmediate();
   const freedBytes = memoryBytes - memoryInUse();
