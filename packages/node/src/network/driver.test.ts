@@ -1,7 +1,8 @@
 import { createSocket } from "node:dgram";
 import { connect, createServer, type Socket } from "node:net";
+import { setTimeout as sleep } from "node:timers/promises";
 import type { Endpoint } from "@hearsay/core";
-import { afterEach, describe, expect, test, vi } from "vitest";
+import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
 import { needsIpv6 } from "../../../../tests/needs.ts";
 import { NodeError } from "../api/errors.ts";
 import { closeRigs, dial, type Rig, rig } from "../testing/driver-rig.ts";
@@ -16,7 +17,7 @@ afterEach(async () => {
 });
 
 /** From now on the deadlines of streams depend on `vi.advanceTimersByTime` alone. Sockets work as usual. */
-const stopTimers = () => vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout"] });
+const stopTimers = () => void vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout"] });
 
 describe("sockets", () => {
   test("UDP and TCP share one free port, on IPv4 and IPv6", needsIpv6, async () => {
@@ -84,6 +85,7 @@ describe("packets", () => {
   });
 
   test("an IPv4 peer of a dual-stack socket reads as IPv4, and is answered", needsIpv6, async () => {
+    stopTimers();
     const six = await rig({}, "::");
     const four = await rig();
     six.machine.onPacket = (from, bytes) =>
@@ -233,6 +235,8 @@ describe("time", () => {
 });
 
 describe("streams that the machine requests", () => {
+  beforeEach(stopTimers);
+
   test("the payload is sent and the reply received in one exchange", async () => {
     const a = await rig();
     const b = await rig();
@@ -270,6 +274,8 @@ describe("streams that the machine requests", () => {
         dial(4, silentAt, { timeoutMs: 50 }),
       );
     });
+    await until(() => a.machine.ends.length === 3 && a.machine.calls.includes("payload 4"));
+    vi.advanceTimersByTime(50);
     await until(() => a.machine.ends.length === 4);
     const reasons = Object.fromEntries(a.machine.ends.map((end) => [end.id, end.reason]));
     expect(reasons).toEqual({ 1: "refused", 2: "connect", 3: "closed", 4: "timeout" });
@@ -291,7 +297,6 @@ describe("streams that the machine requests", () => {
     }).listen(0, "127.0.0.1");
     await until(() => server.listening);
     const to = { address: "127.0.0.1", port: (server.address() as { port: number }).port };
-    stopTimers();
     for (const [id, payload, bytes] of [
       [1, Uint8Array.of(1, 5), undefined],
       [2, Uint8Array.of(1, 5), Uint8Array.of(255)],
@@ -318,7 +323,6 @@ describe("streams that the machine requests", () => {
     silent.listen(0, "127.0.0.1");
     await until(() => silent.listening);
     const to = { address: "127.0.0.1", port: (silent.address() as { port: number }).port };
-    stopTimers();
     a.machine.payload = Uint8Array.of(1, 5);
     a.driver.run(() => a.machine.toDial.push(dial(1, to, { kind: "push-pull" }), dial(2, to, { kind: "ping" })));
     // Connecting takes 1500 of the 2000 ms.
@@ -347,7 +351,6 @@ describe("streams that the machine requests", () => {
     }).listen(0, "127.0.0.1");
     await until(() => server.listening);
     const to = { address: "127.0.0.1", port: (server.address() as { port: number }).port };
-    stopTimers();
     a.machine.payload = Uint8Array.of(1, 5);
     a.driver.run(() => a.machine.toDial.push(dial(1, to)));
     await until(() => dripping !== undefined);
@@ -363,6 +366,8 @@ describe("streams that the machine requests", () => {
 });
 
 describe("accepted streams", () => {
+  beforeEach(stopTimers);
+
   const client = (to: Endpoint): Socket & { gone?: boolean } => {
     const socket: Socket & { gone?: boolean } = connect(to.port, to.address);
     socket.on("error", () => {});
@@ -380,7 +385,7 @@ describe("accepted streams", () => {
     socket.on("data", (chunk: Buffer) => got.push(...chunk));
     for (const byte of [3, 1, 2, 3]) {
       socket.write(Uint8Array.of(byte));
-      await new Promise((resolve) => setTimeout(resolve, 3));
+      await sleep(3);
     }
     await until(() => socket.gone === true);
     expect(got).toEqual([1, 77]);
@@ -399,7 +404,6 @@ describe("accepted streams", () => {
   });
 
   test("silent and slow peers are disconnected at the deadline, which counts from the start of the connection", async () => {
-    stopTimers();
     const a = await rig();
     const silent = client(a.at);
     const dripping = client(a.at);
@@ -429,7 +433,6 @@ describe("accepted streams", () => {
   });
 
   test("a peer that does not close the stream after its answer is disconnected", async () => {
-    stopTimers();
     const a = await rig();
     const socket = connect({ port: a.at.port, host: a.at.address, allowHalfOpen: true });
     socket.on("error", () => {});
@@ -452,7 +455,6 @@ describe("accepted streams", () => {
 
   test("a peer that continues to send after its request is disconnected", async () => {
     // Disconnected because of the number of bytes, not by a deadline.
-    stopTimers();
     const a = await rig();
     const socket = connect({ port: a.at.port, host: a.at.address, allowHalfOpen: true });
     socket.on("error", () => {});
