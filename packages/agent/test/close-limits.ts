@@ -1,4 +1,4 @@
-/** Suspends the time limits of a closing HTTP server. A client in the test's own process misses them when that process pauses. */
+/** Suspends the time limits after which the HTTP server closes a connection. A pause of the test's process could outlast them. */
 import { Socket } from "node:net";
 import { vi } from "vitest";
 

@@ -191,6 +191,7 @@ test("a route without a body answers before it has received one", async () => {
 });
 
 test.each(["keep-alive", "close"])("a client that sends all of a too large body gets the answer: %s", async (kind) => {
+  using _ = suspendCloseLimits();
   const socket = connect(guarded.server.port, "127.0.0.1");
   const size = 16 * 1024 * 1024;
   const head = `host: x\r\nauthorization: Bearer ${TOKEN}\r\nconnection: ${kind}\r\ncontent-length: ${size}`;

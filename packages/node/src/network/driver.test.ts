@@ -18,6 +18,11 @@ afterEach(async () => {
 
 /** From now on the deadlines of streams depend on `vi.advanceTimersByTime` alone. Sockets work as usual. */
 const stopTimers = () => void vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout"] });
+/** Keeps accepted streams from ageing: at a limit, the driver closes an old stream for a new one. */
+const stopClock = () => {
+  const now = performance.now();
+  return vi.spyOn(performance, "now").mockReturnValue(now);
+};
 
 describe("sockets", () => {
   test("UDP and TCP share one free port, on IPv4 and IPv6", needsIpv6, async () => {
@@ -471,6 +476,7 @@ describe("accepted streams", () => {
   });
 
   test("streams and bytes are capped", async () => {
+    using _ = stopClock();
     const a = await rig({ maxInboundStreams: 3, maxInboundBytes: 100 });
     const idle = [client(a.at), client(a.at), client(a.at)];
     await until(() => a.driver.inbound.open === 3);
@@ -487,6 +493,7 @@ describe("accepted streams", () => {
   });
 
   test("an address with most of the streams does not keep out another one", needsIpv6, async () => {
+    using _ = stopClock();
     // The wildcard is reachable from two addresses: 127.0.0.1 and ::1.
     const both = await rig({ maxInboundStreams: 3 }, "::");
     const a = { ...both, at: { ...both.at, address: "127.0.0.1" } };
