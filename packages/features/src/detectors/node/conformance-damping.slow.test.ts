@@ -5,8 +5,8 @@ import { afterEach, describe, expect, test } from "vitest";
 import { until } from "../../../../node/src/testing/fake-machine.ts";
 import { Nodes, variants } from "../../../../node/src/testing/variants.ts";
 
-/** Slow enough that no other member fails by mistake on a busy machine. */
-const config = { probeIntervalMs: 500, probeTimeoutMs: 400, gossipIntervalMs: 20 };
+/** Rare probes, for busy machines: after three probe intervals without a packet, a node counts no failure as a flap. */
+const config = { probeIntervalMs: 2000, probeTimeoutMs: 1600, gossipIntervalMs: 20 };
 
 /** A member is damped at its first return, until its penalty has decayed from 1 to 1/4: two half-lives. */
 const strict = (halfLifeMs: number) => ({
