@@ -1,6 +1,6 @@
 /** Who may use the HTTP API, and its limits. */
 import { once } from "node:events";
-import { Agent, type IncomingMessage, request } from "node:http";
+import { Agent, type IncomingMessage, request, ServerResponse } from "node:http";
 import { connect, type Socket } from "node:net";
 import { text } from "node:stream/consumers";
 import { setImmediate as nextTurn } from "node:timers/promises";
@@ -191,15 +191,29 @@ test("a route without a body answers before it has received one", async () => {
 });
 
 test.each(["keep-alive", "close"])("a client that sends all of a too large body gets the answer: %s", async (kind) => {
-  using _ = suspendCloseLimits();
+  suspendCloseLimits();
   const socket = connect(guarded.server.port, "127.0.0.1");
   const size = 16 * 1024 * 1024;
   const head = `host: x\r\nauthorization: Bearer ${TOKEN}\r\nconnection: ${kind}\r\ncontent-length: ${size}`;
   socket.write(`POST /v1/events HTTP/1.1\r\n${head}\r\n\r\n`);
-  expect(await new Promise((sent) => socket.write(new Uint8Array(size), sent))).toBeFalsy();
-  const [answer] = await once(socket, "data");
-  expect(String(answer)).toMatch(/^HTTP\/1\.1 413 /);
+  const send = () => new Promise((sent) => socket.write(new Uint8Array(size / 2), sent));
+  expect(await send()).toBeFalsy();
+  await once(socket, "readable");
+  vi.advanceTimersByTime(4999);
+  expect(await send()).toBeFalsy();
+  expect(String(socket.read())).toMatch(/^HTTP\/1\.1 413 /);
   socket.destroy();
+});
+
+test("a client that never completes a refused body is disconnected after 5 s", async () => {
+  suspendCloseLimits();
+  const socket = connect(guarded.server.port, "127.0.0.1");
+  socket.write("POST /v1/events HTTP/1.1\r\nhost: x\r\nconnection: close\r\ncontent-length: 10\r\n\r\n");
+  await once(socket, "readable");
+  using end = vi.spyOn(ServerResponse.prototype, "end");
+  vi.advanceTimersByTime(5000);
+  expect(end).toHaveBeenCalledOnce();
+  expect(await text(socket)).toMatch(/^HTTP\/1\.1 401 /);
 });
 
 test("an invalid path, and metrics with Serf's names", async () => {
@@ -457,9 +471,9 @@ describe("a client that has not read its answer when the server closes", () => {
 
   test("gets the rest of it", async () => {
     const { agent, response } = await reading();
-    using limits = suspendCloseLimits();
+    const setIdleTimeout = suspendCloseLimits();
     const closed = Promise.all([agent.server.close(), agent.server.close()]);
-    expect(limits.setIdleTimeout.mock.calls).toEqual([[1000]]);
+    expect(setIdleTimeout.mock.calls).toEqual([[1000]]);
     await nextTurn();
     const { members } = JSON.parse(await text(response));
     expect(members).toHaveLength(141);
@@ -470,7 +484,7 @@ describe("a client that has not read its answer when the server closes", () => {
     const { agent, response } = await reading();
     const gone = once(response, "error");
     // Without an idle timeout, the client counts as a slow reader.
-    using _ = suspendCloseLimits();
+    suspendCloseLimits();
     const closed = agent.server.close().then(() => "closed");
     vi.advanceTimersByTime(4999);
     expect(await Promise.race([closed, nextTurn("open")])).toBe("open");
