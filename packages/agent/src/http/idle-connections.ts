@@ -50,9 +50,25 @@ export function closeIdleConnections(server: Server, maxOpen: number, onClosed: 
   // `server.close` calls this method.
   server.closeIdleConnections = () => {
     isClosing = true;
+    // With a listener, Node.js no longer destroys a socket at its timeout.
+    server.on("timeout", closeIfStalled);
     for (const socket of open.keys()) {
       if (idle.has(socket)) socket.destroy();
       else socket.setTimeout(STALLED_MS);
     }
   };
+}
+
+/** After a blocked event loop, timers fire before sockets write. So a socket gets one more turn to show that its client has read. */
+function closeIfStalled(socket: Socket): void {
+  const before = progressOf(socket);
+  setImmediate(() => {
+    if (progressOf(socket) !== before) socket.setTimeout(STALLED_MS);
+    else socket.destroy();
+  });
+}
+
+/** Changes when the kernel takes data. Only the handle shows the progress within one write (Node.js `net.js` `_onTimeout`). */
+function progressOf(socket: Socket & { readonly _handle?: { readonly writeQueueSize?: number } | null }): number {
+  return socket.bytesWritten - (socket._handle?.writeQueueSize ?? 0);
 }
