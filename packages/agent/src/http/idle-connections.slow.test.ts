@@ -1,7 +1,7 @@
-/** A closing server tells a stalled client from a client that has read while the server's process was busy. */
+/** A closing server tells a stalled client from a client that has read or written while the server's process was busy. */
 import { once } from "node:events";
 import { readSync } from "node:fs";
-import { createServer } from "node:http";
+import { createServer, type Server } from "node:http";
 import { type AddressInfo, connect, type Socket } from "node:net";
 import { buffer } from "node:stream/consumers";
 import { setImmediate as nextTurn } from "node:timers/promises";
@@ -9,14 +9,20 @@ import { expect, onTestFinished, test } from "vitest";
 import { closeIdleConnections } from "./idle-connections.ts";
 
 /** A closing server, and both ends of a connection whose answer exceeds the kernel's buffers. */
-async function closingServer() {
+function closingServer() {
   const answer = Buffer.concat([Buffer.alloc(64 * 1024 * 1024), Buffer.from("end")]);
   const server = createServer((_, response) => response.end(answer));
+  return closeDuring(server, "GET / HTTP/1.1\r\nhost: x\r\n\r\n");
+}
+
+async function closeDuring(server: Server, request: string) {
   closeIdleConnections(server, 10, () => {});
   await once(server.listen(0, "127.0.0.1"), "listening");
-  const client = connect((server.address() as AddressInfo).port, "127.0.0.1").pause();
+  const client = connect((server.address() as AddressInfo).port, "127.0.0.1")
+    .setNoDelay()
+    .pause();
   onTestFinished(() => void client.destroy());
-  client.write("GET / HTTP/1.1\r\nhost: x\r\n\r\n");
+  client.write(request);
   const [{ socket }] = await once(server, "request");
   await nextTurn();
   server.close();
@@ -45,6 +51,17 @@ test("a client that has read during a pause of the server gets the rest", async 
   // A real pause would stop this client too, because it runs in the server's process.
   socket.setTimeout(0);
   expect(String((await buffer(client)).subarray(-3))).toBe("end");
+});
+
+test("a client that has sent a part of its body during a pause of the server gets its answer", async () => {
+  const server = createServer((request, response) => request.resume().on("end", () => response.end("end")));
+  const { client, socket } = await closeDuring(server, "POST / HTTP/1.1\r\nhost: x\r\ncontent-length: 2\r\n\r\n");
+  client.write("a");
+  socket.setTimeout(0).emit("timeout");
+  await nextTurn();
+  socket.setTimeout(0);
+  client.write("b");
+  expect(String(await buffer(client))).toMatch(/end$/);
 });
 
 test("a client that stops reading after a pause of the server is disconnected", async () => {

@@ -59,7 +59,7 @@ export function closeIdleConnections(server: Server, maxOpen: number, onClosed: 
   };
 }
 
-/** After a blocked event loop, timers fire before sockets write. So a socket gets one more turn to show that its client has read. */
+/** After a blocked event loop, timers fire before sockets read or write. So a socket gets one more turn to show progress. */
 function closeIfStalled(socket: Socket): void {
   const before = progressOf(socket);
   setImmediate(() => {
@@ -68,7 +68,7 @@ function closeIfStalled(socket: Socket): void {
   });
 }
 
-/** Changes when the kernel takes data. Only the handle shows the progress within one write (Node.js `net.js` `_onTimeout`). */
+/** Changes when the kernel takes or delivers data. Only the handle shows the progress within one write (Node.js `net.js` `_onTimeout`). */
 function progressOf(socket: Socket & { readonly _handle?: { readonly writeQueueSize?: number } | null }): number {
-  return socket.bytesWritten - (socket._handle?.writeQueueSize ?? 0);
+  return socket.bytesRead + socket.bytesWritten - (socket._handle?.writeQueueSize ?? 0);
 }
