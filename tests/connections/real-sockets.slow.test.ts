@@ -52,8 +52,6 @@ test.each([
   ["plain", {}],
   ["with a label and a key", { label: "pool", keyring: new Keyring([new Uint8Array(16)]) }],
 ])("frames of all sizes cross in both directions on one socket: %s", async (_, settings) => {
-  // The handshake must wait until the test has queued all frames, which can take seconds on a busy machine.
-  setLimit("openMs", 3_600_000);
   const { a, b } = await pair(settings);
   const sizes = [maxFrameBytes, maxFrameBytes, 65_537, ...Array.from({ length: 3000 }, (_, i) => 5 + (i % 2000))];
   for (const [id, size] of sizes.entries())
