@@ -52,16 +52,18 @@ export interface TestDisk {
   paths(): string[];
 }
 
-/** Faults of the traffic from and to one node. Only `bytesPerSecond` affects TCP connections. */
+/** Faults of the traffic from and to one node. */
 export interface TestLink {
-  /** Larger packets are lost: bytes, with the 28 of the IP and UDP headers. */
+  /** Larger UDP packets are lost: bytes, with the 28 of the IP and UDP headers. */
   readonly mtu?: number;
-  /** All packets are lost. */
+  /** All UDP packets are lost. */
   readonly blocksUdp?: boolean;
-  /** Share of the packets that are lost: 0 to 1. */
+  /** Share of the UDP packets that are lost: 0 to 1. Together with `delayMs`, TCP loses the same share, and slows down. */
   readonly loss?: number;
   /** Bandwidth in each direction, for UDP and TCP together: at least 1,000. A packet that would wait over a second is lost. */
   readonly bytesPerSecond?: number;
+  /** Delay in each direction, for UDP and TCP: 0 to 60,000 ms, default 0. Round trips grow by twice this time. */
+  readonly delayMs?: number;
 }
 
 /**

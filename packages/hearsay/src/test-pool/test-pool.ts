@@ -173,10 +173,14 @@ export class MemoryPool implements TestPool {
       mtu = 68,
       loss = 0,
       bytesPerSecond = 1000,
-    } = checkNames("link", link, ["mtu", "blocksUdp", "loss", "bytesPerSecond"]);
+      delayMs = 0,
+    } = checkNames("link", link, ["mtu", "blocksUdp", "loss", "bytesPerSecond", "delayMs"]);
     checkSetting("link.mtu", mtu, [68, 65_535, true]);
     checkSetting("link.loss", loss, [0, 1]);
     checkSetting("link.bytesPerSecond", bytesPerSecond, [1000, Number.MAX_SAFE_INTEGER]);
+    checkSetting("link.delayMs", delayMs, [0, 60_000]);
+    const distance = link.delayMs ? { delayMs: link.delayMs, streamLoss: link.loss ?? 0 } : undefined;
+    this.world.network.setDistance(this.#placeOf(node), distance);
     this.world.network.setBandwidth(this.#placeOf(node), link.bytesPerSecond);
     host.link = { ...link };
     this.#byAddress.set(endpointOf(node).address, host);

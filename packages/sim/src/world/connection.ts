@@ -1,6 +1,6 @@
 /**
  * Model of one TCP connection between two nodes, for an exchange of a request and a reply. Connecting takes one round trip,
- * and a message arrives whole. An address without a process refuses the connection. A host that is down or cut off does not
+ * and each message begins in slow start. An address without a process refuses the connection. A host that is down or cut off does not
  * answer, nor does one whose listen queue is full: the SYN is repeated until the request times out.
  */
 import {
@@ -14,6 +14,7 @@ import {
   type StreamRequest,
   streamStepBytes,
 } from "@hearsay/core";
+import { CongestionWindow } from "./congestion-window.ts";
 import type { TrafficListener } from "./digest.ts";
 import type { Network } from "./network.ts";
 import type { Ledger, SimNode } from "./sim-node.ts";
@@ -133,23 +134,30 @@ export class Connection<M extends Machine<E>, E> {
     });
   }
 
-  /** Calls `done` when the bytes have passed the slow links of their path, unless the exchange ends before. */
+  /** Calls `done` when the bytes have passed the congestion window and the slow links of their path, unless the exchange ends before. */
   #transfer(from: SimNode<M, E>, to: SimNode<M, E>, bytes: number, done: () => void): void {
-    const segment = bytes > 0 && this.host.network.queueSegment(from, to, bytes, this.now);
-    const length = segment ? segment.length : bytes;
-    from.exchanged.streamBytesSent += length;
-    to.exchanged.streamBytesReceived += length;
-    if (!segment) return void done();
-    const onSegment = () => {
+    const window = new CongestionWindow(this.host.network, from, to);
+    let rest = bytes;
+    const sendRest = () => {
+      const segment = rest > 0 && window.send(rest, this.now);
+      const length = segment ? segment.length : rest;
+      rest -= length;
+      from.exchanged.streamBytesSent += length;
+      to.exchanged.streamBytesReceived += length;
+      if (segment) this.after(segment.at - this.now, () => onSegment(length));
+      else done();
+    };
+    const onSegment = (length: number): void => {
       if (this.#progress && !(from.alive && to.alive)) return;
-      if (this.#progress && !this.host.network.open(from, to)) return this.after(resendMs, onSegment);
+      if (this.#progress && !this.host.network.open(from, to))
+        return void this.after(resendMs, () => onSegment(length));
       if (this.#progress?.add(length)) {
         this.#setDeadline(this.request.timeoutMs);
         this.request.onProgress?.();
       }
-      this.#transfer(from, to, bytes - length, done);
+      sendRest();
     };
-    this.after(segment.at - this.now, onSegment);
+    sendRest();
   }
 
   /** Delivers the written bytes, even if the sender has ended meanwhile. */

@@ -38,7 +38,16 @@ export class LatencySampler {
     const at = rng.float() * (quantiles - 1);
     const i = at | 0;
     const low = this.#table[i]!;
-    const value = low + (this.#table[i + 1]! - low) * (at - i);
+    return this.#betweenZones(low + (this.#table[i + 1]! - low) * (at - i), from, to);
+  }
+
+  /** Median delay between two zones: ms. */
+  medianMs(from: number, to: number): number {
+    return this.#betweenZones(this.#table[quantiles / 2]!, from, to);
+  }
+
+  /** Turns a value of the table into a delay. */
+  #betweenZones(value: number, from: number, to: number): number {
     if (!this.zoned || this.#latency.kind !== "zones") return value;
     const rows = this.#latency.medianMs;
     const row = rows[Math.min(from, rows.length - 1)]!;

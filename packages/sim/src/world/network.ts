@@ -44,7 +44,7 @@ const linkFactor = 0x10_0000;
 /** A packet that would wait longer for a slow link is dropped: ms. */
 const maxQueueMs = 1000;
 /** TCP's maximum segment size on Ethernet: bytes. */
-const minSegmentBytes = 1460;
+export const segmentBytes = 1460;
 /** Faster links carry larger segments, which saves events. */
 const segmentsPerSecond = 200;
 
@@ -53,6 +53,21 @@ interface Lane {
   readonly bytesPerSecond: number;
   /** World ms. */
   freeAt: number;
+}
+
+/** Bytes of a stream that leave together. */
+export interface Segment {
+  readonly length: number;
+  /** When the bytes have left: world ms. */
+  readonly at: number;
+}
+
+/** A host's distance from all other hosts. */
+interface Distance {
+  /** Added in each direction: ms. */
+  readonly delayMs: number;
+  /** Share of TCP's segments that are lost: 0 … 1. */
+  readonly streamLoss: number;
 }
 
 export class Network {
@@ -69,6 +84,7 @@ export class Network {
   readonly #cutLinks = new Set<number>();
   readonly #linkLoss = new Map<number, number>();
   readonly #slowLinks = new Map<Place, { readonly up: Lane; readonly down: Lane }>();
+  readonly #distances = new Map<Place, Distance>();
   /** True while no node or link has a partition, cut or loss of its own: `route` then skips these checks. */
   #isUniform = true;
 
@@ -125,15 +141,21 @@ export class Network {
     else this.#slowLinks.set(host, { up: { bytesPerSecond, freeAt: 0 }, down: { bytesPerSecond, freeAt: 0 } });
   }
 
+  /** Puts a host at a distance. Undefined removes the distance. */
+  setDistance(host: Place, distance: Distance | undefined): void {
+    if (distance === undefined) this.#distances.delete(host);
+    else this.#distances.set(host, distance);
+  }
+
   /**
    * Queues the next segment of a stream's `bytes` on the slow links of its path; undefined if there are none. A stream queues one
    * segment at a time, so streams and packets share a link fairly.
    */
-  queueSegment(from: Place, to: Place, bytes: number, now: number): { length: number; at: number } | undefined {
+  queueSegment(from: Place, to: Place, bytes: number, now: number): Segment | undefined {
     const lanes = this.#lanes(from, to);
     if (lanes.length === 0) return undefined;
     const bytesPerSecond = Math.min(...lanes.map((lane) => lane.bytesPerSecond));
-    const length = Math.min(bytes, Math.max(minSegmentBytes, Math.floor(bytesPerSecond / segmentsPerSecond)));
+    const length = Math.min(bytes, Math.max(segmentBytes, Math.floor(bytesPerSecond / segmentsPerSecond)));
     return { length, at: occupy(lanes, length, now) };
   }
 
@@ -143,11 +165,12 @@ export class Network {
     );
   }
 
-  /** Removes all cuts, partitions, firewalls, bandwidths and loss rates of single links and nodes; global conditions stay. */
+  /** Removes all cuts, partitions, firewalls, bandwidths, distances and loss rates of single links and nodes; global conditions stay. */
   heal(nodes: readonly Place[]): void {
     this.#cutLinks.clear();
     this.#linkLoss.clear();
     this.#slowLinks.clear();
+    this.#distances.clear();
     for (const node of nodes) {
       node.partition = 0;
       node.ingressLoss = 0;
@@ -209,7 +232,7 @@ export class Network {
     if (!this.open(from, to)) return Number.POSITIVE_INFINITY;
     const delay = this.#delay(from, to) + this.sendingMs(bytes);
     let waited = 0;
-    for (let rto = rtoMs; this.#isLost(from, to, now, waited) && rto < 60_000; rto *= 2) waited += rto;
+    for (let rto = rtoMs; this.#isSegmentLost(from, to, now, waited) && rto < 60_000; rto *= 2) waited += rto;
     return delay + waited;
   }
 
@@ -217,7 +240,20 @@ export class Network {
   segmentDelay(from: Place, to: Place, now: number): number {
     if (!this.open(from, to)) return Number.POSITIVE_INFINITY;
     const delay = this.#delay(from, to);
-    return this.#isLost(from, to, now) ? Number.POSITIVE_INFINITY : delay;
+    return this.#isSegmentLost(from, to, now) ? Number.POSITIVE_INFINITY : delay;
+  }
+
+  /** Draws whether any of the full segments in `bytes` bytes of a stream is lost. */
+  losesSegment(from: Place, to: Place, bytes: number, now: number): boolean {
+    for (let rest = bytes; rest >= segmentBytes; rest -= segmentBytes)
+      if (this.#isSegmentLost(from, to, now)) return true;
+    return false;
+  }
+
+  /** The typical round trip of a path with empty queues: ms. */
+  roundTripMs(from: Place, to: Place): number {
+    const sampler = this.#sampler;
+    return sampler.medianMs(from.zone, to.zone) + sampler.medianMs(to.zone, from.zone) + 2 * this.#distanceMs(from, to);
   }
 
   /** Time for which `bytes` bytes occupy a link: ms. */
@@ -228,9 +264,24 @@ export class Network {
 
   #delay(from: Place, to: Place): number {
     // Without zones the receiver's object is not read: in a large pool that would be a cache miss for every packet.
-    return this.#sampler.zoned
+    const latencyMs = this.#sampler.zoned
       ? this.#sampler.sample(this.#rng, from.zone, to.zone)
       : this.#sampler.sample(this.#rng, 0, 0);
+    return latencyMs + this.#distanceMs(from, to);
+  }
+
+  #distanceMs(from: Place, to: Place): number {
+    if (this.#distances.size === 0 || from.host === to.host) return 0;
+    return (this.#distances.get(from.host)?.delayMs ?? 0) + (this.#distances.get(to.host)?.delayMs ?? 0);
+  }
+
+  #isSegmentLost(from: Place, to: Place, now: number, aheadMs = 0): boolean {
+    return this.#isLost(from, to, now, aheadMs) || this.#isLostOnLinkOf(from) || this.#isLostOnLinkOf(to);
+  }
+
+  #isLostOnLinkOf({ host }: Place): boolean {
+    const loss = this.#distances.get(host)?.streamLoss ?? 0;
+    return loss > 0 && this.#rng.float() < loss;
   }
 
   /**
