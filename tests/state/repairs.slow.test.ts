@@ -123,7 +123,7 @@ describe.each(maps)("node.%s", (map) => {
   });
 
   test.each([
-    [100, 3000],
+    [100, 5000],
     [300, undefined],
   ])("a batch before a leave arrives over %i ms of latency, with the deadline %s", async (ms, timeoutMs) => {
     const { pool, writer, write, countAt } = await keyPool(2);

@@ -82,8 +82,9 @@ describe("a stream", () => {
     world.act(a, (machine) => machine.dial(b.endpoint, "x".repeat(50_000), { timeoutMs: 5000 }));
     world.run(5000);
     const asked = Number.parseFloat(b.machine.log[0]!);
-    expect(asked).toBeGreaterThan(530);
-    expect(asked).toBeLessThan(531);
+    // Slow start adds two round trips.
+    expect(asked).toBeGreaterThan(570);
+    expect(asked).toBeLessThan(571);
   });
 });
 
