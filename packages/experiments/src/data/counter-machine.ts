@@ -1,6 +1,6 @@
 /** Runs the anti-entropy of counters as a node of the world. Bulk transfers use streams, as in a whole node. */
 import type { Codec, Endpoint, StreamMessage, StreamReply, StreamRequest } from "@hearsay/core";
-import type { CounterStreams } from "@hearsay/features/counters/protocol/counter-bulk";
+import type { CounterStreams, OnReply } from "@hearsay/features/counters/protocol/counter-bulk";
 import {
   type CounterMessage,
   decodeCounterMessage,
@@ -14,7 +14,8 @@ import { nameOf, type SharedMemberList, TransportAdapter } from "../tools/transp
 interface Call {
   readonly peer: string;
   readonly message: CounterMessage;
-  onReply(reply: CounterMessage | undefined): void;
+  readonly onReply: OnReply;
+  connectedAt?: number;
 }
 
 /** Type of a user message on a stream. */
@@ -52,8 +53,9 @@ export class CounterMachine extends TransportAdapter<CounterSync> {
     return { id, kind: "user", to, timeoutMs: streamTimeoutMs, isTransfer: true, reply: true };
   }
 
-  override streamPayload(id: number): Uint8Array | undefined {
+  override streamPayload(id: number, now: number): Uint8Array | undefined {
     const call = this.#open.get(id);
+    if (call) call.connectedAt = now;
     return call && this.codec.encodeStream({ type: userStreamType, payload: encodeCounterMessage(call.message) }, true);
   }
 
@@ -74,6 +76,6 @@ export class CounterMachine extends TransportAdapter<CounterSync> {
   #end(id: number, reply: CounterMessage | undefined): void {
     const call = this.#open.get(id);
     this.#open.delete(id);
-    call?.onReply(reply);
+    call?.onReply(reply, call.connectedAt);
   }
 }

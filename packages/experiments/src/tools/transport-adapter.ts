@@ -112,7 +112,7 @@ export class TransportAdapter<T extends MessageMachine> implements Machine<never
     return { bytes: undefined };
   }
 
-  streamPayload(_id: number): Uint8Array | undefined {
+  streamPayload(_id: number, _now: number): Uint8Array | undefined {
     return undefined;
   }
 

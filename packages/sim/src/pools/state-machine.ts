@@ -104,7 +104,7 @@ export class StateMachine implements Machine<StateEvent> {
   streamPayload(id: number, now: number): Uint8Array | undefined {
     const own = Math.floor(id / kinds);
     if (id % kinds === Kind.swim) return this.swim?.streamPayload(own, now);
-    return this.#wrap(this.state.streamPayload(own), true);
+    return this.#wrap(this.state.streamPayload(own, now), true);
   }
 
   handleStreamReply(id: number, message: StreamMessage, now: number): void {

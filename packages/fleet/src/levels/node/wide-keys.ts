@@ -227,7 +227,7 @@ export class WideKeys {
     return new Promise((resolve) => {
       if (!this.#isOpen(pool)) return resolve(undefined);
       pool.run(() => {
-        const id = pool.machine.scope.get(LevelsPort).request(to, message, timeoutMs);
+        const id = pool.machine.scope.get(LevelsPort).request(to, { timeoutMs, payload: () => message });
         if (id === undefined) resolve(undefined);
         else this.#waiting.add({ pool, id, resolve });
       });

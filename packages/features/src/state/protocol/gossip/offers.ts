@@ -227,6 +227,7 @@ export class Offers {
     this.#request(link.to, builder.finish(requestHead), wants, now, (reply) => {
       const before = exchange.checksum;
       if (reply) {
+        this.pace.onHandshake(addressOf(link.to), (reply.connectedAt ?? now) - now);
         this.pace.onReply(addressOf(link.to), reply.now - now, hasFullList, reply.now);
         this.#onReply(link.to, reply.bytes, reply.now);
       } else if (wants.length > 0) {

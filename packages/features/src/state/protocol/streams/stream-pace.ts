@@ -3,17 +3,18 @@
  * So the durations of recent streams set the size of the next chunk, and tell gossip and anti-entropy to send less.
  */
 import { type Lateness, setNewest } from "@hearsay/core";
+import { maxDistanceMs, roundTripsFor } from "./distance.ts";
 
 /** A delay beyond the distance to a peer that points to a congested link: ms. */
 const slowMs = 400;
-/** The longest duration of a stream that distance alone explains: ms. */
-export const maxDistanceMs = 800;
 /** Turns of the event loop that a stream needs, on both sides together. A late process is no slow link. */
 const turnsPerStream = 6;
-/** Intended duration of a chunk: ms. */
+/** Intended duration of a chunk, beyond its round trips: ms. */
 const chunkMs = 1000;
 export const minChunkBytes = 32 * 1024;
 export const maxChunkBytes = 1024 * 1024;
+/** Largest ratio of an assumed speed to a measured one. A link may pass a short burst much faster than a long transfer. */
+export const maxGrowth = 8;
 /** Maximum number of peers whose last chunk and fastest stream are remembered. */
 const maxPeers = 32;
 
@@ -31,6 +32,8 @@ export class StreamPace {
   readonly #chunks = new Map<string, { readonly bytes: number; readonly at: number }>();
   /** By address: the duration of the fastest stream, as a measure of the distance. */
   readonly #fastestMs = new Map<string, number>();
+  /** By address: the quickest handshake. */
+  readonly #roundTripMs = new Map<string, number>();
 
   /** @param memoryMs how long an observation counts */
   constructor(memoryMs: number, lateness: Lateness | undefined) {
@@ -45,6 +48,10 @@ export class StreamPace {
   /** How long a pull may take before another peer is asked for the same items: ms. On a congested link that would add to the load. */
   patienceMs(now: number): number {
     return this.isRecent("slow", now) || this.isRecent("saturated", now) ? this.#memoryMs : chunkMs;
+  }
+
+  onHandshake(address: string, tookMs: number): void {
+    setNewest(this.#roundTripMs, address, Math.min(tookMs, this.#roundTripMs.get(address) ?? maxDistanceMs), maxPeers);
   }
 
   onReply(address: string, tookMs: number, hadFullList: boolean, now: number): void {
@@ -72,7 +79,10 @@ export class StreamPace {
   /** Size of the next chunk for a peer: bytes. A peer pulls again only when the last chunk has arrived, which shows the link's speed. */
   chunkBytes(address: string, now: number): number {
     const last = this.#chunks.get(address);
-    const bytes = last ? (last.bytes * chunkMs) / Math.max(1, now - last.at) : 0;
+    if (last === undefined) return minChunkBytes;
+    const tookMs = now - last.at;
+    const distanceMs = roundTripsFor(last.bytes) * (this.#roundTripMs.get(address) ?? 0);
+    const bytes = (last.bytes * chunkMs) / Math.max(1, tookMs - distanceMs, tookMs / maxGrowth);
     return Math.min(Math.max(bytes, minChunkBytes), maxChunkBytes);
   }
 }

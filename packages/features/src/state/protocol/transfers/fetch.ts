@@ -1,5 +1,5 @@
 /**
- * A newcomer's fetch of all keys that a peer holds, as a series of repairs (`repair.ts`). The first repair covers one child of the hash
+ * A newcomer's fetch of all keys that a peer holds, as a series of repairs (`repair.ts`). The first repair samples one child of the hash
  * trees' roots, and the second covers the roots. Members of 0.9.0 and earlier do not answer in parts. If their answer for the first
  * child is large, each further child gets a repair of its own.
  */
@@ -7,6 +7,7 @@ import type { Endpoint } from "@hearsay/core";
 import { fanOut, firstChild } from "../codec/hash-tree.ts";
 import { Tree, treeIds, updatesIn } from "../codec/messages.ts";
 import type { Peers } from "../model/peers.ts";
+import { PartSizes } from "../streams/part-sizes.ts";
 import { maxStreams, Repair, type RepairParts, type Step } from "./repair.ts";
 
 /** Maximum number of repairs of one fetch. */
@@ -27,6 +28,7 @@ interface FetchParts extends RepairParts {
 export class StateFetch {
   readonly #parts: FetchParts;
   readonly #to: Endpoint;
+  readonly #sizes: PartSizes;
   readonly #onEnd: (isComplete: boolean) => void;
   /** The previous fetch got no answer, so TCP may be blocked. */
   readonly #isInDoubt: boolean = false;
@@ -58,6 +60,7 @@ export class StateFetch {
   ) {
     this.#parts = parts;
     this.#to = to;
+    this.#sizes = new PartSizes(parts.config.streamTimeoutMs);
     this.#onEnd = onEnd;
     if (earlier) {
       // After a slow or large fetch, the sample has already arrived and shows no size.
@@ -92,6 +95,8 @@ export class StateFetch {
     this.#repair = new Repair(this.#parts, places, now, {
       to: this.#to,
       purpose: "fetch",
+      sizes: this.#sizes,
+      isSample: node === sample,
       onStep: (step) => this.#onStep(step),
       onProgress: () => {
         // The host of a frozen peer accepts a long request, too.

@@ -9,7 +9,7 @@
  */
 
 import { encodeTreeNode, MessageBuilder } from "../codec/encode.ts";
-import { fanOut, firstChild, type HashTree } from "../codec/hash-tree.ts";
+import { fanOut, firstChild, type HashTree, isLeaf } from "../codec/hash-tree.ts";
 import {
   type OwnerLine,
   Section,
@@ -39,6 +39,7 @@ export class StateHandoff {
   readonly #open: Record<TreeId, Map<number, Set<string>>> = [new Map(), new Map(), new Map()];
   /** The departed owners that a complete digest of the peer has lacked. */
   readonly #absent = new Set<string>();
+  #wasSending = false;
 
   /** @param isOlder whether the peer is below `recordRevision` */
   constructor(
@@ -62,11 +63,18 @@ export class StateHandoff {
     return treeIds.every((tree) => this.#open[tree].size === 0);
   }
 
-  /** Encodes a message whose answer shows what the peer holds under some of the unconfirmed nodes. */
-  question(): Uint8Array {
+  /**
+   * Encodes a message whose answer shows what the peer holds under some of the unconfirmed nodes.
+   * @param isSending whether writes are on their way to the peer on streams
+   */
+  question(isSending: boolean): Uint8Array {
+    // After a transfer, the root's children can confirm all shared keys in one round trip.
+    const hasSent = this.#wasSending && !isSending;
+    this.#wasSending = isSending;
+    const asksRoot = (tree: number) => this.#open[tree as TreeId].has(0) || (hasSent && tree === Tree.keys);
     const builder = new MessageBuilder(this.#config.maxPacketBytes);
-    const roots = this.#trees.map((tree, id) => (this.#open[id as TreeId].has(0) ? ~tree.root >>> 0 : tree.root));
-    const asksRoots = this.#open[Tree.owners].has(0) || this.#open[Tree.keys].has(0);
+    const roots = this.#trees.map((tree, id) => (asksRoot(id) ? ~tree.root >>> 0 : tree.root));
+    const asksRoots = asksRoot(Tree.owners) || asksRoot(Tree.keys);
     for (const tree of treeIds) {
       let left = maxQuestions;
       for (const [parent, asked] of this.#byParent(tree)) {
@@ -80,7 +88,7 @@ export class StateHandoff {
       }
     }
     const head = { mode: "push-pull", initiator: true, rumour: false } as const;
-    if (this.#open[Tree.deletions].has(0)) return builder.finish({ ...head, roots: [roots[0]!, roots[1]!, roots[2]!] });
+    if (asksRoot(Tree.deletions)) return builder.finish({ ...head, roots: [roots[0]!, roots[1]!, roots[2]!] });
     return builder.finish({ ...head, roots: asksRoots ? [roots[0]!, roots[1]!] : undefined });
   }
 
@@ -90,14 +98,21 @@ export class StateHandoff {
    */
   take({ nodes, digests }: StateMessage, isSending: boolean): void {
     for (const { tree, node, children } of nodes) {
-      if (!this.#open[tree].delete(node)) continue;
-      this.confirmed++;
+      const wasOpen = this.#open[tree].delete(node);
+      if (wasOpen) this.confirmed++;
       for (const [i, hash] of children.entries()) {
         const child = firstChild(node) + i;
-        if (this.#trees[tree].hash(child) !== hash) this.#add(tree, child);
+        if (this.#trees[tree].hash(child) === hash) this.#confirmSubtree(tree, child);
+        else if (wasOpen) this.#add(tree, child);
       }
     }
     for (const digest of digests) this.#takeDigest(digest, isSending);
+  }
+
+  #confirmSubtree(tree: TreeId, node: number): void {
+    if (this.#open[tree].delete(node)) this.confirmed++;
+    if (isLeaf(node)) return;
+    for (let i = 0; i < fanOut; i++) this.#confirmSubtree(tree, firstChild(node) + i);
   }
 
   #takeDigest({ tree, node, complete, owners, keys, deletions = [] }: SubtreeDigest, isSending: boolean): void {
