@@ -79,7 +79,7 @@ export interface Context {
   /** The time on a right wall clock: that of the pool, plus all downtimes. */
   readonly wallNow: number;
   readonly library: OwnerLibrary;
-  createStore(node: HearsayNode): ExpressStore;
+  createStore(node: HearsayNode, options: { timeoutMs?: number }): ExpressStore;
   report(kind: string, text: string): void;
   /** Whether no fault lies between two nodes now, and the first one knows that the second one is alive. */
   reaches(from: Process, to: Process, allowsThinLinks?: boolean): boolean;

@@ -4,6 +4,7 @@
  */
 import { Dice } from "./dice.ts";
 import { AGED_SEEDS, drawAgedHistory } from "./draw-aged.ts";
+import { DISTANCE_SEEDS, drawDistantHistory } from "./draw-distance.ts";
 import { drawEventHistory, EVENT_SEEDS } from "./draw-events.ts";
 import { drawFirmwareHistory, FIRMWARE_SEEDS } from "./draw-firmware.ts";
 import { drawMajorityHistory, MAJORITY_SEEDS } from "./draw-majority.ts";
@@ -29,6 +30,7 @@ type Kind = () => { readonly now: readonly Step[]; readonly later?: readonly Ste
 
 export function drawHistory(seed: number): History {
   if (seed > RECOVERY_SEEDS) return drawRecoveryHistory(seed);
+  if (seed > DISTANCE_SEEDS) return drawDistantHistory(seed, drawHistory);
   if (seed > REPAIR_SEEDS) return drawRepairHistory(seed);
   if (seed > FIRMWARE_SEEDS) return drawFirmwareHistory(seed);
   if (seed > EVENT_SEEDS) return drawEventHistory(seed);

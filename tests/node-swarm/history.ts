@@ -9,6 +9,8 @@ export interface NodeSpec {
   readonly name: string;
   /** With a zone, the pool has levels. */
   readonly zone?: string;
+  /** The delay of its link in each direction. Distance is no fault, so the delay lasts through the recovery. */
+  readonly delayMs?: number;
   readonly hasStateFile?: boolean;
   /** Its state file begins with the additions of this many former processes. */
   readonly formerProcesses?: number;
@@ -164,6 +166,8 @@ export interface History {
   readonly keptMessages?: number;
   /** The option of all nodes. */
   readonly hostGraceMs?: number;
+  /** The longest round trip that results from the `delayMs` of the nodes. */
+  readonly roundTripMs?: number;
   readonly age?: Age;
   /** Each node runs the program of `IdleServerChecker`. The only calls are `put` and `remove`. */
   readonly servers?: Pick<Age, "isForgetful"> & { readonly hasMajority?: boolean };

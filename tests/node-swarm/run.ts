@@ -169,8 +169,8 @@ class Run implements Context {
     return this.pool.now() + this.#downtimeMs;
   }
 
-  createStore(node: HearsayNode): ExpressStore {
-    const store = expressStore(node);
+  createStore(node: HearsayNode, options: { timeoutMs?: number }): ExpressStore {
+    const store = expressStore(node, options);
     this.#options.plantInStore?.(store, node);
     return store;
   }
@@ -278,10 +278,7 @@ class Run implements Context {
     if (isFault(step) || step.do === "partition" || step.do === "heal")
       for (const checker of this.#checkers) checker.onFault?.(step);
     if (step.do === "heal") {
-      this.#side = [];
-      this.#cuts = [];
-      this.pool.heal();
-      for (const [{ place }, link] of this.#badLinks) if (typeof place === "number") this.pool.setLink(place, link);
+      this.#endCuts();
     } else if (step.do === "partition") {
       this.#side = step.side;
       const places = step.side.map((name) => this.#machines.get(name)?.place);
@@ -379,7 +376,7 @@ class Run implements Context {
       const { do: _, on: __, ...link } = fault;
       if (Object.keys(link).length > 0) this.#badLinks.set(machine, link);
       else this.#badLinks.delete(machine);
-      if (typeof place === "number") pool.setLink(place, link);
+      this.#applyLink(machine);
     } else if (fault.do === "cut") {
       const other = this.#machines.get(fault.from);
       if (typeof place !== "number" || typeof other?.place !== "number") return;
@@ -397,6 +394,20 @@ class Run implements Context {
       pool.pause(place, fault.ms);
       machine.pausedUntil = pool.now() + fault.ms + 1;
     }
+  }
+
+  #applyLink(machine: Machine): void {
+    const { place, spec } = machine;
+    if (typeof place === "number")
+      this.pool.setLink(place, { ...this.#badLinks.get(machine), delayMs: spec.delayMs ?? 0 });
+  }
+
+  /** Ends the partition and all cuts. */
+  #endCuts(): void {
+    this.#side = [];
+    this.#cuts = [];
+    this.pool.heal();
+    for (const machine of this.#machines.values()) this.#applyLink(machine);
   }
 
   #processOn(machine: Machine): Process<HearsayNode | Device> | undefined {
@@ -445,6 +456,7 @@ class Run implements Context {
   #onStart(machine: Machine, api: HearsayNode, startedAt: number): void {
     const process: Process = { name: this.#nameOn(machine), machine, api, startedAt };
     machine.place = this.pool.nodes.indexOf(api);
+    if (machine.spec.delayMs) this.#applyLink(machine);
     this.note(`${process.name} has started`);
     this.#options.plant?.(api);
     api.on("error", (error) => this.report("exception", `${process.name}: ${error.stack}\n${error.cause}`));
@@ -501,10 +513,8 @@ class Run implements Context {
   async #heal(): Promise<void> {
     this.note("all faults end");
     const machines = [...this.#machines.values()];
-    this.pool.heal();
-    this.#side = [];
     this.#badLinks.clear();
-    this.#cuts = [];
+    this.#endCuts();
     for (const machine of machines) {
       const on = machine.name;
       this.#disturb({ do: "disk", on, isFull: false }, machine);

@@ -1,6 +1,7 @@
 /** The seeds of the swarm that the tests run, and the tier of each. */
 import { LARGE_SEEDS } from "./draw.ts";
 import { AGED_SEEDS } from "./draw-aged.ts";
+import { DISTANCE_SEEDS } from "./draw-distance.ts";
 import { EVENT_SEEDS } from "./draw-events.ts";
 import { FIRMWARE_SEEDS, LOST_GATEWAYS_SEEDS, NEVER_WAKES_SEEDS } from "./draw-firmware.ts";
 import { MAJORITY_SEEDS } from "./draw-majority.ts";
@@ -36,6 +37,7 @@ const series: readonly Series[] = [
   { base: NEVER_WAKES_SEEDS, last: 30, inCi: [2] },
   { base: LOST_GATEWAYS_SEEDS, last: 12, inCi: [1] },
   { base: REPAIR_SEEDS, last: 60, inCi: [1, 2, 3] },
+  { base: DISTANCE_SEEDS, last: 60, inCi: [1, 4, 7, 8, 43] },
   // These fail if a merge deletes keys that a peer merely lacks, or if flap damping outlasts a crash loop by minutes.
   { base: RECOVERY_SEEDS, last: 60, inCi: [1, 2, 3, 4, 5] },
 ];

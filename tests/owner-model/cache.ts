@@ -12,7 +12,7 @@ import {
   withPast,
 } from "./timeline.ts";
 
-const LIMITS_MS = { get: 500, set: 10_000, delete: 10_000, clear: 10_000 };
+export const LIMITS_MS = { get: 500, set: 10_000, delete: 10_000, clear: 10_000 };
 /** `fetch` waits this long for a hand-over. */
 const FETCH_MS = 2000;
 /** Another caller takes over a load within this time. */

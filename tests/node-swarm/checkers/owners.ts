@@ -1,6 +1,7 @@
 /** Runs the program of `tests/owner-model` on each node, and judges its records: hand-overs, the cache and scheduled jobs. */
 
 import { brokenInvariants } from "../../../packages/features/src/ring/protocol/testing/invariants.ts";
+import { LIMITS_MS } from "../../owner-model/cache.ts";
 import { type Disturbance, JOBS, KEYS, type OwnerEvent, type OwnerFact } from "../../owner-model/facts.ts";
 import { OwnerProgram } from "../../owner-model/program.ts";
 import { AFTERMATH_MS, NEVER, Timeline } from "../../owner-model/timeline.ts";
@@ -8,6 +9,9 @@ import { findingsOf } from "../../owner-model/verdict.ts";
 import type { Checker, Context, Process, Violation } from "../checker.ts";
 import type { Call, Step, Use } from "../history.ts";
 import { type HandOverStates, handOversOf } from "./hand-over-states.ts";
+
+/** These findings compare with times that hold on a LAN. `RecoveryChecker` still demands that distant members run their jobs. */
+const lanTimes = ["cache: slow call", "jobs: tick does not run"];
 
 export class OwnerChecker implements Checker {
   readonly #run: Context;
@@ -37,7 +41,7 @@ export class OwnerChecker implements Checker {
     const { parts } = history.owners!;
     process.service = {
       ring: parts.includes("documents") ? process.api.ring() : undefined,
-      cache: program.cache,
+      cache: this.#readsTimeOut ? undefined : program.cache,
       lastRuns: new Map(parts.includes("jobs") ? Object.keys(JOBS).map((job) => [job, 0]) : []),
     };
     this.#handOvers.set(process, handOversOf(process.api));
@@ -87,8 +91,19 @@ export class OwnerChecker implements Checker {
   async *unmet(): AsyncIterable<Violation> {
     if (!this.#isProbed) await this.#probe();
     const findings = [...findingsOf(new Timeline(this.#events, this.#disturbances, this.#now()))];
-    for (const { holds, kind, text } of findings) if (holds !== "eventually") this.#run.report(kind, text);
+    for (const { holds, kind, text } of findings)
+      if (holds !== "eventually" && !this.#isDueToDistance(kind)) this.#run.report(kind, text);
     yield* findings.filter(({ holds }) => holds === "eventually");
+  }
+
+  /** `get` misses if the round trip to the owner exceeds its time limit. */
+  get #readsTimeOut(): boolean {
+    return (this.#run.history.roundTripMs ?? 0) >= LIMITS_MS.get;
+  }
+
+  #isDueToDistance(kind: string): boolean {
+    if (kind === "cache: entry lost") return this.#readsTimeOut;
+    return this.#run.history.roundTripMs !== undefined && lanTimes.includes(kind);
   }
 
   /** The promise of the cache holds from the instant at which the last member list is complete. */

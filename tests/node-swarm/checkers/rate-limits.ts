@@ -10,8 +10,10 @@ import { type Call, has } from "../history.ts";
 const keys = ["a", "b", "c", "d", "e", "f"];
 /** Longer than any history. */
 const WINDOW_MS = 86_400_000;
+/** The default of `timeoutMs`. */
+const TIMEOUT_MS = 250;
 /** The time for a new member's first reply, `timeoutMs` for the former owners, and some round trips. */
-const ANSWER_MS = 1000 + 250 + 20;
+const ANSWER_MS = 1000 + TIMEOUT_MS + 20;
 
 interface Server {
   readonly store: ExpressStore;
@@ -32,15 +34,19 @@ export class RateLimitChecker implements Checker {
   readonly #hits = new Map<string, { begun: number; answered: number }>();
   /** The zones that were without an owner at some time, and so may have lost their counts. */
   readonly #emptied = new Set<string | undefined>();
+  /** Distant servers add this time to `timeoutMs`, as the guide advises. */
+  readonly #distanceMs: number;
   #trials = 0;
 
   constructor(run: Context) {
     this.#run = run;
+    this.#distanceMs = 3 * (run.history.roundTripMs ?? 0);
   }
 
   onStart(process: Process): void {
     if (!has(this.#run.history, "hit") || process.machine.spec.lacksStore) return;
-    const store = this.#run.createStore(process.api);
+    const options = this.#distanceMs > 0 ? { timeoutMs: TIMEOUT_MS + this.#distanceMs } : {};
+    const store = this.#run.createStore(process.api, options);
     store.init({ windowMs: WINDOW_MS });
     this.#servers.set(process, { store, counts: new Map(), lowCounts: 0 });
   }
@@ -111,7 +117,8 @@ export class RateLimitChecker implements Checker {
     hits.answered++;
     counts.set(key, Math.max(count, counts.get(key) ?? 0));
     // Each of the two timers fires at the end of a turn.
-    if (ms > ANSWER_MS + 2 * turnMsSince(process.machine, before.at) && process.machine.pausedUntil < before.at)
+    const limitMs = ANSWER_MS + 2 * (this.#distanceMs + turnMsSince(process.machine, before.at));
+    if (ms > limitMs && process.machine.pausedUntil < before.at)
       run.report("rate limits: late", `${text} after ${ms} ms`);
     if (count <= before.count) run.report("rate limits: count falls", `${text}, and had counted ${before.count}`);
     if (count > hits.begun && count > hits.begun + fallbacks())
