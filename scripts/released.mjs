@@ -30,6 +30,8 @@ export const seventhRelease = "3fedbdf3199fd3a9d8772dafaa7a6a828875b827";
 export const eighthRelease = "4978393e6e4ef9d420e028abae5d3925a857af3e";
 /** The ninth release. */
 export const ninthRelease = "02cf5814715259ae2996b1dec12e2e49f72a377f";
+/** The tenth release. */
+export const tenthRelease = "b9430ec6e9ee530a6c10a9d01a23da61e3f33baa";
 /** The commits of all releases by their versions, oldest first.
  *  @type {Readonly<Record<string, string>>} */
 export const releases = {
@@ -42,6 +44,7 @@ export const releases = {
   "0.7.0": seventhRelease,
   "0.8.0": eighthRelease,
   "0.9.0": ninthRelease,
+  "0.10.0": tenthRelease,
 };
 /** Versions and commits for tests that loop over releases: the first and the last two, or all with `FULL=true`. */
 export const testedReleases = Object.entries(releases).filter(

@@ -13,6 +13,7 @@ import {
   secondRelease,
   seventhRelease,
   sixthRelease,
+  tenthRelease,
   thirdRelease,
 } from "../../scripts/released.mjs";
 import { breaksBetween } from "./declarations.ts";
@@ -44,6 +45,11 @@ test.each([
   [
     "0.9.0",
     ninthRelease,
+    ["index", "client", "sim", "testing", "rate-limit", "socket.io", "dashboard", "app", "cache"],
+  ],
+  [
+    "0.10.0",
+    tenthRelease,
     ["index", "client", "sim", "testing", "rate-limit", "socket.io", "dashboard", "app", "cache"],
   ],
 ])("the entry points keep the types of %s", async (_version, commit, entries) => {

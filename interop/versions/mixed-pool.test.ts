@@ -17,6 +17,7 @@ import {
   secondRelease,
   seventhRelease,
   sixthRelease,
+  tenthRelease,
   testedReleases,
   thirdRelease,
 } from "../../scripts/released.mjs";
@@ -57,6 +58,7 @@ describe("members of all releases and of the current version", () => {
   let ofSeventhRelease: Participant;
   let ofEighthRelease: Participant;
   let ofNinthRelease: Participant;
+  let ofTenthRelease: Participant;
   let today: Participant[];
   const everyone = () => [
     ...old,
@@ -68,6 +70,7 @@ describe("members of all releases and of the current version", () => {
     ofSeventhRelease,
     ofEighthRelease,
     ofNinthRelease,
+    ofTenthRelease,
     ...today,
   ];
 
@@ -100,6 +103,7 @@ describe("members of all releases and of the current version", () => {
       await pool.hearsay({ ...options, checkout: await released(eighthRelease) }),
     );
     ofNinthRelease = await agentParticipant(await pool.hearsay({ ...options, checkout: await released(ninthRelease) }));
+    ofTenthRelease = await agentParticipant(await pool.hearsay({ ...options, checkout: await released(tenthRelease) }));
     today = [
       await agentParticipant(await pool.hearsay(options)),
       await agentParticipant(await pool.hearsay(options)),

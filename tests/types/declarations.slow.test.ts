@@ -14,6 +14,7 @@ import {
   released,
   seventhRelease,
   sixthRelease,
+  tenthRelease,
 } from "../../scripts/released.mjs";
 
 const compiler = join(root, "node_modules/typescript-5.4/bin/tsc");
@@ -63,6 +64,7 @@ test.each([
   ["0.7.0", () => released(seventhRelease), true],
   ["0.8.0", () => released(eighthRelease), true],
   ["0.9.0", () => released(ninthRelease), true],
+  ["0.10.0", () => released(tenthRelease), true],
   ["this version", () => root, true],
   ["this version, without `strict`", () => root, false],
 ])("wrappers compile with an older lib and without the types of Node.js: %s", async (_, checkout, strict) => {
