@@ -1,13 +1,18 @@
 /**
  * A private network for a pool: a network namespace with a bridge, and for each host a namespace that is connected to it. Links
  * can be cut in one or both directions and restored. Packets on a cut link disappear without an error, as in a real network.
+ * `link` puts a wide-area link with delay, loss and a queue between groups of hosts.
  * Needs root, `ip` and `nft` (see `canNetns` in harness.ts). The networks of the machine are not changed.
  *
  *        hub (10.77.0.254, bridge)
  *       /    |    \
  *    10.77.0.1  .2  .3 …
  */
-import { execFileSync, spawnSync } from "node:child_process";
+import { type ChildProcess, execFileSync, spawn, spawnSync } from "node:child_process";
+import { once } from "node:events";
+import { existsSync, mkdirSync, rmSync } from "node:fs";
+import { join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
 
 /** A network namespace in which programs can run. */
 export interface Host {
@@ -17,11 +22,32 @@ export interface Host {
   readonly enter: readonly string[];
 }
 
+export interface LinkSettings {
+  /** Each direction takes half of it, in whole ms. */
+  readonly roundTripMs: number;
+  /** The round trip varies by up to this time, up and down. Default: 0. */
+  readonly jitterMs?: number;
+  /** Whether jitter may reorder packets. Otherwise a busy link stays near its longest round trip. Default: no. */
+  readonly reorders?: boolean;
+  /** Share of lost packets in each direction, including TCP segments: 0 … 1. Default: 0. */
+  readonly loss?: number;
+  /** Bandwidth of each direction, or from the first group and from the second. Default: no limit. */
+  readonly bytesPerSecond?: number | readonly [number, number];
+  /** A packet that would wait longer for the bandwidth is dropped. Default: 100. */
+  readonly queueMs?: number;
+}
+
+/** Whether the programs and the device that `Network.link` needs are present. */
+export const canLink = ["/usr/bin/vde_switch", "/usr/bin/wirefilter", "/dev/net/tun"].every(existsSync);
+
 export class Network implements AsyncDisposable {
   readonly hosts: Host[] = [];
   /** Reaches all hosts, even if links are cut. Command line tools run here. */
   readonly hub: Host;
   readonly #prefix: string;
+  /** The processes that carry the packets of `link`. */
+  readonly #carriers: ChildProcess[] = [];
+  #taps = 0;
 
   constructor(count: number) {
     sweep();
@@ -34,6 +60,21 @@ export class Network implements AsyncDisposable {
     in_(this.hub, "link", "set", "lo", "up");
     in_(this.hub, "link", "set", "bridge", "up");
     for (let i = 1; i <= count; i++) this.#add(i);
+  }
+
+  /**
+   * Sends all IPv4 packets between the two groups over one shared link. Other pairs of hosts are unaffected, and `cut`, `partition`
+   * and `heal` work as before. `unplug` and `readdress` remove a host from its links.
+   */
+  async link(one: readonly Host[], other: readonly Host[], settings: LinkSettings): Promise<void> {
+    if (this.#taps === 0) this.#makeRouter();
+    const { bytesPerSecond: rate, queueMs = 100 } = settings;
+    const [forth, back] = typeof rate === "object" ? rate : [rate, rate];
+    await this.#connectTaps(
+      this.#addTap(one, other, forth, queueMs),
+      this.#addTap(other, one, back, queueMs),
+      settings,
+    );
   }
 
   /** Drops all packets from `from` to `to`. The other direction still works. */
@@ -59,10 +100,8 @@ export class Network implements AsyncDisposable {
   /** Limits the bandwidth of a host's link in each direction. A packet that would wait over a second is dropped. Undefined: no limit. */
   setBandwidth(of: Host, bytesPerSecond: number | undefined): void {
     const queue = bytesPerSecond ? `tbf rate ${bytesPerSecond}bps burst 4k latency 1s` : "noqueue";
-    const shape = ({ namespace }: Host, device: string) =>
-      execFileSync("tc", `-n ${namespace} qdisc replace dev ${device} root ${queue}`.split(" "));
-    shape(of, "eth0");
-    shape(this.hub, `cable${this.hosts.indexOf(of) + 1}`);
+    setQueue(of, "eth0", queue);
+    setQueue(this.hub, `cable${this.hosts.indexOf(of) + 1}`, queue);
   }
 
   /** A host answers each segment of an open TCP connection with a reset, until `heal`. */
@@ -125,6 +164,7 @@ export class Network implements AsyncDisposable {
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
+    await Promise.all(this.#carriers.map((child) => child.kill("SIGKILL") && once(child, "exit")));
     for (const { namespace } of [...this.hosts, this.hub]) remove(namespace);
   }
 
@@ -143,6 +183,84 @@ export class Network implements AsyncDisposable {
     nft(added, "add chain inet cut input { type filter hook input priority 0; }");
     this.hosts.push(added);
   }
+
+  #makeRouter(): void {
+    const settings = {
+      "ipv4/ip_forward": 1,
+      "ipv4/conf/all/rp_filter": 0,
+      "ipv4/conf/default/rp_filter": 0,
+      "ipv4/conf/bridge/rp_filter": 0,
+      // Packets reach wirefilter through a datagram socket, whose default queue drops bursts.
+      "unix/max_dgram_qlen": 10_000,
+    };
+    for (const [name, value] of Object.entries(settings))
+      execFileSync("env", [...this.hub.enter, "tee", `/proc/sys/net/${name}`], { input: `${value}` });
+    // Like a cloud's network, the router is silent about a lost host.
+    nft(this.hub, "add table inet router");
+    nft(this.hub, "add chain inet router output { type filter hook output priority 0; }");
+    nft(this.hub, "add rule inet router output icmp type destination-unreachable icmp code host-unreachable drop");
+  }
+
+  /** Routes one direction of a link into a new TAP device of the hub, and returns the device's name. */
+  #addTap(
+    senders: readonly Host[],
+    receivers: readonly Host[],
+    bytesPerSecond: number | undefined,
+    queueMs: number,
+  ): string {
+    const table = 1000 + this.#taps++;
+    const tap = `tap${table}`;
+    batch(this.hub, [
+      `tuntap add ${tap} mode tap`,
+      // Both ends have the same MAC address and need no ARP, so a loss never becomes "no route to host".
+      `link set ${tap} address 02:00:00:00:00:02 arp off txqueuelen 10000 up`,
+      `route add default dev ${tap} table ${table}`,
+      ...senders.flatMap((from) =>
+        receivers.map((to) => `rule add from ${from.address} to ${to.address} iif bridge table ${table}`),
+      ),
+    ]);
+    // CUBIC is the default of most systems. Naming it makes transfers independent of the machine's setting.
+    const routes = receivers.map(({ address }) => `route replace ${address} via ${this.hub.address} congctl cubic`);
+    for (const sender of senders) batch(sender, routes);
+    if (bytesPerSecond) {
+      const burstBytes = Math.max(1600, Math.round(bytesPerSecond / 1000));
+      setQueue(this.hub, tap, `tbf rate ${bytesPerSecond}bps burst ${burstBytes} latency ${queueMs}ms`);
+    }
+    return tap;
+  }
+
+  /** VDE's wirefilter delays and drops the packets, because not every kernel has netem. It opens one device, and a switch the other. */
+  async #connectTaps(left: string, right: string, settings: LinkSettings): Promise<void> {
+    const { roundTripMs, jitterMs = 0, loss = 0, reorders } = settings;
+    const sockets = join(folderOf(this.hub.namespace), left);
+    const isOpen = (tap: string) =>
+      execFileSync("ip", ["-n", this.hub.namespace, "link", "show", tap]).includes("LOWER_UP");
+    mkdirSync(sockets, { recursive: true });
+    await this.#startCarrier(
+      ["vde_switch", "--hub", "--tap", left, "--sock", sockets],
+      () => existsSync(join(sockets, "ctl")) && isOpen(left),
+    );
+    const faults = [
+      `--delay=${roundTripMs / 2}+${jitterMs / 2}`,
+      `--loss=${100 * loss}`,
+      ...(reorders ? ["--nofifo"] : []),
+    ];
+    await this.#startCarrier(["wirefilter", "-v", `${sockets}:tap://${right}`, ...faults], () => isOpen(right));
+  }
+
+  /** A carrier ends with this process. It has the highest priority, so that a busy machine adds little delay. */
+  async #startCarrier(line: readonly string[], isReady: () => boolean): Promise<void> {
+    const args = ["--pdeathsig", "KILL", "nice", "-n", "-20", ...this.hub.enter, ...line];
+    // Both programs exit at the end of their input.
+    const child = spawn("setpriv", args, { stdio: ["pipe", "ignore", "pipe"] });
+    this.#carriers.push(child);
+    let errors = "";
+    child.stderr.on("data", (text) => (errors += text));
+    for (let tries = 0; !isReady(); tries++) {
+      if (child.exitCode !== null || tries === 3000) throw new Error(`${line[0]} did not start: ${errors}`);
+      await sleep(20);
+    }
+  }
 }
 
 /** The IPv6 address of a host after `addIPv6`. */
@@ -160,8 +278,14 @@ function host(namespace: string, address: string): Host {
   return { namespace, address, enter: ["nsenter", `--net=/run/netns/${namespace}`, "--"] };
 }
 
+/** The folder for the Unix sockets of a namespace. Their paths have to be short. */
+function folderOf(namespace: string): string {
+  return join("/tmp", namespace);
+}
+
 function remove(namespace: string): void {
   spawnSync("ip", ["netns", "del", namespace]);
+  rmSync(folderOf(namespace), { recursive: true, force: true });
   namespaces.delete(namespace);
 }
 
@@ -188,6 +312,14 @@ function ip(...args: string[]): void {
 
 function in_(place: Host, ...args: string[]): void {
   ip("-n", place.namespace, ...args);
+}
+
+function batch({ namespace }: Host, commands: readonly string[]): void {
+  execFileSync("ip", ["-n", namespace, "-batch", "-"], { input: commands.join("\n") });
+}
+
+function setQueue({ namespace }: Host, device: string, queue: string): void {
+  execFileSync("tc", `-n ${namespace} qdisc replace dev ${device} root ${queue}`.split(" "));
 }
 
 function nft(place: Host, command: string): void {

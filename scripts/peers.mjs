@@ -96,7 +96,7 @@ export function missing(peers) {
     lines.push("pages in a browser: install chromium (apt-get install chromium), or set HEARSAY_CHROMIUM");
   if (missingPrograms().length > 0)
     lines.push(
-      `services, containers, proxies and the examples for a sidecar: apt-get install ${missingPrograms().join(" ")}`,
+      `services, containers, proxies, links with delay and the examples for a sidecar: apt-get install ${missingPrograms().join(" ")}`,
     );
   if (!findPm2()) lines.push("workers under PM2: CI=true npm test installs it, if npm reaches its registry");
   if (!findLimiters())
@@ -106,7 +106,7 @@ export function missing(peers) {
   return [...lines, ...missingHttpPeers(), ...missingShells()];
 }
 
-/** Debian packages of missing programs: for the tests of `deploy/` and of load balancers, and for examples in other languages. */
+/** Debian packages of missing programs: for the tests of `deploy/`, of load balancers and of distance, and for examples in other languages. */
 function missingPrograms() {
   const programs = {
     "systemd-analyze": "systemd",
@@ -116,6 +116,8 @@ function missingPrograms() {
     curl: "curl",
     jq: "jq",
     haproxy: "haproxy",
+    vde_switch: "vde-switch",
+    wirefilter: "vde-wirefilter",
   };
   return Object.entries(programs).flatMap(([program, name]) => (which(program) ? [] : [name]));
 }
