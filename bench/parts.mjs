@@ -40,6 +40,7 @@ export const parts = {
   "counter-ages": "bench/counter-ages.mjs",
   "old-pool": "bench/old-pool.mjs --tenfold --million",
   leave: "bench/leave.mjs",
+  distance: "bench/distance.mjs",
   sidecar: "bench/sidecar.mjs",
 };
 
