@@ -254,7 +254,7 @@ test("while the disk is slow, a chunk that has arrived is requested from one fur
   expect(notes.at(-1)).toBe("done");
 });
 
-test("after replies that take longer than 30 s, fewer requests are open", async () => {
+test("after requests that stall for 10 s or time out, fewer requests are open", async () => {
   const names = ["a", "b", "c", "d"];
   const members = Object.fromEntries(
     names.map((name) => [name, (request: ChunkRequest) => (request.wants === "map" ? {} : "late")] as const),
@@ -269,8 +269,9 @@ test("after replies that take longer than 30 s, fewer requests are open", async 
     await run(2 * second);
     return [before, late.length];
   };
-  expect([await openAfter(29 * second), await openAfter(30 * second)]).toEqual([
+  expect([await openAfter(9 * second), await openAfter(10 * second), await openAfter(30 * second)]).toEqual([
     [8, 8],
+    [8, 1],
     [8, 1],
   ]);
 });

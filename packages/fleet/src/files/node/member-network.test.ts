@@ -7,13 +7,14 @@ import { FakeTime } from "../../../../node/src/testing/fake-time.ts";
 import { MemberNetwork } from "./member-network.ts";
 
 /** A pool in which these members can be asked. */
-function fakePool(names: readonly string[]) {
+function fakePool(names: readonly string[], isReceiving = false) {
   const asked: string[] = [];
   const machine = {
     name: "me",
     run: <T>(_now: number, command: () => T) => command(),
     scope: {
       peers: { living: () => names },
+      connections: { isReceiving: () => isReceiving },
       zone: { has: (name: string) => !name.includes(".") },
       get: () => ({
         request: (name: string) => (names.includes(name) ? asked.push(name) : undefined),
@@ -46,7 +47,8 @@ function stand(bridges: ReturnType<typeof fakePool> | undefined) {
   const ask = (member: string) => {
     void network.request(member, new Uint8Array(1), 1000).then((body) => replies.push(`${member}: ${body?.[0]}`));
   };
-  return { ask, commands, network, replies, time, zone };
+  const setBridges = (pool: typeof bridges) => void (bridges = pool);
+  return { ask, commands, setBridges, network, replies, time, zone };
 }
 
 test("members of the zone are asked first, and bridges of other zones as a bridge", async () => {
@@ -76,6 +78,18 @@ test("a request to another zone ends without a reply if the pool of the bridges 
   await turns();
   expect(replies).toEqual([]);
   time.advance(1);
+  await turns();
+  expect(replies).toEqual(["c.us: undefined"]);
+});
+
+test("a request to another zone lasts while its bytes arrive, but not beyond its pool of bridges", async () => {
+  const { ask, replies, setBridges, time } = stand(fakePool(["c.us"], true));
+  ask("c.us");
+  time.advance(9000);
+  await turns();
+  expect(replies).toEqual([]);
+  setBridges(fakePool(["c.us"], true));
+  time.advance(3000);
   await turns();
   expect(replies).toEqual(["c.us: undefined"]);
 });

@@ -286,3 +286,28 @@ test("the map of a peer that has missing chunks is requested again after a secon
   const other = first!.peer === "a" ? "b" : "a";
   expect([textsAt(download, 999), textsAt(download, 1000)]).toEqual([[], [`${other} map`]]);
 });
+
+test.each([
+  { isSending: false, quickestMs: 10_000, at: 3000, count: 2 },
+  { isSending: true, quickestMs: undefined, at: 3000, count: 1 },
+  { isSending: true, quickestMs: 100, at: 3000, count: 2 },
+  { isSending: true, quickestMs: 10_000, at: 30_000, count: 2 },
+])("second requests follow the peer's bytes and the quickest chunk: %o", ({ isSending, quickestMs, at, count }) => {
+  const download = downloadOf(2, { a: [0, 1] }, { isSending: () => isSending });
+  requestsAt(download, 0);
+  if (quickestMs) for (const ms of [quickestMs, 20_000]) download.onDuration(ms);
+  download.onMap("b", allChunks(2), at - 1);
+  expect([textsAt(download, at - 1), download.nextDeadline(at - 1)]).toEqual([[], at]);
+  expect(requestsAt(download, at)).toHaveLength(count);
+});
+
+test.each([
+  [100, 8],
+  [5000, 4],
+])("after a chunk in %i ms, a stalled connection leaves %i open requests", (quickestMs, count) => {
+  const all = numbers(100);
+  const download = downloadOf(100, { a: all, b: all, c: all, d: all });
+  download.onDuration(quickestMs);
+  download.onStall();
+  expect(requestsAt(download, 0)).toHaveLength(count);
+});

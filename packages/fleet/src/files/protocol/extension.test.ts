@@ -27,13 +27,14 @@ function stand(serves = true) {
   const emit = ({ type, id, body }: FileStreamEvent) =>
     type === "file-request" ? accepted.push(id) : notes.push(`reply ${id}: ${body}`);
   const peers = { find: () => ({ alive: true, can: "f" }) };
-  const files = new FileStreams({ connections, emit, peers, now: 0, open: () => -1 } as never, serves);
+  const scope = { connections, emit, peers, now: 0, open: () => -1 };
+  const files = new FileStreams(scope as never, serves);
   const receive = (name: string, kind: number, number: number, body: Iterable<number> = []) =>
     files.onFrame({ name } as CapablePeer, Uint8Array.of(0xf1, kind, 0, 0, 0, number, ...body));
   const ask = (name: string, number: number) => receive(name, request, number, bodyOf("chunk"));
   const answer = (id = accepted.at(-1)!) =>
     files.answer(id, Uint8Array.of(1), chunk, (isWritten) => void notes.push(`end ${id}: ${isWritten}`));
-  return { accepted, answer, ask, files, notes, receive, sent, texts: () => sent.map(({ text }) => text) };
+  return { accepted, answer, ask, files, notes, receive, scope, sent, texts: () => sent.map(({ text }) => text) };
 }
 
 test("streams carry the hashes, and the chunks of a peer without a connection", () => {
@@ -56,6 +57,26 @@ test("a request ends once: by the reply of its peer, a refusal, a lost connectio
   receive("a", reply, 4, [9]);
   expect([notes.slice(3), files.nextDeadline()]).toEqual([["reply 4: undefined"], Number.POSITIVE_INFINITY]);
   expect(texts().at(-1)).toBe("a receipt 4: 0");
+});
+
+test("a peer's bytes extend the wait for its replies to at most ten time limits, and no other wait", () => {
+  const { answer, ask, files, notes, scope } = stand();
+  for (const peer of ["silent", "stopping", "talking"]) files.request(peer, bodyOf("chunk"), 30_000);
+  ask("talking", 1);
+  answer();
+  const ends: string[] = [];
+  for (; scope.now < 400_000; scope.now += 1000) {
+    files.onReceiving("talking");
+    if (scope.now <= 20_000) files.onReceiving("stopping");
+    files.handleTimeout(scope.now);
+    ends.push(...notes.splice(0).map((note) => `${scope.now / 1000} s, ${note}`));
+  }
+  expect(ends).toEqual([
+    "30 s, reply 1: undefined",
+    "30 s, end -4: false",
+    "50 s, reply 2: undefined",
+    "300 s, reply 3: undefined",
+  ]);
 });
 
 test("an upload ends with its receipt, and frees its buffer only if the reply was written", () => {
