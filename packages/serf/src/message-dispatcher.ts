@@ -68,7 +68,7 @@ export class MessageDispatcher {
       case SerfType.query:
         return queries.handleMessage(message, from, now);
       case SerfType.queryResponse:
-        outgoingQueries.handleResponse(message, now);
+        outgoingQueries.handleResponse(message);
         return true;
       case SerfType.relay:
         responses.handleRelay(message, now);

@@ -131,8 +131,8 @@ export class OutgoingQueries {
   }
 
   /** Handles a response, type byte first. */
-  handleResponse(message: Uint8Array, now: number): void {
-    this.#asked.handleMessage(message, now);
+  handleResponse(message: Uint8Array): void {
+    this.#asked.handleMessage(message);
   }
 
   handleTimeout(now: number): void {
