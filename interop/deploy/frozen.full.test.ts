@@ -1,10 +1,10 @@
 /**
- * Reloads of `deploy/app` under the real PM2 with its default `kill_timeout`, under traffic, while a fourth member is frozen.
+ * Reloads of `deploy/app` under the real PM2 with the recommended `kill_timeout`, under traffic, while a fourth member is frozen.
  * A real worker can answer late, so counts may be inexact here. The rate limit's `reload.slow.test.ts` asserts exact counts in virtual time.
  */
 import { randomInt } from "node:crypto";
-import { existsSync, readFileSync, writeFileSync } from "node:fs";
-import { getPriority, hostname, setPriority } from "node:os";
+import { appendFileSync, existsSync, readFileSync } from "node:fs";
+import { hostname } from "node:os";
 import { join } from "node:path";
 import { rendezvous } from "hearsay";
 import { describe, expect, onTestFailed, onTestFinished, test, vi } from "vitest";
@@ -25,22 +25,7 @@ const OWN_LEAVE = /^(\S+): member-leave \1$/gm;
 /** The frozen member starts first, and so has the first port. */
 const FROZEN = `${hostname()}:7946`;
 
-/**
- * PM2 starts a worker while it stops another. On two cores, the loading of modules would take most of the 1.6 s that a stop has.
- * So the loaded workers, PM2's daemon and the clients run at this nice value. Only root can raise a priority.
- */
-const PRIORITY = process.getuid?.() === 0 ? -15 : getPriority();
-const priorityRaiser = `
-  import { readdirSync } from "node:fs";
-  import { setPriority } from "node:os";
-  // On Linux each thread has a priority. The garbage collector and the exit wait for V8's threads.
-  for (const thread of readdirSync("/proc/self/task")) setPriority(Number(thread), ${PRIORITY});
-`;
-
-/**
- * An addition to the application: appends one byte to a file for each fallback, because a worker's metrics end with the worker.
- * The first call compiles the code of the metrics, for which the exit has no time.
- */
+/** An addition to the application: appends one byte to a file for each fallback, because a worker's metrics end with the worker. */
 const fallbackRecorder = `
   import { openSync, writeSync } from "node:fs";
   const file = openSync(new URL("fallbacks", import.meta.url), "a");
@@ -50,7 +35,6 @@ const fallbackRecorder = `
     writeSync(file, ".".repeat(value - recorded));
     recorded = value;
   }
-  recordFallbacks();
   process.on("SIGUSR2", () => {
     recordFallbacks();
     console.log("fallbacks recorded");
@@ -66,40 +50,17 @@ async function until(condition: () => boolean): Promise<void> {
 async function startSite(pool: Pool) {
   const folder = await installApplication(projects);
   const config = join(folder, "pm2.config.cjs");
-  writeFileSync(config, readFileSync(config, "utf8").replace(/kill_timeout: .*/, ""));
   const app = join(folder, "app.mjs");
-  writeFileSync(app, priorityRaiser + readFileSync(app, "utf8") + fallbackRecorder);
-  const formerPriority = getPriority();
-  setPriority(PRIORITY);
-  onTestFinished(() => setPriority(formerPriority));
+  appendFileSync(app, fallbackRecorder);
   const { address } = pool.place("host");
   const place = [`HEARSAY_SEEDS=${address}`, `HOST=${address}`, `METRICS=${address}:9464-9479`];
-  // The default `kill_timeout` leaves a request 480 ms, and its count can wait twice for a frozen member.
-  const variables = [
-    "-i",
-    `PATH=${process.env.PATH}`,
-    `HOME=${folder}`,
-    "COUNT_TIMEOUT_MS=150",
-    `HEARSAY_ENCRYPT_KEY=${key}`,
-    ...place,
-  ];
+  const variables = ["-i", `PATH=${process.env.PATH}`, `HOME=${folder}`, `HEARSAY_ENCRYPT_KEY=${key}`, ...place];
   const member = pool.run(["env", ...variables, "PORT=8081", process.execPath, app]);
   await new Promise((resolve) => member.stdout!.once("data", resolve));
 
   const command = [...variables, "PM2_DISCRETE_MODE=true", "PM2_DISABLE_VERSION_CHECK=true", process.execPath, pm2!];
   let ofPm2 = "";
-  // The daemon inherits the priority, and its new workers do not.
-  const daemon = pool.run([
-    "chrt",
-    "--reset-on-fork",
-    "--other",
-    "0",
-    "env",
-    ...command,
-    "start",
-    config,
-    "--no-daemon",
-  ]);
+  const daemon = pool.run(["env", ...command, "start", config, "--no-daemon"]);
   daemon.stdout!.on("data", (text) => (ofPm2 += text));
   const log = (kind: string) => {
     const path = join(folder, `.pm2/logs/web-${kind}.log`);
@@ -168,7 +129,7 @@ async function startSite(pool: Pool) {
     exits,
     noteOwnClients,
     check,
-    reload: () => run(folder, "nice", "-n", "15", "env", ...command, "reload", "web"),
+    reload: () => run(folder, "env", ...command, "reload", "web"),
   };
 }
 
