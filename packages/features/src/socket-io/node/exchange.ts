@@ -50,6 +50,8 @@ const QUIET_MS = 5000;
 const CLOCK_MARGIN_MS = 1000;
 /** The first revision of the protocol whose replays omit the calls that the receiver has or does not need. */
 const SELECTIVE_REVISION = 5;
+/** The control messages that still count after their sender has left. Its requests would get no reply. */
+const LEAVER_CONTROLS: ReadonlySet<Control["is"]> = new Set(["resumed", "position", "goodbye"]);
 
 export interface ExchangeHost extends PeerHost {
   readonly sessions: Sessions | undefined;
@@ -338,6 +340,7 @@ export class Exchange implements PeerEvents {
   }
 
   #onControl(peer: Peer, control: Control, bytes: number): void {
+    if (peer.hasLeft && !LEAVER_CONTROLS.has(control.is)) return;
     const origin = this.origins.of(peer)!;
     switch (control.is) {
       case "sync":

@@ -59,6 +59,8 @@ class Stream {
   readonly token = Math.floor(Math.random() * 2 ** 32);
   peerToken: number | undefined;
   isUp = false;
+  /** Whether items are still read, although the link is down. */
+  isHalfClosed = false;
   readonly queue = new Fifo<Piece>();
   readonly urgent = new Fifo<Piece>();
   /** The queue whose first item is partly sent. */
@@ -127,6 +129,13 @@ export class Link {
     this.#stream.isUp = this.#stream.peerToken !== undefined;
   }
 
+  /** Takes an open link down, but reads the other server's items until the next reset. */
+  halfClose(): void {
+    this.#stream.isUp = false;
+    this.#stream.isHalfClosed = true;
+    this.#listener.onDown();
+  }
+
   /** Drops all items that are under way. */
   reset(): void {
     const wasUp = this.isUp;
@@ -153,6 +162,7 @@ export class Link {
   /** Adds the frames that the window allows. */
   takeFrames(frames: Outgoing[]): void {
     const stream = this.#stream;
+    if (stream.isHalfClosed) return;
     if (stream.isHelloDue) frames.push([this.#name, this.#helloFrame()]);
     stream.isHelloDue = false;
     while (stream.next) frames.push([this.#name, this.#dataFrame(PIECES_BYTES)]);
@@ -179,7 +189,7 @@ export class Link {
   /** @throws if the frame is malformed */
   onData(body: Buffer, isProbe: boolean): void {
     const stream = this.#stream;
-    if (!stream.isUp || body.readUInt32BE(0) !== stream.token) return;
+    if (!(stream.isUp || stream.isHalfClosed) || body.readUInt32BE(0) !== stream.token) return;
     const time = body.readDoubleBE(20);
     if (body.readDoubleBE(4) !== stream.readBytes || !Number.isFinite(time)) {
       this.reset();
