@@ -19,6 +19,8 @@ const NO_GAP = Number.POSITIVE_INFINITY;
 
 export class HoldBack {
   replay: "none" | "requested" | "arriving" = "none";
+  /** Whether the peer has begun a replay, and has not yet filled all gaps. */
+  isCatchingUp = false;
   /** The size of `#waiting`. */
   bytes = 0;
   /** The times from which calls may be missing: the gap that the requested replay fills, and the gap that needs a further replay. */
@@ -55,6 +57,7 @@ export class HoldBack {
   /** Applies the calls up to `droppedSeq`, whose gaps no replay can fill. Returns the number of calls in these gaps. */
   beginReplay(droppedSeq: number): number {
     this.replay = "arriving";
+    this.isCatchingUp = true;
     this.#requestedGap = NO_GAP;
     this.#unmerged = this.#waiting;
     this.#waiting = new Fifo();
@@ -76,6 +79,7 @@ export class HoldBack {
   onPosition(at: number): boolean {
     while (this.#unmerged.first) this.#pass(this.#unmerged.shift()!);
     if (this.replay === "arriving") this.replay = "none";
+    this.isCatchingUp &&= this.hasGap;
     return this.#isInOrder(at, false);
   }
 

@@ -115,3 +115,37 @@ test.each([7, 9, 11])("a call in flight from a frozen server delays no quick sto
   for (const { recovered, heard } of [moving, offered])
     expect([recovered, heard]).toEqual([true, ["before", "in flight"]]);
 });
+
+test("a frozen third server delays each move by 50 ms", async () => {
+  const cluster = await startCluster({ routing: "rooms", server: { connectionStateRecovery: {} } });
+  const { pool, servers } = cluster;
+  const movers = [await cluster.client(0), await cluster.client(0)];
+  servers[2]!.emit("said", "before");
+  await pool.advance("1s");
+  pool.pause(2, 2000);
+  for (const mover of movers) {
+    mover.close();
+    mover.begin(1);
+    await pool.advance(80);
+    expect(outcome(mover)).toEqual([true, true, ["before"]]);
+  }
+});
+
+test("steady moves do not hold back the calls of a distant third server", async () => {
+  const cluster = await startCluster({ routing: "rooms", server: { connectionStateRecovery: {} } });
+  const { pool, servers } = cluster;
+  const resident = await cluster.client(1);
+  const movers: Client[] = [];
+  for (const _ of range(30)) movers.push(await cluster.client(0));
+  for (const { socket } of movers) socket.emit("said", "before");
+  pool.setLink(2, { delayMs: 75 });
+  for (const [i, mover] of movers.entries()) {
+    mover.close();
+    mover.begin(1);
+    servers[2]!.emit("said", i);
+    await pool.advance(100);
+    expect(resident.heard.length).toBeGreaterThan(i - 6);
+  }
+  await pool.advance("2s");
+  for (const mover of movers) expect(outcome(mover)).toEqual([true, true, ["before", ...range(30)]]);
+});
