@@ -71,7 +71,7 @@ export class Facade extends HearsayMachine {
   refuseDevice(id: number, from: Endpoint, now: number) { this.answerLevels(id, undefined, now); this.scope.drop("extension-malformed", from); }
 
   setCanBridge(canBridge: boolean, now: number) { this.run(now, () => this.scope.find(LevelsPort)?.setCanBridge(canBridge)); }
-  requestLevels(member: string, body: Bytes, timeoutMs: number, now: number) { return this.run(now, () => new LevelsPort(this.scope, false).request(member, body.slice(), timeoutMs)); }
+  requestLevels(member: string, body: Bytes, timeoutMs: number, now: number) { const copy = body.slice(); return this.run(now, () => new LevelsPort(this.scope, false).request(member, { timeoutMs, payload: () => copy })); }
   answerLevels(id: number, body: Bytes | undefined, now: number) { this.run(now, () => this.scope.answer(id, body)); }
 
   identity() { return this.scope.find(Identity)?.claims.view(); }
