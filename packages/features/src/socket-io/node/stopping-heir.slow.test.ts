@@ -48,13 +48,13 @@ test.each(stories.flatMap((story) => [200, 250, 300].map((gapMs) => ({ ...story,
 
 /** The heir stops after it has begun the second batch. The holder has no time left for another heir. */
 const batches = [
-  { story: "large sessions", bytes: 10_000, waits: false, gaps: [440, 480, 520] },
-  { story: "a client that waits at the heir", bytes: 0, waits: true, gaps: [320, 340, 360] },
+  { story: "large sessions", bytes: 10_000, slowStartMs: 4 * 120, waits: false, gaps: [440, 480, 520] },
+  { story: "a client that waits at the heir", bytes: 0, slowStartMs: 0, waits: true, gaps: [320, 340, 360] },
 ];
 
 test.each(batches.flatMap((story) => story.gaps.map((gapMs) => ({ ...story, gapMs }))))(
   "the heir finishes a second batch: $story, stops $gapMs ms apart",
-  async ({ bytes, waits, gapMs }) => {
+  async ({ bytes, slowStartMs, waits, gapMs }) => {
     const cluster = await startCluster({ size: 4, server: { connectionStateRecovery: {} } });
     const { pool, servers } = cluster;
     const clients = [];
@@ -69,9 +69,10 @@ test.each(batches.flatMap((story) => story.gaps.map((gapMs) => ({ ...story, gapM
       await pool.advance(48);
     }
     for (const other of [2, 3]) pool.pause(other, 63);
-    const first = pool.nodes[0]!.leave({ timeoutMs: 1160 });
-    await pool.advance(gapMs);
-    await pool.until(Promise.all([first, pool.nodes[1]!.leave({ timeoutMs: 1160 })]));
+    const timeoutMs = 1160 + slowStartMs;
+    const first = pool.nodes[0]!.leave({ timeoutMs });
+    await pool.advance(gapMs + slowStartMs);
+    await pool.until(Promise.all([first, pool.nodes[1]!.leave({ timeoutMs })]));
     for (const client of clients) {
       client.close();
       await client.connect(2);

@@ -174,7 +174,7 @@ export class Cluster {
   }
 
   /** Gives each server a link of this bandwidth, with round trips of 150 ms and this share of lost packets and TCP segments. */
-  slowDown(bytesPerSecond: number, loss = 0.01): void {
+  slowDown(bytesPerSecond: number, loss: number): void {
     const { world } = this.pool as unknown as { world: { network: { set(conditions: object): void } } };
     world.network.set({ latency: { kind: "constant", ms: 75 }, loss });
     for (const i of this.servers.keys()) this.pool.setLink(i, { bytesPerSecond });

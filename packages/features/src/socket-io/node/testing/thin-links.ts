@@ -4,6 +4,8 @@ import { expect } from "vitest";
 import { type Client, range, startCluster } from "./cluster.ts";
 
 const BYTES_PER_MS = 1000;
+/** With more loss, TCP cannot fill such a link at a round trip of 150 ms (Mathis, Semke, Mahdavi, Ott 1997, equation 3). */
+const LOSS = 0.0001;
 const STEP_MS = 100;
 const PAUSE_MS = 3000;
 const LARGE_BYTES = 2_000_000;
@@ -21,7 +23,7 @@ export async function runThinLinks(seed: number, episodes: number): Promise<numb
   // Each server has rooms that the next one joins later, so a sender with stale routes skips their calls.
   for (const i of range(3))
     clients.push(await cluster.client(i, [`own${i}`, ...range(200 * episodes).map((n) => `${(i + 1) % 3}:${n}`)]));
-  cluster.slowDown(1000 * BYTES_PER_MS);
+  cluster.slowDown(1000 * BYTES_PER_MS, LOSS);
   await pool.advance("1s");
 
   /** By client: the times of the messages that it must still get, by their number. */
