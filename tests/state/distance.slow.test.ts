@@ -66,6 +66,20 @@ test("a leaver with a small batch does not list all keys of a large map", async 
   expect(traffic("streamBytesReceived")).toBeLessThan(50_000);
 });
 
+test("a repair crosses a satellite less than three times, although seven peers have the keys", async () => {
+  const { pool, write, meter } = await keyPool(8);
+  const remote = pool.nodes[1]!;
+  pool.partition([1]);
+  await write("shared", 400, 5000);
+  await pool.advance("15s");
+  pool.heal();
+  pool.setLink(1, satellite);
+  const traffic = meter([remote]);
+  await pool.advance("35s");
+  expect(remote.shared.count()).toBe(400);
+  expect(traffic("streamBytesReceived")).toBeLessThan(6_000_000);
+});
+
 describe.each(["zone", "all"] as const)("in the scope %s, a repair across a satellite", (scope) => {
   /** Writes behind a short partition, and resolves to the remote node after the repair's time. */
   async function repaired(write: (node: HearsayNode) => Promise<void>, duration: string) {

@@ -1,5 +1,5 @@
 /**
- * Admission control for repairs on a thin link. A node takes part in one slow repair at a time, whichever side has started it.
+ * Admission control for repairs on a thin or long link. A node takes part in one slow repair at a time, whichever side has started it.
  * So the writes cross the link once, although every peer finds the same difference.
  */
 import type { StateMessage } from "../codec/messages.ts";
