@@ -3,8 +3,8 @@
  * it gets no new members, and no other part of the source uses it. `hearsay/testing` runs whole nodes with the public API.
  */
 import type { Endpoint } from "@hearsay/core";
-import type { ChannelPosition } from "@hearsay/features/channels/protocol/common/types";
 import { ChannelsExtension } from "@hearsay/features/channels/protocol/extension";
+import type { ChannelPosition } from "@hearsay/features/channels/protocol/types";
 import { Counters } from "@hearsay/features/counters/protocol/extension";
 import { CrashExtension } from "@hearsay/features/detectors/protocol/crash/extension";
 import { DampingExtension } from "@hearsay/features/detectors/protocol/extension";

@@ -3,16 +3,16 @@
  * records, as fast as the connection takes them, and confirms each run.
  */
 
-import type { DataPackets } from "../common/packets.ts";
-import type { Reports } from "../common/reports.ts";
-import { type Retransmitter, resendMs, transitMs } from "../common/retransmitter.ts";
-import type { SenderLog } from "../common/sender-log.ts";
-import type { Senders } from "../common/senders.ts";
-import { isDirect, type Subscribers } from "../common/subscribers.ts";
-import type { ChannelContext, RepairTriggers } from "../common/types.ts";
-import type { Zones } from "../common/zones.ts";
+import type { DataPackets } from "../logs/packets.ts";
+import type { SenderLog } from "../logs/sender-log.ts";
+import type { Senders } from "../logs/senders.ts";
 import { generationAbove, type Position } from "../peers/messages.ts";
+import type { Reports } from "../peers/reports.ts";
+import { isDirect, type Subscribers } from "../peers/subscribers.ts";
 import { frameBytes } from "../peers/transport.ts";
+import { type Retransmitter, resendMs, transitMs } from "../repair/retransmitter.ts";
+import type { ChannelContext, RepairTriggers } from "../types.ts";
+import type { Zones } from "../zones/zones.ts";
 import type { SendWindow } from "./send-window.ts";
 
 /** A large group is asked for its positions this many times in each window, so that the window need not wait for the answers. */

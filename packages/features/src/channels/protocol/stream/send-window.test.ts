@@ -1,7 +1,7 @@
 /** When published messages are sent, and when they count as published. */
 import { expect, test } from "vitest";
-import { SenderLog } from "../common/sender-log.ts";
-import type { ChannelContext } from "../common/types.ts";
+import { SenderLog } from "../logs/sender-log.ts";
+import type { ChannelContext } from "../types.ts";
 import { SendWindow } from "./send-window.ts";
 
 function setUp(limits = {}) {

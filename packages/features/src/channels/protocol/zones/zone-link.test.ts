@@ -1,11 +1,11 @@
 /** Which members of a zone pass on the messages of a channel over several zones. */
 import { Rng } from "@hearsay/core";
 import { expect, test } from "vitest";
-import type { Reports } from "../common/reports.ts";
-import type { Retransmitter } from "../common/retransmitter.ts";
-import { Senders } from "../common/senders.ts";
-import type { ChannelContext } from "../common/types.ts";
+import { Senders } from "../logs/senders.ts";
 import type { Data } from "../peers/messages.ts";
+import type { Reports } from "../peers/reports.ts";
+import type { Retransmitter } from "../repair/retransmitter.ts";
+import type { ChannelContext } from "../types.ts";
 import { ZoneLink } from "./zone-link.ts";
 
 const bridge = { isBridge: true, isUser: false };

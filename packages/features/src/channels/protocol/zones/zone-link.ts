@@ -3,16 +3,16 @@
  * `RemoteBridges` is the part that only a bridge needs.
  */
 
-import { droppedMs } from "../common/packets.ts";
-import type { Reports } from "../common/reports.ts";
-import type { Retransmitter } from "../common/retransmitter.ts";
-import type { Sender } from "../common/sender.ts";
-import type { SenderLog } from "../common/sender-log.ts";
-import type { Senders } from "../common/senders.ts";
-import { type ChannelContext, isElsewhere, zoneIn } from "../common/types.ts";
-import type { Zones } from "../common/zones.ts";
+import { droppedMs } from "../logs/packets.ts";
+import type { Sender } from "../logs/sender.ts";
+import type { SenderLog } from "../logs/sender-log.ts";
+import type { Senders } from "../logs/senders.ts";
 import type { ChannelMessage, Data, Hello, Part, Position, Positions } from "../peers/messages.ts";
+import type { Reports } from "../peers/reports.ts";
+import type { Retransmitter } from "../repair/retransmitter.ts";
+import { type ChannelContext, isElsewhere, zoneIn } from "../types.ts";
 import { firstFor, RemoteBridges } from "./remote-bridges.ts";
+import type { Zones } from "./zones.ts";
 
 export class ZoneLink implements Zones {
   readonly #context: ChannelContext;

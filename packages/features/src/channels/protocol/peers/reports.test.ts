@@ -1,12 +1,12 @@
 /** Reports of positions, in several packets if there are many. */
 import { Rng } from "@hearsay/core";
 import { expect, test } from "vitest";
-import { type ChannelMessage, encodeChannelMessage, type Positions } from "../peers/messages.ts";
+import { Senders } from "../logs/senders.ts";
+import type { ChannelContext } from "../types.ts";
 import { ZoneLink } from "../zones/zone-link.ts";
+import { oneZone } from "../zones/zones.ts";
+import { type ChannelMessage, encodeChannelMessage, type Positions } from "./messages.ts";
 import { isWithin, Reports } from "./reports.ts";
-import { Senders } from "./senders.ts";
-import type { ChannelContext } from "./types.ts";
-import { oneZone } from "./zones.ts";
 
 const maxBytes = 1300;
 

@@ -3,8 +3,9 @@
  * it to the others. If all subscribers have zones, no segment has members of two zones. With connections, a sender always chooses the
  * members at its own place in each segment, so that each member has connections along one row and one column of a grid.
  */
-import type { Data } from "../peers/messages.ts";
-import type { ChannelContext } from "./types.ts";
+
+import type { ChannelContext } from "../types.ts";
+import type { Data } from "./messages.ts";
 
 /** Up to this number of subscribers, a message goes to each of them directly. */
 const directSubscribers = 16;

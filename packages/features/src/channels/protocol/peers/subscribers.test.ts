@@ -1,9 +1,9 @@
 /** The ways of a message to all subscribers. */
 import { Rng } from "@hearsay/core";
 import { expect, test } from "vitest";
-import type { Data } from "../peers/messages.ts";
+import type { ChannelContext } from "../types.ts";
+import type { Data } from "./messages.ts";
 import { Subscribers } from "./subscribers.ts";
-import type { ChannelContext } from "./types.ts";
 
 const packet: Data = {
   type: "data",

@@ -2,9 +2,10 @@
  * How a channel and the other members learn of each other's subscriptions. The way is chosen for each peer: the directory of the node, or
  * a handshake in this channel.
  */
-import type { Answer } from "../peers/directory.ts";
-import { answerMs, Handshakes } from "../peers/handshakes.ts";
-import type { ChannelContext } from "./types.ts";
+
+import type { ChannelContext } from "../types.ts";
+import type { Answer } from "./directory.ts";
+import { answerMs, Handshakes } from "./handshakes.ts";
 
 export class Announcements {
   readonly handshakes = new Handshakes();

@@ -1,11 +1,11 @@
 /** Messages for members that lack them: sizes of packets, and no packet twice. */
 import fc from "fast-check";
 import { expect, test } from "vitest";
+import { DataPackets } from "../logs/packets.ts";
+import { SenderLog } from "../logs/sender-log.ts";
 import { type ChannelMessage, type Data, encodeChannelMessage } from "../peers/messages.ts";
-import { DataPackets } from "./packets.ts";
+import type { ChannelContext } from "../types.ts";
 import { Retransmitter } from "./retransmitter.ts";
-import { SenderLog } from "./sender-log.ts";
-import type { ChannelContext } from "./types.ts";
 
 function setUp(isWide = false, maxBytes = 300) {
   const sent: Data[] = [];

@@ -1,8 +1,8 @@
 /** Retransmits records to members that lack them, but none while an earlier copy may still be on its way. */
 
-import type { DataPackets } from "./packets.ts";
-import type { SenderLog } from "./sender-log.ts";
-import { type ChannelContext, isElsewhere } from "./types.ts";
+import type { DataPackets } from "../logs/packets.ts";
+import type { SenderLog } from "../logs/sender-log.ts";
+import { type ChannelContext, isElsewhere } from "../types.ts";
 
 /** Packets sent at once to a member that lacks messages. */
 const maxPackets = 64;
