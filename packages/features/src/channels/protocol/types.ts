@@ -5,8 +5,9 @@ import type { Silences } from "@hearsay/mesh/peers/silences";
 import type { Mark, Retention, SenderLog } from "./logs/sender-log.ts";
 import type { Delays } from "./peers/delays.ts";
 import type { Directory } from "./peers/directory.ts";
-import { type ChannelMessage, datedRevision } from "./peers/messages.ts";
+import { type ChannelMessage, type Data, datedRevision } from "./peers/messages.ts";
 import type { Transport } from "./peers/transport.ts";
+import type { OwnLink } from "./repair/own-link.ts";
 
 /** A message as a subscriber receives it. */
 export interface ReceivedMessage {
@@ -159,6 +160,7 @@ export interface ChannelContext {
   /** Undefined over several zones. */
   readonly directory: Directory | undefined;
   readonly transport: Transport;
+  readonly ownLink: OwnLink;
   readonly delays: Delays;
   readonly lateness: Lateness;
   /** Whether all channels together keep more than their limit, and cannot drop it. */
@@ -191,13 +193,14 @@ export interface RepairTriggers {
   onUnreached(name: string, now: number): void;
   /** This node has sent messages of its own, which subscribers must confirm. */
   onSent(now: number): void;
-  /** A stream has brought new records. */
-  onStreamed(log: SenderLog, now: number): void;
-  /**
-   * New records have come another way: by retransmission, or in packets, of which others may be lost.
-   * @param isSurplus they have only overtaken a slow stream, which is no evidence of a loss
-   */
-  onRepaired(log: SenderLog, isSurplus: boolean, now: number): void;
+  /** This node's messages have gone to a subscriber in packets, or through a forwarder. */
+  onSentIndirectly(name: string, now: number): void;
+  /** No stream brings a subscriber this node's records after this index. */
+  onUnsent(name: string, after: number, now: number): void;
+  /** Records have arrived. @param isNew whether the log lacked one of them */
+  onRecords(from: string, log: SenderLog, data: Data, isNew: boolean, now: number): void;
+  /** A member has sent its last record for now, and waits for this node's position. */
+  onAnswered(from: string, log: SenderLog, data: Data, now: number): void;
   /** A member holds a log up to this index, and this node does not. */
   onBehind(from: string, log: SenderLog, last: number, now: number): void;
 }

@@ -95,8 +95,10 @@ export class SenderLog {
   certainty: Certainty = "exact";
   /** When records last arrived in a stream of frames: ms. */
   streamedAt = Number.NEGATIVE_INFINITY;
-  /** When a frame of the sender itself last arrived, with or without new records: ms. */
-  directAt = Number.NEGATIVE_INFINITY;
+  /** When the stream of the sender itself last brought a frame, with or without new records: ms. */
+  flowedAt = Number.NEGATIVE_INFINITY;
+  /** Whether records before that frame were missing. */
+  isBroken = false;
   /** Highest index of a record that this node has forwarded to its segment. */
   forwarded = 0;
   /** This node has had all records that were published since this time: ms. */

@@ -39,7 +39,7 @@ export interface Position {
   readonly last: number;
   /** Number of the message that ends at or before `last`. */
   readonly seq: number;
-  /** Index of the first record beyond a gap after `last`; 0 if there is no gap. */
+  /** The member wants no record from this index on: the end of a gap after `last`, or of its window. 0: no limit. */
   readonly next: number;
   /** Over several zones, and from revision 5 on: see `Data.droppedMs`. */
   readonly droppedMs?: number;

@@ -5,7 +5,7 @@ import { Senders } from "../logs/senders.ts";
 import type { ChannelContext } from "../types.ts";
 import { ZoneLink } from "../zones/zone-link.ts";
 import { oneZone } from "../zones/zones.ts";
-import { type ChannelMessage, encodeChannelMessage, type Positions } from "./messages.ts";
+import { type ChannelMessage, encodeChannelMessage, type Position, type Positions } from "./messages.ts";
 import { isWithin, Reports } from "./reports.ts";
 
 const maxBytes = 1300;
@@ -24,7 +24,8 @@ function setUp(count: number, others?: ChannelContext["others"]) {
     log.add(1, { seq: 1, isEnd: true, bytes: new Uint8Array(1) }, 0);
   }
   const link = new ZoneLink(context as unknown as ChannelContext, senders, undefined!, undefined!, () => true);
-  const reporter = { isSubscribed: () => true, zones: () => (others ? link : oneZone) };
+  const pulls = { limit: (_: string, position: Position) => [position] };
+  const reporter = { pulls, isSubscribed: () => true, zones: () => (others ? link : oneZone) };
   return { sent, senders, names, reports: new Reports("x", context as unknown as ChannelContext, senders, reporter) };
 }
 

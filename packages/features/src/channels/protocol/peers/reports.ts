@@ -13,12 +13,20 @@ import { frameBytes } from "./transport.ts";
 interface Reporter {
   isSubscribed(): boolean;
   zones(): Zones;
+  /** See `Pulls.limit`. */
+  readonly pulls: { limit(to: string, position: Position, isRequest: boolean): Position[] };
 }
 
-type Options = Pick<Positions, "reply"> & Partial<Pick<Positions, "greeting" | "more" | "range" | "helloAgeMs">>;
+interface Options extends Partial<Pick<Positions, "greeting" | "more" | "range" | "helloAgeMs">> {
+  readonly reply: boolean;
+  /** Whether the only purpose of the report is to ask for records. */
+  readonly isRequest?: boolean;
+}
 
 /** Most bytes of a report around its positions and its names. */
 const reportOverhead = 64;
+/** Outside a request, `Pulls.limit` sets `next` at most this far after `last`. */
+const nextReach = 5;
 
 export class Reports {
   readonly #channel: string;
@@ -65,21 +73,22 @@ export class Reports {
   }
 
   /** Confirms a run to its sender. */
-  sendAck({ sender, generation, last }: SenderLog): void {
+  sendAck({ sender, generation, last }: SenderLog | Position): void {
     if (this.#withheld) this.#withheld.set(sender, true);
     else this.#context.send(sender, { type: "ack", channel: this.#channel, generation, last });
   }
 
   /** Sends positions that fit into one packet. */
   send(to: string, positions: readonly Position[], options: Options): void {
-    const { reply, greeting = false, more = false, range, ...hello } = options;
+    const { reply, greeting = false, more = false, range, isRequest = false, ...hello } = options;
     if (this.#withheld && !greeting && positions.some(({ sender }) => sender === to)) {
       if (!this.#withheld.has(to)) this.#withheld.set(to, false);
       return;
     }
+    const limited = greeting || more ? positions : positions.flatMap((one) => this.#limit(to, one, isRequest));
     const subscribed = this.#reporter.isSubscribed();
     const channel = this.#channel;
-    const report: Positions = {
+    const head: Omit<Positions, "positions"> = {
       type: "positions",
       channel,
       subscribed,
@@ -87,10 +96,22 @@ export class Reports {
       greeting,
       more,
       range,
-      positions,
       ...hello,
     };
-    this.#context.send(to, this.#reporter.zones().describe(to, report));
+    for (const part of isRequest ? this.#divide(to, limited) : [limited])
+      this.#context.send(to, this.#reporter.zones().describe(to, { ...head, positions: part }));
+  }
+
+  /** If the position is omitted, its sender gets an ack, which asks for no records. */
+  #limit(to: string, position: Position, isRequest: boolean): Position[] {
+    const limited = this.#reporter.pulls.limit(to, position, isRequest);
+    if (limited.length === 0 && to === position.sender) this.sendAck(position);
+    return limited;
+  }
+
+  /** Asks a member for the records that these logs lack, unless they are on their way. */
+  request(to: string, logs: readonly SenderLog[]): void {
+    this.sendLogs(to, logs, { reply: false, isRequest: true });
   }
 
   /** Sends the positions of these logs, in as many packets as they need. */
@@ -194,7 +215,7 @@ export class Reports {
 
 /** Most bytes of an encoded position. */
 function positionBytes({ sender, last, seq, next }: Position): number {
-  const largest = Math.max(last + 1, seq, next);
+  const largest = Math.max(last + nextReach, seq, next);
   const counterBytes = largest < 128 ? 1 : largest < 65_536 ? 3 : largest < 2 ** 32 ? 5 : 9;
   // The head of the array and of the name, the generation, and `droppedMs`.
   return 1 + 3 + 9 + 5 + utf8Length(sender) + 4 * counterBytes;

@@ -63,6 +63,11 @@ export class Subscribers {
     this.onChange();
   }
 
+  /** Whether a sender streams its messages to this node, and repeats them on the same connection. */
+  isStreamedBy(sender: string): boolean {
+    return isDirect(this.living) && this.#context.transport.isOpen(sender);
+  }
+
   /** Sends runs of records to these subscribers, which answer the last one. */
   send(runs: readonly Data[], subscribers = this.living): void {
     const { name: own, rng, transport } = this.#context;

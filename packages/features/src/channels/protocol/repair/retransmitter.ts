@@ -1,13 +1,15 @@
-/** Retransmits records to members that lack them, but none while an earlier copy may still be on its way. */
-
+/**
+ * The holder's side of a retransmission: answers a reported position with records, but with none whose earlier copy may still be on its
+ * way. That check protects the subscribers that do not limit their requests: older members, and those in a channel of several zones.
+ */
 import type { DataPackets } from "../logs/packets.ts";
 import type { SenderLog } from "../logs/sender-log.ts";
 import { type ChannelContext, isElsewhere } from "../types.ts";
 
-/** Packets sent at once to a member that lacks messages. */
-const maxPackets = 64;
+/** Packets sent for one reported position, in all versions. If the position is repeated at once, the next packets follow. */
+export const batchPackets = 64;
 /** Packets that were sent to a member are not sent again within this time: ms. */
-export const resendMs = 100;
+const resendMs = 100;
 /** Records younger than this may still be on their way in a stream, or to another zone: ms. */
 export const transitMs = 300;
 
@@ -40,7 +42,7 @@ export class Retransmitter {
 
   /**
    * Sends the records from an index on.
-   * @param next index of the first later record that the member holds; 0 if it holds none
+   * @param next see `Position.next`
    */
   send(to: string, log: SenderLog, from: number, next: number, now: number): void {
     const sent = this.#sent?.get(sentKey(to, log));
@@ -57,12 +59,23 @@ export class Retransmitter {
     if (next === 0 && to !== log.sender && isUnderWay) {
       while (end >= start && now - (log.record(end)?.at ?? Number.NEGATIVE_INFINITY) < transitMs) end--;
     }
-    const packets = this.#packets.write(log, start, end, maxPackets, now);
+    const packets = this.#packets.write(log, start, end, batchPackets, now);
     const last = packets.at(-1);
     if (!last) return;
     for (const packet of packets) this.#context.send(to, { ...packet, reply: packet === last });
     this.noteSent(to, log, last.index + last.records.length - 1, now);
     if (start === from) Object.assign(this.#sent!.get(sentKey(to, log))!, { lacked: from, lackedAt: now });
+  }
+
+  /**
+   * Decides whether the stream to a subscriber goes back to its reported position.
+   * @param ackedAt when the subscriber last confirmed a run: ms. While it does so and has no gap, the records are on their way
+   */
+  repeatsStream(to: string, log: SenderLog, next: number, ackedAt: number, now: number): boolean {
+    const sentAt = this.#sent?.get(sentKey(to, log))?.at ?? Number.NEGATIVE_INFINITY;
+    if (now - sentAt < resendMs || (next === 0 && now - ackedAt < transitMs)) return false;
+    this.noteSent(to, log, log.last, now);
+    return true;
   }
 
   /** Forgets what was sent long ago. */

@@ -10,7 +10,6 @@ import { generationAbove, type Position } from "../peers/messages.ts";
 import type { Reports } from "../peers/reports.ts";
 import { isDirect, type Subscribers } from "../peers/subscribers.ts";
 import { frameBytes } from "../peers/transport.ts";
-import { type Retransmitter, resendMs, transitMs } from "../repair/retransmitter.ts";
 import type { ChannelContext, RepairTriggers } from "../types.ts";
 import type { Zones } from "../zones/zones.ts";
 import type { SendWindow } from "./send-window.ts";
@@ -27,7 +26,6 @@ interface PublisherParts {
   readonly subscribers: Subscribers;
   readonly sendWindow: SendWindow;
   readonly packets: DataPackets;
-  readonly retransmitter: Retransmitter;
   readonly reports: Reports;
   readonly zones: Zones;
   repair(): RepairTriggers;
@@ -53,7 +51,7 @@ export class Publisher {
    * messages that they know of, even if this process ends before it has sent them.
    */
   flush(now: number): void {
-    const { sendWindow, subscribers, packets, retransmitter, zones, repair } = this.#parts;
+    const { sendWindow, subscribers, packets, zones, repair } = this.#parts;
     const { transport } = this.#context;
     const own = this.#own;
     const { unsentFrom } = sendWindow;
@@ -77,7 +75,7 @@ export class Publisher {
     }
     subscribers.send(runs, others);
     for (const name of others) {
-      retransmitter.noteSent(name, own, own.last, now);
+      repair().onSentIndirectly(name, now);
       sendWindow.receiver(name).sent = own.last;
     }
     for (const [i, packet] of runs.entries()) zones.send({ ...packet, reply: i === runs.length - 1 }, now);
@@ -108,11 +106,11 @@ export class Publisher {
 
   /** A new subscriber needs the records after this index. */
   begin(name: string, index: number, now: number): void {
-    const { sendWindow, retransmitter, repair } = this.#parts;
+    const { sendWindow, repair } = this.#parts;
     if (this.#own.last === 0) return;
     sendWindow.receiver(name).sent = index;
-    if (this.#streams(name) && this.#context.transport.reaches(name)) this.#stream([name], now);
-    else retransmitter.send(name, this.#own, index + 1, 0, now);
+    if (this.streamsTo(name) && this.#context.transport.reaches(name)) this.#stream([name], now);
+    else repair().onUnsent(name, index, now);
     // It may continue at an earlier position.
     this.poll([name]);
     repair().onSent(now);
@@ -147,31 +145,13 @@ export class Publisher {
     const receiver = this.#parts.sendWindow.receiver(name);
     receiver.ackedAt = now;
     if (receiver.sent + 1 >= this.#parts.sendWindow.unsentFrom) return;
-    if (this.#streams(name)) this.#stream([name], now);
-    else this.#parts.retransmitter.send(name, this.#own, receiver.held + 1, 0, now);
+    if (this.streamsTo(name)) this.#stream([name], now);
+    else this.#parts.repair().onUnsent(name, receiver.held, now);
   }
 
-  /** A subscriber reports that it lacks records. */
-  resend(name: string, { last, next }: Position, now: number): void {
-    const { sendWindow, retransmitter } = this.#parts;
-    const own = this.#own;
-    if (!this.#streams(name) || !this.#context.transport.isOpen(name)) {
-      retransmitter.send(name, own, last + 1, next, now);
-      return;
-    }
-    const receiver = sendWindow.receiver(name);
-    // While a subscriber confirms runs and has no gap, the records that it lacks are on their way.
-    const isUnderWay = next === 0 && now - receiver.ackedAt < transitMs;
-    if (now - receiver.resentAt >= resendMs && !isUnderWay) {
-      receiver.resentAt = now;
-      receiver.sent = last;
-    }
-    this.#stream([name], now);
-  }
-
-  /** The connection to a subscriber takes runs again. */
+  /** Continues the stream to a subscriber, as far as its connection takes runs. */
   resume(name: string, now: number): void {
-    if (this.#streams(name) && this.#context.transport.reaches(name)) this.#stream([name], now);
+    if (this.streamsTo(name) && this.#context.transport.reaches(name)) this.#stream([name], now);
   }
 
   /** In a sequence of short runs, the first subscriber confirms each run, and the others confirm only some. */
@@ -190,7 +170,8 @@ export class Publisher {
     return Math.max(this.#own.messagesAfter(index) / maxMessages, this.#own.bytesAfter(index) / maxBytes);
   }
 
-  #streams(name: string): boolean {
+  /** Whether a member gets this node's messages without a forwarder. */
+  streamsTo(name: string): boolean {
     const { subscribers } = this.#parts;
     return isDirect(subscribers.living) && subscribers.has(name);
   }

@@ -36,10 +36,9 @@ class Receiver {
   /** Up to which index it holds the records, and up to which they were sent to it. */
   held = 0;
   sent = 0;
-  /** When it last confirmed a frame, when a frame was last sent to it, and when frames were last sent again: ms. */
+  /** When it last confirmed a frame, and when a frame was last sent to it: ms. */
   ackedAt = Number.NEGATIVE_INFINITY;
   sentAt = Number.NEGATIVE_INFINITY;
-  resentAt = Number.NEGATIVE_INFINITY;
   /** For how long it has held up the window, and since when that is counted: ms. */
   heldUpMs = 0;
   heldUpSince = Number.NEGATIVE_INFINITY;
