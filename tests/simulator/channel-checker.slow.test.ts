@@ -1,7 +1,7 @@
 /** The checker of channels in swarm runs finds each kind of deliberate bug, and nothing without one. */
 import { runSwarm } from "@hearsay/sim";
 import { afterEach, expect, it, vi } from "vitest";
-import { type LogMessage, SenderLog } from "../../packages/features/src/channels/protocol/logs/sender-log.ts";
+import { type LogMessage, SenderLog } from "../../packages/features/src/channels/protocol/model/sender-log.ts";
 
 const { read } = SenderLog.prototype;
 afterEach(() => vi.restoreAllMocks());

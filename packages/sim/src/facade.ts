@@ -4,7 +4,7 @@
  */
 import type { Endpoint } from "@hearsay/core";
 import { ChannelsExtension } from "@hearsay/features/channels/protocol/extension";
-import type { ChannelPosition } from "@hearsay/features/channels/protocol/types";
+import type { ChannelPosition } from "@hearsay/features/channels/protocol/model/types";
 import { Counters } from "@hearsay/features/counters/protocol/extension";
 import { CrashExtension } from "@hearsay/features/detectors/protocol/crash/extension";
 import { DampingExtension } from "@hearsay/features/detectors/protocol/extension";

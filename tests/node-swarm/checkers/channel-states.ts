@@ -1,6 +1,6 @@
-/** The invariants of the named states in `stream/starts.ts` and `logs/sender.ts` of channels, read from the inside of each node. */
-import type { Sender } from "../../../packages/features/src/channels/protocol/logs/sender.ts";
-import type { Senders } from "../../../packages/features/src/channels/protocol/logs/senders.ts";
+/** The invariants of the named states in `stream/starts.ts` and `model/sender.ts` of channels, read from the inside of each node. */
+import type { Sender } from "../../../packages/features/src/channels/protocol/model/sender.ts";
+import type { Senders } from "../../../packages/features/src/channels/protocol/model/senders.ts";
 import type { Subscription } from "../../../packages/features/src/channels/protocol/stream/subscription.ts";
 import { tableSizes } from "../../table-sizes.ts";
 

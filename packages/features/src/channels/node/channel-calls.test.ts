@@ -2,7 +2,7 @@
 import { getEventListeners } from "node:events";
 import type { TimeSource } from "@hearsay/node/time/scheduler";
 import { expect, test } from "vitest";
-import { channelRefusal } from "../protocol/types.ts";
+import { channelRefusal } from "../protocol/model/types.ts";
 import { ChannelCalls } from "./channel-calls.ts";
 
 const turn = () => new Promise((resolve) => setImmediate(resolve));

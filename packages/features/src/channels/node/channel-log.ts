@@ -8,9 +8,9 @@ import { tracingChannel } from "node:diagnostics_channel";
 import { onAbort, type StopListening } from "@hearsay/node/api/on-abort";
 import type { TurnBudget } from "@hearsay/node/time/turn-budget";
 import { decodeValue } from "../../state/node/value-codec.ts";
+import type { ChannelNotice, MissedMessages, ReceivedMessage } from "../protocol/model/types.ts";
 import { isSameProcess } from "../protocol/peers/messages.ts";
 import type { BacklogEntry } from "../protocol/resume/backlog.ts";
-import type { ChannelNotice, MissedMessages, ReceivedMessage } from "../protocol/types.ts";
 import {
   BEGIN,
   type ChannelMessage,

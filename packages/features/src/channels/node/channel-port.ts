@@ -3,8 +3,8 @@
  * Arguments and messages can be cloned.
  */
 
+import type { ChannelEvent } from "../protocol/model/types.ts";
 import type { BacklogEntry } from "../protocol/resume/backlog.ts";
-import type { ChannelEvent } from "../protocol/types.ts";
 import type { SavedPosition } from "./channel-api.ts";
 
 /** The channels of one scope. */

@@ -5,9 +5,9 @@
 import type { Rng } from "@hearsay/core";
 import { utf8Length } from "@hearsay/wire";
 import { askMs, callChannel, cleanMs, maxAsking, maxChannels, newBridgeMs, spaceMs } from "./limits.ts";
+import { type ChannelContext, type ChannelPeers, zoneIn } from "./model/types.ts";
 import { type ChannelMessage, maxChannelNameBytes } from "./peers/messages.ts";
 import type { Transport } from "./peers/transport.ts";
-import { type ChannelContext, type ChannelPeers, zoneIn } from "./types.ts";
 import { WideChannel } from "./wide-channel.ts";
 
 /** The open channels of the node, which are all wide ones. */

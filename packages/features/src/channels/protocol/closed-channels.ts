@@ -1,8 +1,8 @@
 /** The channels that a node has closed after it published in them. Subscribers would take messages with numbers from 1 for old ones. */
 
 import { maxClosed } from "./limits.ts";
+import type { OwnPlace } from "./model/types.ts";
 import type { Position, Positions } from "./peers/messages.ts";
-import type { OwnPlace } from "./types.ts";
 
 export class ClosedChannels {
   /** The generation of this node's messages in a channel that is not listed here. */

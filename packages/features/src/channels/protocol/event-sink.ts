@@ -1,6 +1,6 @@
 /** Turns the callbacks of channels into events. */
 import type { Fifo } from "@hearsay/core";
-import type { ChannelContext, ChannelEvent } from "./types.ts";
+import type { ChannelContext, ChannelEvent } from "./model/types.ts";
 
 type Sink = Pick<ChannelContext, Extract<keyof ChannelContext, `on${string}`>>;
 

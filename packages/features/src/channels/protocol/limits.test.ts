@@ -2,9 +2,9 @@
 import { Rng } from "@hearsay/core";
 import { expect, test } from "vitest";
 import { type ChannelPeers, type ChannelSettings, Channels } from "./channels.ts";
-import { Senders } from "./logs/senders.ts";
+import { Senders } from "./model/senders.ts";
+import type { ChannelContext } from "./model/types.ts";
 import { type ChannelMessage, decodeChannelMessage, encodeChannelMessage } from "./peers/messages.ts";
-import type { ChannelContext } from "./types.ts";
 
 function start(settings: Partial<ChannelSettings> = {}, peers: Partial<ChannelPeers> = {}): Channels {
   const all = { name: "me", living: () => [], isAlive: () => true, ...peers };

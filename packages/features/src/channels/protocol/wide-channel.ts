@@ -3,9 +3,9 @@
  * the messages on (see `zone-link.ts`), confirm them in place of the subscribers, and can refuse the channel.
  */
 import { Channel } from "./channel.ts";
+import { type ChannelContext, type ChannelPosition, channelRefusal, isElsewhere } from "./model/types.ts";
 import type { ChannelMessage } from "./peers/messages.ts";
 import type { Wait } from "./stream/send-window.ts";
-import { type ChannelContext, type ChannelPosition, channelRefusal, isElsewhere } from "./types.ts";
 import { ZoneLink } from "./zones/zone-link.ts";
 
 /** How long a refusal of the bridges holds, before they are asked again: ms. */

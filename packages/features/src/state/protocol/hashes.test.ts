@@ -1,8 +1,8 @@
 /** Members of all versions compare these hashes. If one of them changes, they exchange their whole data again and again. */
 import { Rng } from "@hearsay/core";
 import { expect, test } from "vitest";
-import { Senders } from "../../channels/protocol/logs/senders.ts";
-import type { ChannelContext } from "../../channels/protocol/types.ts";
+import { Senders } from "../../channels/protocol/model/senders.ts";
+import type { ChannelContext } from "../../channels/protocol/model/types.ts";
 import { firstFor } from "../../channels/protocol/zones/remote-bridges.ts";
 import { CounterTable } from "../../counters/protocol/counter-table.ts";
 import { leafOf } from "./codec/hash-tree.ts";

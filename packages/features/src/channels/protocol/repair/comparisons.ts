@@ -3,7 +3,7 @@
  * whose checksums differ begin anti-entropy rounds.
  */
 import { utf8Length } from "@hearsay/wire";
-import { divide } from "../logs/packets.ts";
+import { divide } from "../model/packets.ts";
 import { callOverhead, type Reply } from "../peers/call-messages.ts";
 import type { Calls } from "../peers/calls.ts";
 

@@ -1,8 +1,8 @@
 /** When a subscriber asks again for lost records, and which holder. */
 import { expect, test } from "vitest";
-import { SenderLog } from "../logs/sender-log.ts";
+import { SenderLog } from "../model/sender-log.ts";
 import type { Data } from "../peers/messages.ts";
-import { OwnLink } from "./own-link.ts";
+import { OwnLink } from "../peers/own-link.ts";
 import { Pull } from "./pull.ts";
 
 /** The holder `a` has answered a first request within 20 ms, and is asked again at 1,000 ms. */

@@ -2,11 +2,11 @@
  * The subscriber's side of a retransmission: decides which holder is asked for which records. A holder answers each reported
  * position with the records between `last` and `next`. So a subscriber lowers `next` to limit an answer, and omits the position to get none.
  */
-import type { SenderLog } from "../logs/sender-log.ts";
-import type { Senders } from "../logs/senders.ts";
+import type { SenderLog } from "../model/sender-log.ts";
+import type { Senders } from "../model/senders.ts";
+import type { ChannelContext } from "../model/types.ts";
 import { type Data, datedRevision, type Position } from "../peers/messages.ts";
-import type { Subscribers } from "../peers/subscribers.ts";
-import type { ChannelContext } from "../types.ts";
+import type { Subscribers } from "../subscribers/subscribers.ts";
 import { firstWindow, minTimeoutMs, Pull, upTo } from "./pull.ts";
 import { transitMs } from "./retransmitter.ts";
 

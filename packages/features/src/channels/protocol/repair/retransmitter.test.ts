@@ -1,10 +1,10 @@
 /** Messages for members that lack them: sizes of packets, and no packet twice. */
 import fc from "fast-check";
 import { expect, test } from "vitest";
-import { DataPackets } from "../logs/packets.ts";
-import { SenderLog } from "../logs/sender-log.ts";
+import { DataPackets } from "../model/packets.ts";
+import { SenderLog } from "../model/sender-log.ts";
+import type { ChannelContext } from "../model/types.ts";
 import { type ChannelMessage, type Data, encodeChannelMessage } from "../peers/messages.ts";
-import type { ChannelContext } from "../types.ts";
 import { Retransmitter } from "./retransmitter.ts";
 
 function setUp(isWide = false, maxBytes = 300) {

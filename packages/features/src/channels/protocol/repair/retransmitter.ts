@@ -2,9 +2,9 @@
  * The holder's side of a retransmission: answers a reported position with records, but with none whose earlier copy may still be on its
  * way. That check protects the subscribers that do not limit their requests: older members, and those in a channel of several zones.
  */
-import type { DataPackets } from "../logs/packets.ts";
-import type { SenderLog } from "../logs/sender-log.ts";
-import { type ChannelContext, isElsewhere } from "../types.ts";
+import type { DataPackets } from "../model/packets.ts";
+import type { SenderLog } from "../model/sender-log.ts";
+import { type ChannelContext, isElsewhere } from "../model/types.ts";
 
 /** Packets sent for one reported position, in all versions. If the position is repeated at once, the next packets follow. */
 export const batchPackets = 64;

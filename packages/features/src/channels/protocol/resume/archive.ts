@@ -1,6 +1,6 @@
 /** The logs that leaving members have handed over. They belong to no subscription, and keep the dates of their records. */
-import { type Mark, type Retention, SenderLog } from "../logs/sender-log.ts";
-import { recordBytes } from "../logs/senders.ts";
+import { type Mark, type Retention, SenderLog } from "../model/sender-log.ts";
+import { recordBytes } from "../model/senders.ts";
 import type { Keep } from "../peers/call-messages.ts";
 import type { Position } from "../peers/messages.ts";
 

@@ -2,11 +2,11 @@
  * Collects the messages after a saved position that the node's own subscription does not bring: those from before its start, and those of
  * this node's earlier processes. It only reads logs, here and at other members, so it delays no other subscription.
  */
-import { concat, type SenderLog } from "../logs/sender-log.ts";
-import { recordBytes } from "../logs/senders.ts";
+import { concat, type SenderLog } from "../model/sender-log.ts";
+import { recordBytes } from "../model/senders.ts";
+import type { ChannelPosition, MissedMessages, ReceivedMessage } from "../model/types.ts";
 import type { Cursor, Piece, Reply } from "../peers/call-messages.ts";
 import { isSameProcess } from "../peers/messages.ts";
-import type { ChannelPosition, MissedMessages, ReceivedMessage } from "../types.ts";
 import { earlier, nextPiece } from "./pieces.ts";
 
 export type BacklogEntry = ReceivedMessage | MissedMessages;

@@ -4,7 +4,7 @@
  */
 import type { Transfer } from "@hearsay/mesh/model/extension";
 import { type Silences, stopPatienceMs } from "@hearsay/mesh/peers/silences";
-import type { SenderLog } from "../logs/sender-log.ts";
+import type { SenderLog } from "../model/sender-log.ts";
 import type { Reply } from "../peers/call-messages.ts";
 import type { Calls } from "../peers/calls.ts";
 import { logBytes } from "./archive.ts";

@@ -1,8 +1,8 @@
 /** Cuts logs into the pieces that calls carry. */
 import { utf8Length } from "@hearsay/wire";
-import { ageOf } from "../logs/packets.ts";
-import { addMark, type LogPlace, type Mark, type SenderLog } from "../logs/sender-log.ts";
-import { recordBytes } from "../logs/senders.ts";
+import { ageOf } from "../model/packets.ts";
+import { addMark, type LogPlace, type Mark, type SenderLog } from "../model/sender-log.ts";
+import { recordBytes } from "../model/senders.ts";
 import { type Cursor, callOverhead, type Keep, maxSentMarks, type Piece } from "../peers/call-messages.ts";
 import { ageBytes, isSameProcess, recordOverhead } from "../peers/messages.ts";
 

@@ -3,11 +3,11 @@
  * when the sender has restarted, and when a process of the sender has not named the start itself.
  */
 
-import type { LogPlace } from "../logs/sender-log.ts";
+import type { LogPlace } from "../model/sender-log.ts";
+import type { ChannelContext } from "../model/types.ts";
 import { answerMs, greetEveryMs, type Handshakes } from "../peers/handshakes.ts";
 import { datedRevision } from "../peers/messages.ts";
-import type { Subscribers } from "../peers/subscribers.ts";
-import type { ChannelContext } from "../types.ts";
+import type { Subscribers } from "../subscribers/subscribers.ts";
 
 /** Most subscribers that are asked, apart from those that have offered messages. */
 const maxAsked = 16;

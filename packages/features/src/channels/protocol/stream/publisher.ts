@@ -3,15 +3,15 @@
  * records, as fast as the connection takes them, and confirms each run.
  */
 
-import type { DataPackets } from "../logs/packets.ts";
-import type { SenderLog } from "../logs/sender-log.ts";
-import type { Senders } from "../logs/senders.ts";
+import type { DataPackets } from "../model/packets.ts";
+import type { SenderLog } from "../model/sender-log.ts";
+import type { Senders } from "../model/senders.ts";
+import type { ChannelContext, RepairTriggers } from "../model/types.ts";
+import type { Zones } from "../model/zones.ts";
 import { generationAbove, type Position } from "../peers/messages.ts";
-import type { Reports } from "../peers/reports.ts";
-import { isDirect, type Subscribers } from "../peers/subscribers.ts";
 import { frameBytes } from "../peers/transport.ts";
-import type { ChannelContext, RepairTriggers } from "../types.ts";
-import type { Zones } from "../zones/zones.ts";
+import type { Reports } from "../subscribers/reports.ts";
+import { isDirect, type Subscribers } from "../subscribers/subscribers.ts";
 import type { SendWindow } from "./send-window.ts";
 
 /** A large group is asked for its positions this many times in each window, so that the window need not wait for the answers. */

@@ -1,7 +1,7 @@
 /** When published messages are sent, and when they count as published. */
 import { expect, test } from "vitest";
-import { SenderLog } from "../logs/sender-log.ts";
-import type { ChannelContext } from "../types.ts";
+import { SenderLog } from "../model/sender-log.ts";
+import type { ChannelContext } from "../model/types.ts";
 import { SendWindow } from "./send-window.ts";
 
 function setUp(limits = {}) {

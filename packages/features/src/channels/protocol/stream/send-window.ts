@@ -3,8 +3,8 @@
  * and waits for the slowest subscriber, so that no message is dropped that a subscriber still needs.
  */
 import { Fifo } from "@hearsay/core";
-import type { SenderLog } from "../logs/sender-log.ts";
-import type { ChannelContext } from "../types.ts";
+import type { SenderLog } from "../model/sender-log.ts";
+import type { ChannelContext } from "../model/types.ts";
 
 /** Time in which published messages are collected for one packet: ms. */
 const collectMs = 2;

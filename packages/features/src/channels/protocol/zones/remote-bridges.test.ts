@@ -1,8 +1,8 @@
 /** How a bridge finds out what other zones hold, and how long publishers wait for them. */
 import { Rng } from "@hearsay/core";
 import { expect, test } from "vitest";
-import { SenderLog } from "../logs/sender-log.ts";
-import { zoneIn } from "../types.ts";
+import { SenderLog } from "../model/sender-log.ts";
+import { zoneIn } from "../model/types.ts";
 import { firstFor, RemoteBridges } from "./remote-bridges.ts";
 
 /** A bridge with one sender in its zone, and what it sends until a time. */

@@ -1,11 +1,11 @@
 /** Which members of a zone pass on the messages of a channel over several zones. */
 import { Rng } from "@hearsay/core";
 import { expect, test } from "vitest";
-import { Senders } from "../logs/senders.ts";
+import { Senders } from "../model/senders.ts";
+import type { ChannelContext } from "../model/types.ts";
 import type { Data } from "../peers/messages.ts";
-import type { Reports } from "../peers/reports.ts";
 import type { Retransmitter } from "../repair/retransmitter.ts";
-import type { ChannelContext } from "../types.ts";
+import type { Reports } from "../subscribers/reports.ts";
 import { ZoneLink } from "./zone-link.ts";
 
 const bridge = { isBridge: true, isUser: false };

@@ -3,16 +3,16 @@
  * `RemoteBridges` is the part that only a bridge needs.
  */
 
-import { droppedMs } from "../logs/packets.ts";
-import type { Sender } from "../logs/sender.ts";
-import type { SenderLog } from "../logs/sender-log.ts";
-import type { Senders } from "../logs/senders.ts";
+import { droppedMs } from "../model/packets.ts";
+import type { Sender } from "../model/sender.ts";
+import type { SenderLog } from "../model/sender-log.ts";
+import type { Senders } from "../model/senders.ts";
+import { type ChannelContext, isElsewhere, zoneIn } from "../model/types.ts";
+import type { Zones } from "../model/zones.ts";
 import type { ChannelMessage, Data, Hello, Part, Position, Positions } from "../peers/messages.ts";
-import type { Reports } from "../peers/reports.ts";
 import type { Retransmitter } from "../repair/retransmitter.ts";
-import { type ChannelContext, isElsewhere, zoneIn } from "../types.ts";
+import type { Reports } from "../subscribers/reports.ts";
 import { firstFor, RemoteBridges } from "./remote-bridges.ts";
-import type { Zones } from "./zones.ts";
 
 export class ZoneLink implements Zones {
   readonly #context: ChannelContext;

@@ -1,7 +1,7 @@
 /** What the stream and the repair of a channel know of other zones. A channel chooses `oneZone` or a `ZoneLink` when it opens. */
 
-import type { Sender } from "../logs/sender.ts";
 import type { Data, Hello, Position, Positions } from "../peers/messages.ts";
+import type { Sender } from "./sender.ts";
 
 export interface Zones {
   /** Whether this node is a bridge. */

@@ -1,8 +1,8 @@
 /** The messages of one sender's processes: their order, and what counts as missed. */
 import { expect, test } from "vitest";
-import type { ReceivedMessage } from "../types.ts";
 import { Sender } from "./sender.ts";
 import type { Retention, SenderLog } from "./sender-log.ts";
+import type { ReceivedMessage } from "./types.ts";
 
 const retention: Retention = { maxMessages: 1000, maxBytes: 1e6, maxAgeMs: 1e9 };
 

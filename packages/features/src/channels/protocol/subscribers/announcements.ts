@@ -3,9 +3,9 @@
  * a handshake in this channel.
  */
 
-import type { ChannelContext } from "../types.ts";
-import type { Answer } from "./directory.ts";
-import { answerMs, Handshakes } from "./handshakes.ts";
+import type { ChannelContext } from "../model/types.ts";
+import type { Answer } from "../peers/directory.ts";
+import { answerMs, Handshakes } from "../peers/handshakes.ts";
 
 export class Announcements {
   readonly handshakes = new Handshakes();

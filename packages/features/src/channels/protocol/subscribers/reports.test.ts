@@ -1,11 +1,11 @@
 /** Reports of positions, in several packets if there are many. */
 import { Rng } from "@hearsay/core";
 import { expect, test } from "vitest";
-import { Senders } from "../logs/senders.ts";
-import type { ChannelContext } from "../types.ts";
+import { Senders } from "../model/senders.ts";
+import type { ChannelContext } from "../model/types.ts";
+import { oneZone } from "../model/zones.ts";
+import { type ChannelMessage, encodeChannelMessage, type Position, type Positions } from "../peers/messages.ts";
 import { ZoneLink } from "../zones/zone-link.ts";
-import { oneZone } from "../zones/zones.ts";
-import { type ChannelMessage, encodeChannelMessage, type Position, type Positions } from "./messages.ts";
 import { isWithin, Reports } from "./reports.ts";
 
 const maxBytes = 1300;

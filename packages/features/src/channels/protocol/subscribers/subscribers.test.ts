@@ -1,8 +1,8 @@
 /** The ways of a message to all subscribers. */
 import { Rng } from "@hearsay/core";
 import { expect, test } from "vitest";
-import type { ChannelContext } from "../types.ts";
-import type { Data } from "./messages.ts";
+import type { ChannelContext } from "../model/types.ts";
+import type { Data } from "../peers/messages.ts";
 import { Subscribers } from "./subscribers.ts";
 
 const packet: Data = {

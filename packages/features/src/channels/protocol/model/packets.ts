@@ -2,8 +2,8 @@
 
 import { ageBytes, type ChannelRecord, type Data, headBytes, recordOverhead, split } from "../peers/messages.ts";
 import { frameBytes } from "../peers/transport.ts";
-import type { ChannelContext } from "../types.ts";
 import type { SenderLog } from "./sender-log.ts";
+import type { ChannelContext } from "./types.ts";
 
 /** Younger records carry no age, and count as new: ms. */
 const newMs = 50;
