@@ -93,6 +93,17 @@ export class Suspicions {
     return "suspect";
   }
 
+  /**
+   * Pings the members that only this node suspects, so that they can refute. To be called when a silence ends, because the gossip
+   * of these suspicions may have been lost in it.
+   */
+  pingUnconfirmed(): void {
+    if (!this.#s.config.buddy) return;
+    for (const [name, { isOwn, confirmations }] of this.#running) {
+      if (isOwn && confirmations === 0) this.#checks.ping(name);
+    }
+  }
+
   /** The member has answered over TCP. If it is a suspect, the packets with the suspicion may not reach it. */
   tellOverStream(name: string): void {
     const suspicion = this.#running.get(name);
