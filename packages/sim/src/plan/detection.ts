@@ -140,10 +140,15 @@ const checkMs = 20;
 /** Default of the node's `crashGraceMs`, and the shortest time in which a member may answer (`features/src/detectors/protocol/crash/extension.ts`). */
 const graceMs = 250;
 const minAnswerMs = 50;
+const answerRoundTrips = 1.5;
+
+function answerMsOf(probeTimeoutMs: number, latencyMs: number): number {
+  return Math.max(minAnswerMs, probeTimeoutMs / 10, answerRoundTrips * Math.min(2 * latencyMs, probeTimeoutMs));
+}
 
 /** Time from the end of a process until all Hearsay members know of it. Other members wait for failed probes. */
 export function processCrashGroup({ config, latencyMs }: PlanInputs): FigureGroup {
-  const answerMs = Math.max(minAnswerMs, config.probeTimeoutMs / 10);
+  const answerMs = answerMsOf(config.probeTimeoutMs, latencyMs);
   // The end of the stream takes one way, the refused connection two, and the report about it one.
   const value = checkMs + 3 * latencyMs + Math.max(graceMs, latencyMs + answerMs);
   const formula = "check + 3 one-way delays + grace time, or the time for an answer";
@@ -154,7 +159,7 @@ export function processCrashGroup({ config, latencyMs }: PlanInputs): FigureGrou
 
 /** With `hostGraceMs`, and while two watchers of the member remain. Otherwise `detectionGroup` applies. */
 export function hostLossGroup({ config, latencyMs, nodes, hostGraceMs = 0 }: PlanInputs): FigureGroup {
-  const answerMs = Math.max(minAnswerMs, config.probeTimeoutMs / 10);
+  const answerMs = answerMsOf(config.probeTimeoutMs, latencyMs);
   const everyMs = keepaliveMs(hostGraceMs);
   const silenceMs = Math.max(inquiryMs(hostGraceMs, everyMs), inquiryRounds * 2 * latencyMs);
   // The second watcher reports one keepalive later. Each hop of a report reaches five times as many members.
