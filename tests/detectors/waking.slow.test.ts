@@ -76,7 +76,7 @@ test.each([1, 2])("packets that have waited for a paused process revive no membe
   expect(pool.nodes[4]!.alive().map(({ name }) => name)).toEqual(["node-0", "node-1", "node-2"]);
 });
 
-test.each([1, 2, 3])("an outage of the network that ends in two steps fails no member (seed %i)", async (seed) => {
+test.each([1, 2, 3])("an outage that ends in two steps fails no member in reach (seed %i)", async (seed) => {
   const pool = await createTestPool({ nodes: 8, seed });
   onTestFinished(() => pool.close());
   await pool.advance("10s");
@@ -88,7 +88,10 @@ test.each([1, 2, 3])("an outage of the network that ends in two steps fails no m
   pool.heal();
   pool.partition([0, 1], ...eachAlone.slice(2));
   await pool.advance("6s");
+  // The two connected members may confirm each other's suspicions of the rest.
+  expect(failed.splice(0).filter((name) => name === "node-0" || name === "node-1")).toEqual([]);
   pool.heal();
   await pool.advance("30s");
   expect(failed).toEqual([]);
+  for (const node of pool.nodes) expect(node.alive()).toHaveLength(7);
 });

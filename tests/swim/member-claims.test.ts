@@ -187,10 +187,13 @@ describe("after a pause of this process", () => {
     solo.advance(deadline - 1);
     solo.stall(3000);
     expect(solo.swim.member("n2")!.state).toBe("suspect");
-    // The last ping is repeated, and both pings wait for three lags.
-    solo.advance(3 * 3000);
+    // The last ping has left 500 ms before the deadline. It waits for three lags, and is then repeated.
+    solo.advance(deadline - 500 + 3 * 2990 - solo.now);
+    solo.forget();
+    solo.advanceUntil(() => solo.sentOf(MessageType.ping).some(({ node }) => node === "n2"));
+    solo.advance(499);
     expect(solo.swim.member("n2")!.state).toBe("suspect");
-    solo.advance(3 * 3000);
+    solo.advance(deadline + 3000 + 2 * 3 * 3000 - solo.now);
     expect(solo.swim.member("n2")!.state).toBe("dead");
   });
 

@@ -63,3 +63,18 @@ test.each([0, 2000])("a claim that is read %i ms after a pause, behind a further
   expect(solo.sentOf(MessageType.alive).map(({ node }) => node)).not.toContain("n4");
   expect(exchange(solo)).toEqual(["me"]);
 });
+
+test("a suspect from an outage gets three pings and the shortest suspicion timeout after this node's return", () => {
+  const solo = new Solo();
+  exchange(solo, [2, 3, 4, 5].map(entryOf));
+  solo.advance(16_000);
+  const { name } = solo.eventsOf("member-suspect")[0]!.member;
+  solo.swim.join({ address: "127.0.0.6", port: 7946 }, solo.now);
+  solo.drain();
+  const list = { type: MessageType.pushPull, join: false, nodes: [entryOf(6)], userState: new Uint8Array() };
+  solo.swim.handleStreamReply(solo.streams.at(-1)!.id, list, solo.now);
+  solo.advance(3000 + 4000 - 1);
+  expect(solo.swim.member(name)!.state).toBe("suspect");
+  solo.advance(1);
+  expect(solo.swim.member(name)!.state).toBe("dead");
+});

@@ -93,7 +93,8 @@ describe("a suspicion by another member", () => {
   const suspect = (node: string, from = "other") => ({ type: 3, incarnation: 1, node, from }) as const;
 
   it("makes three of the receivers probe the suspect at once, with the suspicion in the packet", () => {
-    const members = 30;
+    // The bounds lie five standard deviations from the mean.
+    const members = 10;
     let probes = 0;
     for (let seed = 0; seed < 600; seed++) {
       const solo = new Solo({}, { rng: new Rng(seed) });
