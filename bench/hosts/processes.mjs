@@ -136,6 +136,7 @@ export async function openNetwork(/** @type {number} */ count) {
   // One process for all commands, so that no start of a process counts towards the measured times.
   const ip = new Process(["ip", "-n", network.hub.namespace, "-batch", "-"]);
   return {
+    network,
     /** @type {Host[]} */
     hosts: [...network.hosts],
     /** @type {(host: Host, ...addresses: string[]) => void} */
