@@ -53,9 +53,9 @@ test.each([800, 4000])("a distant leaver adds 2 MB to %i keys, and gets its conf
   expect([pool.nodes[1]!.shared.count(), lossesIn(warnings)]).toEqual([keys + 400, []]);
 });
 
-test("a leaver with a small batch does not list all keys of a large map", async () => {
+test.each([900, 6000])("a leaver with a small batch does not list all %i keys of the map", async (keys) => {
   const { pool, writer, write, meter } = await keyPool(2);
-  await write("shared", 6000, 1);
+  await write("shared", keys, 1);
   await pool.advance("10s");
   pool.setLink(0, otherContinent);
   const heir = pool.nodes[1]!;
@@ -63,7 +63,7 @@ test("a leaver with a small batch does not list all keys of a large map", async 
   await writer.shared.set("key/0", new Uint8Array(5000));
   await pool.until(writer.leave());
   expect(heir.shared.get("key/0")).toHaveLength(5000);
-  expect(traffic("streamBytesReceived")).toBeLessThan(50_000);
+  expect(traffic("streamBytesReceived")).toBeLessThan(20_000);
 });
 
 test("a repair crosses a satellite less than three times, although seven peers have the keys", async () => {
