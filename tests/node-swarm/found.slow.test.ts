@@ -1,7 +1,7 @@
 /** Shrunk histories of faults that the swarm has found. `npm run swarm -- SEED` prints such a test. */
 import { expect, test } from "vitest";
 import { fixedSeeds } from "../seeds.ts";
-import { drawBaseHistory } from "./draw.ts";
+import { drawBaseHistory, drawHistory } from "./draw.ts";
 import { drawOwnerHistory } from "./draw-owners.ts";
 import type { History } from "./history.ts";
 import { runHistory } from "./run.ts";
@@ -9,6 +9,12 @@ import { runHistory } from "./run.ts";
 fixedSeeds();
 
 const expectNoViolation = async (history: History) => expect((await runHistory(history)).violations).toEqual([]);
+
+/** Records an open fault that a drawn seed shows only with a certain timing. */
+async function expectKnownFault(kind: string, history: History): Promise<void> {
+  const kinds = (await runHistory(history)).violations.map((one) => one.kind);
+  expect(kinds, "if the fault is fixed, use expectNoViolation").toContain(kind);
+}
 
 test.each([8000, 16_000])("a gateway whose last device returns to another one after %i ms withdraws its count", (ms) =>
   expectNoViolation({
@@ -328,3 +334,33 @@ test("the tombstones of guests count as a limited table", () =>
       { do: "measure" },
     ],
   }));
+
+// `Starts.onArchived` estimates the start from the log of n2, and its message is delivered before an inquiry can ask the witness n1.
+test("known fault: the handover of a later subscriber makes a resumed subscription skip retained messages", () =>
+  expectKnownFault("channels: skipped", {
+    seed: 1,
+    nodes: [{ name: "n0" }, { name: "n1", subscribes: true }, { name: "n2" }, { name: "n3", subscribes: true }],
+    devices: [],
+    steps: [
+      { do: "unsubscribe", on: "n3", scope: "zone" },
+      { do: "wait", ms: 2000 },
+      { do: "publish", on: "n0", scope: "zone", count: 2, bytes: 0 },
+      { do: "wait", ms: 2000 },
+      { do: "subscribe", on: "n2", scope: "zone" },
+      { do: "wait", ms: 1000 },
+      { do: "publish", on: "n0", scope: "zone", count: 1, bytes: 0 },
+      { do: "wait", ms: 2000 },
+      { do: "stop", on: "n0", by: "crash" },
+      { do: "partition", side: ["n1"] },
+      { do: "wait", ms: 30_000 },
+      { do: "stop", on: "n2", by: "leave" },
+      { do: "wait", ms: 5000 },
+      { do: "heal" },
+      { do: "wait", ms: 60_000 },
+      { do: "subscribe", on: "n3", scope: "zone", resumes: true },
+      { do: "wait", ms: 15_000 },
+    ],
+  }));
+
+test("known fault: onMissed counts too many messages after a step of the clock", () =>
+  expectKnownFault("channels: false missed", { ...drawHistory(70_035), seed: 1 }));

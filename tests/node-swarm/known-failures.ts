@@ -1,7 +1,6 @@
 /** The seeds that are known to break a promise today, by the kind of violation. */
 export const knownFailures: Readonly<Record<string, readonly number[]>> = {
-  // Both follow a step of a wall clock. The second one needs a channel of several zones.
-  "channels: false missed": [70035],
+  // A sender restarts with its clock set back. In a channel of several zones, a new subscriber takes its earlier processes for later ones.
   "channels: old": [118367],
 };
 
