@@ -16,7 +16,7 @@ export function callRoll(scope: ZoneScope, patienceMs: number, now: number): str
     const path = { addr, seqNo: firstSeqNo + i, onAck: () => silences.end(name) };
     serf.swim.pingFrom(path, peers.find(name)!.endpoint, name, now);
     silences.expect(name, now);
-    if (silences.silentMs(name, now) >= patienceMs) silences.givenUp.add(name);
+    if (silences.isSilent(name, now, patienceMs)) silences.givenUp.add(name);
   }
   return [...silences.givenUp];
 }
