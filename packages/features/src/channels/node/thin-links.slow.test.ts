@@ -65,3 +65,31 @@ test("a distant subscriber fetches 1,800 packets in a dozen round trips", async 
   await publish(900, 2000);
   expect((await slowestOf(900)) - delays[0]!).toBeLessThan(12 * 150);
 });
+
+test.each([1, 2, 3])("a subscriber changes from a thin holder to the fast holder %i", async (fast) => {
+  const { pool, publish, slowestOf } = await subscribed({});
+  pool.cut(0, watched);
+  await publish(400, 2000);
+  await pool.advance(100);
+  pool.crash(0, { powerCut: true });
+  pool.crash((fast % 3) + 1);
+  pool.setLink(((fast + 1) % 3) + 1, thin);
+  // The thin link would need 25 s.
+  expect(await slowestOf(400)).toBeLessThan(15_000);
+});
+
+test.each([60, 300])("a sender that is 600 ms away delivers %i messages before it leaves", async (count) => {
+  await using pool = await createTestPool({ nodes: new Array(2).fill({ compression: false }) });
+  pool.setLink(0, { delayMs: 300 });
+  const subscription = pool.nodes[1]!.channel("x").subscribe();
+  let received = 0;
+  void (async () => {
+    for await (const _ of subscription) received++;
+  })().catch(() => {});
+  await pool.advance("8s");
+  const channel = pool.nodes[0]!.channel("x");
+  for (let i = 0; i < count; i++) channel.publish("x".repeat(1000)).catch(() => {});
+  await pool.until(pool.nodes[0]!.leave());
+  await pool.advance("5s");
+  expect(received).toBe(count);
+});

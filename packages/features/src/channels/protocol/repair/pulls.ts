@@ -26,7 +26,7 @@ export class Pulls {
   }
 
   /**
-   * What to report to a member in place of a position: nothing while the records are on their way.
+   * The positions to report to a member in place of this position. The list is empty while the records are on their way.
    * @param isRequest whether the member is expected to hold more
    */
   limit(to: string, position: Position, isRequest: boolean): Position[] {

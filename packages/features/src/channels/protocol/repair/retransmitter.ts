@@ -1,5 +1,5 @@
 /**
- * The holder's side of a retransmission: answers a reported position with records, but with none whose earlier copy may still be on its
+ * The holder's side of a retransmission: answers a reported position with records. It omits a record whose earlier copy may still be on its
  * way. That check protects the subscribers that do not limit their requests: older members, and those in a channel of several zones.
  */
 import type { DataPackets } from "../model/packets.ts";
