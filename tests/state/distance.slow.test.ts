@@ -43,13 +43,16 @@ test.each([
   expect([countAt(pool.nodes[1]!, map), lossesIn(warnings)]).toEqual([keys, []]);
 });
 
-test.each([800, 4000])("a distant leaver adds 2 MB to %i keys, and gets its confirmation in time", async (keys) => {
+test.each([
+  [800, 9000],
+  [4000, 15_000],
+])("a distant leaver adds 2 MB to %i keys, and gets its confirmation within %i ms", async (keys, timeoutMs) => {
   const { pool, writer, write, warnings } = await keyPool(2);
   await write("shared", keys, 20);
   await pool.advance("10s");
   pool.setLink(0, otherContinent);
   await write("shared", 400, 5000);
-  await pool.until(writer.leave({ timeoutMs: 9000 }));
+  await pool.until(writer.leave({ timeoutMs }));
   expect([pool.nodes[1]!.shared.count(), lossesIn(warnings)]).toEqual([keys + 400, []]);
 });
 

@@ -76,7 +76,7 @@ export class StateHandoff {
     const roots = this.#trees.map((tree, id) => (asksRoot(id) ? ~tree.root >>> 0 : tree.root));
     const asksRoots = asksRoot(Tree.owners) || asksRoot(Tree.keys);
     for (const tree of treeIds) {
-      let left = maxQuestions;
+      let left = asksRoot(tree) ? 0 : maxQuestions;
       for (const [parent, asked] of this.#byParent(tree)) {
         if (left <= 0) break;
         const first = firstChild(parent);
