@@ -2,7 +2,7 @@
 
 import { Rng } from "@hearsay/core";
 import type { ExtendedSerf } from "@hearsay/mesh/extended-serf";
-import type { Extension } from "@hearsay/mesh/model/extension";
+import type { Extension, Stream } from "@hearsay/mesh/model/extension";
 import { beforeEach, expect, test } from "vitest";
 import { Links, type LinksOptions } from "./links.ts";
 import { scoreOf } from "./ranking.ts";
@@ -40,9 +40,9 @@ class FakePool {
         send: (name: string, message: Uint8Array) => this.sent.push(`${name} ${text(message)}`),
         answer: (id: number, body?: Uint8Array) => this.answers.push(`${id} ${text(body)}`),
         get: () => ({
-          request: (name: string, message: Uint8Array, timeoutMs: number) => {
+          request: (name: string, { payload, timeoutMs }: Stream) => {
             if (this.members[name] === undefined) return undefined;
-            this.sent.push(`${name} ${text(message)} within ${timeoutMs}`);
+            this.sent.push(`${name} ${text(payload(0)!)} within ${timeoutMs}`);
             return ++this.#requests;
           },
         }),

@@ -7,7 +7,7 @@ import { channelsExtension } from "@hearsay/features/channels/protocol/extension
 import { countersExtension } from "@hearsay/features/counters/protocol/extension";
 import { stateExtension } from "@hearsay/features/state/protocol/extension";
 import { ExtendedSerf } from "@hearsay/mesh/extended-serf";
-import type { ExtensionEvent } from "@hearsay/mesh/model/extension";
+import type { ExtensionEvent, Stream } from "@hearsay/mesh/model/extension";
 import { createCodec } from "@hearsay/wire";
 import { Links, type LinksOptions } from "../links.ts";
 import type { LevelsEvent, LevelsHost } from "../types.ts";
@@ -90,7 +90,8 @@ export class LinkedMember<T> {
       },
       answer: (id: number, reply: Uint8Array | undefined) => zones.waiting.push(() => zones.replies[id]!(reply)),
       get: () => ({
-        request: (to: string, message: Uint8Array, timeoutMs: number) => {
+        request: (to: string, { payload, timeoutMs }: Stream) => {
+          const message = payload(zones.now)!;
           const id = ++this.#requests;
           const number = zones.replies.push((reply) => this.links.onReply(level, id, reply, zones.now)) - 1;
           zones.deliver(own, fullName(to), message, ` within ${timeoutMs}`, ({ links }) => {
