@@ -192,7 +192,7 @@ it("small runs give the recorded reports", async () => {
 
 it.each([
   ["levels", "zones=2 members=2 broadcasts=1", /^The median event takes [\d.]+ s/],
-  ["partition", "nodes=4 splitMs=300000 shares=0.5 repeat=5 healMs=1000", /Runs that did not converge: \d/],
+  ["partition", "nodes=6 splitMs=300000 shares=0.5 repeat=5 healMs=1000", /Runs that did not converge: \d/],
   ["aggregate", "nodes=30 epochRounds=10 epochs=2 loss=0.5 buckets=8", /still off by 1 %/],
 ])("%s concludes in the extreme case %s", (name, text, conclusion) => {
   expect(conclusionsOf(name, text)).toMatch(conclusion);
