@@ -31,6 +31,7 @@ export const limitedTables: ReadonlyMap<string, number> = new Map([
   ["Lateness.#stalls", 1201], // keptMs / minStallMs
   ["Lateness.#stalls[]: fields", 2],
   ["MessageQueue: unused slots", 256], // in a queue of up to 256 messages
+  ["OwnLink.#roundTrips", 256], // maxHolders
   ["OwnList.#log", 2 * 2 + 64], // `compact`, for a node with up to two subscriptions
   ["RateLimiter.#causes", 1000], // defaultMaxCauses
   ["RecentIntents.#intents", 8192], // maxRecentIntents
@@ -46,6 +47,7 @@ export const limitedTables: ReadonlyMap<string, number> = new Map([
   ["ZoneTable.#zones[].departed.summary.failures", 16],
   ["UnreachedSeeds.#reached", 1024], // MAX_REACHED
   ["StreamPace.#fastestMs", 32], // maxPeers
+  ["StreamPace.#roundTripMs", 32],
 ]);
 
 /**
