@@ -1,5 +1,5 @@
 import type { Endpoint, MemberView } from "@hearsay/core";
-import { afterEach, expect, test } from "vitest";
+import { afterEach, expect, onTestFinished, test, vi } from "vitest";
 import { ConditionLog } from "../log/condition-log.ts";
 import { recordingLogger } from "../testing/recording-logger.ts";
 import { AddressWatch } from "./address-watch.ts";
@@ -16,6 +16,8 @@ class Machine {
   /** The addresses of this host that each peer reaches. A peer without an entry is silent. */
   reaches: Record<string, readonly string[]> = {};
   now = 0;
+  /** Time that a listing of the interfaces takes. */
+  listingMs = 0;
   readonly moves: string[] = [];
   readonly lines: ReturnType<typeof recordingLogger>["lines"];
   readonly watch: AddressWatch;
@@ -54,7 +56,10 @@ class Machine {
       conditions: new ConditionLog(logger, () => this.now),
       now: () => this.now,
       network: {
-        has: (address) => this.addresses.includes(address),
+        has: (address) => {
+          this.now += this.listingMs;
+          return this.addresses.includes(address);
+        },
         find: async () => this.addresses.find((each) => !each.startsWith("127.")) ?? "127.0.0.1",
         source: async (to) => this.routes[to],
       },
@@ -255,4 +260,87 @@ test.each([
 ])("bound to %s and advertising %s, the warning is: %s", (bound, advertised, warning) => {
   const { lines } = new Machine(bound, advertised, true);
   expect(lines.map(({ message }) => message)).toEqual(warning ? [expect.stringContaining(warning)] : []);
+});
+
+const [lan, vpn, vpnPeer] = ["192.168.0.5", "100.64.0.5", "100.64.0.1"];
+
+function setVpn(machine: Machine, isUp: boolean): void {
+  machine.addresses = isUp ? [lan, vpn] : [lan];
+  machine.routes = { [vpnPeer]: isUp ? vpn : lan, "192.168.0.9": lan };
+  machine.reaches = { [vpnPeer]: isUp ? [vpn] : [], "192.168.0.9": [lan] };
+}
+
+/** A node that has joined through a VPN, whose seed has confirmed the VPN address. */
+async function onVpn(): Promise<Machine> {
+  const machine = new Machine("0.0.0.0", lan);
+  setVpn(machine, true);
+  await machine.watch.askSeed({ address: vpnPeer, port: 7946 });
+  await machine.meet(vpnPeer);
+  expect(machine.moves.splice(0)).toEqual([vpn]);
+  return machine;
+}
+
+test.each<[string, (machine: Machine) => unknown]>([
+  ["its peer is alive", () => {}],
+  ["its peer is forgotten", (machine) => machine.peers.splice(0)],
+  ["a neighbour on the LAN answers first", (machine) => machine.meet("192.168.0.9")],
+])("a node returns to its confirmed address after each restart of its VPN, if %s", async (_, onReturn) => {
+  const machine = await onVpn();
+  for (let i = 0; i < 2; i++) {
+    setVpn(machine, false);
+    await machine.after(2000);
+    setVpn(machine, true);
+    await onReturn(machine);
+    await machine.after(2000);
+  }
+  expect(machine.moves).toEqual([lan, vpn, lan, vpn]);
+});
+
+test("a substitute that a member has reached stays when the former address returns", async () => {
+  const machine = await onVpn();
+  setVpn(machine, false);
+  await machine.after(2000);
+  await machine.meet("192.168.0.9");
+  setVpn(machine, true);
+  await machine.after(2000);
+  expect(machine.moves).toEqual([lan]);
+});
+
+test("an address that was given up after suspicions returns only when a member reaches it", async () => {
+  const machine = await onVpn();
+  setVpn(machine, false);
+  machine.addresses.push(vpn);
+  for (let i = 0; i < 3; i++) machine.watch.onSuspected();
+  for (let i = 0; i < 3; i++) await machine.after(2000);
+  expect(machine.moves).toEqual([lan]);
+  setVpn(machine, true);
+  await machine.after(2000);
+  expect(machine.moves).toEqual([lan, vpn]);
+});
+
+test.each([
+  [[13], ["10.0.0.77"]],
+  [[13, 13], []],
+])("only repeated slow checks delay the next check: %j ms", async (durations, moves) => {
+  const machine = new Machine("0.0.0.0", "10.0.0.5");
+  machine.addresses = ["10.0.0.5"];
+  for (machine.listingMs of durations) await machine.after(2000);
+  machine.addresses = ["10.0.0.77"];
+  await machine.after(2000);
+  expect(machine.moves).toEqual(moves);
+});
+
+test("an idle node follows a new lease within 10 s of its last activity", async () => {
+  vi.useFakeTimers({ toFake: ["setInterval", "clearInterval"] });
+  onTestFinished(() => void vi.useRealTimers());
+  const machine = new Machine("0.0.0.0", "10.0.0.5");
+  machine.addresses = ["10.0.0.5"];
+  for (let second = 1; second <= 19; second++) {
+    machine.now += 1000;
+    await vi.advanceTimersByTimeAsync(1000);
+    if (second !== 9) continue;
+    machine.watch.tick();
+    machine.addresses = ["10.0.0.77"];
+  }
+  expect(machine.moves).toEqual(["10.0.0.77"]);
 });
