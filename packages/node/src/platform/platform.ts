@@ -8,6 +8,7 @@ import { type Member, Rng, type SwimOptions } from "@hearsay/core";
 import { NameTable } from "@hearsay/serf";
 import type { PoolSettings } from "../api/settings.ts";
 import { type Disk, realDisk } from "../disk/disk.ts";
+import { listeningAddresses } from "../network/advertise.ts";
 import { type Binding, openBinding } from "../network/binding.ts";
 import { type Resolver, systemResolver } from "../network/resolve.ts";
 import { type Scheduler, sharedScheduler } from "../time/scheduler.ts";
@@ -24,6 +25,8 @@ export interface Platform {
   readonly scheduler: Scheduler;
   readonly disk: Disk;
   readonly resolver: Resolver;
+  /** See `listeningAddresses` in `advertise.ts`. */
+  listeningAddresses(bound: string): readonly string[];
   /** See `openBinding`. */
   bind(settings: PoolSettings, signal: AbortSignal | undefined, isClient?: boolean): Promise<Binding>;
   /** A new random generator for one node. */
@@ -45,6 +48,7 @@ export function systemPlatform(): Platform {
     disk: realDisk,
     randomBytes,
     resolver,
+    listeningAddresses,
     bind: (settings, signal, isClient) => openBinding(settings, resolver, signal, isClient),
     newRng: freshRng,
     names: sharedNames,
@@ -65,6 +69,7 @@ export function seededPlatform(seed: number): Omit<Platform, "bind" | "scheduler
     disk: realDisk,
     randomBytes,
     resolver: { addresses: refuse, services: refuse },
+    listeningAddresses: () => [],
     newRng: () => rng.fork(`node ${nodes++}`),
     names: () => names,
     seen: new Map<string, Member>(),

@@ -3,7 +3,6 @@
  * bridges when `Levels` demands it.
  */
 
-import { formatEndpoint } from "@hearsay/core";
 import { identityFeature } from "@hearsay/features/identity/node/feature";
 import { Identity } from "@hearsay/features/identity/protocol/extension";
 import type { TrustSettings } from "@hearsay/features/identity/protocol/trust";
@@ -17,8 +16,6 @@ import type { OtherZones } from "@hearsay/node/calls/serf-calls";
 import type { EventToSend } from "@hearsay/node/calls/waiting-events";
 import { ConditionLog } from "@hearsay/node/log/condition-log";
 import { LOSSES } from "@hearsay/node/log/leave-log";
-import { isWildcard } from "@hearsay/node/network/advertise";
-import { resolveTarget } from "@hearsay/node/network/resolve";
 import { isEncrypted } from "@hearsay/node/platform/shared-parts";
 import type { Host, Service, WideScopes } from "@hearsay/node/port/feature";
 import { STALLED_MS } from "@hearsay/node/port/stop";
@@ -29,12 +26,13 @@ import type { LevelsEvent, PoolEvent, UpperRequest } from "../protocol/types.ts"
 import { CHECK_MS, handOver, nextCheck } from "./handover.ts";
 import type { ZoneOverview } from "./levels-api.ts";
 import type { LevelsMeasures } from "./levels-tables.ts";
+import { OwnSeed } from "./own-seed.ts";
 import { type LevelsNodeSettings, UpperPool } from "./upper-pool.ts";
 import { type KeyPool, WideKeys } from "./wide-keys.ts";
 import { identityAbove, signerAbove } from "./zone-identity.ts";
 import { knownZones, zoneOverview } from "./zone-overview.ts";
 
-/** Time between two attempts to look up the names of seeds: ms. */
+/** Time between two checks whether this node is a seed: ms. */
 const LOOK_UP_EVERY_MS = 60_000;
 
 /** A feature that has messages of its own in the pool of the bridges. */
@@ -58,6 +56,7 @@ export class NodeLevels implements Service, OtherZones, WideScopes {
   readonly #lower: KeyPool;
   readonly #conditions: ConditionLog;
   readonly #timer: TimerHandle;
+  readonly #ownSeed: OwnSeed;
   readonly #lookUpTimer: TimerHandle;
   /** Aborted when this node leaves its zone or closes. */
   readonly #lifetime = new AbortController();
@@ -120,6 +119,7 @@ export class NodeLevels implements Service, OtherZones, WideScopes {
       requireOpen: () => commands.requireOpen(),
     });
     this.#timer = scheduler.add(() => this.#enter((now) => this.machine.handleTimeout(now)));
+    this.#ownSeed = new OwnSeed(settings.levels!, platform);
     this.#lookUpTimer = scheduler.add(() => void this.#findOwnSeed());
   }
 
@@ -442,28 +442,13 @@ export class NodeLevels implements Service, OtherZones, WideScopes {
 
   // Seeds
 
-  /**
-   * Finds out whether this node is a seed: whether the list has its address. A seed is always a bridge, so that zones find each
-   * other. Names without an address are looked up again.
-   */
+  /** A seed is always a bridge, so that zones find each other. A name can resolve late, and the host can gain an address. */
   async #findOwnSeed(): Promise<void> {
-    const { settings, platform, machine } = this.#host;
-    const { seeds, bindHost, bindPort, advertiseHost, advertisePort = bindPort } = settings.levels!;
     const { signal } = this.#lifetime;
-    const context = { resolver: platform.resolver, reach: "both", signal } as const;
-    const host = advertiseHost ?? (isWildcard(bindHost) ? machine.swim.endpoint.address : bindHost);
-    const ownHost = host.includes(":") ? `[${host}]` : host;
-    const lookUps = await Promise.allSettled([
-      resolveTarget(ownHost, { ...context, defaultPort: advertisePort }),
-      ...seeds.map((seed) => resolveTarget(seed, { ...context, defaultPort: bindPort })),
-    ]);
+    const isSeed = await this.#ownSeed.check(this.#host.machine.swim.endpoint.address, signal);
     if (signal.aborted) return;
-    const [own = [], ...others] = lookUps.map((one) =>
-      one.status === "fulfilled" ? one.value.map(formatEndpoint) : [],
-    );
-    const isSeed = others.flat().some((address) => own.includes(address));
     this.#enter((now) => this.machine.setSeed(isSeed, now));
-    if (lookUps.some(({ status }) => status === "rejected")) this.#lookUpTimer.set(this.#now + LOOK_UP_EVERY_MS);
+    if (!isSeed || !this.#ownSeed.isResolved) this.#lookUpTimer.set(this.#now + LOOK_UP_EVERY_MS);
   }
 }
 
