@@ -1,4 +1,5 @@
 /** `hearsay agent` and other commands with real agents in this process, on loopback. */
+import { promises as dns } from "node:dns";
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
@@ -290,6 +291,15 @@ describe("the exit code for a service manager", () => {
     ["an address that may become free or appear later", ["-bind=1.2.3.4"], 1],
   ])("%s", async (_, flags, code) => {
     expect(await start(...flags)).toBe(code);
+  });
+
+  test.each([
+    ["-bind", "EAI_AGAIN"],
+    ["-advertise", "ENOTFOUND"],
+  ])("a name in %s that may resolve later: %s", async (flag, code) => {
+    using lookup = vi.spyOn(dns, "lookup").mockRejectedValue(Object.assign(new Error("getaddrinfo"), { code }));
+    expect(await start(`${flag}=edge.test:7946`)).toBe(1);
+    expect(lookup).toHaveBeenCalledOnce();
   });
 
   test("a name that another process has", async () => {
