@@ -12,7 +12,7 @@ let warnings: () => string[];
 let reports: DropReport[];
 let isAddressOutdated: boolean;
 
-beforeEach(() => {
+function start(probeTimeoutMs: number): void {
   now = 0;
   lateness = new Lateness();
   reports = [];
@@ -22,7 +22,7 @@ beforeEach(() => {
   conditions = new Conditions({
     features,
     address: { address: "10.0.0.9", port: 7946 },
-    probeTimeoutMs: 500,
+    probeTimeoutMs,
     lateness,
     logger,
     isEncrypted: () => true,
@@ -31,7 +31,8 @@ beforeEach(() => {
     isAddressOutdated: () => isAddressOutdated,
     emit: (report) => reports.push(report),
   });
-});
+}
+beforeEach(() => start(500));
 
 const member = (name: string) => ({ name, endpoint: { address: "10.0.0.1", port: 7946 } }) as MemberView;
 const streamOnly = (name: string, isBlocked: boolean): SwimEvent => ({
@@ -50,7 +51,7 @@ test("blocked UDP: reported only if neither loss nor lateness explains the probe
   conditions.onEvent(streamOnly("b", false));
   conditions.onEvent(streamOnly("a", true));
   expect(warnings()).toEqual([
-    "a (10.0.0.1:7946) answers over TCP but not over UDP: open UDP port 7946 in both directions",
+    "a (10.0.0.1:7946) answers over TCP but not over UDP: open UDP port 7946 in both directions; if either host is on several networks, set advertise (-advertise) there",
   ]);
 });
 
@@ -77,11 +78,15 @@ const pause = (lateMs: number) => lateness.noteWakeUp(lateMs, now);
 const accuse = (from: string, dead = false) => conditions.onEvent({ type: "accused", at: now, from, dead });
 
 test.each([
-  [false, 12_000, /^b suspected this node to have failed: this process was paused for 12\.0 s .* has refuted it$/],
-  [true, 12_000, /^b declared this node failed: this process was paused for 12\.0 s/],
+  [
+    false,
+    12_000,
+    /^b suspected this node of having failed, .* has refuted: this process was paused for 12\.0 s \(.*\)$/,
+  ],
+  [true, 12_000, /^b declared this node failed, .* has refuted: this process was paused for 12\.0 s/],
   // Too short to delay an ack beyond its timeout.
-  [false, 400, /its pings had no answer in time; check the load of both machines/],
-  [false, undefined, /its pings had no answer in time; check the load of both machines/],
+  [false, 400, /pings got no answer in time; check the load on both machines.* "wan" .* 40 s$/],
+  [false, undefined, /pings got no answer in time; check the load on both machines.* "wan" .* 40 s$/],
 ])("this node was suspected (dead: %s) after a pause of %s ms", (dead, pausedMs, expected) => {
   now = 100_000;
   if (pausedMs !== undefined) pause(pausedMs);
@@ -90,6 +95,13 @@ test.each([
   pause(300);
   for (const from of ["b", "c"]) accuse(from, dead);
   expect(warnings()).toEqual([expect.stringMatching(expected)]);
+});
+
+test.each([1000, 3000])("a node with a probe timeout of %i ms does not advise the profile wan", (probeTimeoutMs) => {
+  start(probeTimeoutMs);
+  now = 100_000;
+  accuse("b");
+  expect(warnings()).toEqual([expect.not.stringContaining("wan")]);
 });
 
 test("an old pause does not explain a suspicion", () => {

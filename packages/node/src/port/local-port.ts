@@ -482,7 +482,9 @@ export class LocalPort implements NodePort {
 
   readonly #warn = (code: WarningCode, message: string, cause: string = code): void => {
     const { logger, platform } = this.#parts;
-    if (logger || platform.isSimulated || this.#warned.has(cause) || this.#warned.size >= MAX_WARNINGS) return;
+    // `HEARSAY_HEALTH` also occurs in a test pool, as in `warnOfLastingReasons`.
+    const isMuted = platform.isSimulated && code !== "HEARSAY_HEALTH";
+    if (logger || isMuted || this.#warned.has(cause) || this.#warned.size >= MAX_WARNINGS) return;
     this.#warned.add(cause);
     this.#listener.onEvent({ kind: "warning", code, message });
   };

@@ -6,15 +6,16 @@ const renew = "issue a new one with hearsay identity issue, and restart the node
 
 /** The problem and its remedy, by cause. */
 export const refusalTexts: Readonly<Record<RefusalCause, string>> = {
-  "no-key": "it signs no claims; set signedClaims here, or list its name in unsignedMembers of the other members",
+  "no-key":
+    "its claims are not signed; set signedClaims on this node, or add its name to unsignedMembers on the other members",
   "other-key":
-    "its name belongs to another key; choose another name, or see hearsay identity forget if its identity file was lost",
+    "its name belongs to another key; choose another name, or, if its identity file was lost, run hearsay identity forget on the other members",
   revoked: "its key is revoked; restart it with a new identity file and a new ticket",
-  "not-listed": "its name is not listed; add its public key to memberKeys of the other members",
+  "not-listed": "its name is not listed; add its public key to memberKeys on the other members",
   "no-ticket": "it has no admission ticket; issue one with hearsay identity issue, and set admissionTicket",
   "ticket-expired": `its admission ticket has expired; ${renew}`,
   "ticket-invalid": `its admission ticket is for another name or key, or from another authority; ${renew}`,
-  "name-taken": "another process has its name; give each node a name of its own",
+  "name-taken": "another process has its name; give each node a unique name",
 };
 
 const DAY_MS = 86_400_000;
