@@ -53,7 +53,7 @@ const rows: Record<string, Row> = {
     node: { key: otherKey, seeds: ["10.0.0.1", "10.0.0.2"] },
     siblings: 1,
     warning: ["HEARSAY_SEED_MISMATCH", /10\.0\.0\.1:7946 .*the same keys/],
-    health: [],
+    health: ["seeds-unreached warning"],
   },
   "only the seed has a key": {
     node: { key: null },
