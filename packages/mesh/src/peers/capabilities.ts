@@ -35,7 +35,7 @@ export function withStopEntry(tags: Tags): Tags {
   return fits(marked) ? marked : tags;
 }
 
-/** The revision of the protocol that this code speaks. packages/core/README.md lists the abilities of each revision. */
+/** The revision of the protocol that this code speaks. Constants such as `connectionRevision` name the abilities of each revision. */
 export const protocolRevision = 9;
 /** Longest accepted value of the tag: characters. */
 const maxLength = 64;
