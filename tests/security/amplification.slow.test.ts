@@ -1,6 +1,6 @@
 /**
  * Bytes that a forged packet makes a pool send to a third party, for each byte of the packet. The pool has no encryption: otherwise
- * forged packets are dropped unread. docs/reference/forged-input.md has the factors as a table, which is compared here.
+ * forged packets are dropped unread. docs/reference/forged-input.md states the highest factors.
  */
 import { readFileSync } from "node:fs";
 import { type Endpoint, MessageType, type PacketMessage } from "@hearsay/core";
@@ -234,9 +234,32 @@ const forgeries: Readonly<Record<string, readonly Forgery[]>> = {
   ],
 };
 
-it("docs/reference/forged-input.md says how much a forged packet makes a pool send to a third party", () => {
-  const scene = new Scene();
+/** The recorded factors of each forgery, by its victim. */
+const factors: Record<string, [outsider: number, member: number]> = {
+  Ping: [5, 3],
+  "Indirect ping": [1, 2],
+  "Ack, nack": [0, 0],
+  Response: [0, 0],
+  "Question for a signed claim": [6, 6],
+  "Replicated data": [1, 1],
+  "Stop, refused connection, wrong clock": [0, 0],
+  "Question for the clock": [0, 1],
+  "Claim about a member": [0, 0],
+  Query: [0, 10],
+  "Leave, join, user event": [0, 2],
+  "Announcement or request of a broadcast": [0, 2],
+  "New member at that address": [60, 45],
+};
+
+it("docs/reference/forged-input.md states the highest factors", () => {
   const page = readFileSync(new URL("../../docs/reference/forged-input.md", import.meta.url), "utf8");
+  const { "New member at that address": join, ...others } = factors;
+  expect(page).toContain(`up to about ${Math.max(...Object.values(others).flat())} bytes for each forged byte`);
+  expect(page).toContain(`A forged join gives it about ${Math.max(...join!)},`);
+});
+
+it("a forged packet makes a pool send the recorded amount to a third party", () => {
+  const scene = new Scene();
   for (const [name, list] of Object.entries(forgeries)) {
     const measured = [outsider, scene.member.endpoint].map((victim) =>
       Math.max(
@@ -246,13 +269,8 @@ it("docs/reference/forged-input.md says how much a forged packet makes a pool se
         }),
       ),
     );
-    const cells =
-      page
-        .split("\n")
-        .find((line) => line.startsWith(`| ${name} |`))
-        ?.split("|") ?? [];
     for (const [i, factor] of measured.entries()) {
-      const stated = Number(cells[2 + i]);
+      const stated = factors[name]![i]!;
       // The traffic of the pool at rest is not the same at all times.
       expect(factor, name).toBeLessThan(1.5 * stated + 0.5);
       expect(stated, name).toBeLessThan(2 * factor + 1);

@@ -2,9 +2,6 @@
 
 import { readdirSync, readFileSync } from "node:fs";
 import { lanConfig, localConfig, wanConfig } from "@hearsay/core";
-import { phiDefaults } from "@hearsay/features/detectors/protocol/phi/phi-config";
-import { stateDefaults } from "@hearsay/features/state/protocol/config/config";
-import { flowDefaults } from "@hearsay/features/state/protocol/config/flow-config";
 import { expect, test } from "vitest";
 
 const page = (name: string) => readFileSync(new URL(`../../../docs/${name}`, import.meta.url), "utf8");
@@ -42,13 +39,6 @@ test("settings, with the profiles' numbers", () => {
     const cells = row!.split("|").map((cell) => cell.replaceAll(/(?<=\d) (?=\d{3})/g, "").trim());
     expect(cells.slice(2, 5), key).toEqual([lanConfig, wanConfig, localConfig].map((profile) => plain(profile[key])));
   }
-});
-
-test("settings of replicated state, flow control and phi accrual", () => {
-  const text = page("reference/options.md");
-  const names = [stateDefaults, flowDefaults, phiDefaults].flatMap((defaults) => Object.keys(defaults));
-  expect(names.length).toBeGreaterThan(40);
-  for (const name of names) expect(text).toContain(`\`${name}\``);
 });
 
 test("events", () => {

@@ -68,16 +68,18 @@ test.each([...core, ...serf, ...extended, ...state, ...aggregates, ...counters, 
   },
 );
 
-test("docs/reference/drop-reasons.md explains the reasons", () => {
-  const rows = read("../../../../docs/reference/drop-reasons.md")
-    .split("\n")
-    .filter((line) => line.startsWith("| `"))
-    .map((line) => line.split("|")[1]!);
-  const explained = rows.flatMap((cell) => [...cell.matchAll(/`([^`]+)`/g)].map(([, reason]) => reason!));
-  for (const reason of [...core, ...extended]) expect(explained).toContain(reason);
+test("the manual has a remedy or a limit for each reason that is not normal", () => {
+  const namesIn = (page: string, column: number) =>
+    read(`../../../../docs/reference/${page}`)
+      .split("\n")
+      .flatMap((line) => [...(line.split("|")[column] ?? "").matchAll(/`([^`]+)`/g)])
+      .map(([, reason]) => reason!);
+  const explained = [...namesIn("drop-reasons.md", 1), ...namesIn("limits.md", 3)];
   // Replicated state also counts reasons of the layers below it.
   const own = state.filter((reason) => !core.includes(reason.replace("state: ", "")));
-  for (const reason of [...own, ...channels, ...levels]) expect(explained).toContain(reason);
+  const all = [...core, ...serf, ...extended, ...own, ...channels, ...levels];
+  expect(all.filter((reason) => !textOf(reason).isNormal && !explained.includes(reason))).toEqual([]);
+  expect(explained.filter((reason) => reason.startsWith("serf-") && !serf.includes(reason))).toEqual([]);
 });
 
 test("docs/reference/drop-reasons.md lists the reasons of a healthy pool", () => {
