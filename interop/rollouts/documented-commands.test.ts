@@ -71,8 +71,9 @@ describe.concurrent("the commands of", () => {
     const { folder, address, run, until, read } = terminal(pool);
     const local = (text: string) =>
       text
+        .replace("/var/lib/hearsay/files", `${folder}/gateway-files`)
         .replaceAll(/\/(?:etc|run|var\/lib|usr\/local\/bin)\/(?=firmware|hearsay)/g, `${folder}/device-`)
-        .replace("10.0.0.1", address)
+        .replaceAll(/10\.0\.0\.\d+/g, address)
         .replace("-for=1h", "-for=0s");
     const [gateway, device, command, rollOut, rollBack] = blocksOf("fleets/sleeping-devices.md").map(local);
     const files = {

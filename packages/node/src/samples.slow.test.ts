@@ -16,6 +16,7 @@ import { createDashboard } from "hearsay/dashboard";
 import { createNode } from "hearsay/node";
 import { afterAll, afterEach, expect, onTestFinished, test, vi } from "vitest";
 import { freePort } from "../../../tests/loopback.ts";
+import { ok } from "../../agent/test/running-agents.ts";
 import { NodeError } from "./api/errors.ts";
 
 const folder = mkdtempSync(join(os.tmpdir(), "hearsay-samples-"));
@@ -158,6 +159,23 @@ test("fleets/sleeping-devices.md", async () => {
   expect(readFileSync(path, "utf8")).toBe("sea and land");
   await expect.poll(async () => (await node.devices()).rollouts).toMatchObject([{ name: "firmware" }]);
   await device.close();
+});
+
+test("production/signed-claims.md: the listed members meet, and an unlisted one is refused", async () => {
+  const page = readFileSync(new URL("../../../docs/production/signed-claims.md", import.meta.url), "utf8");
+  const [, path] = /^hearsay identity init (\S+)$/m.exec(page)!;
+  let program = sample("production/signed-claims.md", "memberKeys");
+  expect(program).toContain(`identityFile: "${path}"`);
+  for (const n of [1, 2])
+    program = program.replace(`KEY_${n}`, (await ok("identity", "init", join(folder, `web-${n}`))).trim());
+  for (const name of ["web-1", "web-2", "stranger"]) {
+    const createNode = (options: NodeOptions) => create({ ...options, name, identityFile: join(folder, name) });
+    await run(program, { createNode });
+  }
+  const [one, two, stranger] = open;
+  await expect.poll(() => [one!.member("web-2")?.proven, two!.member("web-1")?.proven]).toEqual([true, true]);
+  await expect.poll(() => stranger!.health().reasons.map(({ code }) => code)).toContain("refused");
+  expect(one!.member("stranger")).toBeUndefined();
 });
 
 test("start/getting-started.md", async () => {
