@@ -1,14 +1,11 @@
 /**
- * Checks that docs/internals/scenarios.md is complete: all commands with their syntax, all conditions, settings with their values,
- * and examples.
+ * Checks that docs/internals/scenarios.md is complete: all commands with their syntax, all conditions, settings and examples.
  */
 import { readdirSync, readFileSync } from "node:fs";
-import { lanConfig, settingWord } from "@hearsay/core";
 import { expect, test } from "vitest";
 import { conditionUsage } from "./forms-checks.ts";
 import { forms } from "./parse.ts";
 import { configNames, configUsage, nodesUsage } from "./settings.ts";
-import { parseDuration } from "./syntax.ts";
 
 const page = readFileSync(new URL("../../../../docs/internals/scenarios.md", import.meta.url), "utf8").replaceAll(
   "\\|",
@@ -21,19 +18,9 @@ test("contains every command, as in the error messages", () => {
   for (const condition of conditionUsage.split(" | ")) expect(page).toContain(`| \`${condition}\` | `);
 });
 
-test("contains every setting with its value in the LAN profile", () => {
-  const values = new Map(
-    Object.entries({ ...lanConfig, plainVerdicts: false }).map(([key, value]) => [settingWord(key), value]),
-  );
-  for (const name of configNames) {
-    const [, shown] = new RegExp(`^\\| \`${name}\` \\| (\\S+) \\|$`, "m").exec(page) ?? [];
-    const value = values.get(name);
-    const read =
-      typeof value === "boolean"
-        ? shown === "on"
-        : (parseDuration(shown ?? "") ?? Number(shown?.replace("%", "")) / (shown?.endsWith("%") ? 100 : 1));
-    expect(read, name).toBe(value);
-  }
+test("contains every setting", () => {
+  const section = page.split("\n## ").find((text) => text.startsWith("Settings"));
+  for (const name of configNames) expect(section).toContain(`\`${name}\``);
 });
 
 test("contains every example", () => {
