@@ -67,6 +67,16 @@ test("an agent and a program with isolate work after their package is deleted", 
   expect(exitCode).toBe(0);
 });
 
+test("a copy of the package's designs compiles, and the signed pool runs", async () => {
+  const folder = await projects.with();
+  cpSync(join(folder, "node_modules/hearsay/examples/designs"), folder, { recursive: true });
+  symlinkSync(join(root, "node_modules/@types"), join(folder, "node_modules/@types"));
+  expect(await run(folder, node, join(root, "node_modules/typescript/bin/tsc"))).toBe("");
+  const output = await run(folder, node, "dist/signed-pool/demo.js");
+  expect(output).toMatch(/stranger +\| refused: /);
+  expect(output).toMatch(/web-3 +\| members: web-1, web-2, web-3$/m);
+});
+
 /** The declarations of each entry point, and the names of its supported exports. The first entry point is `hearsay`. */
 function entryPoints() {
   const read = (path: string) => readFileSync(join(root, path), "utf8");

@@ -1,0 +1,17 @@
+// A gateway: a member that serves images to devices, and counts their reports. Run three, so that one can fail.
+import { mkdir } from "node:fs/promises";
+import { createNode } from "hearsay";
+import { optionsFromEnv, run } from "hearsay/app";
+
+const { DATA_DIR = "data" } = process.env;
+
+await mkdir(DATA_DIR, { recursive: true });
+const node = await createNode({
+  ...optionsFromEnv(),
+  devices: true,
+  // The roll-out and its images survive a restart.
+  stateFile: `${DATA_DIR}/state`,
+  files: { folder: `${DATA_DIR}/images` },
+});
+await run(node);
+console.log("ready");

@@ -1,0 +1,38 @@
+// A member of a pool that admits only listed public keys. Signatures protect each member's status, tags and own data.
+// Events, queries, shared keys and channels are not signed: any holder of the encryption key can send them.
+// Guide: docs/production/signed-claims.md
+import { readFile } from "node:fs/promises";
+import { createNode } from "hearsay";
+import { optionsFromEnv, run } from "hearsay/app";
+
+// `npx hearsay identity init identity.json` makes a member's key pair, and prints the public key.
+const { IDENTITY_FILE = "identity.json" } = process.env;
+
+// All members have the same list, with the public key for each HEARSAY_NAME: { "web-1": "…", "web-2": "…" }
+const memberKeys: Record<string, string> = JSON.parse(await readFile("member-keys.json", "utf8"));
+
+const node = await createNode({
+  ...optionsFromEnv(),
+  signedClaims: "enforce",
+  identityFile: IDENTITY_FILE,
+  memberKeys,
+  listedMembersOnly: true,
+});
+
+// A refused node keeps trying, so `run` does not resolve. The node's health has the reason and the remedy.
+setInterval(() => {
+  const refusal = node.health().reasons.find(({ code }) => code === "refused");
+  if (refusal) console.log(`refused: ${refusal.message}`);
+}, 2000);
+
+await run(node);
+
+// The node lists a peer only after that peer has signed a challenge with its listed key.
+function report(): void {
+  const members = node.members().filter(({ status }) => status === "alive");
+  console.log(`members: ${members.map(({ name }) => name).join(", ")}`);
+}
+report();
+node.on("member-join", report);
+node.on("member-leave", report);
+node.on("member-failed", report);
