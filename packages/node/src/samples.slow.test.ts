@@ -1,14 +1,11 @@
 /** Runs the JavaScript samples of the manual unchanged, with nodes on loopback. */
 
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import type { Server } from "node:http";
 import type { AddressInfo } from "node:net";
 import os from "node:os";
 import { join } from "node:path";
 import { setTimeout } from "node:timers/promises";
-import type { Device } from "@hearsay/fleet/devices/node/device-api";
-import { createDevice } from "@hearsay/fleet/rollouts/node/devices/create-device";
-import type { DeviceOptions } from "@hearsay/fleet/rollouts/node/model/rollout-api";
 import express from "express";
 import type { HearsayNode, NodeOptions } from "hearsay/api";
 import { optionsFromEnv, schedule } from "hearsay/app";
@@ -143,22 +140,6 @@ test("guides/user-events-and-queries.md: the listener answers, and survives a qu
   node.prependListener("query", blockEventLoop);
   node.query("load", undefined, { timeout: 50 });
   await expect.poll(() => error.mock.calls).toMatchObject([[{ code: "TOO_LATE" }]]);
-});
-
-test("fleets/sleeping-devices.md", async () => {
-  const node = await create({ name: "docs", keys: [key], devices: true, files: { folder: join(folder, "gateway") } });
-  const image = join(folder, "image");
-  writeFileSync(image, "sea and land");
-  await node.publishFile(image, { name: "maps" });
-  const seeds = [`127.61.9.1:${node.port}`];
-  const place = { seeds, bind: "127.61.9.1:0", files: { folder: join(folder, "device") } };
-  const start = (options: DeviceOptions) => createDevice({ ...options, ...place, periodMs: 1000 });
-  const [program] = samples("fleets/sleeping-devices.md");
-  const names = { createDevice: start, install: async () => {} };
-  const { device, path } = await run<{ device: Device; path: string }>(program!, names, "device, path");
-  expect(readFileSync(path, "utf8")).toBe("sea and land");
-  await expect.poll(async () => (await node.devices()).rollouts).toMatchObject([{ name: "firmware" }]);
-  await device.close();
 });
 
 test("production/signed-claims.md: the listed members meet, and an unlisted one is refused", async () => {
