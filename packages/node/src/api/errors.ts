@@ -97,12 +97,18 @@ export class NodeError extends Error {
 }
 
 /**
- * A BAD_OPTION error with the message `option: "value" is …; want …`. The value is shortened. Not for encryption keys, which no
- * message may contain.
+ * A BAD_OPTION error such as `tags.n must be a string, received 1`, followed by the hint if there is one. The message contains the
+ * start of the value, so this function must not get a value that may be secret.
  */
-export function optionError(option: string, value: unknown, problem: string, cause?: unknown): NodeError {
+export function optionError(
+  option: string,
+  value: unknown,
+  rule: string,
+  { hint, cause }: { readonly hint?: string; readonly cause?: unknown } = {},
+): NodeError {
+  const problem = `${option} ${rule}, received ${show(value)}`;
   const details = cause === undefined ? { option } : { option, cause };
-  return new NodeError("BAD_OPTION", `${option}: ${show(value)} ${problem}`, details);
+  return new NodeError("BAD_OPTION", hint === undefined ? problem : `${problem}; ${hint}`, details);
 }
 
 /** Formats a value for an error message. */
