@@ -124,7 +124,7 @@ test("a metric shows the lag, and `why` says what the node waits for", async () 
   pool.pause(0, "1m");
   await msUntilFailed();
   expect(node.why("node-0")!.summary).toMatch(
-    /waited for three lags, because the member may be busy \(lag [\d.]+ s, caused by node-[13] and node-[13]\)/,
+    /extended its timeout to [\d.]+ s, because the member may be busy \(lag [\d.]+ s, caused by node-[13] and node-[13]\)/,
   );
   for (const index of [1, 3]) pool.setTurn(index, 0);
   await pool.advance("4m");
@@ -194,4 +194,21 @@ test("after a deploy has replaced all members, one frozen member is failed withi
   pool.pause(2, "1m");
   await pool.advance("15s");
   expect(new Set(pool.nodes.slice(3).map((node) => node.member("node-2")!.status))).toEqual(new Set(["failed"]));
+});
+
+test.each([1, 2, 3])("`why` lists waits that begin together only once (seed %i)", async (seed) => {
+  const { pool } = await start(4, seed);
+  for (const index of [1, 2, 3]) pool.setTurn(index, 3000);
+  await pool.advance("20s");
+  pool.pause(0, "1m");
+  await pool.advance("50s");
+  const waits = pool.nodes
+    .slice(1)
+    .flatMap((node) =>
+      node
+        .why("node-0")!
+        .evidence.flatMap((one) => (one.type === "waited" ? [`${node.name} ${one.time.getTime()} ${one.cause}`] : [])),
+    );
+  expect(waits.length).toBeGreaterThan(0);
+  expect(waits).toEqual([...new Set(waits)]);
 });

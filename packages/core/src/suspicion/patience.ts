@@ -18,7 +18,7 @@ import { minStallMs } from "../model/lateness.ts";
 import type { TimerKey } from "../util/timer-heap.ts";
 import { maxLagMs, PoolLag } from "./pool-lag.ts";
 
-const lagsPerStep = 3;
+export const lagsPerStep = 3;
 /** Time in which a node is a newcomer: in lags, and its limit. */
 const newcomerLags = 10;
 const maxNewcomerMs = lagsPerStep * maxLagMs;
@@ -133,6 +133,8 @@ export class Patience {
     const s = this.#s;
     const { name, incarnation } = s.members.get(silence.name)!;
     silence.cause = cause;
+    // A probe and a suspicion of the same member can begin to wait at the same time.
+    if (s.log.about(name).some((one) => one.type === "waited" && one.at === s.now && one.cause === cause)) return;
     const lateMembers = this.#lag.members.join(", ");
     s.evidence(name, { type: "waited", at: s.now, incarnation, cause, lagMs: this.lagMs, lateMembers });
   }

@@ -61,7 +61,7 @@ describe("failed", () => {
       { type: "dead", at: 5120, from: "web-0", suspectedForMs: -1 },
     );
     expect(summarize(subject({ member: failed, evidence }))).toBe(
-      "failed at 12:00:05.120: this node, web-3 and web-4 did not reach it; dead (incarnation 3)",
+      "failed at 12:00:05.120: this node, web-3 and web-4 could not reach it; dead (incarnation 3)",
     );
   });
 
@@ -155,7 +155,7 @@ test.each<[string, Partial<Subject>, string]>([
   [
     "saved by a relay",
     { evidence: log({ type: "indirect-ack", at: 700, seqNo: 1, via: "web-2", elapsedMs: 700 }) },
-    "alive since 12:00:00.000: a direct ping had no ack, but one came by way of web-2 at 12:00:00.700",
+    "alive since 12:00:00.000: a direct ping had no ack, but an indirect ack arrived via web-2 at 12:00:00.700",
   ],
   [
     "saved by TCP",
@@ -194,7 +194,7 @@ test.each<[string, Partial<Subject>, string]>([
   [
     "a rival",
     { evidence: log({ type: "joined", at: 0, from: "" }, { type: "conflict", at: 400, address: "10.0.0.8", port: 1 }) },
-    "alive since 12:00:00.000: its name was claimed by 10.0.0.8:1 too (last at 12:00:00.400)",
+    "alive since 12:00:00.000: its name was also claimed by 10.0.0.8:1 (last at 12:00:00.400)",
   ],
   [
     "left by itself",
@@ -231,7 +231,7 @@ test.each<[string, Partial<Subject>, string]>([
       name: "web-0",
       evidence: log({ type: "stalled", at: 400, lateMs: 30_000 }, { type: "refuted", at: 500, from: "web-1" }),
     },
-    "this node itself; it stood still for 30.0 s until 12:00:00.400; it refuted a suspicion by web-1 at 12:00:00.500 (incarnation 3)",
+    "this node itself; it was paused for 30.0 s until 12:00:00.400; it refuted a suspicion by web-1 at 12:00:00.500 (incarnation 3)",
   ],
 ])("%s", (_, overrides, expected) => {
   expect(summarize(subject(overrides))).toBe(expected);

@@ -4,7 +4,7 @@
  */
 
 import type { Evidence, MemberStateName } from "@hearsay/core";
-import { formatEndpoint } from "@hearsay/core";
+import { formatEndpoint, lagsPerStep } from "@hearsay/core";
 import type { MemberStatus, WallEvidence } from "../api/api.ts";
 
 export interface Subject {
@@ -32,14 +32,19 @@ export interface Subject {
 
 const revokedText = "the authority has revoked its key";
 
-/** What this node has waited for before a suspicion or a verdict. */
-export const waitTexts: Readonly<Record<Of<"waited">["cause"], string>> = {
-  lag: "three lags, because the member may be busy",
-  stall: "three times its own stall",
-  unread: "its unread packets",
-  newcomer: "older members, because it is too new to know the pool's lag",
-  rush: "the end of a rush of joins",
+const waitReasons: Readonly<Record<Of<"waited">["cause"], string>> = {
+  lag: "the member may be busy",
+  stall: "its own event loop had stalled",
+  unread: "it still had unread packets",
+  newcomer: "it joined too recently to know the pool's lag",
+  rush: "many members were joining at once",
 };
+
+/** Why this node has delayed a suspicion or a verdict. The clause follows "this node". */
+export function waitText(cause: string, lagMs: number, duration: (ms: number) => string): string {
+  const action = cause === "lag" ? `extended its timeout to ${duration(lagsPerStep * lagMs)}` : "waited longer";
+  return `${action}, because ${waitReasons[cause as keyof typeof waitReasons]}`;
+}
 
 type Of<T extends WallEvidence["type"]> = WallEvidence & { readonly type: T };
 
@@ -57,7 +62,7 @@ function aboutStatus(subject: Subject): string {
   if (!member) return aboutForgotten(subject, words);
   // Serf's status can be ahead of memberlist's state: a leaving member is still alive there.
   if (member.status === "leaving")
-    return `leaving since ${words.time(member.since)}; ${aboutGone(subject, words) || "it said so itself"}`;
+    return `leaving since ${words.time(member.since)}; ${aboutGone(subject, words) || "announced by the member itself"}`;
   if (member.status === "left") return `left at ${words.time(member.since)}: ${leftBecause(subject, words)}`;
   if (member.status === "failed" || member.state === "dead" || member.state === "left") {
     const details = aboutGone(subject, words);
@@ -71,7 +76,7 @@ function aboutSelf({ evidence, member }: Subject, words: Words): string {
   const parts = ["this node itself"];
   const stall = evidence.findLast((one) => one.type === "stalled");
   if (stall?.type === "stalled") {
-    parts.push(`it stood still for ${words.duration(stall.lateMs)} until ${words.time(stall.time)}`);
+    parts.push(`it was paused for ${words.duration(stall.lateMs)} until ${words.time(stall.time)}`);
   }
   const refutations = evidence.filter((one) => one.type === "refuted");
   const last = refutations.at(-1);
@@ -82,7 +87,7 @@ function aboutSelf({ evidence, member }: Subject, words: Words): string {
   }
   const conflict = evidence.findLast((one) => one.type === "conflict");
   if (conflict?.type === "conflict") {
-    parts.push(`its name was claimed by ${formatEndpoint(conflict)} too (last at ${words.time(conflict.time)})`);
+    parts.push(`its name was also claimed by ${formatEndpoint(conflict)} (last at ${words.time(conflict.time)})`);
   }
   if (parts.length === 1)
     parts.push(member ? `running since ${words.time(member.since)}, never suspected` : "never suspected");
@@ -113,7 +118,7 @@ function aboutSuspect(subject: Subject, words: Words): string {
 
 function aboutAlive({ evidence, member }: Subject, words: Words): string {
   const parts: string[] = [];
-  if (member?.stopping) parts.push("has announced that its process stops");
+  if (member?.stopping) parts.push("has announced that its process is stopping");
   // Failed probes before the latest sign of life had no consequences.
   const saved = lastEpisode(evidence).findLast((one) => one.type === "indirect-ack" || one.type === "stream-ping-ack");
   const refuted = evidence.findLast((one) => one.type === "refuted");
@@ -128,13 +133,13 @@ function aboutAlive({ evidence, member }: Subject, words: Words): string {
   if (moved?.type === "moved") parts.push(`moved to ${formatEndpoint(moved)} at ${words.time(moved.time)}`);
   if (saved?.type === "indirect-ack") {
     const via = saved.via === "" ? "a relay" : words.who(saved.via);
-    parts.push(`a direct ping had no ack, but one came by way of ${via} at ${words.time(saved.time)}`);
+    parts.push(`a direct ping had no ack, but an indirect ack arrived via ${via} at ${words.time(saved.time)}`);
   } else if (saved?.type === "stream-ping-ack") {
     parts.push(`UDP had no ack, but TCP did at ${words.time(saved.time)}: UDP to it may be blocked`);
   }
   parts.push(...waitParts(evidence.slice(-1), words));
   const rival = lastRival(evidence, member);
-  if (rival) parts.push(`its name was claimed by ${formatEndpoint(rival)} too (last at ${words.time(rival.time)})`);
+  if (rival) parts.push(`its name was also claimed by ${formatEndpoint(rival)} (last at ${words.time(rival.time)})`);
   const since = member ? ` since ${words.time(member.since)}` : "";
   if (parts.length > 0) return `alive${since}: ${parts.join("; ")}`;
   const spotless = evidence.every(({ type }) => type === "joined");
@@ -159,7 +164,7 @@ function leftBecause(subject: Subject, words: Words): string {
   const left = subject.evidence.findLast((one) => one.type === "left" || one.type === "revoked");
   if (left?.type === "revoked") return revokedText;
   if (left?.type === "left" && left.from !== "" && left.from !== subject.name) {
-    return `${words.who(left.from)} declared it so`;
+    return `${words.who(left.from)} declared it left`;
   }
   if (left) return `it left the pool itself (incarnation ${left.incarnation})`;
   // The member failed, and was then declared left with `forceLeave`.
@@ -256,7 +261,7 @@ function silenceParts(episode: readonly WallEvidence[], words: Words): string[] 
 /** The observers that did not reach the member, with the cut detector. */
 function unreachableParts(episode: readonly WallEvidence[], words: Words): string[] {
   const found = episode.findLast((one): one is Of<"unreachable"> => one.type === "unreachable");
-  return found ? [`${list(found.observers.split(", ").map((name) => words.who(name)))} did not reach it`] : [];
+  return found ? [`${list(found.observers.split(", ").map((name) => words.who(name)))} could not reach it`] : [];
 }
 
 /** The refused connections, if they showed that the process had ended. */
@@ -287,7 +292,8 @@ function waitParts(episode: readonly WallEvidence[], words: Words): string[] {
   if (!wait) return [];
   const { time, cause, lagMs, lateMembers } = wait;
   const source = lateMembers ? `, caused by ${list(lateMembers.split(", ").map((name) => words.who(name)))}` : "";
-  return [`at ${words.time(time)} this node waited for ${waitTexts[cause]} (lag ${words.duration(lagMs)}${source})`];
+  const text = waitText(cause, lagMs, (ms) => words.duration(ms));
+  return [`at ${words.time(time)} this node ${text} (lag ${words.duration(lagMs)}${source})`];
 }
 
 function tcpFailure(reason: string): string {

@@ -69,7 +69,7 @@ const texts: Readonly<Record<EvidenceType, string>> = {
   refuted: "it refuted the suspicion (reported by web-1)",
   conflict: "another process claims its name from 10.0.0.9:7946",
   moved: "it moved to 10.0.0.9:7946",
-  waited: "this agent waited for its unread packets (lag 700 ms)",
+  waited: "this agent waited longer, because it still had unread packets (lag 700 ms)",
   stalled: "this agent was paused for 600 ms: silence in that time is no evidence",
 };
 

@@ -1,6 +1,6 @@
 /** Describes each piece of evidence in one line, for `hearsay why`. */
 import type { EvidenceType } from "@hearsay/core";
-import { waitTexts } from "@hearsay/node/health/explain";
+import { waitText } from "@hearsay/node/health/explain";
 import type { EvidenceRecord } from "./why.ts";
 
 type Details = EvidenceRecord["details"];
@@ -50,8 +50,7 @@ const WORDS: Readonly<Record<EvidenceType, Wording>> = {
   refuted: (d) => `it refuted the suspicion${reportedBy(d)}`,
   conflict: (d) => `another process claims its name from ${d.address}:${d.port}`,
   moved: (d) => `it moved to ${d.address}:${d.port}`,
-  waited: (d) =>
-    `this agent waited for ${waitTexts[d.cause as keyof typeof waitTexts]} (lag ${ms(d.lagMs)}${causedBy(d)})`,
+  waited: (d) => `this agent ${waitText(String(d.cause), Number(d.lagMs), ms)} (lag ${ms(d.lagMs)}${causedBy(d)})`,
   stalled: (d) => `this agent was paused for ${ms(d.lateMs)}: silence in that time is no evidence`,
 };
 
