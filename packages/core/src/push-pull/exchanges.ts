@@ -124,7 +124,7 @@ export class Exchanges {
       return;
     }
     if (this.#open.size - this.#userMessages >= maxOpen) {
-      done("too many exchanges under way", undefined);
+      done("too many state exchanges are in progress", undefined);
       return;
     }
     this.#s.counters.pushPulls++;
@@ -315,7 +315,7 @@ function explain(to: Endpoint, reason: StreamFailure | undefined): string {
   switch (reason) {
     case undefined:
     case "closed":
-      return `${where} closed the connection without an answer: it is not a gossip port (the RPC's?), has another label, does not allow this node's address, is too busy, or is a service mesh's sidecar without a member behind it`;
+      return `${where} closed the connection without an answer: the peer may use another label, block this node's address or be overloaded, or the port may belong to an RPC server or a service mesh's sidecar`;
     case "refused":
       return `${where} cannot be reached (connection refused)`;
     case "connect":
@@ -323,13 +323,13 @@ function explain(to: Endpoint, reason: StreamFailure | undefined): string {
     case "timeout":
       return `${where} did not answer in time`;
     case "aborted":
-      return "given up";
+      return "the state exchange was aborted";
     case "not-encrypted":
-      return `${where} answered unencrypted, which this node does not accept (${reason})`;
+      return `${where} sent an unencrypted reply, which this node does not accept (${reason})`;
     case "decrypt-failed":
-      return `${where} answered encrypted, with a key that this node does not have (${reason})`;
+      return `${where} encrypted its reply with a key that this node does not have (${reason})`;
     default:
-      return `${where} answered with something unreadable (${reason})`;
+      return `${where} sent an unreadable reply (${reason})`;
   }
 }
 

@@ -53,7 +53,7 @@ export function checkVersions(
 function misfit(name: string, layer: string, speaks: number, low: number, high: number): string {
   const why =
     low > high
-      ? `and the members here have no version in common (one needs at least ${low}, one at most ${high})`
+      ? `but the pool has no common version (one member requires at least ${low}, another at most ${high})`
       : `outside the pool's common range ${low} to ${high}`;
   return `member "${name}" speaks ${layer} protocol ${speaks}, ${why}`;
 }

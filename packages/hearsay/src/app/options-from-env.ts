@@ -1,7 +1,7 @@
 /** Reads the options that differ between the deployments of an application from environment variables. */
 
 import { existsSync } from "node:fs";
-import { NodeError, optionError } from "@hearsay/node/api/errors";
+import { badOption, NodeError } from "@hearsay/node/api/errors";
 import { checkKeys } from "@hearsay/node/keys/encryption-key";
 import { warnOnce } from "@hearsay/node/log/process-warning";
 import { isLoopback } from "@hearsay/node/network/advertise";
@@ -11,7 +11,7 @@ import { projectPool } from "./project-pool.ts";
 import { warnOfVariables } from "./variable-warnings.ts";
 
 const KEEP_APART =
-  "give each application its own HEARSAY_ENCRYPT_KEY (npx hearsay keygen), and on a shared host its own ports, " +
+  "give each application its own HEARSAY_ENCRYPT_KEY (npx hearsay keygen) and, on a shared host, its own ports, " +
   "such as HEARSAY_BIND=127.0.0.1:7962-7977";
 
 /** The options of `createNode` that `optionsFromEnv` returns. */
@@ -48,7 +48,7 @@ export function optionsFromEnv(env: Readonly<Record<string, string | undefined>>
   const keys = listOf(variables.HEARSAY_ENCRYPT_KEY);
   checkKeys("HEARSAY_ENCRYPT_KEY", keys);
   if (!loopbackHost(checkBindRange("HEARSAY_BIND", addresses.bind, 7946).host) && keys.length === 0) {
-    const problem = `is not set, and other machines can reach ${addresses.bind}; make a key with: npx hearsay keygen`;
+    const problem = `is not set, and other machines can reach ${addresses.bind}; generate a key with: npx hearsay keygen`;
     throw new NodeError("BAD_KEY", `HEARSAY_ENCRYPT_KEY: ${problem}`, { option: "HEARSAY_ENCRYPT_KEY" });
   }
   if (keys.length === 0 && textOf(variables.NODE_ENV) === "production") {
@@ -61,14 +61,13 @@ export function optionsFromEnv(env: Readonly<Record<string, string | undefined>>
 }
 
 function checkVariables(env: Variables): Variables {
-  if (typeof env !== "object" || env === null) throw optionError("env", env, "is no object; want process.env");
+  if (typeof env !== "object" || env === null) throw badOption("env", "must be an object such as process.env");
   // `node --env-file` adds a preceding line of spaces to a name.
   const entries = Object.entries(env).map(([name, value]) => [name.trim(), value] as const);
   // The error must not quote the value, which may contain the key.
   const [option] =
     entries.find(([name, value]) => name.startsWith("HEARSAY_") && /HEARSAY_\w+=/.test(`${value}`)) ?? [];
-  if (option)
-    throw new NodeError("BAD_OPTION", `${option}: contains another variable; want one on each line`, { option });
+  if (option) throw badOption(option, "contains another variable's definition; put each variable on its own line");
   return Object.fromEntries(entries);
 }
 
@@ -76,13 +75,16 @@ function addressesOf(env: Variables): EnvOptions {
   const seeds = checkSeeds("HEARSAY_SEEDS", listOf(env.HEARSAY_SEEDS));
   const bind = textOf(env.HEARSAY_BIND);
   const advertise = textOf(env.HEARSAY_ADVERTISE);
-  const wanted = `want the addresses or the DNS name of the application's hosts, or 127.0.0.1 for a single host; ${KEEP_APART}`;
+  const wanted = `set it to the addresses or DNS name of the application's hosts, or to 127.0.0.1 for a single host; ${KEEP_APART}`;
   if (seeds.length === 0 && textOf(env.NODE_ENV) === "production") {
     const message = `HEARSAY_SEEDS: is not set, and NODE_ENV is production; ${wanted}`;
     throw new NodeError("BAD_OPTION", message, { option: "HEARSAY_SEEDS" });
   }
   if (seeds.length === 0 && isInContainer(env))
-    warnOnce("HEARSAY_CONTAINER_ALONE", `HEARSAY_SEEDS is not set, so this node finds no other container; ${wanted}`);
+    warnOnce(
+      "HEARSAY_CONTAINER_ALONE",
+      `HEARSAY_SEEDS is not set, so this node cannot find other containers; ${wanted}`,
+    );
   if (advertise) checkAdvertise("HEARSAY_ADVERTISE", advertise);
   const hosts = (advertise ? [advertise, ...seeds] : seeds).map(loopbackHost);
   if (hosts.length === 0 && !bind) return projectPool();

@@ -21,7 +21,7 @@ export async function serveProbes(node: BaseNode, address: string): Promise<void
     if (path !== "/livez" && path !== "/readyz") return response.writeHead(404).end();
     const connected = (path === "/readyz" ? new URLSearchParams(query).get("connected") : null) ?? "false";
     if (connected !== "true" && connected !== "false")
-      return response.writeHead(400, { "Content-Type": "text/plain" }).end("connected: want true or false\n");
+      return response.writeHead(400, { "Content-Type": "text/plain" }).end("connected must be true or false\n");
     const { live, ready, reasons } = connected === "true" ? requireMembers(node.health()) : node.health();
     response.writeHead((path === "/livez" ? live : ready) ? 200 : 503, { "Content-Type": "application/json" });
     return response.end(JSON.stringify({ live, ready, reasons: reasons.map(({ code }) => code) }));
@@ -33,7 +33,7 @@ export async function serveProbes(node: BaseNode, address: string): Promise<void
     await once(server.listen({ ...place, port, exclusive: true }), "listening").catch((cause: Error) => {
       const isInUse = systemCode(cause) === "EADDRINUSE";
       if (isInUse && port < last) return;
-      const message = `probes: ${cause.message}; want an address of this machine with a range of two ports for each worker`;
+      const message = `probes: ${cause.message}; use a local address whose port range has two ports per worker`;
       throw new NodeError(isInUse ? "ADDRESS_IN_USE" : "BIND_FAILED", message, { cause, option: "probes" });
     });
   }

@@ -3,7 +3,7 @@
 import { Server as HttpServer } from "node:http";
 import { Server as NetServer } from "node:net";
 import { setImmediate as nextTurn, setTimeout as sleep } from "node:timers/promises";
-import { optionError } from "@hearsay/node/api/errors";
+import { badOption } from "@hearsay/node/api/errors";
 import { Drain } from "./drain.ts";
 import { type Fastify, FastifyClose } from "./fastify.ts";
 
@@ -32,14 +32,14 @@ export class Servers {
   constructor(servers: unknown, onError: (error: unknown) => void) {
     this.#onError = onError;
     const wanted =
-      "want servers of node:http, node:http2, Fastify or Socket.IO; with Express, the result of app.listen()";
-    if (!Array.isArray(servers)) throw optionError("servers", servers, `is no list; ${wanted}`);
+      "pass node:http, node:http2, Fastify or Socket.IO servers; with Express, pass the result of app.listen()";
+    if (!Array.isArray(servers)) throw badOption("servers", `must be an array; ${wanted}`);
     for (const [i, server] of servers.entries()) {
       if (servers.indexOf(server) < i) continue;
       if (server?.sockets?.adapter) this.#addSocketServer(server);
       else if (isServer(server?.server)) this.#addFramework(server);
       else if (server?.closeAllConnections || server?.updateSettings) this.#add(server);
-      else throw optionError(`servers[${i}]`, server, `is no server; ${wanted}`);
+      else throw badOption(`servers[${i}]`, `must be a server; ${wanted}`);
     }
   }
 

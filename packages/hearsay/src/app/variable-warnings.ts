@@ -16,11 +16,11 @@ export function warnOfVariables(env: Readonly<Record<string, string | undefined>
     if (!value || !name.startsWith(PREFIX) || KNOWN.includes(rest) || FOREIGN.test(name)) continue;
     const unset = KNOWN.filter((known) => !env[PREFIX + known]);
     const meant = nearest(rest, KNOWN) ?? unset.find((known) => shareWord(known, rest));
-    if (meant) warnOnce("HEARSAY_BAD_VARIABLE", `${name} is unknown, and is ignored; did you mean ${PREFIX}${meant}?`);
+    if (meant) warnOnce("HEARSAY_BAD_VARIABLE", `ignoring unknown variable ${name}; did you mean ${PREFIX}${meant}?`);
   }
   if (PLACEHOLDER.test(env.HEARSAY_NAME ?? "")) {
-    const problem = "has a placeholder that was not expanded, so all processes get this name";
-    warnOnce("HEARSAY_BAD_VARIABLE", `HEARSAY_NAME: ${env.HEARSAY_NAME} ${problem}; unset it to use the host's name`);
+    const problem = "contains an unexpanded placeholder, so all processes get the same name";
+    warnOnce("HEARSAY_BAD_VARIABLE", `HEARSAY_NAME: ${env.HEARSAY_NAME} ${problem}; unset it to use the host name`);
   }
 }
 

@@ -21,5 +21,5 @@ function portOf(text: string | undefined): number {
   if (text === undefined) return LAB_PORT;
   const port = /^\d{1,5}$/.test(text) ? Number(text) : Number.NaN;
   if (port <= 65_535) return port;
-  throw new UsageError(`-port: a number from 0 to 65535 expected, not "${text}"`);
+  throw new UsageError(`-port must be an integer from 0 to 65535, received "${text}"`);
 }

@@ -33,9 +33,7 @@ export function agentValuesText({ config, libraryOnly }: AgentValues, columns = 
   const lines = ["", "Configuration file for agents", file];
   if (libraryOnly.length > 0) {
     const flags = libraryOnly.map(flagOf).join(", ");
-    lines.push(
-      ...wrap(`Agents have no setting for ${flags}. The library has them in its option config.`, columns, "  "),
-    );
+    lines.push(...wrap(`Agents have no setting for ${flags}. In the library, use the config option.`, columns, "  "));
   }
   return `${lines.join("\n")}\n`;
 }

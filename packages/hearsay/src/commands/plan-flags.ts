@@ -11,7 +11,7 @@ type Sim = typeof import("@hearsay/sim");
 /** Throws UsageError. */
 export function inputsOf(flags: Flags, sim: Sim): PlanInputs {
   const nodes = flags.text("nodes");
-  if (nodes === undefined) throw new UsageError("-nodes is missing: how many members?");
+  if (nodes === undefined) throw new UsageError("-nodes is required: the number of members in the pool");
   const { nodes: _, ...inputs } = valuesOf(flags, PLAN_INPUTS) as Partial<PlanInputs>;
   const config = valuesOf(flags, PLAN_SETTINGS) as Partial<SwimConfig>;
   try {
@@ -31,7 +31,7 @@ export function flagOf(setting: string): string {
 export function profileOf(flags: Flags): ProfileName {
   const text = flags.text("profile") ?? "lan";
   if (text === "lan" || text === "wan" || text === "local") return text;
-  throw new UsageError(`-profile is lan, wan or local, not "${text}"`);
+  throw new UsageError(`-profile must be lan, wan or local, received "${text}"`);
 }
 
 /** A whole number of at least `min`; undefined when the flag is not given. Throws UsageError. */
@@ -40,7 +40,7 @@ export function countOf(flags: Flags, name: string, min: number): number | undef
   if (text === undefined) return undefined;
   const value = numberOf(name, text);
   if (Number.isSafeInteger(value) && value >= min) return value;
-  throw new UsageError(`-${name} is a whole number from ${min} on, not "${text}"`);
+  throw new UsageError(`-${name} must be an integer of at least ${min}, received "${text}"`);
 }
 
 function valuesOf(flags: Flags, known: Readonly<Record<string, PlanFlag>>): Record<string, number | boolean> {
@@ -60,12 +60,14 @@ function parseValue({ flag, kind }: PlanFlag, text: string): number | boolean {
       return numberOf(flag, text);
     case "duration": {
       const ms = parseDuration(text);
-      if (ms === undefined) throw new UsageError(`-${flag}: "${text}" is no duration: write 200ms, 1.5s or 5m`);
+      if (ms === undefined)
+        throw new UsageError(`-${flag} must be a duration such as 200ms, 1.5s or 5m, received "${text}"`);
       return ms;
     }
     case "share": {
       const [, amount, percent] = /^(\d*\.?\d+)(\s*%)?$/.exec(text) ?? [];
-      if (amount === undefined) throw new UsageError(`-${flag}: "${text}" is no share: write 2% or 0.02`);
+      if (amount === undefined)
+        throw new UsageError(`-${flag} must be a percentage or fraction such as 2% or 0.02, received "${text}"`);
       return percent === undefined ? Number(amount) : Number(amount) / 100;
     }
     case "rate": {
@@ -73,13 +75,14 @@ function parseValue({ flag, kind }: PlanFlag, text: string): number | boolean {
       const seconds = unit === undefined ? undefined : RATE_SECONDS[unit];
       if (amount !== undefined && Number(amount) === 0) return 0;
       if (amount === undefined || seconds === undefined) {
-        throw new UsageError(`-${flag}: "${text}" is no rate: write 5/min, 2/s, 100/h or 50/day`);
+        throw new UsageError(`-${flag} must be a rate such as 5/min, 2/s, 100/h or 50/day, received "${text}"`);
       }
       return Number(amount) / seconds;
     }
     case "bytes-rate": {
       const [, amount, unit = ""] = /^(\d*\.?\d+)\s*(B|kB|MB|GB)?(?:\/s)?$/.exec(text) ?? [];
-      if (amount === undefined) throw new UsageError(`-${flag}: "${text}" is no rate: write 125kB/s or 1MB/s`);
+      if (amount === undefined)
+        throw new UsageError(`-${flag} must be a rate such as 125kB/s or 1MB/s, received "${text}"`);
       return Number(amount) * BYTES[unit]!;
     }
   }
@@ -90,5 +93,5 @@ const BYTES: Readonly<Record<string, number>> = { "": 1, B: 1, kB: 1000, MB: 1e6
 
 function numberOf(flag: string, text: string): number {
   if (/^\d+$/.test(text)) return Number(text);
-  throw new UsageError(`-${flag} is a whole number, not "${text}"`);
+  throw new UsageError(`-${flag} must be a non-negative integer, received "${text}"`);
 }

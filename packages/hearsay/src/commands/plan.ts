@@ -18,21 +18,25 @@ export async function run({ flags, io }: Call): Promise<number> {
   const changes = { broadcasts: countOf(flags, "broadcasts", 1), crashes: countOf(flags, "crashes", 1) };
   const verify = flags.on("verify");
   if (verify && inputs.nodes > sim.mostVerified) {
-    throw new UsageError(`-verify: at most ${sim.mostVerified} members, not ${inputs.nodes}; plan those without it`);
+    throw new UsageError(`-verify supports at most ${sim.mostVerified} members, received ${inputs.nodes}`);
   }
   if (verify && inputs.zones > 1) {
-    throw new UsageError("-verify: not with -zones; `hearsay sim run zones` measures the traffic between zones");
+    throw new UsageError(
+      "-verify cannot be combined with -zones; `hearsay sim run zones` measures the traffic between zones",
+    );
   }
   if (!verify) {
     for (const name of ["seed", "broadcasts", "crashes"]) {
-      if (flags.text(name) !== undefined) throw new UsageError(`-${name} is for -verify, which is not given`);
+      if (flags.text(name) !== undefined) throw new UsageError(`-${name} requires -verify`);
     }
   }
   const experiment = sim.verification(inputs);
   for (const setting of experiment.settings) {
     const value = changes[setting.name as keyof typeof changes];
     if (value !== undefined && setting.max !== undefined && value > setting.max) {
-      throw new UsageError(`-${setting.name}: at most ${setting.max} with ${inputs.nodes} members, not ${value}`);
+      throw new UsageError(
+        `-${setting.name} must be at most ${setting.max} with ${inputs.nodes} members, received ${value}`,
+      );
     }
   }
   const plan = sim.plan(inputs);

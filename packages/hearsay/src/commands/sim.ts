@@ -14,14 +14,14 @@ import { flagName } from "./sim/settings.ts";
 /** @param known the available experiments. Tests pass their own. */
 export async function run(call: Call, known: readonly Experiment[] = experiments): Promise<number> {
   const [verb, ...words] = call.args;
-  if (verb === undefined) throw new UsageError("what to do is missing: list or run");
+  if (verb === undefined) throw new UsageError("missing subcommand: list or run");
   if (HELP.has(verb)) {
     call.io.out(commandHelp(call.command, call.io.columns));
     return 0;
   }
   if (verb === "list") return list(call, words, known);
   if (verb === "run") return runCommand(call, words, known);
-  throw new UsageError(`"${verb}" is neither list nor run${suggestion(verb, ["list", "run"])}`);
+  throw new UsageError(`the subcommand must be list or run, received "${verb}"${suggestion(verb, ["list", "run"])}`);
 }
 
 const JSON_FLAG: FlagSpec = { name: "json", help: "Print JSON, including the settings of each experiment." };

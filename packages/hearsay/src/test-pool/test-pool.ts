@@ -3,7 +3,7 @@
 import { type Endpoint, Rng } from "@hearsay/core";
 import type { Device } from "@hearsay/fleet/devices/node/device-api";
 import { createDeviceOn } from "@hearsay/fleet/rollouts/node/devices/create-device";
-import { NodeError, optionError } from "@hearsay/node/api/errors";
+import { badOption, NodeError, optionError } from "@hearsay/node/api/errors";
 import { withCopiedKeys } from "@hearsay/node/keys/encryption-key";
 import type { Binding } from "@hearsay/node/network/binding";
 import { checkNames, checkSetting } from "@hearsay/node/options/option-checks";
@@ -74,9 +74,8 @@ export async function createTestPool(options: number | TestPoolOptions): Promise
     [smallPoolKey]: maxSmallPool,
   }: TestPoolOptions & { [smallPoolKey]?: number } = typeof options === "object" ? options : { nodes: options };
   const isCount = typeof nodes === "number" && Number.isInteger(nodes) && nodes > 0;
-  if (!isCount && !Array.isArray(nodes))
-    throw optionError("nodes", nodes, "is neither a number of nodes nor a list of their options");
-  if (disk !== "real" && disk !== "memory") throw optionError("disk", disk, 'is neither "real" nor "memory"');
+  if (!isCount && !Array.isArray(nodes)) throw badOption("nodes", "must be a node count or an array of node options");
+  if (disk !== "real" && disk !== "memory") throw optionError("disk", disk, 'must be "real" or "memory"');
   const pool = new MemoryPool(seed, advanceTimers, disk === "memory", maxSmallPool);
   await pool.start(isCount ? new Array<TestNodeOptions>(nodes).fill({}) : (nodes as readonly TestNodeOptions[]));
   return pool;
@@ -125,7 +124,10 @@ export class MemoryPool implements TestPool {
     const isComplete = () => this.nodes.every((node, i) => node.alive().length === this.#zoneMates(i).length - 1);
     const isReady = () => isComplete() && this.nodes.every((node) => node.health().ready);
     if (!(await this.#time.advance(START_MS, isReady)))
-      throw new NodeError("TIMED_OUT", "the nodes do not find each other; give all the same label, keys and profile");
+      throw new NodeError(
+        "TIMED_OUT",
+        "the nodes did not find each other; use the same label, keys and profile on all nodes",
+      );
   }
 
   now(): number {
@@ -147,7 +149,7 @@ export class MemoryPool implements TestPool {
     };
     promise?.then(settle, settle);
     if (await this.#time.advance(limitMs, typeof what === "function" ? what : () => isSettled)) return promise;
-    const problem = promise ? "the promise has not settled" : "the condition does not hold";
+    const problem = promise ? "the promise has not settled" : "the condition is still false";
     throw new NodeError("TIMED_OUT", `${problem} after ${limitMs / 1000} s of virtual time`);
   }
 
@@ -157,7 +159,7 @@ export class MemoryPool implements TestPool {
 
   cut(a: number, b: number): void {
     const [one, other] = [this.#placeOf(a), this.#placeOf(b)];
-    if (a === b) throw optionError("node", b, "cannot be cut from itself; want two different nodes");
+    if (a === b) throw optionError("node", b, "must differ from the node at the other end of the link");
     this.world.network.cut(one, other);
     this.world.network.cut(other, one);
   }
@@ -199,7 +201,7 @@ export class MemoryPool implements TestPool {
   setTurn(node: number, duration: number | string): void {
     const host = this.#hostOf(node);
     const ms = msOf("duration", duration);
-    if (ms > 0 && ms < 1) throw optionError("duration", duration, "is too short for a turn; want 0, or at least 1 ms");
+    if (ms > 0 && ms < 1) throw optionError("duration", duration, "must be 0 or at least 1 ms");
     host.turnMs = ms;
     if (!host.isInSlowTurn) this.#beginTurn(host, ms * (1 - this.#turnOffsets.float()));
   }
@@ -214,7 +216,7 @@ export class MemoryPool implements TestPool {
   disk(node: number | Device): TestDisk {
     const { disk } = this.#hostOf(node);
     if (disk) return disk;
-    throw new NodeError("UNSUPPORTED", 'this pool uses the real disk; give createTestPool the option disk: "memory"');
+    throw new NodeError("UNSUPPORTED", 'this pool uses the real disk; pass disk: "memory" to createTestPool');
   }
 
   crash(node: number | Device, { powerCut = false } = {}): void {
@@ -271,13 +273,12 @@ export class MemoryPool implements TestPool {
     for (const [option, value] of Object.entries(options)) {
       if (value === undefined) continue;
       if (!this.#hasDisks && needDisk.includes(option))
-        throw optionError(`nodes[${index}].${option}`, value, 'needs the option disk: "memory" of createTestPool');
-      if (unusable.includes(option))
-        throw optionError(`nodes[${index}].${option}`, value, "has no meaning for a node in memory; leave it out");
+        throw badOption(`nodes[${index}].${option}`, 'requires createTestPool({ disk: "memory" })');
+      if (unusable.includes(option)) throw badOption(`nodes[${index}].${option}`, "is not supported in a test pool");
     }
     const { name = `node-${index}`, disk: files = {}, ...others } = options;
     if (this.#options.some((other) => other.name === name))
-      throw optionError(`nodes[${index}].name`, name, "is the name of another node");
+      throw optionError(`nodes[${index}].name`, name, "must be unique in the pool");
     const disk = this.#newDisk();
     for (const [path, content] of Object.entries(files)) disk?.write(path, content);
     this.#options.push(withCopiedKeys({ ...others, name }));
@@ -367,7 +368,7 @@ export class MemoryPool implements TestPool {
   #hostOf(node: number | Device): SimulatedHost {
     const host = typeof node === "number" ? this.#hosts[node] : this.#devices.get(node);
     if (host) return host;
-    throw optionError("node", node, `is no node of this pool; want 0 to ${this.nodes.length - 1}`);
+    throw optionError("node", node, `must be an index from 0 to ${this.nodes.length - 1}`);
   }
 
   #placeOf(node: number) {
@@ -389,5 +390,5 @@ function targetOf(index: number): string {
 function msOf(option: string, duration: number | string): number {
   const ms = typeof duration === "string" ? parseDuration(duration) : duration;
   if (typeof ms === "number" && ms >= 0 && ms < Number.POSITIVE_INFINITY) return ms;
-  throw optionError(option, duration, 'is no duration; want a number of ms, or a text such as "10s"');
+  throw optionError(option, duration, 'must be a number of milliseconds or a string such as "10s"');
 }

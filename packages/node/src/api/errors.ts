@@ -111,6 +111,11 @@ export function optionError(
   return new NodeError("BAD_OPTION", hint === undefined ? problem : `${problem}; ${hint}`, details);
 }
 
+/** A BAD_OPTION error without the value: for values that may be secret, and for rules that hold for any value. */
+export function badOption(option: string, rule: string): NodeError {
+  return new NodeError("BAD_OPTION", `${option} ${rule}`, { option });
+}
+
 /** Formats a value for an error message. */
 export function show(value: unknown): string {
   let text: string;
@@ -139,7 +144,7 @@ export function leftError(): NodeError {
 export function reentrantError(): NodeError {
   return new NodeError(
     "REENTRANT",
-    "the node waits for its delegate's answer; call it after the delegate has returned",
+    "this method cannot be called from a delegate callback; call it after the callback returns",
   );
 }
 
@@ -196,34 +201,34 @@ export function bindError(error: unknown, where: string, transport: "UDP" | "TCP
     case "EADDRINUSE":
       return new NodeError(
         "ADDRESS_IN_USE",
-        `bind: ${where} (${transport}) is in use by another process; stop it, or bind another port (port 0 picks a free one)`,
+        `bind: ${where} (${transport}) is in use by another process; stop that process, or use another port (port 0 picks a free one)`,
         details,
       );
     case "EADDRNOTAVAIL":
     case "EAFNOSUPPORT":
       return new NodeError(
         "ADDRESS_NOT_AVAILABLE",
-        `bind: ${where} (${transport}) is no address of this machine; bind one of its addresses, 0.0.0.0 or [::]`,
+        `bind: ${where} (${transport}) is not an address of this machine; bind to a local address, 0.0.0.0 or [::]`,
         details,
       );
     case "EACCES":
     case "EPERM":
       return new NodeError(
         "BIND_FAILED",
-        `bind: ${where} (${transport}) is reserved, or not allowed for this user (${code}); use another port above 1023`,
+        `bind: ${where} (${transport}) is reserved or privileged (${code}); use another port above 1023`,
         details,
       );
     case "EMFILE":
     case "ENFILE":
       return new NodeError(
         "BIND_FAILED",
-        `bind: ${where} (${transport}) failed: no file descriptor is left (${code}); raise the limit of open files (ulimit -n)`,
+        `bind: ${where} (${transport}) failed: too many open files (${code}); raise the open file limit (ulimit -n)`,
         details,
       );
     default:
       return new NodeError(
         "BIND_FAILED",
-        `bind: ${where} (${transport}) failed (${code ?? String(error)}); check address and port`,
+        `bind: ${where} (${transport}) failed (${code ?? String(error)}); check the address and port`,
         details,
       );
   }

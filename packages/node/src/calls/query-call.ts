@@ -6,7 +6,7 @@
  *     created ── begin ──> started ── record, record … ──> done | failed
  */
 
-import { abortedError, optionError } from "../api/errors.ts";
+import { abortedError, badOption } from "../api/errors.ts";
 import { onAbort, type StopListening } from "../api/on-abort.ts";
 import type { QueryAnswer, QueryCall, QueryRecord } from "../api/serf-api.ts";
 import { AsyncQueue } from "../events/async-queue.ts";
@@ -118,7 +118,7 @@ export class RunningQuery implements QueryCall {
   /** Not a generator, because `return` of a generator would wait for the next record. */
   #reader<T>(pick: (record: QueryRecord) => T | undefined): AsyncIterableIterator<T, undefined> {
     if (this.#read) {
-      throw optionError("query", "its records", "are being read already; read answers or records(), and once");
+      throw badOption("query", "results can be iterated only once, through either answers or records()");
     }
     this.#read = true;
     const reader: AsyncIterableIterator<T, undefined> = {

@@ -50,7 +50,7 @@ export class WaitingEvents {
   submit(event: EventToSend, signal: AbortSignal | undefined): Promise<void> {
     throwIfAborted(signal, WHAT);
     if (this.#waiters.size === 0 && this.#send(event)) return Promise.resolve();
-    if (this.#waiters.size >= MAX_WAITING_EVENTS) throw queueFull(`${MAX_WAITING_EVENTS} calls wait already`);
+    if (this.#waiters.size >= MAX_WAITING_EVENTS) throw queueFull(`${MAX_WAITING_EVENTS} calls are already waiting`);
     return this.#wait(event, signal);
   }
 
@@ -104,7 +104,7 @@ export class WaitingEvents {
         this.#timer = this.#time.setTimer(this.#onTimer, Math.ceil(left), true);
         return;
       }
-      waiter.settle(queueFull(`no place within ${EVENT_WAIT_MS / 1000} s`));
+      waiter.settle(queueFull(`no space became available within ${EVENT_WAIT_MS / 1000} s`));
     }
   };
 
@@ -117,6 +117,6 @@ export class WaitingEvents {
 function queueFull(detail: string): NodeError {
   return new NodeError(
     "EVENT_QUEUE_FULL",
-    `the queue of outgoing user events is full (${detail}); send fewer events a second, or try again later`,
+    `the queue of outgoing user events is full (${detail}); send fewer events per second, or try again later`,
   );
 }

@@ -7,21 +7,21 @@ export function fileProblem(error: unknown): string {
   switch (code) {
     case "ENOENT":
     case "ENOTDIR":
-      return "its folder does not exist; make that first";
+      return "the parent directory does not exist; create it first";
     case "EISDIR":
-      return "it is a folder; give the path of a file in it";
+      return "the path is a directory, not a file";
     case "ENOSPC":
       return "the disk is full";
     case "EDQUOT":
-      return "the disk quota is used up";
+      return "the disk quota is exceeded";
     case "EROFS":
       return "the disk is read-only";
     case "EACCES":
     case "EPERM":
-      return `this user may not (${code})`;
+      return `permission denied (${code})`;
     case "EMFILE":
     case "ENFILE":
-      return `no file descriptor is left (${code}); raise the limit of open files (ulimit -n)`;
+      return `too many open files (${code}); raise the open file limit (ulimit -n)`;
     default:
       return code ?? (error instanceof Error ? error.message : String(error));
   }

@@ -74,7 +74,8 @@ function withPlainSpaces(text: string, file: string): string {
   return text.replace(oddSpaces, (part, offset: number) => {
     if (part.startsWith("/")) return part;
     if (!part.startsWith('"')) return " ";
-    if (/[\n\r]/.test(part)) throw new TextFileError(file, text, offset, 'this text has no closing " on its line');
+    if (/[\n\r]/.test(part))
+      throw new TextFileError(file, text, offset, 'unterminated string: the closing " is missing');
     return part;
   });
 }
@@ -88,21 +89,21 @@ function isCutOff(text: string, offset: number): boolean {
 
 /** Messages for common mistakes, by the text at the position of the error. */
 const mistakes: readonly (readonly [found: RegExp, problem: string])[] = [
-  [/^\s*$/, 'the file ends too early: a closing ", ] or } is missing'],
+  [/^\s*$/, 'unexpected end of file: a closing ", ] or } is missing'],
   [/^```/, "this line is Markdown, not JSON: remove it"],
-  [/^['`\u2018-\u201f\u00ab\u00bb]/, 'texts stand in plain double quotes: "text"'],
-  [/^(true|false|null|none|yes|no|on|off)\b/i, "JSON writes true, false and null, in small letters"],
-  [/^#/, "comments begin with //"],
-  [/^\\/, "a backslash in a text is written twice: \\\\"],
-  [/^"/, "a comma or a colon is missing before this"],
-  [/^[+.\d]/, "a number is written like 0.5, with a comma or a colon before it"],
+  [/^['`\u2018-\u201f\u00ab\u00bb]/, 'strings must be in straight double quotes: "text"'],
+  [/^(true|false|null|none|yes|no|on|off)\b/i, "expected true, false or null, in lowercase"],
+  [/^#/, "comments must begin with //"],
+  [/^\\/, "a backslash in a string must be escaped as \\\\"],
+  [/^"/, "a comma or a colon is missing before this string"],
+  [/^[+.\d]/, "expected a number such as 0.5, preceded by a comma or a colon"],
   [/^,/, "a value is missing before this comma"],
-  [/^[\]}]/, "this bracket closes nothing: one is missing before it, or it is one too many"],
-  [/^[\w$]/, 'keys and texts stand in double quotes: "text"'],
+  [/^[\]}]/, "unmatched closing bracket"],
+  [/^[\w$]/, 'keys and strings must be in double quotes: "text"'],
 ];
 
 function problemAt(text: string, offset: number): string {
   if (text.trim() === "") return "the file is empty";
   const rest = text.slice(offset);
-  return mistakes.find(([found]) => found.test(rest))?.[1] ?? "this is not expected here";
+  return mistakes.find(([found]) => found.test(rest))?.[1] ?? "unexpected character";
 }

@@ -20,7 +20,7 @@ export function decodeText(bytes: Uint8Array, file: string): string {
   const encoding = encodingOf(bytes);
   const text = new TextDecoder(encoding).decode(bytes);
   const nul = text.indexOf("\0");
-  if (nul >= 0) throw new TextFileError(file, text, nul, "a null character; is this a text file?");
+  if (nul >= 0) throw new TextFileError(file, text, nul, "unexpected null character; is this a text file?");
   try {
     new TextDecoder(encoding, { fatal: true }).decode(bytes);
   } catch {
@@ -28,7 +28,7 @@ export function decodeText(bytes: Uint8Array, file: string): string {
     if (encoding !== "utf-8") throw new TextFileError(file, text, at, "not valid UTF-16; save the file as UTF-8");
     const mark = bytes[0] === 0xef && bytes[1] === 0xbb ? 3 : 0;
     const byte = bytes[mark + Buffer.byteLength(text.slice(0, at))]!.toString(16).padStart(2, "0");
-    throw new TextFileError(file, text, at, `the byte ${byte} is not UTF-8; save the file as UTF-8`);
+    throw new TextFileError(file, text, at, `the byte ${byte} is not valid UTF-8; save the file as UTF-8`);
   }
   return text;
 }

@@ -4,6 +4,7 @@
 export const FIRST_ROUND_MS = 3000;
 
 /** The `joinProblem` during the first attempt to join. */
-export const TRYING_SEEDS = "its seeds are being tried";
+export const TRYING_SEEDS = "still contacting the seeds";
 /** The `joinProblem` before the first attempt. */
-export const AWAITING_JOIN = "it has lazySeeds, and waits for a join; call node.join(seeds), or remove lazySeeds";
+export const AWAITING_JOIN =
+  "lazySeeds is set, so the node does not join automatically; call node.join(seeds), or remove lazySeeds";

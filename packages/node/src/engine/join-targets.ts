@@ -170,7 +170,7 @@ async function callSeeds({ findSeeds, time, signal }: TargetContext): Promise<un
   const done = new AbortController();
   const late = async () => {
     await pause(time, SEED_FUNCTION_MS, AbortSignal.any([signal, done.signal]));
-    throw new Error(`the function has not returned within ${SEED_FUNCTION_MS / 1000} s`);
+    throw new Error(`the seeds function did not return within ${SEED_FUNCTION_MS / 1000} s`);
   };
   try {
     return await Promise.race([findSeeds?.(), late()]);

@@ -14,7 +14,7 @@ export const readyAloneReason: HealthReason = {
   severity: "warning",
   message:
     `this node is ready without a pool (readyAlone): no other seed has answered for ${WAIT_MS / 1000} s; ` +
-    "if other members run, open the port for TCP and UDP before they stop, or their shared data is lost",
+    "if other members are running, open the gossip port for TCP and UDP before they stop, or their shared data will be lost",
 };
 
 export class ReadyAlone {

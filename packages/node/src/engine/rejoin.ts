@@ -203,12 +203,12 @@ export class Rejoiner {
       this.#hasWarned = false;
       const { name } = answered;
       const at = formatEndpoint(answered);
-      logger?.info({ member: name, address: at }, `rejoined the pool by way of ${name} ${at}, from the snapshot`);
+      logger?.info({ member: name, address: at }, `rejoined the pool via ${name} ${at}, from the snapshot`);
     } else if (!this.#hasWarned && aliveCount() <= 1) {
       this.#hasWarned = true;
       const { missingCount } = this.#plan;
       const which =
-        tried < missingCount ? `${tried} members tried, of ${missingCount} in` : `${missingCount} members of`;
+        tried < missingCount ? `${tried} members tried out of ${missingCount} in` : `${missingCount} members in`;
       logger?.warn({ tried }, `none of the ${which} the snapshot can be reached`);
     }
   }

@@ -12,7 +12,7 @@ import { readyAloneReason } from "./ready-alone.ts";
 /** Time after the start at which the seeds are judged: ms. A seed that starts 20 s late has been reached by then. */
 const SEEDS_JUDGED_MS = 28_000;
 
-const DESCRIPTOR_REMEDY = "raise the limit of open files (ulimit -n), or close leaked files and sockets";
+const DESCRIPTOR_REMEDY = "raise the open file limit (ulimit -n), or close leaked files and sockets";
 
 interface SetupHost {
   readonly scheduler: Scheduler;
@@ -83,8 +83,8 @@ export class SetupWarnings {
     const port = this.#host.unmetPort();
     if (port === undefined) return;
     const message =
-      `this node has no seeds and is alone, although port ${port} of its range was taken: the processes of this host share ` +
-      "no data and no rate limit; set seeds to the addresses of all hosts, including this host";
+      `this node has no seeds and is alone, but another process uses port ${port} of its range: the processes on this host share ` +
+      "neither data nor rate limits; set seeds to the addresses of all hosts, including this host";
     this.#host.conditions.warn("seeds-missing", "", { port }, message);
     this.#host.warn("HEARSAY_SEEDS_MISSING", message);
   }
@@ -94,7 +94,7 @@ export class SetupWarnings {
     const failures = this.#host.seedFailures();
     if (failures.length === 0) return;
     const code = failures.some(({ cause }) => cause === "rejected") ? "HEARSAY_SEED_MISMATCH" : "HEARSAY_NO_SEED";
-    this.#host.warn(code, `this node has not found its pool, and keeps trying: ${this.explain(failures)}`);
+    this.#host.warn(code, `this node has not found its pool and is still trying: ${this.explain(failures)}`);
   }
 
   /** The most telling failure with its remedy. Undefined if there is none. */
@@ -109,7 +109,7 @@ export class SetupWarnings {
   #remedy({ cause, error }: SeedFailure): string {
     if (error.includes(NO_DESCRIPTOR)) return DESCRIPTOR_REMEDY;
     if (cause === "unresolved") return "correct the name in seeds, or its DNS record";
-    if (cause === "silent") return "correct seeds, start a member there, or open its port for TCP and UDP";
+    if (cause === "silent") return "check the seed address, start a member there, or open its port for TCP and UDP";
     if (error.endsWith("(not-encrypted)"))
       return "this node has keys and the seed has none: give all members the same keys";
     if (error.includes("closed the connection"))

@@ -26,13 +26,13 @@ export function countDevices(
     const counted = usage?.get(name);
     if (counted) {
       const seconds = Math.ceil((learningPeriods * periodMs - counted.countedMs) / 1000);
-      return seconds > 0 ? [`gateway ${name} is learning its devices for another ${seconds} s`] : [];
+      return seconds > 0 ? [`gateway ${name} needs another ${seconds} s to discover its devices`] : [];
     }
     if (silent.includes(name)) return [`gateway ${name} has not answered`];
     // The other gateways learn the devices of a gateway that has gone.
     if (status === "failed" || status === "left") return [];
-    return [`gateway ${name} has sent no count (version 0.6.0 or older, or too many keys)`];
+    return [`gateway ${name} did not report a device count (version 0.6.0 or older, or too many keys)`];
   });
-  if (periodMs === 0 && incomplete.length === 0) incomplete.push("no device has checked in with a living gateway");
+  if (periodMs === 0 && incomplete.length === 0) incomplete.push("no device has checked in with a live gateway");
   return { keys, incomplete: incomplete.sort() };
 }

@@ -15,15 +15,16 @@ export function withCopiedKeys<O extends { readonly keys?: unknown }>(options: O
 /** @throws NodeError BAD_KEY */
 export function checkKeys(option: string, keys: unknown): Uint8Array[] {
   if (!Array.isArray(keys)) {
-    throw new NodeError("BAD_KEY", `${option}: is no list; want keys as bytes or base64, the primary first`, {
+    throw new NodeError("BAD_KEY", `${option} must be an array of Uint8Arrays or base64 strings, primary key first`, {
       option,
     });
   }
   return keys.map((key: unknown, i) => {
     const where = `${option}[${i}]`;
     if (key !== undefined && key !== "") return checkKey(option, key, where);
-    const remedy = "if the key comes from an environment variable, set that variable; make a key with: hearsay keygen";
-    throw new NodeError("BAD_KEY", `${where}: is ${key === "" ? "empty" : "undefined"}; ${remedy}`, { option });
+    const remedy =
+      "if the key comes from an environment variable, set that variable; generate a key with: hearsay keygen";
+    throw new NodeError("BAD_KEY", `${where} is ${key === "" ? "empty" : "undefined"}; ${remedy}`, { option });
   });
 }
 
@@ -34,7 +35,7 @@ export function checkKeys(option: string, keys: unknown): Uint8Array[] {
 export function checkKey(option: string, key: unknown, where: string = option): Uint8Array {
   const bytes = keyBytes(option, key, where);
   if (bytes.length !== 16 && bytes.length !== 24 && bytes.length !== 32) {
-    const message = `${where}: is ${bytes.length} bytes long; want 16, 24 or 32 (AES-128, -192, -256)`;
+    const message = `${where} must be 16, 24 or 32 bytes long, received ${bytes.length} bytes`;
     throw new NodeError("BAD_KEY", message, { option });
   }
   return bytes;
@@ -47,7 +48,7 @@ export function keyBytes(option: string, key: unknown, where: string = option): 
   if (types.isUint8Array(key)) return Uint8Array.from(key);
   const text = typeof key === "string" ? key.replaceAll(/\s/g, "") : undefined;
   if (text === undefined || !/^[A-Za-z0-9+/_-]*={0,2}$/.test(text)) {
-    const message = `${where}: is neither bytes nor base64; make one with: hearsay keygen`;
+    const message = `${where} must be a Uint8Array or a base64 string; generate a key with: hearsay keygen`;
     throw new NodeError("BAD_KEY", message, { option });
   }
   return Uint8Array.from(Buffer.from(text, "base64"));

@@ -19,7 +19,7 @@ const DETAILS = { option: "keyringFile" };
 export async function readKeyringFile(path: string, disk = realDisk): Promise<Uint8Array[]> {
   const json = await readJson(path, disk);
   const list = json.value;
-  if (!Array.isArray(list)) throw refusal(json.place([]), "is no JSON array; want one of keys in base64");
+  if (!Array.isArray(list)) throw refusal(json.place([]), "must contain a JSON array of base64 keys");
   // The end of the message is Serf's.
   if (list.length === 0) throw refusal(path, "is empty: Keyring file contains no keys");
   return list.map((entry: unknown, i) => {
@@ -53,7 +53,8 @@ async function readJson(path: string, disk: Disk): Promise<JsonFile> {
     try {
       const buffer = Buffer.alloc(MAX_FILE_BYTES + 1);
       const { bytesRead } = await file.read(buffer, 0, buffer.length, 0);
-      if (bytesRead > MAX_FILE_BYTES) throw refusal(path, `is larger than ${MAX_FILE_BYTES} bytes; is it a keyring?`);
+      if (bytesRead > MAX_FILE_BYTES)
+        throw refusal(path, `is larger than ${MAX_FILE_BYTES} bytes; check that it is a keyring file`);
       return JsonFile.parse(buffer.subarray(0, bytesRead), path);
     } finally {
       await file.close();
@@ -62,7 +63,8 @@ async function readJson(path: string, disk: Disk): Promise<JsonFile> {
     if (error instanceof NodeError) throw error;
     if (error instanceof TextFileError) throw new NodeError("KEYRING_FILE", `keyringFile: ${error.message}`, DETAILS);
     const code = systemCode(error);
-    if (code === "ENOENT") throw refusal(path, "does not exist; make it with a JSON array of one or more keys", error);
+    if (code === "ENOENT")
+      throw refusal(path, "does not exist; create it with a JSON array of one or more keys", error);
     throw refusal(path, `cannot be read (${code ?? String(error)})`, error);
   }
 }

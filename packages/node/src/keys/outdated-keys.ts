@@ -4,7 +4,7 @@ import type { Keyring } from "@hearsay/wire";
 
 export const outdatedKeysWarning =
   "the pool's keys have changed, and this node has no keyring file: after a restart, its configured keys would lock it out; " +
-  "before the next restart, put the pool's installed keys, the primary key first, into HEARSAY_ENCRYPT_KEY, keys or a keyring file";
+  "before the next restart, list the pool's installed keys (primary key first) in HEARSAY_ENCRYPT_KEY, the keys option or a keyring file";
 
 /**
  * Two members can talk only if each has the other's primary key.

@@ -60,7 +60,7 @@ export class ConditionLog {
     }
     window.logged++;
     const hidden = last === window ? 0 : (last?.hidden ?? 0);
-    const others = hidden === 0 ? "" : ` (${hidden} more such warnings were left out since the last one)`;
+    const others = hidden === 0 ? "" : ` (${hidden} similar warnings were suppressed since the last one)`;
     this.#logger[level]({ condition, ...fields }, `${message}${others}`);
   }
 }

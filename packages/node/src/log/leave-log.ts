@@ -18,7 +18,7 @@ export function leaveAdvice({ serf, silences, now }: ZoneScope, wasCut: boolean)
       : "keep the other members running and reachable during a deploy";
   const { announceAt } = serf.leaveLimit;
   if (!Number.isFinite(announceAt)) return `${check}, or pass timeoutMs to leave(), which then waits longer`;
-  return wasCut || now >= announceAt ? `the time was over: raise timeoutMs of leave() or run(), or ${check}` : check;
+  return wasCut || now >= announceAt ? `the leave timed out: raise timeoutMs in leave() or run(), or ${check}` : check;
 }
 
 export interface LeaveLog extends Logger {

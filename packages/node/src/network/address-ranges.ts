@@ -15,13 +15,13 @@ interface AddressRange {
 
 /** @throws NodeError BAD_OPTION */
 export function checkRanges(option: string, ranges: unknown): readonly string[] {
-  if (!Array.isArray(ranges)) throw optionError(option, ranges, "is no list; want ranges such as 10.0.0.0/8");
+  if (!Array.isArray(ranges)) throw optionError(option, ranges, "must be an array of CIDR ranges such as 10.0.0.0/8");
   for (const [i, range] of ranges.entries()) {
     if (typeof range === "string" && rangeOf(range)) continue;
     const isAddress = typeof range === "string" && addressBytes(range.trim()) !== undefined;
     const problem = isAddress
-      ? `has no prefix length; for this address alone, write ${range.trim()}/${range.includes(":") ? 128 : 32}`
-      : "is no address range; want one such as 10.0.0.0/8 or fd00::/8";
+      ? `must include a prefix length, as in ${range.trim()}/${range.includes(":") ? 128 : 32}`
+      : "must be a CIDR range such as 10.0.0.0/8 or fd00::/8";
     throw optionError(`${option}[${i}]`, range, problem);
   }
   return ranges;

@@ -48,7 +48,7 @@ export async function openBinding(
       return routable.find((address) => address.includes(":") === prefersIPv6) ?? routable[0] ?? found[0]!;
     } catch (error) {
       throwIfAborted(signal, "starting");
-      throw optionError(option, host, "cannot be looked up; want an IP address, or a name that DNS knows", error);
+      throw optionError(option, host, "must be an IP address or a resolvable host name", { cause: error });
     }
   };
   const bindAddress = await listenAddress(await lookUp("bind", settings.bindHost));

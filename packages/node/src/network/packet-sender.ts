@@ -71,7 +71,7 @@ export class SendPool {
     const { address, port } = packet.to;
     // `dgram` takes an empty address for the local host.
     if (address === "") {
-      process.nextTick(sending.done, new Error("no address"));
+      process.nextTick(sending.done, new Error("the destination address is empty"));
       return true;
     }
     try {

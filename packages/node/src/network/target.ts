@@ -22,7 +22,7 @@ export const seedFunction = "function()";
 /** Most ports of a range. */
 const MAX_RANGE = 256;
 
-/** Describes why a text is wrong. A clause for the end of an error message. */
+/** The rule that an address breaks, such as "must include a host". */
 interface TargetProblem {
   readonly problem: string;
 }
@@ -38,8 +38,8 @@ export function parseTarget(text: string): Target | TargetProblem {
   const srv = /^srv:\/{0,2}/i.exec(text.trim());
   if (srv || rest.startsWith("_")) {
     const service = srv ? text.trim().slice(srv[0].length) : rest;
-    if (service.includes(":")) return { problem: `has a port, which the SRV records name; leave it out` };
-    if (!hostPattern.test(service)) return { problem: "is no SRV name; want srv:_service._proto.domain" };
+    if (service.includes(":")) return { problem: "must not include a port with an SRV name" };
+    if (!hostPattern.test(service)) return { problem: "must be an SRV name of the form srv:_service._proto.domain" };
     return { kind: "srv", text, service };
   }
   const range = splitRange(rest);
@@ -48,12 +48,12 @@ export function parseTarget(text: string): Target | TargetProblem {
   const split = splitHostPort(range.first === undefined ? rest : `${range.host}:${range.first}`);
   if ("problem" in split) return split;
   const { host, port } = split;
-  if (host === "") return { problem: "has no host; want host[:port]" };
-  if (port === 0) return { problem: "has port 0; want 1 … 65535" };
+  if (host === "") return { problem: "must include a host" };
+  if (port === 0) return { problem: "must have a port from 1 to 65535" };
   const bytes = addressBytes(host);
   if (bytes) return { kind: "address", text, address: addressText(bytes), port, ...last };
-  if (/^[\d.]+$/.test(host) || host.includes(":")) return { problem: "is no IP address" };
-  if (!hostPattern.test(host)) return { problem: "is neither an IP address nor a host name" };
+  if (/^[\d.]+$/.test(host) || host.includes(":")) return { problem: "must be a valid IP address" };
+  if (!hostPattern.test(host)) return { problem: "must be an IP address or a host name" };
   return { kind: "host", text, host, port, ...last };
 }
 
@@ -63,7 +63,7 @@ export function splitRange(text: string): { host: string; first?: number; last?:
   if (host === undefined) return { host: text };
   const [first, last] = ports.map(Number) as [number, number];
   if (first >= 1 && first <= last && last <= 65535 && last - first < MAX_RANGE) return { host, first, last };
-  return { problem: `has the ports ${ports.join("-")}; want at most ${MAX_RANGE} of 1 … 65535, such as 7946-7961` };
+  return { problem: `must have an ascending range of at most ${MAX_RANGE} ports from 1 to 65535, such as 7946-7961` };
 }
 
 /**
@@ -75,11 +75,11 @@ export function splitHostPort(text: string): { host: string; port: number | unde
   let portText: string | undefined;
   if (text.startsWith("[")) {
     const end = text.indexOf("]");
-    if (end < 0) return { problem: "has no closing bracket; want [address]:port" };
+    if (end < 0) return { problem: "must have a closing bracket after the IPv6 address" };
     host = text.slice(1, end);
     const after = text.slice(end + 1);
-    if (!host.includes(":")) return { problem: "has brackets around something other than an IPv6 address" };
-    if (after !== "" && !after.startsWith(":")) return { problem: "has text behind the bracket; want [address]:port" };
+    if (!host.includes(":")) return { problem: "must use brackets only around an IPv6 address" };
+    if (after !== "" && !after.startsWith(":")) return { problem: "must have the form [address]:port" };
     if (after !== "") portText = after.slice(1);
   } else {
     const colon = text.indexOf(":");
@@ -88,10 +88,10 @@ export function splitHostPort(text: string): { host: string; port: number | unde
       portText = text.slice(colon + 1);
     }
   }
-  if (host.includes("%")) return { problem: "has an IPv6 zone, which cannot be told to others; use a global address" };
+  if (host.includes("%")) return { problem: "must not include an IPv6 zone ID" };
   if (portText === undefined) return { host, port: undefined };
   if (!/^\d{1,5}$/.test(portText) || Number(portText) > 65535) {
-    return { problem: `has the port ${JSON.stringify(portText)}; want a number from 0 to 65535` };
+    return { problem: "must have a port from 0 to 65535" };
   }
   return { host, port: Number(portText) };
 }

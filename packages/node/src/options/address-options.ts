@@ -5,8 +5,8 @@ import { optionError } from "../api/errors.ts";
 import { parseTarget, splitHostPort, splitRange } from "../network/target.ts";
 
 export function checkBind(option: string, bind: unknown, defaultPort: number): { host: string; port: number } {
-  const want = `want address:port, such as 0.0.0.0:${defaultPort} or [::]:${defaultPort}`;
-  if (typeof bind !== "string") throw optionError(option, bind, `is no text; ${want}`);
+  const rule = `must be a string such as "0.0.0.0:${defaultPort}" or "[::]:${defaultPort}"`;
+  if (typeof bind !== "string") throw optionError(option, bind, rule);
   const split = splitHostPort(bind.trim());
   if ("problem" in split) throw optionError(option, bind, split.problem);
   const host = split.host === "" ? "0.0.0.0" : split.host;
@@ -23,14 +23,14 @@ export function checkBindRange(option: string, bind: unknown, defaultPort: numbe
 }
 
 export function checkAdvertise(option: string, advertise: unknown): { host: string; port: number | undefined } {
-  if (typeof advertise !== "string") throw optionError(option, advertise, "is no text; want host[:port]");
+  if (typeof advertise !== "string") throw optionError(option, advertise, "must be a string of the form host[:port]");
   const split = splitHostPort(advertise.trim());
   if ("problem" in split) throw optionError(option, advertise, split.problem);
-  if (split.host === "") throw optionError(option, advertise, "has no host; want host[:port]");
-  if (split.port === 0) throw optionError(option, advertise, "has port 0; want the port others shall dial");
+  if (split.host === "") throw optionError(option, advertise, "must include a host");
+  if (split.port === 0) throw optionError(option, advertise, "must have a port from 1 to 65535");
   const host = plainHost(option, advertise, split.host, "10.0.0.5 or [2001:db8::5]");
   if (host === "0.0.0.0" || host === "::") {
-    throw optionError(option, advertise, "cannot be dialled; want one address of this machine");
+    throw optionError(option, advertise, "must be a specific address that other members can reach");
   }
   return { host, port: split.port };
 }
@@ -42,18 +42,21 @@ export function checkAdvertise(option: string, advertise: unknown): { host: stri
 function plainHost(option: string, value: string, host: string, examples: string): string {
   const target = parseTarget(host.includes(":") ? `[${host}]` : host);
   if ("problem" in target) {
-    throw optionError(option, value, `${target.problem}; want one such as ${examples}, with :port or without`);
+    throw optionError(option, value, target.problem, {
+      hint: `use an address such as ${examples}, with an optional port`,
+    });
   }
-  if (target.kind === "srv") throw optionError(option, value, "is a service name; want an address");
+  if (target.kind === "srv") throw optionError(option, value, "must be an address rather than an SRV name");
   if (target.kind === "host") return target.host;
   const bytes = addressBytes(host);
   return bytes ? addressText(bytes) : host;
 }
 
 export function checkSeeds(option: string, seeds: unknown): string[] {
-  if (!Array.isArray(seeds)) throw optionError(option, seeds, "is no list; want texts such as 10.0.0.1:7946");
+  if (!Array.isArray(seeds)) throw optionError(option, seeds, 'must be an array of addresses such as "10.0.0.1:7946"');
   return seeds.map((seed: unknown, i) => {
-    if (typeof seed !== "string") throw optionError(`${option}[${i}]`, seed, "is no text; want host[:port]");
+    if (typeof seed !== "string")
+      throw optionError(`${option}[${i}]`, seed, "must be a string of the form host[:port]");
     const target = parseTarget(seed);
     if ("problem" in target) throw optionError(`${option}[${i}]`, seed, target.problem);
     return seed;

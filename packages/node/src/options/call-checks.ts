@@ -5,7 +5,7 @@ import { publicKeyTag } from "@hearsay/mesh/model/key-tag";
 import { requiredLetters, signingLetters, withCapabilities } from "@hearsay/mesh/peers/capabilities";
 import type { WideScope } from "@hearsay/mesh/peers/scope-names";
 import { encodeTags, type QueryRequest, SerfError } from "@hearsay/serf";
-import { NodeError, optionError } from "../api/errors.ts";
+import { badOption, NodeError, optionError } from "../api/errors.ts";
 import type { QueryOptions, Scope } from "../api/serf-api.ts";
 import { callOptions, checkSignal } from "./call-options.ts";
 
@@ -27,7 +27,7 @@ export function checkTagLength(tags: Readonly<Record<string, string>>, isExtende
     encodeTags(isExtended ? withCapabilities(own, requiredLetters + (isSigning ? signingLetters : "")) : tags);
   } catch (error) {
     if (!(error instanceof SerfError)) throw error;
-    throw new NodeError("TAGS_TOO_LARGE", "tags: encoded they exceed 512 bytes; set fewer or shorter ones", {
+    throw new NodeError("TAGS_TOO_LARGE", "tags must not exceed 512 bytes when encoded; use fewer or shorter tags", {
       cause: error,
       option: "tags",
     });
@@ -36,9 +36,11 @@ export function checkTagLength(tags: Readonly<Record<string, string>>, isExtende
 
 /** @throws NodeError BAD_OPTION */
 export function checkTargets(targets: unknown): readonly string[] {
-  if (!Array.isArray(targets)) throw optionError("targets", targets, "is no list; want texts such as 10.0.0.1:7946");
+  if (!Array.isArray(targets))
+    throw optionError("targets", targets, 'must be an array of addresses such as "10.0.0.1:7946"');
   for (const target of targets) {
-    if (typeof target !== "string") throw optionError("targets", target, "is no text; want host[:port]");
+    if (typeof target !== "string")
+      throw optionError("targets", target, "must contain only strings of the form host[:port]");
   }
   return targets as readonly string[];
 }
@@ -48,12 +50,12 @@ export function checkPayload(payload: unknown): Uint8Array | null {
   if (payload === undefined || payload === null) return null;
   if (typeof payload === "string") return encoder.encode(payload);
   if (types.isUint8Array(payload)) return new Uint8Array(payload);
-  throw optionError("payload", payload, "is neither bytes (a Uint8Array) nor text");
+  throw badOption("payload", "must be a string or a Uint8Array");
 }
 
 /** Checks the name of an event or query. Name and payload have one common size limit. */
 export function checkEventName(name: unknown): string {
-  return checkText("name", name, "is no name; want a text");
+  return checkText("name", name);
 }
 
 export interface QueryToSend extends QueryRequest {
@@ -80,7 +82,7 @@ export function checkQuery(name: unknown, payload: unknown, options: QueryOption
   );
   const scope = checkScope(rest.scope);
   if (scope !== "zone" && filterNodes !== undefined)
-    throw optionError("filterNodes", filterNodes, `cannot be combined with the scope "${scope}"; use filterTags`);
+    throw badOption("filterNodes", `cannot be combined with the scope "${scope}"; use filterTags`);
   checkFlag("acks", acks);
   checkFlag("endEarly", endEarly);
   checkFlag("uncheckedPatterns", uncheckedPatterns);
@@ -91,13 +93,13 @@ export function checkQuery(name: unknown, payload: unknown, options: QueryOption
     ...(filterTags === undefined ? {} : { filterTags: checkTagFilters(filterTags) }),
     uncheckedPatterns: uncheckedPatterns ?? false,
     requestAck: acks ?? true,
-    relayFactor: checkNumber("relayFactor", relayFactor ?? 0, 255, Number.isInteger, "a whole number from 0 to 255"),
+    relayFactor: checkNumber("relayFactor", relayFactor ?? 0, 255, Number.isInteger, "an integer from 0 to 255"),
     timeoutMs: checkNumber(
       rest.timeout === undefined && rest.timeoutMs !== undefined ? "timeoutMs" : "timeout",
       rest.timeout ?? rest.timeoutMs ?? 0,
       MAX_QUERY_TIMEOUT_MS,
       Number.isFinite,
-      `milliseconds from 0 (the default for the pool's size) to ${MAX_QUERY_TIMEOUT_MS} (a day)`,
+      `a number of milliseconds from 0 to ${MAX_QUERY_TIMEOUT_MS} (one day)`,
     ),
     // The node cannot know when the other zones have answered.
     endEarly: (endEarly ?? false) && scope === "zone",
@@ -108,14 +110,14 @@ export function checkQuery(name: unknown, payload: unknown, options: QueryOption
 /** @throws NodeError BAD_OPTION */
 export function checkScope(scope: unknown = "zone"): Scope {
   if (scope === "zone" || scope === "region" || scope === "all") return scope;
-  throw optionError("scope", scope, "is no scope; want zone, region or all");
+  throw optionError("scope", scope, "must be zone, region or all");
 }
 
 /** For calls that cannot be limited to a region. @throws NodeError BAD_OPTION */
 export function checkZoneOrAll(scope: unknown): "zone" | "all" {
   const checked = checkScope(scope);
   if (checked !== "region") return checked;
-  throw optionError("scope", scope, "is not possible for this call; want zone or all");
+  throw optionError("scope", scope, "must be zone or all for this call");
 }
 
 /** The signal in a query's options. `checkQuery` reports a wrong value. */
@@ -127,59 +129,59 @@ export function querySignal(options: QueryOptions): AbortSignal | undefined {
   }
 }
 
-function checkText(option: string, text: unknown, problem: string): string {
-  if (typeof text !== "string") throw optionError(option, text, problem);
-  if (/\p{Surrogate}/u.test(text)) throw optionError(option, text, "is not well-formed Unicode");
+function checkText(option: string, text: unknown, rule = "must be a string"): string {
+  if (typeof text !== "string") throw optionError(option, text, rule);
+  if (/\p{Surrogate}/u.test(text)) throw optionError(option, text, "must be well-formed Unicode");
   return text;
 }
 
 function checkNodes(nodes: unknown): string[] {
-  if (!Array.isArray(nodes)) throw optionError("filterNodes", nodes, "is no list; want names of members");
+  if (!Array.isArray(nodes)) throw optionError("filterNodes", nodes, "must be an array of member names");
   // Serf treats an empty list as no filter, so all members would answer: surprising if a program has computed the list.
-  if (nodes.length === 0) throw optionError("filterNodes", nodes, "is empty; leave it out to query all members");
-  return nodes.map((name: unknown, i) => checkText(`filterNodes[${i}]`, name, "is no member's name"));
+  if (nodes.length === 0) throw badOption("filterNodes", "must not be empty; omit it to query all members");
+  return nodes.map((name: unknown, i) => checkText(`filterNodes[${i}]`, name));
 }
 
 function checkTagFilters(filters: unknown): Record<string, string> {
   if (typeof filters !== "object" || filters === null || Array.isArray(filters)) {
-    throw optionError("filterTags", filters, 'is no object; want patterns by tag, such as { role: "web" }');
+    throw optionError("filterTags", filters, 'must be an object that maps tags to patterns, such as { role: "web" }');
   }
   for (const [tag, pattern] of Object.entries(filters)) {
-    checkText(`filterTags.${tag}`, pattern, "is no pattern; want a text such as ^web$");
+    checkText(`filterTags.${tag}`, pattern, 'must be a string pattern such as "^web$"');
   }
   return { ...(filters as Record<string, string>) };
 }
 
 /** Checks the key whose owner is requested. An unpaired surrogate has no UTF-8 form to hash. */
 export function checkOwnedKey(key: unknown): string {
-  return checkText("key", key, "is no text");
+  return checkText("key", key);
 }
 
 /** Checks the names from which an owner is chosen. A string is refused, because it is an iterable of its characters. */
 export function checkCandidateNames(names: unknown): readonly string[] {
   if (typeof names !== "object" || names === null || !(Symbol.iterator in names)) {
-    throw optionError("names", names, "is no list; want names of members");
+    throw optionError("names", names, "must be an array of member names");
   }
-  return Array.from(names as Iterable<unknown>, (name, i) => checkText(`names[${i}]`, name, "is no member's name"));
+  return Array.from(names as Iterable<unknown>, (name, i) => checkText(`names[${i}]`, name));
 }
 
 /** Checks the number of requested owners. */
 export function checkOwnerCount(count: unknown): number {
-  return checkNumber("count", count, Number.MAX_SAFE_INTEGER, Number.isInteger, "a whole number from 0");
+  return checkNumber("count", count, Number.MAX_SAFE_INTEGER, Number.isInteger, "a non-negative integer");
 }
 
 /** Checks the tags that members must have. A Map is refused: it has no properties, so it would select every member. */
 export function checkWantedTags(tags: unknown): Readonly<Record<string, string>> {
   if (typeof tags !== "object" || tags === null || Symbol.iterator in tags) {
-    throw optionError("tags", tags, 'is no object; want values by tag, such as { role: "web" }');
+    throw optionError("tags", tags, 'must be an object with string values, such as { role: "web" }');
   }
-  for (const [tag, value] of Object.entries(tags)) checkText(`tags.${tag}`, value, "is no text; tags are texts");
+  for (const [tag, value] of Object.entries(tags)) checkText(`tags.${tag}`, value);
   return tags as Readonly<Record<string, string>>;
 }
 
 /** Checks a boolean option of a method, which may be undefined. */
 export function checkFlag(option: string, value: unknown): void {
-  if (value !== undefined && typeof value !== "boolean") throw optionError(option, value, "is neither true nor false");
+  if (value !== undefined && typeof value !== "boolean") throw optionError(option, value, "must be a boolean");
 }
 
 function checkNumber(
@@ -187,10 +189,10 @@ function checkNumber(
   value: unknown,
   greatest: number,
   isKind: (value: unknown) => boolean,
-  want: string,
+  expected: string,
 ): number {
   if (typeof value === "number" && isKind(value) && value >= 0 && value <= greatest) return value;
-  throw optionError(option, value, `is out of range; want ${want}`);
+  throw optionError(option, value, `must be ${expected}`);
 }
 
 /**
@@ -203,10 +205,10 @@ export function requireScope(scope: Scope = "zone", place: { readonly region: st
   if (place === undefined)
     throw new NodeError(
       "UNSUPPORTED",
-      "this node knows no other zones: set the option levels, or -retry-join-wan of an agent",
+      "this node is not part of a federation: set the levels option, or -retry-join-wan on an agent",
     );
   if (scope === "region" && place.region === undefined)
-    throw new NodeError("UNSUPPORTED", "this node has no region: set the option levels.region, or -region of an agent");
+    throw new NodeError("UNSUPPORTED", "this node has no region: set the levels.region option, or -region on an agent");
 }
 
 export function isWide(scope: Scope | undefined): scope is WideScope {

@@ -4,7 +4,7 @@
  */
 
 import type { CallOptions } from "../api/api.ts";
-import { optionError } from "../api/errors.ts";
+import { badOption, optionError } from "../api/errors.ts";
 import { warnOnce } from "../log/process-warning.ts";
 import { nearest } from "./nearest.ts";
 
@@ -19,11 +19,11 @@ export function callOptions<T extends object>(
   known: readonly string[] = ["signal"],
 ): T & CallOptions {
   if (options === undefined) return {} as T & CallOptions;
-  if (typeof options !== "object" || options === null) throw optionError("options", options, "is no object");
+  if (typeof options !== "object" || options === null) throw badOption("options", "must be an object");
   for (const [name, value] of Object.entries(options)) {
     if (value === undefined || known.includes(name)) continue;
     const near = nearest(name, known);
-    const hint = near === undefined ? `; it has ${known.join(", ")}` : `; did you mean ${near}?`;
+    const hint = near === undefined ? `; valid options: ${known.join(", ")}` : `; did you mean ${near}?`;
     warnOnce("HEARSAY_UNKNOWN_OPTION", `${method}() ignores the unknown option ${name}${hint}`);
   }
   checkSignal((options as CallOptions).signal);
@@ -43,5 +43,5 @@ export function checkSignal(signal: unknown): AbortSignal | undefined {
   if (signal === undefined || signal === null) return undefined;
   const { aborted, addEventListener } = signal as Partial<AbortSignal>;
   if (typeof aborted === "boolean" && typeof addEventListener === "function") return signal as AbortSignal;
-  throw optionError("signal", signal, "is no AbortSignal");
+  throw optionError("signal", signal, "must be an AbortSignal");
 }

@@ -1,18 +1,18 @@
 /** Checks of single options. An error message names the option, its value and what is expected. */
 
-import { optionError } from "../api/errors.ts";
-import { nearest } from "./nearest.ts";
+import { NodeError, optionError } from "../api/errors.ts";
+import { nearestIn, unknownOption } from "./unknown-option.ts";
 
 export function checkBoolean(options: object, name: string): void {
   const value = (options as Record<string, unknown>)[name];
-  if (value !== undefined && typeof value !== "boolean") throw optionError(name, value, "is neither true nor false");
+  if (value !== undefined && typeof value !== "boolean") throw optionError(name, value, "must be a boolean");
 }
 
 /** Checks the path of a file. Whether the file can be read or created is found out when the node starts. */
 export function checkPath(option: string, path: unknown): string | undefined {
   if (path === undefined) return undefined;
-  if (typeof path !== "string" || path === "") throw optionError(option, path, "is no path; want the name of a file");
-  if (path.includes("\0")) throw optionError(option, path, "has a null character, which no file's name can have");
+  if (typeof path !== "string" || path === "") throw optionError(option, path, "must be a non-empty string");
+  if (path.includes("\0")) throw optionError(option, path, "must not contain null characters");
   return path;
 }
 
@@ -26,15 +26,15 @@ export function checkSetting(
   range: readonly [number, number, boolean?] | "boolean",
 ): number | boolean {
   if (range === "boolean") {
-    if (typeof value !== "boolean") throw optionError(option, value, "is neither true nor false");
+    if (typeof value !== "boolean") throw optionError(option, value, "must be a boolean");
     return value;
   }
   const [least, greatest, whole] = range;
   const fits = typeof value === "number" && value >= least && value <= greatest && (!whole || Number.isInteger(value));
   if (!fits) {
-    const kind = whole ? "whole number" : "number";
+    const kind = whole ? "an integer" : "a number";
     const limits = greatest === Number.MAX_SAFE_INTEGER ? `of at least ${least}` : `from ${least} to ${greatest}`;
-    throw optionError(option, value, `is out of range; want a ${kind} ${limits}`);
+    throw optionError(option, value, `must be ${kind} ${limits}`);
   }
   return value;
 }
@@ -45,12 +45,10 @@ export function checkSetting(
  */
 export function checkNames(option: string, overrides: unknown, known: readonly string[]): Record<string, unknown> {
   if (typeof overrides !== "object" || overrides === null || Array.isArray(overrides))
-    throw optionError(option, overrides, "is no object");
+    throw optionError(option, overrides, "must be an object");
   const said = Object.entries(overrides).filter(([, value]) => value !== undefined);
-  for (const [key, value] of said) {
-    if (known.includes(key)) continue;
-    const near = nearest(key, known);
-    throw optionError(`${option}.${key}`, value, `is no setting${near ? `; did you mean ${option}.${near}?` : ""}`);
+  for (const [key] of said) {
+    if (!known.includes(key)) throw unknownOption(`${option}.${key}`, nearestIn(option, key, known));
   }
   return Object.fromEntries(said);
 }
@@ -61,7 +59,7 @@ export function inOptionWords<T>(option: string, settings: T, check: () => unkno
     check();
   } catch (error) {
     if (!(error instanceof RangeError)) throw error;
-    throw optionError(option, settings, `is wrong: ${error.message}`, error);
+    throw new NodeError("BAD_OPTION", `${option}: ${error.message}`, { option, cause: error });
   }
   return settings;
 }

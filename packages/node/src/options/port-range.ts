@@ -22,7 +22,7 @@ export async function onFreePort<O extends PoolOptions, T>(options: O, start: (o
   const { host, first, last } = range;
   if (first === undefined) return start(options);
   if (advertise !== undefined && checkAdvertise("advertise", advertise).port !== undefined)
-    throw optionError("advertise", advertise, "has a port, but bind has a range; want only the host");
+    throw optionError("advertise", advertise, "must not include a port when bind has a port range");
   // Wrong seeds pass unchanged, and are refused later.
   const widen = (list: readonly string[] | undefined) =>
     Array.isArray(list) ? list.map((seed) => withPorts(seed, `${first}-${last}`)) : list;
@@ -42,7 +42,7 @@ export async function onFreePort<O extends PoolOptions, T>(options: O, start: (o
       if (port !== last) continue;
       const isRefused = reserved === last - first + 1;
       const problem = isRefused
-        ? "reserved, or not allowed for this user (EACCES); use another range above 1023"
+        ? "reserved or privileged (EACCES); use another range above 1023"
         : `in use${reserved > 0 ? " or reserved" : ""}; widen the range`;
       const text = `bind: all ports of ${bind} are ${problem}`;
       throw new NodeError(isRefused ? "BIND_FAILED" : "ADDRESS_IN_USE", text, { cause, option: "bind" });

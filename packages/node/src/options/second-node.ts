@@ -21,7 +21,7 @@ export function noteUnnamedNode(bind: string, node: Node): void {
   }
   warnOnce(
     "HEARSAY_SECOND_NODE",
-    `this process has the node ${earlier.name} in the range ${bind} already, and now a second one, as after a hot reload; ` +
+    `this process created a second node in the port range ${bind} while ${earlier.name} is still running, possibly after a hot reload; ` +
       "keep one node with `await (globalThis.hearsay ??= createNode(options))` (docs/guides/nextjs.md), or give each node a name",
   );
 }

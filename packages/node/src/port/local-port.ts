@@ -388,7 +388,7 @@ export class LocalPort implements NodePort {
     for (const service of services) service.start?.();
     this.#held.release(() => {
       const { lost } = this.#held;
-      if (lost > 0) logger?.warn({ lost }, `${lost} events of the past were lost: too many came at the start`);
+      if (lost > 0) logger?.warn({ lost }, `${lost} replayed events were dropped: too many arrived during startup`);
       recorder?.drained(this.#machine.serf);
     });
   }
@@ -476,7 +476,7 @@ export class LocalPort implements NodePort {
 
   #onDrop(report: DropReport): void {
     const { cause, losesData } = dropText(report.reason, true, this.#parts.features);
-    if (losesData) this.#troubles.report({ code: "data-refused", message: `replicated data is refused: ${cause}` });
+    if (losesData) this.#troubles.report({ code: "data-refused", message: `replicated data was rejected: ${cause}` });
     this.#emit("dropped", report);
   }
 
@@ -490,7 +490,7 @@ export class LocalPort implements NodePort {
   };
 
   readonly #onFailure = (cause: unknown): void => {
-    const text = `the node has stopped on an internal error: ${cause instanceof Error ? cause.message : String(cause)}`;
+    const text = `the node stopped because of an internal error: ${cause instanceof Error ? cause.message : String(cause)}`;
     this.#parts.logger?.error({ err: cause }, text);
     this.#listener.onFailure(new NodeError("INTERNAL", text, { cause }));
   };

@@ -45,7 +45,7 @@ export async function openFile(
     } catch (error) {
       if (!isDiskTrouble(error)) throw error;
       cause = error;
-      problem = `cannot be written: ${fileProblem(error)}; it is written when that is possible`;
+      problem = `cannot be written: ${fileProblem(error)}; the node will keep retrying`;
       handle = await disk.open(path, "r").catch(() => undefined);
     }
     if (handle === undefined) {
@@ -55,12 +55,11 @@ export async function openFile(
     // A symbolic link is kept: the file that it points to is rewritten.
     const real = await disk.realpath(path);
     const stats = await handle.stat(exact);
-    if (!stats.isFile())
-      throw snapshotError(path, "is no regular file; give the path of a file, which is made if missing");
+    if (!stats.isFile()) throw snapshotError(path, "is not a regular file");
     if (stats.size > MAX_FILE_BYTES) throw tooLarge(path);
     const replay = await read(handle, path, options);
     if (replay.isForeign) {
-      throw snapshotError(path, "is no snapshot, and would be overwritten; give another path, or remove it");
+      throw snapshotError(path, "is not a snapshot and would be overwritten; use another path, or remove the file");
     }
     const { state, completeBytes } = replay;
     const found = { path: real, bytes: completeBytes, mode: Number(stats.mode) & 0o777, state };
@@ -110,11 +109,14 @@ export async function checkFile(
 /** Describes the ignored parts of the file for people. */
 function damage({ zeros, skipped, firstSkipped }: Replay, tailBytes: number): string | undefined {
   const parts: string[] = [];
-  if (zeros > 0) parts.push(`has ${zeros} NUL bytes in place of records, as a power cut leaves them: those are lost`);
-  else if (tailBytes > 0) parts.push(`lacks its end: the last ${tailBytes} bytes are no whole record, and are lost`);
+  if (zeros > 0)
+    parts.push(`has ${zeros} NUL bytes in place of records, probably after a power failure; those records are lost`);
+  else if (tailBytes > 0) parts.push(`is truncated: an incomplete record of ${tailBytes} bytes was discarded`);
   if (firstSkipped) {
     const { line, text } = firstSkipped;
-    parts.push(`has ${skipped} lines that are no records, passed over; line ${line}: ${show(text)}`);
+    parts.push(
+      `has ${skipped} invalid ${skipped === 1 ? "line" : "lines"} (skipped), starting at line ${line}: ${show(text)}`,
+    );
   }
   return parts.length === 0 ? undefined : parts.join("; it ");
 }
@@ -137,7 +139,10 @@ async function read(handle: DiskFile, path: string, options: { readonly rejoinAf
 }
 
 function tooLarge(path: string): NodeError {
-  return snapshotError(path, `is larger than ${MAX_FILE_BYTES >> 20} MiB; move it away, and the node begins a new one`);
+  return snapshotError(
+    path,
+    `is larger than ${MAX_FILE_BYTES >> 20} MiB; move or delete the file so that the node can create a new one`,
+  );
 }
 
 function systemProblem(error: unknown): string {
@@ -145,13 +150,13 @@ function systemProblem(error: unknown): string {
   switch (code) {
     case "ENOENT":
     case "ENOTDIR":
-      return "cannot be made: its folder does not exist; make that first";
+      return "cannot be created: the parent directory does not exist; create it first";
     case "EISDIR":
-      return "is a folder; give the path of a file in it";
+      return "is a directory, not a file";
     case "EACCES":
     case "EPERM":
     case "EROFS":
-      return `cannot be opened for reading and writing (${code}); allow this user both`;
+      return `cannot be opened for reading and writing (${code}); check the file's permissions`;
     default:
       return `cannot be opened: ${fileProblem(error)}`;
   }

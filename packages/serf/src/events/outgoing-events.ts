@@ -79,7 +79,7 @@ export class OutgoingEvents {
     if (this.#waitingBytes + bytes > maxWaitingEventBytes) {
       throw new SerfError(
         "event-queue-full",
-        `the queue of outgoing user events is full (${maxWaitingEventBytes} bytes); send fewer events a second, or try later`,
+        `the queue of outgoing user events is full (${maxWaitingEventBytes} bytes); send fewer events per second, or try again later`,
       );
     }
     this.#waiting.push({ ...event, payload: event.payload?.slice() ?? null, bytes });
@@ -146,7 +146,7 @@ export class OutgoingEvents {
     if (this.#waiting.length > 0 && length + 4 > most) {
       length = encodeUserEvent({ ...event, lTime: time + maxClockMove }).length;
     }
-    if (length > most) throw tooLong(`encoded user event of ${length} bytes fits no packet: ${most} is the most`);
+    if (length > most) throw tooLong(`encoded user event of ${length} bytes exceeds the packet limit of ${most} bytes`);
     return length;
   }
 }

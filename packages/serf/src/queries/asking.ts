@@ -25,7 +25,10 @@ export function encodeFilters(request: QueryRequest): Uint8Array[] | null {
   }
   for (const [tag, expression] of Object.entries(request.filterTags ?? {})) {
     if (!request.uncheckedPatterns && !Pattern.compile(expression)) {
-      throw new SerfError("query-filter", `tag "${tag}": "${expression}" is no pattern of RE2's syntax, or too long`);
+      throw new SerfError(
+        "query-filter",
+        `the filter for tag "${tag}" is not a valid RE2 pattern or is too long: "${expression}"`,
+      );
     }
     const writer = new Writer().byte(FilterType.tag).map(2);
     writer.text("Expr").text(expression).text("Tag").text(tag);
@@ -62,7 +65,7 @@ export function buildQuery(
   const { timeoutMs, ...rest } = stamp;
   const { relayFactor = 0 } = request;
   if (!Number.isInteger(relayFactor) || relayFactor < 0 || relayFactor > 255) {
-    throw new RangeError(`relayFactor: a whole number from 0 to 255, not ${relayFactor}`);
+    throw new RangeError(`relayFactor must be an integer from 0 to 255, received ${relayFactor}`);
   }
   const query: Query = {
     ...rest,
@@ -79,7 +82,7 @@ export function buildQuery(
   if (!message || message.length > limit)
     throw new SerfError("query-too-long", `query exceeds limit of ${limit} bytes`);
   if (message.length > packetLimit) {
-    const text = `encoded query of ${message.length} bytes fits no packet: ${packetLimit} is the most`;
+    const text = `encoded query of ${message.length} bytes exceeds the packet limit of ${packetLimit} bytes`;
     throw new SerfError("query-too-long", text);
   }
   return { query, message };

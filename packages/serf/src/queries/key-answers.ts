@@ -85,5 +85,5 @@ function listKeys(keyring: KeyringPort | undefined, fits: (bytes: number) => boo
     const response = { result: true, message, keys: keys.slice(0, count), primaryKey: keys[0]! };
     if (fits(encodeKeyResponse(response).length)) return response;
   }
-  return { result: false, message: "the list of keys exceeds the limit", keys: null, primaryKey: "" };
+  return { result: false, message: "the key list exceeds the response size limit", keys: null, primaryKey: "" };
 }

@@ -88,7 +88,7 @@ export class OutgoingQueries {
 
   /** As `Serf.keys`. */
   keys(operation: KeyOperation, key: Uint8Array | undefined, now: number): number {
-    if (this.#keysBusy) throw new SerfError("key-operation-busy", "a key operation of this node is under way");
+    if (this.#keysBusy) throw new SerfError("key-operation-busy", "another key operation is in progress on this node");
     let handle = 0;
     const tally = new KeyTally(new Set(this.#aliveNames()), (result) => {
       this.#keysBusy = false;

@@ -76,7 +76,7 @@ export class Keyring {
   /** Appends a key. In an empty keyring it becomes the primary key. A key that is already there keeps its place. */
   add(key: Uint8Array): void {
     if (key.length !== 16 && key.length !== 24 && key.length !== 32)
-      throw new KeyringError("key-length", `a key has 16, 24 or 32 bytes, not ${key.length}`);
+      throw new KeyringError("key-length", `a key must be 16, 24 or 32 bytes long, received ${key.length}`);
     if (this.has(key)) return;
     this.list.push(copyOf(key));
     this.changes++;
@@ -85,7 +85,8 @@ export class Keyring {
   /** Makes an existing key the primary one. */
   use(key: Uint8Array): void {
     const index = this.indexOf(key);
-    if (index < 0) throw new KeyringError("key-unknown", "only a key on the ring can become the primary");
+    if (index < 0)
+      throw new KeyringError("key-unknown", "a key must be installed before it can become the primary key");
     if (index === 0) return;
     this.list.unshift(...this.list.splice(index, 1));
     this.changes++;
@@ -94,7 +95,8 @@ export class Keyring {
   /** Removes a key, if it is there. The primary key cannot be removed. */
   remove(key: Uint8Array): void {
     const index = this.indexOf(key);
-    if (index === 0) throw new KeyringError("key-primary", "the primary key cannot be removed; use another first");
+    if (index === 0)
+      throw new KeyringError("key-primary", "the primary key cannot be removed; make another key primary first");
     if (index < 0) return;
     this.list.splice(index, 1);
     this.changes++;

@@ -23,7 +23,7 @@ export class Label {
    */
   constructor(text: string, skipCheck: boolean) {
     this.bytes = encodeUtf8(text);
-    if (this.bytes.length > maxLabelBytes) throw new RangeError(`a label has at most ${maxLabelBytes} bytes`);
+    if (this.bytes.length > maxLabelBytes) throw new RangeError(`label must be at most ${maxLabelBytes} bytes long`);
     this.header = text === "" ? this.bytes : new Uint8Array([labelType, this.bytes.length, ...this.bytes]);
     this.skipCheck = skipCheck;
   }

@@ -50,10 +50,10 @@ export class PacketSealer {
     const body = crc ? inner + crcBytes : inner;
 
     const messages = partCount + (headLength > 0 ? 1 : 0);
-    if (messages === 0) throw new RangeError("a packet needs a message");
+    if (messages === 0) throw new RangeError("a packet must contain at least one message");
     const plainBytes = messages === 1 ? soleBytes(headLength, parts) : compoundBytes(headLength, parts, partCount);
     const bound = sealing === undefined ? body + plainBytes : outer + sealing.sealedBytes(body - inner + plainBytes);
-    if (messages > 255 || bound > buffer.length) throw new RangeError(`a packet of ${bound} bytes does not fit`);
+    if (messages > 255 || bound > buffer.length) throw new RangeError(`a packet of ${bound} bytes is too large`);
 
     let end = body + plainBytes;
     if (messages > 1) writeCompound(buffer, body, head, headLength, parts, partCount);
@@ -120,7 +120,7 @@ function writeCompound(
 }
 
 function putLength(length: number, target: Uint8Array, offset: number): number {
-  if (length > maxPartBytes) throw new RangeError(`a part of ${length} bytes does not fit`);
+  if (length > maxPartBytes) throw new RangeError(`a part of ${length} bytes is too large`);
   target[offset] = length >>> 8;
   target[offset + 1] = length;
   return offset + 2;

@@ -59,7 +59,8 @@ export class StreamWriter {
     }
     if (sealing !== undefined) {
       const length = sealing.sealedBytes(end - body);
-      if (length > maxSealedStreamBytes) throw new RangeError(`a sealed message of ${length} bytes cannot be sent`);
+      if (length > maxSealedStreamBytes)
+        throw new RangeError(`an encrypted message of ${length} bytes is too large to send`);
       bytes[start] = 10;
       bytes[start + 1] = length >>> 24;
       bytes[start + 2] = length >>> 16;

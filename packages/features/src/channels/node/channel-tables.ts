@@ -21,6 +21,7 @@ const channelRanges: Readonly<Record<keyof ChannelSettings, readonly [number, nu
 
 export const channelTables: FeatureTables = {
   options: ["channels"],
+  nestedOptions: { channels: Object.keys(channelRanges) },
   measures: publishMeasures,
   settings(options: ChannelNodeOptions): WithChannels {
     const channels = checkNames("channels", options.channels ?? {}, Object.keys(channelRanges));

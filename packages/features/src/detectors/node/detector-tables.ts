@@ -26,6 +26,7 @@ export interface WithDetectors {
 
 export const detectorTables: FeatureTables = {
   options: ["flapDamping", "detector", "phi", "crashGraceMs", "hostGraceMs"],
+  nestedOptions: { flapDamping: Object.keys(dampingDefaults), phi: Object.keys(phiDefaults) },
   settings(options: DetectorOptions & KeysOptions, { isExtended, isSigning, protocol }): WithDetectors {
     const { detector = "swim", phi = {} } = options;
     if (detector !== "swim" && detector !== "phi" && detector !== "cut")

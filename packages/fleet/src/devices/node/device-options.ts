@@ -26,7 +26,7 @@ const maxRequests = 2;
 /** @throws NodeError BAD_OPTION, BAD_KEY */
 export function deviceSettings(options: BaseDeviceOptions): DeviceSettings {
   const { files, awakeMs = 60_000, periodMs = 600_000, power = "mains", ...others } = options;
-  const pool = poolSettings({ bind: "0.0.0.0:0", ...others }, [], "createDevice");
+  const pool = poolSettings({ bind: "0.0.0.0:0", ...others }, []);
   if (pool.seeds.some((seed) => seed === seedFunction || "lastPort" in parseTarget(seed)))
     throw optionError("seeds", options.seeds, "is a function or has a range of ports; want a list of gateways");
   if (pool.seeds.length === 0) throw optionError("seeds", options.seeds, "names no gateway; want one address at least");

@@ -18,7 +18,7 @@ export interface FileSettings {
   readonly publishers: readonly string[] | undefined;
 }
 
-const optionNames: readonly (keyof FileOptions)[] = [
+export const optionNames: readonly (keyof FileOptions)[] = [
   "folder",
   "maxBytes",
   "uploadRate",

@@ -2,7 +2,7 @@
 
 import type { FeatureTables } from "@hearsay/node/options/feature-tables";
 import type { FileNodeOptions } from "./file-api.ts";
-import { type FileSettings, fileSettings } from "./file-options.ts";
+import { type FileSettings, fileSettings, optionNames } from "./file-options.ts";
 
 export interface WithFiles {
   readonly files: FileSettings;
@@ -10,5 +10,6 @@ export interface WithFiles {
 
 export const fileTables: FeatureTables = {
   options: ["files"],
+  nestedOptions: { files: optionNames },
   settings: ({ files }: FileNodeOptions): WithFiles => ({ files: fileSettings(files) }),
 };

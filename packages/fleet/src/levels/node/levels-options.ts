@@ -27,7 +27,7 @@ export interface LevelsSettings {
   readonly advertisePort: number | undefined;
 }
 
-const optionNames: readonly (keyof LevelsOptions)[] = ["seeds", "bind", "advertise", "bridges", "region"];
+export const optionNames: readonly (keyof LevelsOptions)[] = ["seeds", "bind", "advertise", "bridges", "region"];
 
 /** @throws NodeError BAD_OPTION */
 export function levelsSettings(option: unknown, own: NodeSettings): LevelsSettings {

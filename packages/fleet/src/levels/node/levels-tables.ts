@@ -7,7 +7,7 @@ import type { NodeNumbers } from "@hearsay/node/metrics/measures";
 import type { ByLabel, MetricSpec } from "@hearsay/node/metrics/metric-table";
 import type { FeatureTables } from "@hearsay/node/options/feature-tables";
 import type { LevelsNodeOptions } from "./levels-api.ts";
-import { type LevelsSettings, levelsSettings } from "./levels-options.ts";
+import { type LevelsSettings, levelsSettings, optionNames } from "./levels-options.ts";
 import { identityInZone } from "./zone-identity.ts";
 
 export interface WithLevels {
@@ -35,6 +35,7 @@ export type LevelsMeasures = Readonly<typeof noLevels>;
 
 export const levelsTables: FeatureTables = {
   options: ["levels"],
+  nestedOptions: { levels: optionNames },
   settings(options: LevelsNodeOptions, earlier: NodeSettings & WithIdentity) {
     if (!options.levels) return { levels: options.levels };
     const levels = levelsSettings(options.levels, earlier);

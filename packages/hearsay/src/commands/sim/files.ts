@@ -30,10 +30,10 @@ export function fileNames({ name, textEnding, plots }: Pick<Output, "name" | "te
  * @throws CommandError
  */
 export function prepare(directory: string, output: Pick<Output, "name" | "textEnding">, source?: string): void {
-  if (directory === "") throw new CommandError("-out: a directory expected, not nothing");
+  if (directory === "") throw new CommandError("-out must not be empty");
   // Remove slashes at the end: with one, `statOf` would not see a file of this name.
   makeDirectory(directory.replace(/(.)\/+$/, "$1"));
-  attempt(directory, "choose one where files can be made", () => {
+  attempt(directory, "choose a writable directory", () => {
     // Checking permissions is not enough: the file system may be read-only, full, or unable to hold files.
     rmdirSync(mkdtempSync(join(directory, ".hearsay-")));
   });
@@ -45,14 +45,14 @@ export function prepare(directory: string, output: Pick<Output, "name" | "textEn
  * /proc.
  */
 function makeDirectory(directory: string): void {
-  const found = attempt(directory, "choose another", () => statOf(directory));
+  const found = attempt(directory, "choose another directory", () => statOf(directory));
   if (found?.isDirectory()) return;
   if (found !== undefined) {
     throw new CommandError(`-out: ${directory} exists but is not a directory; choose a directory, or a new name`);
   }
   const above = dirname(resolve(directory));
   if (above !== resolve(directory)) makeDirectory(above);
-  attempt(directory, "choose one that can be made", () => mkdirSync(directory));
+  attempt(directory, "choose a directory that can be created", () => mkdirSync(directory));
 }
 
 /** The files whose names are known before the run, and pictures of an earlier run. */
@@ -65,9 +65,9 @@ function namesAhead(directory: string, { name, textEnding }: Pick<Output, "name"
 function checkFile(path: string, source: string | undefined): void {
   const found = attempt(path, "choose another directory", () => statOf(path));
   if (found === undefined) return;
-  attempt(path, "choose another directory, or move it away", () => {
+  attempt(path, "choose another directory, or move the existing entry", () => {
     if (found.isDirectory()) throw new Error("is a directory");
-    if (isSource(path, source)) throw new Error("that is the scenario itself");
+    if (isSource(path, source)) throw new Error("would overwrite the scenario file");
     accessSync(path, constants.W_OK);
   });
 }
@@ -95,7 +95,7 @@ export function writeOutput(directory: string, output: Output, source?: string):
   return fileNames(output).map((name, i) => {
     const path = join(directory, name);
     attempt(path, "choose another directory", () => {
-      if (isSource(path, source)) throw new Error("that is the scenario itself");
+      if (isSource(path, source)) throw new Error("would overwrite the scenario file");
       replaceFileSync(path, [texts[i]!], { mode: 0o666, allowInPlace: true });
     });
     return path;
@@ -123,7 +123,7 @@ export function reason(error: NodeJS.ErrnoException): string {
     case "EACCES":
     case "EPERM":
     case "EROFS":
-      return "not allowed";
+      return error.code === "EROFS" ? "read-only file system" : "permission denied";
     case "ENOSPC":
       return "no space left";
     default:

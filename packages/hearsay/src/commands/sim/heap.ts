@@ -67,7 +67,7 @@ export async function runWithMoreHeap(io: Io, nodes: number, leastMb = 0): Promi
   return await new Promise((resolve, reject) => {
     child.on("error", reject);
     child.on("exit", (code, signal) => {
-      if (signal !== null) io.err(`the run was ended by ${signal}: out of memory?\n`);
+      if (signal !== null) io.err(`the simulation was killed by ${signal}; it may have run out of memory\n`);
       resolve(code ?? 1);
     });
   });

@@ -206,7 +206,7 @@ async function finish(io: Io, flags: Flags, run: Running): Promise<number | unde
   if (flags.on("json")) io.out(output.json);
   else {
     io.out(output.text);
-    const hint = `-out=DIR would keep this as ${fileNames(output).join(", ")}.`;
+    const hint = `-out=DIR would save this output as ${fileNames(output).join(", ")}.`;
     if (directory === undefined) io.out(`\n${wrap(hint, reportWidth).join("\n")}\n`);
   }
   if (directory !== undefined) io.err(`written: ${writeOutput(directory, output, run.source).join(", ")}\n`);
@@ -238,7 +238,7 @@ function parseFile(file: string) {
 function checkIsFile(name: string, known: readonly Experiment[]): void {
   if (statSync(name, { throwIfNoEntry: false }) !== undefined) return;
   if (/[./\\]/.test(name)) throw new CommandError(`${name}: no such file`);
-  throw new CommandError(`"${name}" is no experiment and no file${suggestion(name, known)} (see "hearsay sim list")`);
+  throw new CommandError(`unknown experiment or file "${name}"${suggestion(name, known)} (see "hearsay sim list")`);
 }
 
 function readSeed(flags: Flags): number | undefined {
@@ -246,7 +246,7 @@ function readSeed(flags: Flags): number | undefined {
   if (text === undefined) return undefined;
   const seed = Number(text);
   if (/^\d+$/.test(text) && Number.isSafeInteger(seed)) return seed;
-  throw new UsageError(`-seed: a whole number from 0 to ${Number.MAX_SAFE_INTEGER} expected, not "${text}"`);
+  throw new UsageError(`-seed must be an integer from 0 to ${Number.MAX_SAFE_INTEGER}, received "${text}"`);
 }
 
 /** The settings for the report, with switches as "on" or "off". */

@@ -60,20 +60,26 @@ function readSetting(setting: Setting, name: string, text: string): string | num
       return text === "true";
     case "text":
       if (setting.choices === undefined || setting.choices.includes(text)) return text;
-      throw new UsageError(`-${name}: ${enumeration(setting.choices, "or")}, not "${text}"`);
+      throw new UsageError(`-${name} must be ${enumeration(setting.choices, "or")}, received "${text}"`);
     case "list":
       return text
         .split(",")
         .map((part) => within(setting, name, readItem(setting, part.trim()), part.trim(), listWords(setting)))
         .join(",");
     case "integer":
-      return within(setting, name, /^[+-]?\d+$/.test(text) ? Number(text) : undefined, text, "a whole number");
+      return within(setting, name, /^[+-]?\d+$/.test(text) ? Number(text) : undefined, text, "an integer");
     case "number":
       return within(setting, name, readNumber(text), text, "a number");
     case "share":
-      return within({ min: 0, max: 1, ...setting }, name, readShare(text), text, "a share such as 5% or 0.05");
+      return within(
+        { min: 0, max: 1, ...setting },
+        name,
+        readShare(text),
+        text,
+        "a percentage or fraction such as 5% or 0.05",
+      );
     case "duration":
-      return within({ min: 0, ...setting }, name, readDuration(text), text, "a time such as 500ms, 10s or 2m");
+      return within({ min: 0, ...setting }, name, readDuration(text), text, "a duration such as 500ms, 10s or 2m");
   }
 }
 
@@ -83,16 +89,16 @@ function readItem({ whole }: Setting, text: string): number | undefined {
 }
 
 function listWords({ whole }: Setting): string {
-  return `${whole === true ? "whole numbers" : "numbers"} with commas between`;
+  return `comma-separated ${whole === true ? "integers" : "numbers"}`;
 }
 
 type Bounds = Pick<Setting, "kind"> & { readonly min?: number | undefined; readonly max?: number | undefined };
 
 function within(setting: Bounds, name: string, value: number | undefined, text: string, what: string): number {
-  if (value === undefined) throw new UsageError(`-${name}: ${what} expected, not "${text}"`);
+  if (value === undefined) throw new UsageError(`-${name} must be ${what}, received "${text}"`);
   const { min = Number.NEGATIVE_INFINITY, max = Number.POSITIVE_INFINITY, kind } = setting;
   if (value >= min && value <= max) return value;
-  throw new UsageError(`-${name}: ${range(kind, min, max)}, not ${text}`);
+  throw new UsageError(`-${name} must be ${range(kind, min, max)}, received ${text}`);
 }
 
 function readNumber(text: string): number | undefined {
