@@ -24,13 +24,13 @@ const seeds = ["10.0.0.1"];
 const rows: Record<string, Row> = {
   "no process listens at the seed": {
     node: { seeds: ["10.0.0.1:8000"] },
-    warning: ["HEARSAY_NO_SEED", /10\.0\.0\.1:8000 .*connection refused.*correct seeds/],
+    warning: ["HEARSAY_NO_SEED", /10\.0\.0\.1:8000 .*connection refused.*check the seed address/],
     health: joining,
   },
   "two workers have no seeds, in a worker thread": {
     node: { seeds: [], options: { isolate: true } },
     siblings: 1,
-    warning: ["HEARSAY_SEEDS_MISSING", /port 7946 of its range was taken.*set seeds/],
+    warning: ["HEARSAY_SEEDS_MISSING", /another process uses port 7946 of its range.*set seeds/],
     health: [],
   },
   "the seeds drop all packets": {

@@ -65,7 +65,7 @@ it.skipIf(!hasSerf || !canNetns)(
     // Two failed dial-backs take about 13 s.
     await sleep(15_000);
     await expectSettled();
-    const isNew = /advertise[sd]|unreachable|does not reach|encryption key/;
+    const isNew = /advertise[sd]|unreachable|does not reach|cannot reach|encryption key/;
     for (const agent of upgraded) {
       const { ready, reasons } = await healthOf(agent);
       expect({ ready, reasons: JSON.stringify(reasons) }).toEqual({

@@ -31,7 +31,7 @@ describe.each([false, true])("isolate: %s", (isolate) => {
   test.each(["await node.leave()", ""])("a wrong key warns once, and the right key does not (%s)", async (end) => {
     await using seed = await createNode({ name: "web", bind, keys: keys(1) });
     const options = { isolate, seeds: [`${loopback}:${seed.port}`] };
-    const tried = `while (node.health().reasons[0].message.includes("being tried")) await new Promise(setImmediate)`;
+    const tried = `while (node.health().reasons[0].message.includes("still contacting")) await new Promise(setImmediate)`;
     expect(await warningsOf({ ...options, keys: keys(2) }, `${tried}; ${end}`)).toEqual(neverJoined("same keys"));
     expect(await warningsOf({ ...options, keys: keys(1) }, `await node.ready(); ${end}`)).toEqual([]);
   });

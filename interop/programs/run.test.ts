@@ -228,13 +228,13 @@ test.each([
   app.child.kill("SIGINT");
   expect(await app.held).toBe("ECONNRESET");
   await app.exitCode;
-  expect(app.output()).toContain(`1 open requests are cut after ${ms} ms`);
+  expect(app.output()).toContain(`1 open requests were aborted after ${ms} ms`);
   await app.untilLeft();
 });
 
 test.each([
   ['cleanup() { throw new Error("no database") }', "no database"],
-  ["timeoutMs: 1000, cleanup: () => new Promise(() => {})", "timeoutMs .1000. is over"],
+  ["timeoutMs: 1000, cleanup: () => new Promise(() => {})", "timeoutMs .1000. was exceeded"],
 ])("%s: the process ends with 1", async (options, cause) => {
   const app = await start({ options });
   await app.ready;

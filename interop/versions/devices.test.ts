@@ -46,7 +46,7 @@ describe.concurrent("with 0.6.0", () => {
     await site.untilCounted([], 1);
     for (const step of [`-install=${fresh}`, `-use=${fresh}`, `-remove=${old}`]) await site.hearsay("keys", [step]);
     await rollOut(site);
-    const reason = `gateway ${gateway.name} has sent no count`;
+    const reason = `gateway ${gateway.name} did not report a device count`;
     expect(await countedDevices(site)).toEqual({ keys: {}, incomplete: [expect.stringContaining(reason)] });
     expect(site.desk.output).toContain(`the count is incomplete: ${reason}`);
   });

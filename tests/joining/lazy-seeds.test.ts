@@ -36,7 +36,7 @@ test("the node warns after a minute, rarely wakes, and is ready soon after a lat
   expect(measures.mock.calls.length).toBeLessThan(5);
   expect(logger.warn.mock.calls).toEqual([[expect.anything(), expect.stringContaining("call node.join(seeds)")]]);
   const joined = node.join([`${pool.nodes[0]!.address}:7946`]);
-  expect(node.health().reasons[0]!.message).toContain("its seeds are being tried");
+  expect(node.health().reasons[0]!.message).toContain("still contacting the seeds");
   await pool.until(Promise.all([joined, ready]), 300);
 });
 

@@ -131,7 +131,7 @@ describe.each([1, 2])("beside a healthy member, heir %i", (heir) => {
     await pool.until(leave({ timeoutMs: 3000 }));
     await pool.advance("15s");
     expect(await lostAt(3 - heir)).toEqual({ ...nothing, entries });
-    expect(warnings).toEqual([expect.stringContaining('"pages"; the time was over')]);
+    expect(warnings).toEqual([expect.stringContaining('"pages"; the leave timed out')]);
   });
 
   test("is frozen: the healthy member serves its new entries during the wait", async () => {

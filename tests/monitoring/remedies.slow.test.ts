@@ -40,7 +40,7 @@ async function forceLeaveOnEach(pool: TestPool): Promise<void> {
 
 test("minority ends after forceLeave on each member", async () => {
   await using pool = await startPool();
-  await expectRemedy(pool, "minority", "forceLeave on each living member", () => forceLeaveOnEach(pool));
+  await expectRemedy(pool, "minority", "forceLeave on each live member", () => forceLeaveOnEach(pool));
 });
 
 test.each(["forceLeave", "restarts"])("cache-minority ends after %s", async (remedy) => {

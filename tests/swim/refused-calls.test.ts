@@ -7,9 +7,9 @@ const from = { address: "127.0.0.2", port: 50_000 };
 
 describe("impossible arguments are refused without an effect:", () => {
   it.each([
-    ["an address of three bytes", { addr: new Uint8Array(3) }, "addr: 4 or 16 bytes"],
-    ["no name", { name: "" }, "name: must not be empty"],
-    ["metadata of 513 bytes", { meta: new Uint8Array(513) }, "meta: at most 512 bytes, not 513"],
+    ["an address of three bytes", { addr: new Uint8Array(3) }, "addr must be 4 or 16 bytes"],
+    ["no name", { name: "" }, "name must not be empty"],
+    ["metadata of 513 bytes", { meta: new Uint8Array(513) }, "meta must be at most 512 bytes long, received 513"],
   ])("%s at the start", (_, options, problem) => {
     expect(() => new Solo({}, options)).toThrow(problem);
   });
@@ -17,8 +17,8 @@ describe("impossible arguments are refused without an effect:", () => {
   it("a later address and later metadata", () => {
     const solo = new Solo({}, { meta: new Uint8Array(512) });
     const before = solo.swim.local();
-    expect(() => solo.swim.setAddress(new Uint8Array(5), 0)).toThrow("addr: 4 or 16 bytes");
-    expect(() => solo.swim.updateMeta(new Uint8Array(513), 0)).toThrow("meta: at most 512 bytes");
+    expect(() => solo.swim.setAddress(new Uint8Array(5), 0)).toThrow("addr must be 4 or 16 bytes");
+    expect(() => solo.swim.updateMeta(new Uint8Array(513), 0)).toThrow("meta must be at most 512 bytes");
     expect(solo.swim.local()).toEqual(before);
     solo.swim.updateMeta(new Uint8Array(512), 0);
     expect(solo.swim.local().incarnation).toBe(before.incarnation + 1);
@@ -57,7 +57,7 @@ it("no more than 256 exchanges run at a time", () => {
   for (let i = 0; i < 257; i++) solo.swim.join(from, 0);
   solo.drain();
   expect(solo.streams).toHaveLength(256);
-  expect(solo.eventsOf("join-result")).toMatchObject([{ error: "too many exchanges under way" }]);
+  expect(solo.eventsOf("join-result")).toMatchObject([{ error: "too many state exchanges are in progress" }]);
   solo.swim.handleStreamEnd(solo.streams[0]!.id, "refused", 0);
   solo.swim.join(from, 0);
   solo.drain();

@@ -42,14 +42,14 @@ describe("a join that fails says why:", () => {
   it.each<[StreamFailure | undefined, string]>([
     [
       "closed",
-      "closed the connection without an answer: it is not a gossip port (the RPC's?), has another label, does not allow this node's address, is too busy, or is a service mesh's sidecar without a member behind it",
+      "closed the connection without an answer: the peer may use another label, block this node's address or be overloaded, or the port may belong to an RPC server or a service mesh's sidecar",
     ],
     ["refused", "cannot be reached (connection refused)"],
     ["connect", "cannot be reached"],
     ["timeout", "did not answer in time"],
-    ["not-encrypted", "answered unencrypted, which this node does not accept (not-encrypted)"],
-    ["decrypt-failed", "answered encrypted, with a key that this node does not have (decrypt-failed)"],
-    ["msgpack-invalid", "answered with something unreadable (msgpack-invalid)"],
+    ["not-encrypted", "sent an unencrypted reply, which this node does not accept (not-encrypted)"],
+    ["decrypt-failed", "encrypted its reply with a key that this node does not have (decrypt-failed)"],
+    ["msgpack-invalid", "sent an unreadable reply (msgpack-invalid)"],
   ])("%s", (reason, text) => {
     const { solo, error } = joined((solo, id) => solo.swim.handleStreamEnd(id, reason, 0));
     expect(error).toBe(`127.0.0.2:7946 ${text}`);
@@ -70,7 +70,7 @@ describe("a join that fails says why:", () => {
     [
       "members of a later protocol",
       stateOf([entryOf(2, [6, 7, 6, 0, 0, 0])]),
-      'member "n2" speaks memberlist protocol 6, and the members here have no version in common (one needs at least 6, one at most 5)',
+      'member "n2" speaks memberlist protocol 6, but the pool has no common version (one member requires at least 6, another at most 5)',
     ],
     [
       "a member that uses a version which others lack",

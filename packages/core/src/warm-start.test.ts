@@ -99,7 +99,7 @@ describe("a machine that starts with a known member list", () => {
   });
 
   it("must be in the list itself, and can be started only once", () => {
-    expect(() => machine("somebody").start(0, known(3))).toThrow(/somebody is not in it/);
+    expect(() => machine("somebody").start(0, known(3))).toThrow(/must include this node \(somebody\)/);
     const swim = machine("n1");
     swim.start(0, known(3));
     expect(() => swim.start(0, known(3))).toThrow(/already started/);

@@ -74,6 +74,6 @@ test("a node outside its own ranges says so", async () => {
   const pool = await createMemberlist({ name: "a", bind: "127.0.0.1:0", cidrsAllowed: ["10.0.0.0/8"], logger });
   await pool.close();
   expect(lines.filter(({ level }) => level === "warn").map(({ message }) => message)).toEqual([
-    "this node's own address 127.0.0.1 is not in cidrsAllowed: members with the same ranges refuse this node; add its range",
+    "this node's own address 127.0.0.1 is not in cidrsAllowed: members with the same ranges will reject this node; add a range that includes the address",
   ]);
 });

@@ -40,7 +40,7 @@ describe.each(variants)("$where", (variant) => {
     await until(() => a.member("c")?.stopping === true);
     expect(a.member("c")?.status).toBe("alive");
     expect(a.alive().map(({ name }) => name)).toEqual(["b"]);
-    expect(a.why("c")?.summary).toContain("announced that its process stops");
+    expect(a.why("c")?.summary).toContain("announced that its process is stopping");
   });
 
   here("wrong arguments", async () => {

@@ -24,91 +24,91 @@ test("system errors of sockets and files", () => {
   );
   expect(lines.join("\n")).toMatchInlineSnapshot(`
     "EADDRINUSE
-      ADDRESS_IN_USE 10.0.0.1:7946 (UDP) is in use by another process; stop it, or bind another port (port 0 picks a free one)
+      ADDRESS_IN_USE 10.0.0.1:7946 (UDP) is in use by another process; stop that process, or use another port (port 0 picks a free one)
       EADDRINUSE
       EADDRINUSE
     EADDRNOTAVAIL
-      ADDRESS_NOT_AVAILABLE 10.0.0.1:7946 (UDP) is no address of this machine; bind one of its addresses, 0.0.0.0 or [::]
-      not an address that can be dialled from here
+      ADDRESS_NOT_AVAILABLE 10.0.0.1:7946 (UDP) is not an address of this machine; bind to a local address, 0.0.0.0 or [::]
+      address not available from this host
       EADDRNOTAVAIL
     EAFNOSUPPORT
-      ADDRESS_NOT_AVAILABLE 10.0.0.1:7946 (UDP) is no address of this machine; bind one of its addresses, 0.0.0.0 or [::]
+      ADDRESS_NOT_AVAILABLE 10.0.0.1:7946 (UDP) is not an address of this machine; bind to a local address, 0.0.0.0 or [::]
       EAFNOSUPPORT
       EAFNOSUPPORT
     EACCES
-      BIND_FAILED 10.0.0.1:7946 (UDP) is reserved, or not allowed for this user (EACCES); use another port above 1023
-      forbidden by the firewall
-      this user may not (EACCES)
+      BIND_FAILED 10.0.0.1:7946 (UDP) is reserved or privileged (EACCES); use another port above 1023
+      blocked by the firewall
+      permission denied (EACCES)
     EPERM
-      BIND_FAILED 10.0.0.1:7946 (UDP) is reserved, or not allowed for this user (EPERM); use another port above 1023
-      forbidden by the firewall
-      this user may not (EPERM)
+      BIND_FAILED 10.0.0.1:7946 (UDP) is reserved or privileged (EPERM); use another port above 1023
+      blocked by the firewall
+      permission denied (EPERM)
     EINVAL
-      BIND_FAILED 10.0.0.1:7946 (UDP) failed (EINVAL); check address and port
-      not an address that can be dialled
+      BIND_FAILED 10.0.0.1:7946 (UDP) failed (EINVAL); check the address and port
+      invalid destination address
       EINVAL
     EHOSTUNREACH
-      BIND_FAILED 10.0.0.1:7946 (UDP) failed (EHOSTUNREACH); check address and port
+      BIND_FAILED 10.0.0.1:7946 (UDP) failed (EHOSTUNREACH); check the address and port
       no route to host
       EHOSTUNREACH
     ENETUNREACH
-      BIND_FAILED 10.0.0.1:7946 (UDP) failed (ENETUNREACH); check address and port
+      BIND_FAILED 10.0.0.1:7946 (UDP) failed (ENETUNREACH); check the address and port
       network unreachable
       ENETUNREACH
     ETIMEDOUT
-      BIND_FAILED 10.0.0.1:7946 (UDP) failed (ETIMEDOUT); check address and port
+      BIND_FAILED 10.0.0.1:7946 (UDP) failed (ETIMEDOUT); check the address and port
       timed out
       ETIMEDOUT
     ECONNRESET
-      BIND_FAILED 10.0.0.1:7946 (UDP) failed (ECONNRESET); check address and port
+      BIND_FAILED 10.0.0.1:7946 (UDP) failed (ECONNRESET); check the address and port
       connection reset
       ECONNRESET
     EPIPE
-      BIND_FAILED 10.0.0.1:7946 (UDP) failed (EPIPE); check address and port
+      BIND_FAILED 10.0.0.1:7946 (UDP) failed (EPIPE); check the address and port
       connection reset
       EPIPE
     EMFILE
-      BIND_FAILED 10.0.0.1:7946 (UDP) failed: no file descriptor is left (EMFILE); raise the limit of open files (ulimit -n)
+      BIND_FAILED 10.0.0.1:7946 (UDP) failed: too many open files (EMFILE); raise the open file limit (ulimit -n)
       no file descriptor left
-      no file descriptor is left (EMFILE); raise the limit of open files (ulimit -n)
+      too many open files (EMFILE); raise the open file limit (ulimit -n)
     ENFILE
-      BIND_FAILED 10.0.0.1:7946 (UDP) failed: no file descriptor is left (ENFILE); raise the limit of open files (ulimit -n)
+      BIND_FAILED 10.0.0.1:7946 (UDP) failed: too many open files (ENFILE); raise the open file limit (ulimit -n)
       no file descriptor left
-      no file descriptor is left (ENFILE); raise the limit of open files (ulimit -n)
+      too many open files (ENFILE); raise the open file limit (ulimit -n)
     ECONNREFUSED
-      BIND_FAILED 10.0.0.1:7946 (UDP) failed (ECONNREFUSED); check address and port
+      BIND_FAILED 10.0.0.1:7946 (UDP) failed (ECONNREFUSED); check the address and port
       ECONNREFUSED
       ECONNREFUSED
     ENOENT
-      BIND_FAILED 10.0.0.1:7946 (UDP) failed (ENOENT); check address and port
+      BIND_FAILED 10.0.0.1:7946 (UDP) failed (ENOENT); check the address and port
       ENOENT
-      its folder does not exist; make that first
+      the parent directory does not exist; create it first
     ENOTDIR
-      BIND_FAILED 10.0.0.1:7946 (UDP) failed (ENOTDIR); check address and port
+      BIND_FAILED 10.0.0.1:7946 (UDP) failed (ENOTDIR); check the address and port
       ENOTDIR
-      its folder does not exist; make that first
+      the parent directory does not exist; create it first
     EISDIR
-      BIND_FAILED 10.0.0.1:7946 (UDP) failed (EISDIR); check address and port
+      BIND_FAILED 10.0.0.1:7946 (UDP) failed (EISDIR); check the address and port
       EISDIR
-      it is a folder; give the path of a file in it
+      the path is a directory, not a file
     ENOSPC
-      BIND_FAILED 10.0.0.1:7946 (UDP) failed (ENOSPC); check address and port
+      BIND_FAILED 10.0.0.1:7946 (UDP) failed (ENOSPC); check the address and port
       ENOSPC
       the disk is full
     EDQUOT
-      BIND_FAILED 10.0.0.1:7946 (UDP) failed (EDQUOT); check address and port
+      BIND_FAILED 10.0.0.1:7946 (UDP) failed (EDQUOT); check the address and port
       EDQUOT
-      the disk quota is used up
+      the disk quota is exceeded
     EROFS
-      BIND_FAILED 10.0.0.1:7946 (UDP) failed (EROFS); check address and port
+      BIND_FAILED 10.0.0.1:7946 (UDP) failed (EROFS); check the address and port
       EROFS
       the disk is read-only
     EIO
-      BIND_FAILED 10.0.0.1:7946 (UDP) failed (EIO); check address and port
+      BIND_FAILED 10.0.0.1:7946 (UDP) failed (EIO); check the address and port
       EIO
       EIO
     toString
-      BIND_FAILED 10.0.0.1:7946 (UDP) failed (toString); check address and port
+      BIND_FAILED 10.0.0.1:7946 (UDP) failed (toString); check the address and port
       toString
       toString"
   `);
@@ -118,7 +118,7 @@ test("errors without a code", () => {
   expect(fileProblem(new Error("odd"))).toBe("odd");
   expect(fileProblem("odd")).toBe("odd");
   expect(bindError(new Error("odd"), "h:1", "TCP").message).toBe(
-    "bind: h:1 (TCP) failed (Error: odd); check address and port",
+    "bind: h:1 (TCP) failed (Error: odd); check the address and port",
   );
   expect([null, "EPERM", { code: 5 }, { code: "EPERM" }].map(systemCode)).toEqual([
     undefined,

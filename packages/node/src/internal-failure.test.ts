@@ -55,7 +55,7 @@ test.each(kinds)("%s", async (_what, create, machine) => {
   vi.spyOn(machine, "handleTimeout").mockImplementation(() => {
     throw cause;
   });
-  const message = "the node has stopped on an internal error: a bug";
+  const message = "the node stopped because of an internal error: a bug";
   expect((await failed)[0]).toMatchObject({ code: "INTERNAL", message, cause });
   expect(lines.filter(({ level }) => level === "error")).toEqual([
     { level: "error", fields: { err: cause }, message: expect.stringContaining(message) },

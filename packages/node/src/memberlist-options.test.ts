@@ -26,23 +26,23 @@ test("wrong options", async () => {
   }
   expect(lines.join("\n")).toMatchInlineSnapshot(`
     "{"meta":"text"}
-      BAD_OPTION meta | meta: "text" is no Uint8Array
+      BAD_OPTION meta | meta must be a Uint8Array
     {"meta":"bytes AAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA
-      META_TOO_LARGE meta | meta: is 513 bytes long; want at most 512
+      META_TOO_LARGE meta | meta must be at most 512 bytes long, received 513 bytes
     {"delegateVersions":[0,0]}
-      BAD_OPTION delegateVersions | delegateVersions: [0,0] is no list of three bytes: least, greatest and current version
+      BAD_OPTION delegateVersions | delegateVersions must be an array of three integers from 0 to 255: [min, max, current], received [0,0]
     {"delegateVersions":[0,256,0]}
-      BAD_OPTION delegateVersions | delegateVersions: [0,256,0] is no list of three bytes: least, greatest and current version
+      BAD_OPTION delegateVersions | delegateVersions must be an array of three integers from 0 to 255: [min, max, current], received [0,256,0]
     {"delegateVersions":[0,1.5,0]}
-      BAD_OPTION delegateVersions | delegateVersions: [0,1.5,0] is no list of three bytes: least, greatest and current version
+      BAD_OPTION delegateVersions | delegateVersions must be an array of three integers from 0 to 255: [min, max, current], received [0,1.5,0]
     {"delegateVersions":[2,3,1]}
-      BAD_OPTION delegateVersions | delegateVersions: [2,3,1] has its current version out of range
+      BAD_OPTION delegateVersions | delegateVersions must be [min, max, current] with min <= current <= max, received [2,3,1]
     {"delegateVersions":[0,1,2]}
-      BAD_OPTION delegateVersions | delegateVersions: [0,1,2] has its current version out of range
+      BAD_OPTION delegateVersions | delegateVersions must be [min, max, current] with min <= current <= max, received [0,1,2]
     {"delegateVersions":"123"}
-      BAD_OPTION delegateVersions | delegateVersions: "123" is no list of three bytes: least, greatest and current version
+      BAD_OPTION delegateVersions | delegateVersions must be an array of three integers from 0 to 255: [min, max, current], received "123"
     {"tags":{}}
-      BAD_OPTION tags | tags: {} is no option of createMemberlist
+      BAD_OPTION tags | unknown option tags
     {"signal":{}}
       ABORTED | starting was aborted"
   `);

@@ -137,7 +137,7 @@ test("broadcasts dropped from a full queue are reported", async () => {
   expect(a.stats()).toMatchObject({ messageQueue: 4096, drops: { "broadcast-queue-full": 10 } });
   await until(() => reports.length > 0);
   expect(reports[0]).toMatchObject({ reason: "broadcast-queue-full" });
-  expect(warnings).toEqual([expect.stringContaining("more than 4096 broadcasts wait")]);
+  expect(warnings).toEqual([expect.stringContaining("more than 4096 broadcasts are queued")]);
 });
 
 test("impossible calls are refused at once", async () => {
@@ -236,7 +236,7 @@ test("a named broadcast replaces the waiting one, also in a full queue", async (
   expect([...app.words].sort()).toEqual(["x3", "y1"]);
   for (let i = 0; i < 5000; i++) a.broadcast(bytes("z"), { name: String(i % 4096) });
   expect(a.stats().drops).not.toHaveProperty("broadcast-queue-full");
-  expect(() => a.broadcast(bytes("z"), { name: 1 as never })).toThrow("name: 1 is no string");
+  expect(() => a.broadcast(bytes("z"), { name: 1 as never })).toThrow("name must be a string, received 1");
 });
 
 test.each([

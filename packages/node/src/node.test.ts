@@ -170,8 +170,8 @@ describe("joining", () => {
     expect(result.contacted).toBe(1);
     expect(Object.fromEntries(result.failures.map(({ address, error }) => [address, error]))).toEqual({
       [at(gone)]: `${at(gone)} cannot be reached (connection refused)`,
-      "nowhere.invalid": expect.stringMatching(/^"nowhere.invalid": (no such host in DNS|the name server)/),
-      "1.2.3": '"1.2.3" is no IP address',
+      "nowhere.invalid": expect.stringMatching(/^"nowhere.invalid": (no such host in DNS|the DNS server)/),
+      "1.2.3": '"1.2.3": the join target must be a valid IP address',
     });
     expect(statuses(a)).toBe("a alive, b alive");
     expect(await b.join([])).toEqual({ contacted: 0, failures: [] });
@@ -242,7 +242,7 @@ describe("starting and stopping", () => {
     await expect(start("b", { bind: at(a) })).rejects.toMatchObject({ code: "ADDRESS_IN_USE" });
     await expect(start("b", { tags: { big: "x".repeat(600) } })).rejects.toMatchObject({
       code: "TAGS_TOO_LARGE",
-      message: "tags: encoded they exceed 512 bytes; set fewer or shorter ones",
+      message: "tags must not exceed 512 bytes when encoded; use fewer or shorter tags",
     });
     await expect(start("b", { bind: "no-such-host.invalid:1" })).rejects.toMatchObject({ code: "BAD_OPTION" });
     await expect(start("b", { signal: AbortSignal.abort() })).rejects.toMatchObject({ code: "ABORTED" });

@@ -40,7 +40,10 @@ describe.each(variants.filter(({ missing }) => !missing))("$where", needsLoopbac
     const node = await start({ seeds: () => results.shift()!() as never, isolate, logger }, create);
     expect(node.health().reasons.map(({ message }) => message)).toEqual([expect.stringContaining("quota")]);
     await node.ready();
-    expect(warnings).toEqual(["seed function(): quota", "seed function(): result[0]: 7 is no text; want host[:port]"]);
+    expect(warnings).toEqual([
+      "seed function(): quota",
+      "seed function(): result[0] must be a string of the form host[:port], received 7",
+    ]);
 
     const { processId } = first.local();
     await expect.poll(() => node.member("first")?.processId).toBe(processId);
@@ -73,11 +76,11 @@ describe("ranges", needsLoopbackAddresses, () => {
 });
 
 test.each<[NodeOptions, string]>([
-  [{ bind: `${host}:7950-7946` }, "has the ports 7950-7946; want at most 256 of 1 … 65535, such as 7946-7961"],
-  [{ bind: `${host}:0-5` }, "has the ports 0-5"],
-  [{ bind, seeds: [`${host}:1000-1256`] }, "has the ports 1000-1256"],
-  [{ bind, seeds: [5 as never] }, "seeds[0]: 5 is no text"],
-  [{ bind, advertise: `${host}:7946` }, "has a port, but bind has a range; want only the host"],
+  [{ bind: `${host}:7950-7946` }, `at most 256 ports from 1 to 65535, such as 7946-7961, received "${host}:7950-7946"`],
+  [{ bind: `${host}:0-5` }, `such as 7946-7961, received "${host}:0-5"`],
+  [{ bind, seeds: [`${host}:1000-1256`] }, `such as 7946-7961, received "${host}:1000-1256"`],
+  [{ bind, seeds: [5 as never] }, "seeds[0] must be a string of the form host[:port], received 5"],
+  [{ bind, advertise: `${host}:7946` }, "must not include a port when bind has a port range"],
 ])("%j is refused", async (options, text) => {
   await expect(createNode(options)).rejects.toMatchObject({
     code: "BAD_OPTION",

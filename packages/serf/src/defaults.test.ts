@@ -170,7 +170,7 @@ it("an event that has to wait must still fit a packet when the clock has moved",
   for (let i = 0; i < 5; i++) say(1300);
   expect(say(1300)).toBeUndefined();
   // Four more bytes for a later Lamport time.
-  expect(() => say(1392)).toThrow("encoded user event of 1396 bytes fits no packet: 1395 is the most");
+  expect(() => say(1392)).toThrow("encoded user event of 1396 bytes exceeds the packet limit of 1395 bytes");
   expect(say(1391)).toBeUndefined();
 });
 

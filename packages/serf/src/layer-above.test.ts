@@ -111,7 +111,7 @@ describe("an event that crosses zones", () => {
     const [sent] = solo.distinct(SerfType.userEvent);
     expect(readUserEvent(new Reader(sent!, 1))).toEqual({ lTime: 1, ...crossing(1000) });
     expect([7, 8].map((id) => solo.serf.hasSeenEvent(id))).toEqual([true, false]);
-    expect(() => solo.serf.relayEvent(crossing(1400), solo.now)).toThrow("fits no packet");
+    expect(() => solo.serf.relayEvent(crossing(1400), solo.now)).toThrow("exceeds the packet limit");
   });
 
   it("keeps its origin in a state exchange", () => {

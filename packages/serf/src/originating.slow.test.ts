@@ -134,11 +134,11 @@ describe("what a packet can carry", () => {
     const tell = (n: number) => solo.act((serf, now) => serf.userEvent("x", new Uint8Array(n), false, now));
     const overhead =
       encodeUserEvent({ lTime: 1, name: "x", payload: new Uint8Array(1000), coalesce: false }).length - 1000;
-    expect(() => tell(most - overhead + 1)).toThrow(`${most + 1} bytes fits no packet: ${most} is the most`);
+    expect(() => tell(most - overhead + 1)).toThrow(`${most + 1} bytes exceeds the packet limit of ${most} bytes`);
     tell(most - overhead);
     // The gossip queue accepts the same size.
     expect(solo.serf.stats().eventQueue).toBe(1);
-    expect(() => ask(solo, { payload: new Uint8Array(most) })).toThrow(`fits no packet: ${most} is the most`);
+    expect(() => ask(solo, { payload: new Uint8Array(most) })).toThrow(`exceeds the packet limit of ${most} bytes`);
   });
 });
 

@@ -35,13 +35,13 @@ test("a removed key opens nothing more", () => {
 });
 
 test.each<[MemberlistCodecOptions, string]>([
-  [{ protocolVersion: 0 }, "protocolVersion is 1 … 5"],
-  [{ protocolVersion: 6 }, "protocolVersion is 1 … 5"],
-  [{ protocolVersion: 2.5 }, "protocolVersion is 1 … 5"],
-  [{ nameCacheSlots: 0 }, "nameCacheSlots is a power of two"],
-  [{ nameCacheSlots: 48 }, "nameCacheSlots is a power of two"],
-  [{ label: "x".repeat(256) }, "a label has at most 255 bytes"],
-  [{ keyring: new Keyring(), cipherFactory: nodeCipher }, "a keyring needs a cipherFactory and a nonceSource"],
+  [{ protocolVersion: 0 }, "protocolVersion must be from 1 to 5"],
+  [{ protocolVersion: 6 }, "protocolVersion must be from 1 to 5"],
+  [{ protocolVersion: 2.5 }, "protocolVersion must be from 1 to 5"],
+  [{ nameCacheSlots: 0 }, "nameCacheSlots must be a power of two"],
+  [{ nameCacheSlots: 48 }, "nameCacheSlots must be a power of two"],
+  [{ label: "x".repeat(256) }, "label must be at most 255 bytes"],
+  [{ keyring: new Keyring(), cipherFactory: nodeCipher }, "a keyring requires a cipherFactory and a nonceSource"],
 ])("%o is refused", (options, problem) => {
   expect(() => createCodec(options)).toThrow(problem);
 });
@@ -50,7 +50,7 @@ describe("messages that a peer would refuse throw before they are sent:", () => 
   test("an encrypted message of more than 20 MiB", () => {
     const large: StreamMessage = { type: 8, payload: message, bulk: new Uint8Array(20 * 1024 * 1024) };
     expect(() => encrypting(new Keyring([key(1)])).encodeStream(large, true)).toThrow(
-      /^a sealed message of 209\d+ bytes/,
+      /^an encrypted message of 209\d+ bytes/,
     );
   });
 
@@ -58,6 +58,6 @@ describe("messages that a peer would refuse throw before they are sent:", () => 
     const codec = createCodec({ maxPacketBytes: 200_000, compression: false });
     const seal = (bytes: number) => sealAll(codec, [message, new Uint8Array(bytes).fill(8)]).length;
     expect(seal(65_535)).toBe(65_535 + 3 + 6);
-    expect(() => seal(65_536)).toThrow("a part of 65536 bytes does not fit");
+    expect(() => seal(65_536)).toThrow("a part of 65536 bytes is too large");
   });
 });

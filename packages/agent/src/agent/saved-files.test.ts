@@ -89,8 +89,8 @@ describe.each(Object.entries(kinds))("%s", (_, kind) => {
   });
 
   test.each([
-    ["Latin-1", (text: string) => Buffer.from(`${text}é`, "latin1"), /:\d+:\d+: the byte e9 is not UTF-8/],
-    ["zeros", () => new Uint8Array(100), /:1:1: a null character/],
+    ["Latin-1", (text: string) => Buffer.from(`${text}é`, "latin1"), /:\d+:\d+: the byte e9 is not valid UTF-8/],
+    ["zeros", () => new Uint8Array(100), /:1:1: unexpected null character/],
     [
       "half of a character",
       (text: string) => utf16(`\ufeff${text}`, "LE").subarray(0, -1),
@@ -102,21 +102,21 @@ describe.each(Object.entries(kinds))("%s", (_, kind) => {
 });
 
 test.each([
-  ['{\n  "bind": "x"\n  "role": "y"\n}', "3:3: a comma or a colon is missing before this"],
-  ['{\n  "leave_on_terminate": False\n}', "2:25: JSON writes true, false and null, in small letters"],
-  ["{\n  'bind': 1 }", '2:3: texts stand in plain double quotes: "text"'],
-  ["{ “bind”: 1 }", '1:3: texts stand in plain double quotes: "text"'],
-  ["{ bind: 1 }", '1:3: keys and texts stand in double quotes: "text"'],
-  ["{\r\n  # the address\r\n}", "2:3: comments begin with //"],
-  ['{ "snapshot_path": "C:\\Users" }', "1:23: a backslash in a text is written twice: \\\\"],
-  ['{\n  "bind": "x,\n  "role": "y" }', '2:11: this text has no closing " on its line'],
-  ['{ "tags": { "a": "b" }', '1:23: the file ends too early: a closing ", ] or } is missing'],
-  ['{ "tags": {} } }', "1:16: this bracket closes nothing: one is missing before it, or it is one too many"],
+  ['{\n  "bind": "x"\n  "role": "y"\n}', "3:3: a comma or a colon is missing before this string"],
+  ['{\n  "leave_on_terminate": False\n}', "2:25: expected true, false or null, in lowercase"],
+  ["{\n  'bind': 1 }", '2:3: strings must be in straight double quotes: "text"'],
+  ["{ “bind”: 1 }", '1:3: strings must be in straight double quotes: "text"'],
+  ["{ bind: 1 }", '1:3: keys and strings must be in double quotes: "text"'],
+  ["{\r\n  # the address\r\n}", "2:3: comments must begin with //"],
+  ['{ "snapshot_path": "C:\\Users" }', "1:23: a backslash in a string must be escaped as \\\\"],
+  ['{\n  "bind": "x,\n  "role": "y" }', '2:11: unterminated string: the closing " is missing'],
+  ['{ "tags": { "a": "b" }', '1:23: unexpected end of file: a closing ", ] or } is missing'],
+  ['{ "tags": {} } }', "1:16: unmatched closing bracket"],
   ['{ "bind": , }', "1:11: a value is missing before this comma"],
   ["```json\n{}\n```", "1:1: this line is Markdown, not JSON: remove it"],
   ["", "1:1: the file is empty"],
-  ['{\n  "bind": "x",\n', "2:15: the file ends too early"],
-  ['{ "bind": 1', "1:12: the file ends too early"],
+  ['{\n  "bind": "x",\n', "2:15: unexpected end of file"],
+  ['{ "bind": 1', "1:12: unexpected end of file"],
   ['{\n  "tags": {\n    "a": "b",\n    "c": 5\n  }\n}', '4:10: "tags": "c" must be a string, not 5'],
   ['{\n  "start_join": [\n    "a",\n    7 ] }', '4:5: "start_join" must be an array of strings'],
   ['{\n  "profile": "x",\n  "profile": "fast" }', '3:14: "profile": Unknown profile: fast'],

@@ -168,7 +168,7 @@ test("each problem has its place; flags of the agent's messages become keys", as
   const { problems } = await validate([first, second, join(folder, "third.json")]);
   expect(problems.map((line) => line.replaceAll(`${folder}/`, ""))).toEqual([
     "cannot read third.json: no such file or directory",
-    'cannot read second.json:2:14: the file ends too early: a closing ", ] or } is missing',
+    'cannot read second.json:2:14: unexpected end of file: a closing ", ] or } is missing',
     'first.json:2:11: "bind" must be a string, not 5',
     'first.json:4:11: unknown key "mdsn"; did you mean "mdns"?',
     'first.json:5:18: "encrypt_key" must be a string',

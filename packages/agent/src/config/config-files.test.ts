@@ -245,9 +245,9 @@ describe("keys", () => {
   });
   test.each([
     ["[]", "contains no keys"],
-    ["{}", "is no JSON array"],
-    ["nonsense", "keyring.json:1:1: keys and texts stand in double quotes"],
-    ['["AAAA"]', "keyring.json:1:2: key 1: is 3 bytes long; want 16, 24 or 32"],
+    ["{}", "must contain a JSON array"],
+    ["nonsense", "keyring.json:1:1: keys and strings must be in double quotes"],
+    ['["AAAA"]', "keyring.json:1:2: key 1 must be 16, 24 or 32 bytes long, received 3 bytes"],
   ])("keyring %s", async (content, message) => {
     await expect(load("-keyring-file", put("keyring.json", content))).rejects.toThrow(message);
   });
@@ -273,8 +273,8 @@ test("errors do not quote an invalid file", async () => {
     }
     return "";
   };
-  expect(await message("hunter2")).toMatch(/broken\.json:1:1: keys and texts stand in double quotes: "text"$/);
-  expect(await message('{"rpc_auth": "hunter2"; "x": 1}')).toMatch(/:1:23: this is not expected here$/);
+  expect(await message("hunter2")).toMatch(/broken\.json:1:1: keys and strings must be in double quotes: "text"$/);
+  expect(await message('{"rpc_auth": "hunter2"; "x": 1}')).toMatch(/:1:23: unexpected character$/);
 });
 
 describe("refused, with one line that names the position", () => {
@@ -337,6 +337,6 @@ describe("refused, with one line that names the position", () => {
   });
   test("missing files, and files that are not JSON", async () => {
     await expect(load("-config-file", join(directory, "none.json"))).rejects.toThrow("no such file or directory");
-    await expect(load("-config-file", put("a.json", "{"))).rejects.toThrow("a.json:1:2: the file ends too early");
+    await expect(load("-config-file", put("a.json", "{"))).rejects.toThrow("a.json:1:2: unexpected end of file");
   });
 });

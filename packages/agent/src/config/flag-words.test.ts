@@ -12,22 +12,22 @@ const derived = (config: AgentConfig, keys: readonly string[] = []) => ({
 const silent = { trace() {}, debug() {}, info() {}, warn() {}, error() {} };
 
 test.each<[Partial<AgentConfig>, RegExp]>([
-  [{ nodeName: "" }, /^-node: "" /],
-  [{ bind: "999" }, /^-bind: /],
-  [{ bind: "192.0.2.1:0" }, /^-bind: 192\.0\.2\.1:0 .*no address of this machine/],
-  [{ advertise: "a b" }, /^-advertise: "a b:7946" /],
-  [{ label: "x".repeat(300) }, /^-label: /],
-  [{ tags: { a: "x".repeat(600) } }, /^-tag: .*512 bytes/],
-  [{ startJoin: ["a:1", "b c"], retryJoin: ["d:1"] }, /^-join: "b c" /],
-  [{ startJoin: ["a:1"], retryJoin: ["a:1", "b c"] }, /^-retry-join: "b c" /],
-  [{ startJoin: ["a:1", "a:1"], retryJoin: ["b c"] }, /^-retry-join: "b c" /],
-  [{ cidrsAllowed: ["10.0.0.0/8", "x"] }, /^-cidrs-allowed: /],
-  [{ tags: { hs: "x" } }, /^-tag hs: /],
-  [{ protocol: 9 }, /^-protocol: 9 /],
-  [{ userEventSizeLimit: 10_000 }, /^user_event_size_limit: 10000 /],
-  [{ gossipNodes: 0 }, /^-gossip-nodes: 0 /],
-  [{ probeIntervalMs: 300 }, /^-probe-timeout: 500 is longer than -probe-interval \(300\)/],
-  [{ reconnectIntervalMs: -1 }, /^reconnect_interval: -1 /],
+  [{ nodeName: "" }, /^-node must .* received ""$/],
+  [{ bind: "999" }, /^-bind must /],
+  [{ bind: "192.0.2.1:0" }, /^-bind: 192\.0\.2\.1:0 .*not an address of this machine/],
+  [{ advertise: "a b" }, /^-advertise must .* received "a b:7946"/],
+  [{ label: "x".repeat(300) }, /^-label must /],
+  [{ tags: { a: "x".repeat(600) } }, /^-tag must .*512 bytes/],
+  [{ startJoin: ["a:1", "b c"], retryJoin: ["d:1"] }, /^-join must .* received "b c"$/],
+  [{ startJoin: ["a:1"], retryJoin: ["a:1", "b c"] }, /^-retry-join must .* received "b c"$/],
+  [{ startJoin: ["a:1", "a:1"], retryJoin: ["b c"] }, /^-retry-join must .* received "b c"$/],
+  [{ cidrsAllowed: ["10.0.0.0/8", "x"] }, /^-cidrs-allowed must /],
+  [{ tags: { hs: "x" } }, /^-tag hs is reserved/],
+  [{ protocol: 9 }, /^-protocol must .* received 9$/],
+  [{ userEventSizeLimit: 10_000 }, /^user_event_size_limit must .* received 10000;/],
+  [{ gossipNodes: 0 }, /^-gossip-nodes must .* received 0$/],
+  [{ probeIntervalMs: 300 }, /^-probe-timeout must not exceed -probe-interval \(300\), received 500/],
+  [{ reconnectIntervalMs: -1 }, /^reconnect_interval must .* received -1$/],
 ])("%j", async (fields, message) => {
   const config = { ...DEFAULT_CONFIG, bind: "127.0.0.1:0", ...fields };
   const error = await createNode(nodeOptions(config, derived(config), silent)).then(
@@ -41,8 +41,8 @@ test("keys, and errors without a flag", async () => {
   const error = await createNode(nodeOptions(DEFAULT_CONFIG, derived(DEFAULT_CONFIG, ["AAAA"]), silent)).catch(
     (reason: unknown) => reason,
   );
-  expect(inFlagWords(error, DEFAULT_CONFIG)).toMatch(/^-encrypt: is 3 bytes long/);
-  expect(inFlagWords(error, { ...DEFAULT_CONFIG, keyringFile: "keys.json" })).toMatch(/^-keyring-file: /);
+  expect(inFlagWords(error, DEFAULT_CONFIG)).toMatch(/^-encrypt must .* received 3 bytes$/);
+  expect(inFlagWords(error, { ...DEFAULT_CONFIG, keyringFile: "keys.json" })).toMatch(/^-keyring-file must /);
   expect(inFlagWords(new Error("x: y"), DEFAULT_CONFIG)).toBe("x: y");
 });
 

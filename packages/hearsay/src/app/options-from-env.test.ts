@@ -40,7 +40,7 @@ test.each([
 ])("HEARSAY_%s resembles %s, and its value stays secret", (given, meant) => {
   expect(warningsOf({ [`HEARSAY_${given}`]: key })).toEqual(["HEARSAY_BAD_VARIABLE"]);
   const [message] = vi.mocked(process.emitWarning).mock.lastCall!;
-  expect(message).toBe(`HEARSAY_${given} is unknown, and is ignored; did you mean HEARSAY_${meant}?`);
+  expect(message).toBe(`ignoring unknown variable HEARSAY_${given}; did you mean HEARSAY_${meant}?`);
 });
 
 test.each(["RPC_ADDR", "FILE", "VERSION", "ROLLOUT_NAME", "PORT", "NAME_SERVICE_HOST"])(
@@ -90,11 +90,11 @@ test.each([
   [{ HEARSAY_SEEDS: "127.example" }, "HEARSAY_ENCRYPT_KEY: is not set"],
   [{ HEARSAY_SEEDS: "127.0.0.1", HEARSAY_BIND: ":7946-7961" }, "HEARSAY_ENCRYPT_KEY: is not set"],
   [{ HEARSAY_ADVERTISE: "10.0.0.1" }, "HEARSAY_ENCRYPT_KEY: is not set"],
-  [{ HEARSAY_ENCRYPT_KEY: "secret" }, "HEARSAY_ENCRYPT_KEY[0]: is 4 bytes long"],
-  [{ HEARSAY_SEEDS: "web # the service" }, 'HEARSAY_SEEDS[1]: "#"'],
-  [{ HEARSAY_NAME: `web HEARSAY_ENCRYPT_KEY=${key}` }, "HEARSAY_NAME: contains another variable"],
-  [{ HEARSAY_BIND: "127.0.0.1:7949-7946" }, "HEARSAY_BIND:"],
-  [{ HEARSAY_ADVERTISE: "0.0.0.0" }, "HEARSAY_ADVERTISE:"],
+  [{ HEARSAY_ENCRYPT_KEY: "secret" }, "HEARSAY_ENCRYPT_KEY[0] must be 16, 24 or 32 bytes long, received 4 bytes"],
+  [{ HEARSAY_SEEDS: "web # the service" }, 'HEARSAY_SEEDS[1] must be an IP address or a host name, received "#"'],
+  [{ HEARSAY_NAME: `web HEARSAY_ENCRYPT_KEY=${key}` }, "HEARSAY_NAME contains another variable"],
+  [{ HEARSAY_BIND: "127.0.0.1:7949-7946" }, "HEARSAY_BIND must"],
+  [{ HEARSAY_ADVERTISE: "0.0.0.0" }, "HEARSAY_ADVERTISE must"],
 ])("%j is refused", (env, message) => {
   expect(() => optionsFromEnv(env)).toThrow(message);
 });

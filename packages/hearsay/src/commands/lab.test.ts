@@ -82,8 +82,8 @@ test.each([
 });
 
 test.each([
-  ["-port=65536", /^-port: a number from 0 to 65535 expected, not "65536"/],
-  ["-port=x", /^-port: a number/],
+  ["-port=65536", /^-port must be an integer from 0 to 65535, received "65536"/],
+  ["-port=x", /^-port must be an integer/],
 ])("refuses %s", async (flag, message) => {
   expect(await failing("lab", flag)).toEqual([1, expect.stringMatching(message)]);
 });

@@ -204,23 +204,23 @@ test("Ctrl-C keeps the measurements so far; the exit code shows that they are in
 
 describe("refused in one line", () => {
   test.each([
-    [[], "-nodes is missing: how many members?"],
-    [["-nodes=many"], '-nodes is a whole number, not "many"'],
+    [[], "-nodes is required: the number of members in the pool"],
+    [["-nodes=many"], '-nodes must be a non-negative integer, received "many"'],
     [["-nodes=1"], "-nodes: 2 to 1000000, not 1"],
-    [["-nodes=9", "-loss=two"], '-loss: "two" is no share: write 2% or 0.02'],
+    [["-nodes=9", "-loss=two"], '-loss must be a percentage or fraction such as 2% or 0.02, received "two"'],
     [["-nodes=9", "-loss=80%"], "-loss: 0 to 0.5, not 0.8"],
     [["-nodes=9", "-latency=11s"], "-latency: 0.001 ms to 10000 ms, not 11000 ms"],
     [["-nodes=9", "-retransmit-mult=101"], "-retransmit-mult: 1 to 100, not 101"],
-    [["-nodes=9", "-churn=5"], '-churn: "5" is no rate: write 5/min, 2/s, 100/h or 50/day'],
-    [["-nodes=9", "-latency=soon"], '-latency: "soon" is no duration: write 200ms, 1.5s or 5m'],
-    [["-nodes=9", "-budget=lots"], '-budget: "lots" is no rate: write 125kB/s or 1MB/s'],
-    [["-nodes=9", "-profile=mars"], '-profile is lan, wan or local, not "mars"'],
+    [["-nodes=9", "-churn=5"], '-churn must be a rate such as 5/min, 2/s, 100/h or 50/day, received "5"'],
+    [["-nodes=9", "-latency=soon"], '-latency must be a duration such as 200ms, 1.5s or 5m, received "soon"'],
+    [["-nodes=9", "-budget=lots"], '-budget must be a rate such as 125kB/s or 1MB/s, received "lots"'],
+    [["-nodes=9", "-profile=mars"], '-profile must be lan, wan or local, received "mars"'],
     [["-nodes=9", "-probe-timeout=2s"], "-probe-timeout: 1 ms to the probe interval, not 2000 ms"],
     [["-nodes=9", "-gossip-node=3"], "unknown flag -gossip-node; did you mean -gossip-nodes?"],
-    [["-nodes=10001", "-verify"], "-verify: at most 10000 members, not 10001; plan those without it"],
-    [["-nodes=9", "-seed=4"], "-seed is for -verify, which is not given"],
-    [["-nodes=9", "-verify", "-crashes=9"], "-crashes: at most 4 with 9 members, not 9"],
-    [["-nodes=9", "-verify", "-broadcasts=0"], '-broadcasts is a whole number from 1 on, not "0"'],
+    [["-nodes=10001", "-verify"], "-verify supports at most 10000 members, received 10001"],
+    [["-nodes=9", "-seed=4"], "-seed requires -verify"],
+    [["-nodes=9", "-verify", "-crashes=9"], "-crashes must be at most 4 with 9 members, received 9"],
+    [["-nodes=9", "-verify", "-broadcasts=0"], '-broadcasts must be an integer of at least 1, received "0"'],
   ])("%j", async (argv, message) => {
     const { code, out, err } = await cli(...argv);
     expect([code, out, err]).toEqual([1, "", `${message} (see "hearsay plan -h")\n`]);

@@ -139,7 +139,7 @@ describe("list and help", () => {
     const said = { out: "", err: "" };
     const io: Io = { out: (text) => void (said.out += text), err: (text) => void (said.err += text), env: {} };
     expect(await main(["sim", "run", "spread", "-nodes=30.5"], io)).toBe(1);
-    expect(said.err.split("\n")[0]).toContain('-nodes: whole numbers with commas between expected, not "30.5"');
+    expect(said.err.split("\n")[0]).toContain('-nodes must be comma-separated integers, received "30.5"');
     expect(said.out).toBe("");
   });
 
@@ -164,7 +164,9 @@ describe("list and help", () => {
     expect(await main(["sim", "-h"], io)).toBe(0);
     expect(out).toContain("Usage: hearsay sim list | run NAME|FILE");
     expect(await main(["sim", "rnu"], io)).toBe(1);
-    expect(err).toBe('"rnu" is neither list nor run; did you mean "run"? (see "hearsay sim -h")\n');
+    expect(err).toBe(
+      'the subcommand must be list or run, received "rnu"; did you mean "run"? (see "hearsay sim -h")\n',
+    );
     expect(await main(["sim", "run", "crsh.txt"], io)).toBe(1);
   });
 });
@@ -177,7 +179,7 @@ describe("run", () => {
       /^crash, seed 3\n {2}nodes 8, loss 0, runMs 10000, scale 1\.5, sizes 10,20, profile lan, isQuick on\n/,
     );
     expect(out).toMatch(
-      /\n +10000 +7\n\nThat is all\.\n\n-out=DIR would keep this as crash\.json, crash-known\.svg, crash\.txt\.\n$/,
+      /\n +10000 +7\n\nThat is all\.\n\n-out=DIR would save this output as crash\.json, crash-known\.svg, crash\.txt\.\n$/,
     );
     expect(err).toMatch(/^took \d+\.\d s; at most \d+ MB of memory\n$/);
   });
@@ -238,34 +240,37 @@ describe("run", () => {
 
   test.each([
     [["run"], 'NAME or FILE is missing (see "hearsay sim list")'],
-    [["run", "carsh"], '"carsh" is no experiment and no file; did you mean "crash"? (see "hearsay sim list")'],
+    [["run", "carsh"], 'unknown experiment or file "carsh"; did you mean "crash"? (see "hearsay sim list")'],
     [["run", "nowhere/rack.txt"], "nowhere/rack.txt: no such file"],
     [["run", "crash", "-node=5"], 'unknown flag -node; did you mean -nodes? (see "hearsay sim run crash -h")'],
     [["run", "crash", "-nodes"], '-nodes needs a value: -nodes=N (see "hearsay sim run crash -h")'],
-    [["run", "crash", "-nodes=1"], '-nodes: 2 to 1000, not 1 (see "hearsay sim run crash -h")'],
-    [["run", "crash", "-nodes=1e2"], '-nodes: a whole number expected, not "1e2" (see "hearsay sim run crash -h")'],
-    [["run", "crash", "-loss=60%"], '-loss: 0% to 50%, not 60% (see "hearsay sim run crash -h")'],
+    [["run", "crash", "-nodes=1"], '-nodes must be 2 to 1000, received 1 (see "hearsay sim run crash -h")'],
+    [["run", "crash", "-nodes=1e2"], '-nodes must be an integer, received "1e2" (see "hearsay sim run crash -h")'],
+    [["run", "crash", "-loss=60%"], '-loss must be 0% to 50%, received 60% (see "hearsay sim run crash -h")'],
     [
       ["run", "crash", "-loss=x"],
-      '-loss: a share such as 5% or 0.05 expected, not "x" (see "hearsay sim run crash -h")',
+      '-loss must be a percentage or fraction such as 5% or 0.05, received "x" (see "hearsay sim run crash -h")',
     ],
-    [["run", "crash", "-run=10"], '-run: at least 1s, not 10 (see "hearsay sim run crash -h")'],
+    [["run", "crash", "-run=10"], '-run must be at least 1s, received 10 (see "hearsay sim run crash -h")'],
     [
       ["run", "crash", "-run=soon"],
-      '-run: a time such as 500ms, 10s or 2m expected, not "soon" (see "hearsay sim run crash -h")',
+      '-run must be a duration such as 500ms, 10s or 2m, received "soon" (see "hearsay sim run crash -h")',
     ],
-    [["run", "crash", "-scale=-1"], '-scale: at least 0, not -1 (see "hearsay sim run crash -h")'],
-    [["run", "crash", "-sizes=5,500"], '-sizes: 1 to 100, not 500 (see "hearsay sim run crash -h")'],
+    [["run", "crash", "-scale=-1"], '-scale must be at least 0, received -1 (see "hearsay sim run crash -h")'],
+    [["run", "crash", "-sizes=5,500"], '-sizes must be 1 to 100, received 500 (see "hearsay sim run crash -h")'],
     [
       ["run", "crash", "-sizes=5;6"],
-      '-sizes: numbers with commas between expected, not "5;6" (see "hearsay sim run crash -h")',
+      '-sizes must be comma-separated numbers, received "5;6" (see "hearsay sim run crash -h")',
     ],
-    [["run", "crash", "-profile=moon"], '-profile: lan or wan, not "moon" (see "hearsay sim run crash -h")'],
+    [
+      ["run", "crash", "-profile=moon"],
+      '-profile must be lan or wan, received "moon" (see "hearsay sim run crash -h")',
+    ],
     [["run", "crash", "-is-quick=5"], /^-is-quick is a switch/],
-    [["run", "crash", "-seed=-1"], /^-seed: a whole number from 0 to 9007199254740991 expected, not "-1"/],
+    [["run", "crash", "-seed=-1"], /^-seed must be an integer from 0 to 9007199254740991, received "-1"/],
     [["run", "crash", "again"], 'too many arguments: again (see "hearsay sim run crash -h")'],
     [["list", "crash"], 'too many arguments: crash (see "hearsay sim list -h")'],
-    [[], "what to do is missing: list or run"],
+    [[], "missing subcommand: list or run"],
   ])("%j: one line", async (words, message) => {
     const { code, out, err } = await sim(...words);
     expect([code, out]).toEqual([1, ""]);
@@ -302,18 +307,18 @@ describe("run", () => {
     test.each(["/proc", "/proc/hearsay-results"])("where no files can be made: %s", async (out) => {
       const { code, err } = await run(out);
       expect(code).toBe(1);
-      expect(err).toMatch(/^-out: \/proc[^:]*: [^\n]+; choose one (that can be made|where files can be made)$/);
+      expect(err).toMatch(/^-out: \/proc[^:]*: [^\n]+; choose a (directory that can be created|writable directory)$/);
       expect(begun).toBe(0);
     });
 
     test("nothing", async () => {
-      expect(await run("")).toMatchObject({ code: 1, err: "-out: a directory expected, not nothing" });
+      expect(await run("")).toMatchObject({ code: 1, err: "-out must not be empty" });
     });
 
     test.each(["crash.txt", "crash.json", "crash-known.svg"])("a directory named %s in it", async (name) => {
       const out = join(folder, "o");
       mkdirSync(join(out, name), { recursive: true });
-      const message = `-out: ${join(out, name)}: is a directory; choose another directory, or move it away`;
+      const message = `-out: ${join(out, name)}: is a directory; choose another directory, or move the existing entry`;
       expect(await run(out)).toEqual({ code: 1, out: "", err: message });
       expect(begun).toBe(0);
     });
@@ -437,7 +442,7 @@ describe("scenario files", () => {
       expect(await sim("run", file, `-out=${out}`)).toEqual({
         code: 1,
         out: "",
-        err: `-out: ${path}: that is the scenario itself; choose another directory, or move it away`,
+        err: `-out: ${path}: would overwrite the scenario file; choose another directory, or move the existing entry`,
       });
     }
     expect(readFileSync(file, "utf8")).toBe(text);

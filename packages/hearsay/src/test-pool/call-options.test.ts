@@ -69,7 +69,7 @@ test.for(methods)("%s has %s", async ([method, known, call, isLenient]) => {
     (async () => call(pool.nodes[0]!, options as never))().catch((error: Error) => errors.push(error.message));
   await pool.advance("1s");
   expect(warn.mock.calls.map(([text]) => text)).toEqual([
-    `${method}() ignores the unknown option zzzzzzzzzz; it has ${known.replaceAll(" ", ", ")}`,
+    `${method}() ignores the unknown option zzzzzzzzzz; valid options: ${known.replaceAll(" ", ", ")}`,
   ]);
-  expect(errors.includes("options: 5 is no object")).toBe(!isLenient);
+  expect(errors.includes("options must be an object")).toBe(!isLenient);
 });

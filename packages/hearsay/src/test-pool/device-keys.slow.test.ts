@@ -69,7 +69,7 @@ test("while gateways crash, restart and join, the count is exact or says that it
       reasons.push(...counted.incomplete);
       await pool.advance("3s");
     }
-    expect(reasons).toContainEqual(expect.stringContaining("is learning"));
+    expect(reasons).toContainEqual(expect.stringContaining("to discover its devices"));
     expect(await count()).toEqual(exact);
   }
 });
@@ -81,7 +81,7 @@ test("a removal warns while all gateways are down", async () => {
   await step("install", fresh);
   await step("use", fresh);
   expect((await step("remove", old)).ok).toBe(true);
-  expect(warnings()).toEqual([expect.stringContaining("incomplete: no device has checked in with a living gateway")]);
+  expect(warnings()).toEqual([expect.stringContaining("incomplete: no device has checked in with a live gateway")]);
 });
 
 test.each([
@@ -111,5 +111,5 @@ test.each([1, 7])("a device that wakes every %i days is awaited after its gatewa
   await step("install", fresh);
   await step("use", fresh);
   await step("remove", old);
-  expect(warnings()).toEqual([expect.stringContaining("is learning")]);
+  expect(warnings()).toEqual([expect.stringContaining("to discover its devices")]);
 });

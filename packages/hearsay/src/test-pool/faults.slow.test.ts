@@ -180,18 +180,20 @@ test("a crash refuses connections and a power cut does not, so it is noticed lat
 
 test("faults refuse what they cannot do", async () => {
   const pool = await createTestPool(1);
-  expect(() => pool.pause(1, "1s")).toThrow("node: 1 is no node of this pool; want 0 to 0");
-  expect(() => pool.pause(0, "soon")).toThrow('duration: "soon" is no duration');
-  expect(() => pool.setClock(0, Number.NaN)).toThrow("offset: NaN is no duration");
-  expect(() => pool.setLink(0, { loss: 5 })).toThrow("link.loss: 5");
-  expect(() => pool.setLink(0, { mtu: 1 })).toThrow("link.mtu: 1");
+  expect(() => pool.pause(1, "1s")).toThrow("node must be an index from 0 to 0, received 1");
+  expect(() => pool.pause(0, "soon")).toThrow(
+    'duration must be a number of milliseconds or a string such as "10s", received "soon"',
+  );
+  expect(() => pool.setClock(0, Number.NaN)).toThrow(/^offset must be a number of milliseconds .* received NaN$/);
+  expect(() => pool.setLink(0, { loss: 5 })).toThrow(/^link\.loss must be .* received 5$/);
+  expect(() => pool.setLink(0, { mtu: 1 })).toThrow(/^link\.mtu must be .* received 1$/);
   expect(() => pool.setLink(0, { udp: false } as never)).toThrow("udp");
-  expect(() => pool.setLink(0, { bytesPerSecond: 0 })).toThrow("link.bytesPerSecond: 0 is out of range");
-  expect(() => pool.cut(0, 0)).toThrow("node: 0 cannot be cut from itself");
-  expect(() => pool.cut(0, 1)).toThrow("node: 1 is no node of this pool");
-  expect(() => pool.setTurn(0, -1)).toThrow("duration: -1 is no duration");
-  expect(() => pool.setTurn(0, 0.2)).toThrow("duration: 0.2 is too short for a turn");
-  expect(() => pool.disk(0)).toThrow('give createTestPool the option disk: "memory"');
-  await expect(pool.add({ stateFile: "/state" })).rejects.toThrow('needs the option disk: "memory"');
-  await expect(createTestPool({ nodes: 1, disk: true as never })).rejects.toThrow('is neither "real" nor "memory"');
+  expect(() => pool.setLink(0, { bytesPerSecond: 0 })).toThrow(/^link\.bytesPerSecond must be .* received 0$/);
+  expect(() => pool.cut(0, 0)).toThrow("node must differ from the node at the other end of the link, received 0");
+  expect(() => pool.cut(0, 1)).toThrow("node must be an index from 0 to 0, received 1");
+  expect(() => pool.setTurn(0, -1)).toThrow(/^duration must be a number of milliseconds .* received -1$/);
+  expect(() => pool.setTurn(0, 0.2)).toThrow("duration must be 0 or at least 1 ms, received 0.2");
+  expect(() => pool.disk(0)).toThrow('pass disk: "memory" to createTestPool');
+  await expect(pool.add({ stateFile: "/state" })).rejects.toThrow('requires createTestPool({ disk: "memory" })');
+  await expect(createTestPool({ nodes: 1, disk: true as never })).rejects.toThrow('must be "real" or "memory"');
 });

@@ -124,7 +124,9 @@ test("an aggregate over the members of all zones", async () => {
     expect(aggregate.read()!.mean).toBeCloseTo(2, 1);
   }
   expect(own[0]!.read()!.max).toBe(2);
-  expect(() => pool.nodes[0]!.aggregate("x", () => 1, { scope: "world" as "all" })).toThrow("want zone, region or all");
+  expect(() => pool.nodes[0]!.aggregate("x", () => 1, { scope: "world" as "all" })).toThrow(
+    "must be zone, region or all",
+  );
 });
 
 test("others take the place of bridges that leave, and all data of a leave is still sent", async () => {

@@ -123,7 +123,7 @@ test("the program runs at the time at which it becomes ready, with several waits
   await Promise.all([wait("7s"), wait("1s"), pool.advance("30s")]);
   expect(times).toEqual([2000, 14_000]);
   expect(pool.now() - began).toBe(30_000);
-  await expect(pool.until(() => false, "2s")).rejects.toThrow("does not hold after 2 s of virtual time");
+  await expect(pool.until(() => false, "2s")).rejects.toThrow("is still false after 2 s of virtual time");
   await expect(
     pool.until(() => {
       throw new Error("mine");
@@ -208,9 +208,9 @@ test("pools that cannot work are refused", async () => {
   for (const count of [0, 1.5, "3", undefined])
     await expect(createTestPool(count as number)).rejects.toMatchObject({ code: "BAD_OPTION" });
   const nodes = [{}, { label: "other" }];
-  await expect(createTestPool({ nodes })).rejects.toThrow("the nodes do not find each other");
+  await expect(createTestPool({ nodes })).rejects.toThrow("the nodes did not find each other");
   const pool = await createTestPool(1);
-  expect(() => pool.crash(1)).toThrow("want 0 to 0");
+  expect(() => pool.crash(1)).toThrow("must be an index from 0 to 0");
   await expect(pool.advance("soon")).rejects.toMatchObject({ code: "BAD_OPTION" });
 });
 

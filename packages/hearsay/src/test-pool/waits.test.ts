@@ -30,12 +30,12 @@ test("durations, and values that are refused", async () => {
     250ms: 250
     1.5s: 1500
     2m: 120000
-    10: BAD_OPTION: duration: "10" is no duration; want a number of ms, or a text such as "10s"
-    -1s: BAD_OPTION: duration: "-1s" is no duration; want a number of ms, or a text such as "10s"
-    -1: BAD_OPTION: duration: -1 is no duration; want a number of ms, or a text such as "10s"
-    NaN: BAD_OPTION: duration: NaN is no duration; want a number of ms, or a text such as "10s"
-    Infinity: BAD_OPTION: duration: Infinity is no duration; want a number of ms, or a text such as "10s"
-    null: BAD_OPTION: duration: null is no duration; want a number of ms, or a text such as "10s""
+    10: BAD_OPTION: duration must be a number of milliseconds or a string such as "10s", received "10"
+    -1s: BAD_OPTION: duration must be a number of milliseconds or a string such as "10s", received "-1s"
+    -1: BAD_OPTION: duration must be a number of milliseconds or a string such as "10s", received -1
+    NaN: BAD_OPTION: duration must be a number of milliseconds or a string such as "10s", received NaN
+    Infinity: BAD_OPTION: duration must be a number of milliseconds or a string such as "10s", received Infinity
+    null: BAD_OPTION: duration must be a number of milliseconds or a string such as "10s", received null"
   `);
   await pool.close();
 });
@@ -54,7 +54,7 @@ test("a wait ends after a minute, or at the given time", async () => {
     await waits(Promise.resolve("done")),
     await waits(Promise.reject(new Error("mine"))),
   ]).toEqual([
-    "TIMED_OUT: the condition does not hold after 60 s of virtual time, 60000 ms",
+    "TIMED_OUT: the condition is still false after 60 s of virtual time, 60000 ms",
     "TIMED_OUT: the promise has not settled after 5 s of virtual time, 5000 ms",
     "undefined, 1000 ms",
     "done, 0 ms",
@@ -96,18 +96,18 @@ test("wrong options of a pool and its nodes", async () => {
     await create({ nodes: [{ label: "x" }, { label: "y" }] }),
   ];
   expect(results.join("\n")).toMatchInlineSnapshot(`
-    "BAD_OPTION: nodes: 0 is neither a number of nodes nor a list of their options
-    BAD_OPTION: nodes: 1.5 is neither a number of nodes nor a list of their options
-    BAD_OPTION: nodes: undefined is neither a number of nodes nor a list of their options
-    BAD_OPTION: nodes[0].bind: "10.0.0.1" has no meaning for a node in memory; leave it out
-    BAD_OPTION: nodes[1].seeds: [] has no meaning for a node in memory; leave it out
-    BAD_OPTION: nodes[1].name: "a" is the name of another node
-    BAD_OPTION: nodes[1].name: "node-0" is the name of another node
-    TIMED_OUT: the nodes do not find each other; give all the same label, keys and profile"
+    "BAD_OPTION: nodes must be a node count or an array of node options
+    BAD_OPTION: nodes must be a node count or an array of node options
+    BAD_OPTION: nodes must be a node count or an array of node options
+    BAD_OPTION: nodes[0].bind is not supported in a test pool
+    BAD_OPTION: nodes[1].seeds is not supported in a test pool
+    BAD_OPTION: nodes[1].name must be unique in the pool, received "a"
+    BAD_OPTION: nodes[1].name must be unique in the pool, received "node-0"
+    TIMED_OUT: the nodes did not find each other; use the same label, keys and profile on all nodes"
   `);
   const pool = await createTestPool(2);
-  expect(await outcome(() => pool.crash(2))).toBe("BAD_OPTION: node: 2 is no node of this pool; want 0 to 1");
-  expect(await outcome(() => pool.partition([0], [5]))).toContain("node: 5 is no node");
+  expect(await outcome(() => pool.crash(2))).toBe("BAD_OPTION: node must be an index from 0 to 1, received 2");
+  expect(await outcome(() => pool.partition([0], [5]))).toContain("node must be an index from 0 to 1, received 5");
   await pool.close();
 });
 
@@ -164,11 +164,11 @@ test("why addresses could not be joined", async () => {
   const lines = failures.map(({ address, error }) => `${address}: ${error}`).sort();
   expect([contacted, ...lines].join("\n")).toMatchInlineSnapshot(`
     "0
-    10.0.0.1:0: "10.0.0.1:0" has port 0; want 1 … 65535
-    10.0.0.2:7946: 10.0.0.2:7946 closed the connection without an answer: it is not a gossip port (the RPC's?), has another label, does not allow this node's address, is too busy, or is a service mesh's sidecar without a member behind it
+    10.0.0.1:0: "10.0.0.1:0": the join target must have a port from 1 to 65535
+    10.0.0.2:7946: 10.0.0.2:7946 closed the connection without an answer: the peer may use another label, block this node's address or be overloaded, or the port may belong to an RPC server or a service mesh's sidecar
     10.77.0.1:7946: 10.77.0.1:7946 did not answer in time
-    [::1: "[::1" has no closing bracket; want [address]:port
-    a b: "a b" is neither an IP address nor a host name
+    [::1: "[::1": the join target must have a closing bracket after the IPv6 address
+    a b: "a b": the join target must be an IP address or a host name
     nowhere: "nowhere": no such host in DNS (ENOTFOUND)
     srv:_hearsay._udp.nowhere: "_hearsay._udp.nowhere": no SRV records in DNS (ENOTFOUND)"
   `);

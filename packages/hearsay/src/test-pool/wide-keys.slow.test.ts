@@ -128,7 +128,7 @@ test("a list and a removal count the devices of other zones", async () => {
   await pool.addDevice({ keys: [old], periodMs: 20_000, awakeMs: 5000, power: "battery" });
   await pool.advance("1s");
   const keys = { [oldName]: 1 };
-  const incomplete = [expect.stringContaining("us: gateway us-0 is learning")];
+  const incomplete = [expect.stringContaining("us: gateway us-0 needs another")];
   expect((await pool.until(node.keys.list(all))).devices).toEqual({ keys, incomplete });
   await pool.advance("40s");
   for (const operation of ["install", "use"] as const) await pool.until(node.keys[operation](next, all));

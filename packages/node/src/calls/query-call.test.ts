@@ -57,13 +57,13 @@ describe("reading", () => {
     query.done();
     expect(await read(query.records())).toEqual([]);
     expect(() => query.records()).toThrow(expect.objectContaining({ code: "BAD_OPTION" }));
-    expect(() => query[Symbol.asyncIterator]()).toThrow("are being read already");
+    expect(() => query[Symbol.asyncIterator]()).toThrow("can be iterated only once");
   });
 
   test("a second reader, which is refused, takes nothing from the first", async () => {
     const { query } = begun();
     const reading = read(query.records());
-    expect(() => query[Symbol.asyncIterator]()).toThrow("are being read already");
+    expect(() => query[Symbol.asyncIterator]()).toThrow("can be iterated only once");
     query.push(ack("a"));
     query.done();
     expect(await reading).toEqual(["a"]);

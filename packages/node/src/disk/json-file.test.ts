@@ -58,47 +58,47 @@ test("texts and mistakes", async () => {
     "  \\n"
       F:1:1: the file is empty
     "// nothing"
-      F:1:1: this is not expected here
+      F:1:1: unexpected character
     "{\\"a\\": 1"
-      F:1:8: the file ends too early: a closing ", ] or } is missing
+      F:1:8: unexpected end of file: a closing ", ] or } is missing
     "{\\"a\\": [1, 2"
-      F:1:12: the file ends too early: a closing ", ] or } is missing
+      F:1:12: unexpected end of file: a closing ", ] or } is missing
     "{\\"a\\": \\"x"
-      F:1:9: the file ends too early: a closing ", ] or } is missing
+      F:1:9: unexpected end of file: a closing ", ] or } is missing
     "{\\"a\\": \\"x\\n\\", \\"b\\": 1}"
-      F:1:7: this text has no closing " on its line
+      F:1:7: unterminated string: the closing " is missing
     "\`\`\`json\\n{}"
       F:1:1: this line is Markdown, not JSON: remove it
     "{'a': 1}"
-      F:1:2: texts stand in plain double quotes: "text"
+      F:1:2: strings must be in straight double quotes: "text"
     "{\\"a\\": “x”}"
-      F:1:7: texts stand in plain double quotes: "text"
+      F:1:7: strings must be in straight double quotes: "text"
     "{\\"a\\": True}"
-      F:1:7: JSON writes true, false and null, in small letters
+      F:1:7: expected true, false or null, in lowercase
     "{\\"a\\": yes}"
-      F:1:7: JSON writes true, false and null, in small letters
+      F:1:7: expected true, false or null, in lowercase
     "{\\"a\\": 1} # done"
-      F:1:10: comments begin with //
+      F:1:10: comments must begin with //
     "{\\"a\\": \\\\n}"
-      F:1:7: a backslash in a text is written twice: \\\\
+      F:1:7: a backslash in a string must be escaped as \\\\
     "{\\"a\\": 1 \\"b\\": 2}"
-      F:1:9: a comma or a colon is missing before this
+      F:1:9: a comma or a colon is missing before this string
     "{\\"a\\" 1}"
-      F:1:6: a number is written like 0.5, with a comma or a colon before it
+      F:1:6: expected a number such as 0.5, preceded by a comma or a colon
     "{\\"a\\": .5}"
-      F:1:7: a number is written like 0.5, with a comma or a colon before it
+      F:1:7: expected a number such as 0.5, preceded by a comma or a colon
     "{\\"a\\": ,}"
       F:1:7: a value is missing before this comma
     "{\\"a\\": 1]}"
-      F:1:8: this bracket closes nothing: one is missing before it, or it is one too many
+      F:1:8: unmatched closing bracket
     "{\\"a\\": 1}}"
-      F:1:9: this bracket closes nothing: one is missing before it, or it is one too many
+      F:1:9: unmatched closing bracket
     "{a: 1}"
-      F:1:2: keys and texts stand in double quotes: "text"
+      F:1:2: keys and strings must be in double quotes: "text"
     "{\\"a\\": @}"
-      F:1:7: this is not expected here
+      F:1:7: unexpected character
     "\\r\\n{\\r  \\"a\\" 1}"
-      F:3:7: a number is written like 0.5, with a comma or a colon before it"
+      F:3:7: expected a number such as 0.5, preceded by a comma or a colon"
   `);
 });
 
@@ -125,9 +125,9 @@ test("encodings", async () => {
     await read('{"a\0": 1}'),
     await read(marked([0xff, 0xfe], Uint8Array.of(0x7b, 0, 0, 0xd8, 0x7d, 0))),
   ]).toEqual([
-    "F:2:3: the byte e4 is not UTF-8; save the file as UTF-8",
-    "F:2:3: the byte e4 is not UTF-8; save the file as UTF-8",
-    "F:1:4: a null character; is this a text file?",
+    "F:2:3: the byte e4 is not valid UTF-8; save the file as UTF-8",
+    "F:2:3: the byte e4 is not valid UTF-8; save the file as UTF-8",
+    "F:1:4: unexpected null character; is this a text file?",
     "F:1:2: not valid UTF-16; save the file as UTF-8",
   ]);
   expect([decodeText(new Uint8Array(0), "F"), decodeText(Uint8Array.of(0x61), "F")]).toEqual(["", "a"]);

@@ -111,8 +111,8 @@ describe.each([
   });
 
   test("a device or a folder is not replaced", async () => {
-    await expect((async () => replace("/dev/null", ["x"]))()).rejects.toThrow("no regular file");
-    await expect((async () => replace(folder, ["x"]))()).rejects.toThrow("no regular file");
+    await expect((async () => replace("/dev/null", ["x"]))()).rejects.toThrow("not a regular file");
+    await expect((async () => replace(folder, ["x"]))()).rejects.toThrow("not a regular file");
     expect(statSync("/dev/null").isCharacterDevice()).toBe(true);
   });
 });

@@ -191,7 +191,7 @@ test("the cause of a failed join is named", async () => {
 test("seeds are tried again with growing pauses, and each new error is logged as a warning once", async () => {
   const answers: Record<string, Answer> = { "127.0.0.2": "no" };
   const { engine, lines, notes, report, run, swim } = stand(answers, { seeds: ["127.0.0.2"] });
-  expect(engine.joinProblem).toBe("its seeds are being tried");
+  expect(engine.joinProblem).toBe("still contacting the seeds");
   await engine.start();
   expect(engine.joinProblem).toBe("no");
   await run(10_000);
@@ -221,7 +221,7 @@ test("seeds are tried again with growing pauses, and each new error is logged as
   report({ type: "member-join", member: member("c", "127.0.0.4") });
   expect(lines.slice(5).map(({ message }) => message)).toEqual([
     "joined seed 127.0.0.2:7946, which was not in the member list",
-    "joined by way of 1 of the seeds",
+    "joined via 1 of the seeds",
   ]);
   report({ type: "member-join", member: member("d", "127.0.0.5") });
   expect(lines.slice(7), "a join is logged once").toEqual([]);
@@ -267,7 +267,7 @@ test("a broadcast ends when it has spread, after its time limit, by its signal, 
   await engine.close();
   await turns();
   expect(calls.slice(1, 4).map(({ state }) => state.replace(/^[\d.]+ /, ""))).toEqual([
-    "TIMED_OUT | the event was not spread within 5 s; it may still be",
+    "TIMED_OUT | broadcasting the event timed out after 5 s; the broadcast may still complete",
     "ABORTED | the event was aborted",
     expect.stringContaining("CLOSED | "),
   ]);

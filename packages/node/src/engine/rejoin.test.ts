@@ -69,10 +69,10 @@ test("without an answer one warning is logged, until a member has answered", asy
   expect(contacted.toSorted()).toEqual([2, 3]);
   await run(20_000);
   expect(contacted.length).toBeGreaterThan(6);
-  expect(texts("warn")).toEqual(["none of the 2 members of the snapshot can be reached"]);
+  expect(texts("warn")).toEqual(["none of the 2 members in the snapshot can be reached"]);
   state.answering.add(3);
   await run(16_000);
-  expect(texts("info")).toEqual(["rejoined the pool by way of c 10.0.0.1:3, from the snapshot"]);
+  expect(texts("info")).toEqual(["rejoined the pool via c 10.0.0.1:3, from the snapshot"]);
   rejoiner.stop();
   const { length } = contacted;
   await run(60_000);
@@ -85,7 +85,7 @@ test("of many members 16 are tried in the first round", async () => {
   rejoiner.start();
   await turns();
   expect(new Set(contacted).size).toBe(16);
-  expect(texts("warn")).toEqual(["none of the 16 members tried, of 40 in the snapshot can be reached"]);
+  expect(texts("warn")).toEqual(["none of the 16 members tried out of 40 in the snapshot can be reached"]);
   rejoiner.stop();
 });
 

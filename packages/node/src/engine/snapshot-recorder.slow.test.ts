@@ -167,7 +167,7 @@ test("a file from a Serf agent: its times are not seen again, its members are tr
   expect(me.stats()).toMatchObject({ memberTime: expect.any(Number), eventTime: 81, queryTime: 91 });
   expect(me.stats().memberTime).toBeGreaterThan(70);
   await until(() => me.member("other node")?.status === "alive", "company");
-  expect(lines).toContainEqual(expect.stringContaining(`rejoined the pool by way of other node ${at(other)}`));
+  expect(lines).toContainEqual(expect.stringContaining(`rejoined the pool via other node ${at(other)}`));
   expect(lines.filter((line) => line.includes(elsewhere))).toEqual([]);
 });
 

@@ -43,13 +43,13 @@ describe("live, ready and the reasons", () => {
     expect(reasons.map(({ code, severity, message }) => `${severity} ${code}: ${message}`)).toMatchInlineSnapshot(`
       [
         "not-live failed: the node has failed: a bug",
-        "not-ready leaving: the node leaves the pool, or has left it",
+        "not-ready leaving: the node is leaving or has left the pool",
         "not-ready unhealthy: the program has taken the node out of the pool",
         "not-ready joining: the node has not joined its pool yet: connection refused",
-        "warning isolated: no other member can be reached (2 failed): the node keeps trying; check its network, and call forceLeave for members that have ended for good",
-        "warning minority: 3 of 5 members have failed: a partition may have cut this node off; check the network, and call forceLeave for members that have ended for good",
-        "warning queue: 900 messages wait in the member queue: the pool cannot spread them as fast as they are sent; send fewer events, queries and changes of tags",
-        "warning queue: 9999 messages wait in the event queue: the pool cannot spread them as fast as they are sent; send fewer events, queries and changes of tags",
+        "warning isolated: no other member can be reached (2 failed): the node keeps trying; check its network, and call forceLeave for members that are permanently gone",
+        "warning minority: 3 of 5 members have failed: a partition may have cut this node off; check the network, and call forceLeave for members that are permanently gone",
+        "warning queue: 900 messages are waiting in the member queue: the pool cannot spread them as fast as they are sent; send fewer events, queries and tag updates",
+        "warning queue: 9999 messages are waiting in the event queue: the pool cannot spread them as fast as they are sent; send fewer events, queries and tag updates",
       ]
     `);
   });

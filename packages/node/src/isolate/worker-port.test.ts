@@ -248,7 +248,7 @@ test("a node that leaves still answers queries, and is open again if the leave f
 
 test("a thread that ends by itself is a failure: all calls and queries reject, and the node is closed", async () => {
   for (const [event, problem] of [
-    [(worker: FakeWorker) => worker.emit("exit", 0), "the node's worker thread has ended by itself (exit code 0)"],
+    [(worker: FakeWorker) => worker.emit("exit", 0), "the node's worker thread exited unexpectedly (exit code 0)"],
     [
       (worker: FakeWorker) => worker.emit("error", new Error("no memory")),
       "the node's worker thread has failed: no memory",
@@ -291,7 +291,9 @@ test.each([false, true])("a thread that does not close in 30 s is terminated; un
   await vi.advanceTimersByTimeAsync(30_000);
   await closing;
   expect(worker.terminations).toBe(1);
-  expect(lines).toMatchObject(isUnread ? [] : [{ message: expect.stringContaining("may lack the last writes") }]);
+  expect(lines).toMatchObject(
+    isUnread ? [] : [{ message: expect.stringContaining("may be missing the latest writes") }],
+  );
 });
 
 test("a thread that does not end is terminated two seconds after a slow close, or at once during the start", async () => {

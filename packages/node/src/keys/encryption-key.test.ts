@@ -43,18 +43,18 @@ test("the message of an error has the place of the key, and not the key", () => 
     "16
     24
     32
-    BAD_KEY keys | keys: is 0 bytes long; want 16, 24 or 32 (AES-128, -192, -256)
-    BAD_KEY keys | keys: is 15 bytes long; want 16, 24 or 32 (AES-128, -192, -256)
-    BAD_KEY keys | keys: is 17 bytes long; want 16, 24 or 32 (AES-128, -192, -256)
-    BAD_KEY keys | keys: is 23 bytes long; want 16, 24 or 32 (AES-128, -192, -256)
-    BAD_KEY keys | keys: is 31 bytes long; want 16, 24 or 32 (AES-128, -192, -256)
-    BAD_KEY keys | keys: is 33 bytes long; want 16, 24 or 32 (AES-128, -192, -256)
-    BAD_KEY keys | keys[1]: is 17 bytes long; want 16, 24 or 32 (AES-128, -192, -256)
-    BAD_KEY encrypt | encrypt: is no list; want keys as bytes or base64, the primary first
-    BAD_KEY keys | keys[0]: is neither bytes nor base64; make one with: hearsay keygen
-    BAD_KEY key | key: is neither bytes nor base64; make one with: hearsay keygen
-    BAD_KEY key | file keys.json: is neither bytes nor base64; make one with: hearsay keygen
-    BAD_KEY key | key: is neither bytes nor base64; make one with: hearsay keygen
+    BAD_KEY keys | keys must be 16, 24 or 32 bytes long, received 0 bytes
+    BAD_KEY keys | keys must be 16, 24 or 32 bytes long, received 15 bytes
+    BAD_KEY keys | keys must be 16, 24 or 32 bytes long, received 17 bytes
+    BAD_KEY keys | keys must be 16, 24 or 32 bytes long, received 23 bytes
+    BAD_KEY keys | keys must be 16, 24 or 32 bytes long, received 31 bytes
+    BAD_KEY keys | keys must be 16, 24 or 32 bytes long, received 33 bytes
+    BAD_KEY keys | keys[1] must be 16, 24 or 32 bytes long, received 17 bytes
+    BAD_KEY encrypt | encrypt must be an array of Uint8Arrays or base64 strings, primary key first
+    BAD_KEY keys | keys[0] must be a Uint8Array or a base64 string; generate a key with: hearsay keygen
+    BAD_KEY key | key must be a Uint8Array or a base64 string; generate a key with: hearsay keygen
+    BAD_KEY key | file keys.json must be a Uint8Array or a base64 string; generate a key with: hearsay keygen
+    BAD_KEY key | key must be a Uint8Array or a base64 string; generate a key with: hearsay keygen
     6"
   `);
 });

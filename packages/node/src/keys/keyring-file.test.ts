@@ -32,12 +32,12 @@ describe("reading", () => {
   });
 
   test.each([
-    ["nonsense", ':1:1: keys and texts stand in double quotes: "text"'],
-    ['{"keys":[]}', ":1:1: is no JSON array"],
+    ["nonsense", ':1:1: keys and strings must be in double quotes: "text"'],
+    ['{"keys":[]}', ":1:1: must contain a JSON array"],
     ["[]", ": is empty: Keyring file contains no keys"],
-    ["[7]", ":1:2: key 1: is neither bytes nor base64"],
-    [`["${base64(1)}", "c2VjcmV0"]`, ":1:50: key 2: is 6 bytes long; want 16, 24 or 32 (AES-128, -192, -256)"],
-    [`["secret!"]`, ":1:2: key 1: is neither bytes nor base64"],
+    ["[7]", ":1:2: key 1 must be a Uint8Array or a base64 string"],
+    [`["${base64(1)}", "c2VjcmV0"]`, ":1:50: key 2 must be 16, 24 or 32 bytes long, received 6 bytes"],
+    [`["secret!"]`, ":1:2: key 1 must be a Uint8Array or a base64 string"],
     [`["${"A".repeat(70_000)}"]`, ": is larger than 65536 bytes"],
   ])("%.20s", async (text, message) => {
     const path = join(folder, "bad.json");
@@ -51,7 +51,7 @@ describe("reading", () => {
   test("missing", async () => {
     await expect(readKeyringFile(join(folder, "none.json"))).rejects.toMatchObject({
       code: "KEYRING_FILE",
-      message: expect.stringContaining("does not exist; make it with a JSON array of one or more keys"),
+      message: expect.stringContaining("does not exist; create it with a JSON array of one or more keys"),
       cause: expect.objectContaining({ code: "ENOENT" }),
     });
     await expect(readKeyringFile(folder)).rejects.toMatchObject({ code: "KEYRING_FILE" });

@@ -31,7 +31,7 @@ test("for a condition of many members, a few are named and the others counted", 
   log.warn("udp-blocked", "m7", {}, "m7: blocked");
   log.warn("udp-blocked", "m8", {}, "m8: blocked");
   expect(warnings().slice(6)).toEqual([
-    "m7: blocked (95 more such warnings were left out since the last one)",
+    "m7: blocked (95 similar warnings were suppressed since the last one)",
     "m8: blocked",
   ]);
 });

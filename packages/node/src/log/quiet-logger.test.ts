@@ -34,7 +34,7 @@ test("a taken name is a process warning, once, unless the program learns of it o
   expect(warned.mock.calls).toEqual([
     [
       'two nodes are named "quiet", at 10.0.0.1:1 and at 10.0.0.2:1, and only one can be a member; ' +
-        "give each its own name: createNode({ name })",
+        "give each node a unique name: createNode({ name })",
       { type: "HearsayWarning", code: "HEARSAY_NAME_TAKEN" },
     ],
   ]);

@@ -22,12 +22,12 @@ test("without ranges, all addresses are allowed", () => {
 });
 
 test.each([
-  ["10.0.0.0/8", 'cidrsAllowed: "10.0.0.0/8" is no list; want ranges such as 10.0.0.0/8'],
-  [["10.0.0.5"], 'cidrsAllowed[0]: "10.0.0.5" has no prefix length; for this address alone, write 10.0.0.5/32'],
-  [["fd00::1"], 'cidrsAllowed[0]: "fd00::1" has no prefix length; for this address alone, write fd00::1/128'],
+  ["10.0.0.0/8", 'cidrsAllowed must be an array of CIDR ranges such as 10.0.0.0/8, received "10.0.0.0/8"'],
+  [["10.0.0.5"], 'cidrsAllowed[0] must include a prefix length, as in 10.0.0.5/32, received "10.0.0.5"'],
+  [["fd00::1"], 'cidrsAllowed[0] must include a prefix length, as in fd00::1/128, received "fd00::1"'],
   ...["10.0.0.0/33", "10.0.0/8", "fd00::/129", "/8", "10.0.0.0/", "10.0.0.0/08", "fe80::%eth0/64", ""].map((range) => [
     ["::/0", range],
-    `cidrsAllowed[1]: ${JSON.stringify(range)} is no address range; want one such as 10.0.0.0/8 or fd00::/8`,
+    `cidrsAllowed[1] must be a CIDR range such as 10.0.0.0/8 or fd00::/8, received ${JSON.stringify(range)}`,
   ]),
 ])("%j is refused", (ranges, message) => {
   expect(() => checkRanges("cidrsAllowed", ranges)).toThrow(message as string);

@@ -59,10 +59,12 @@ test(
 );
 
 test("a name without an address is refused, with the option that has it", async () => {
-  const problem = "cannot be looked up; want an IP address, or a name that DNS knows";
-  expect(await bound({ bind: "nowhere:0" })).toEqual({ error: `BAD_OPTION bind | bind: "nowhere" ${problem}` });
+  const problem = "must be an IP address or a resolvable host name";
+  expect(await bound({ bind: "nowhere:0" })).toEqual({
+    error: `BAD_OPTION bind | bind ${problem}, received "nowhere"`,
+  });
   expect(await bound({ bind: `${loopback}:0`, advertise: "empty-a" })).toEqual({
-    error: `BAD_OPTION advertise | advertise: "empty-a" ${problem}`,
+    error: `BAD_OPTION advertise | advertise ${problem}, received "empty-a"`,
   });
   const aborted = openBinding(poolSettings({ bind: "nowhere:0" }, []), resolver, AbortSignal.abort());
   await expect(aborted).rejects.toMatchObject({ code: "ABORTED", message: "starting was aborted" });

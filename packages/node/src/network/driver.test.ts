@@ -40,7 +40,7 @@ describe("sockets", () => {
     await expect(openSockets(at.address, at.port)).rejects.toMatchObject({
       name: "NodeError",
       code: "ADDRESS_IN_USE",
-      message: `bind: ${at.address}:${at.port} (UDP) is in use by another process; stop it, or bind another port (port 0 picks a free one)`,
+      message: `bind: ${at.address}:${at.port} (UDP) is in use by another process; stop that process, or use another port (port 0 picks a free one)`,
       cause: { code: "EADDRINUSE" },
     });
     const server = createServer().listen(0, "127.0.0.1");

@@ -92,7 +92,7 @@ test("refused packets are reported later", async () => {
   send("c");
   socket.sent[0]!.done(new Error("no route"));
   expect(failures).toEqual([
-    '{"address":"","port":7} no address',
+    '{"address":"","port":7} the destination address is empty',
     '{"address":"10.0.0.1","port":7} closed',
     '{"address":"10.0.0.1","port":7} no route',
   ]);

@@ -48,9 +48,9 @@ test("a range passes over reserved and used ports", async () => {
 });
 
 test.each([
-  ["EACCES EACCES EACCES", "BIND_FAILED", "7001-7003 are reserved, or not allowed for this user (EACCES)"],
+  ["EACCES EACCES EACCES", "BIND_FAILED", "7001-7003 are reserved or privileged (EACCES)"],
   ["EACCES EADDRINUSE EACCES", "ADDRESS_IN_USE", "7001-7003 are in use or reserved; widen the range"],
-  ["EMFILE", "BIND_FAILED", "7001 (TCP) failed: no file descriptor is left (EMFILE)"],
+  ["EMFILE", "BIND_FAILED", "7001 (TCP) failed: too many open files (EMFILE)"],
   ["ENOBUFS", "BIND_FAILED", "7001 (TCP) failed (ENOBUFS)"],
 ])("a range whose ports answer %s fails with %s", async (codes, code, text) => {
   await expect(startOnRange(...codes.split(" "))).rejects.toMatchObject({

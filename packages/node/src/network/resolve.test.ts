@@ -60,12 +60,17 @@ test("SRV records in order of priority, their own ports, skipping targets that a
 
 describe("one clear line each", () => {
   test.each([
-    ["10.0.0.256", "both", "BAD_ADDRESS", '"10.0.0.256" is no IP address'],
+    ["10.0.0.256", "both", "BAD_ADDRESS", '"10.0.0.256": the join target must be a valid IP address'],
     ["nowhere", "both", "UNRESOLVED", '"nowhere": no such host in DNS (ENOTFOUND)'],
     ["srv:_x._udp.example", "both", "UNRESOLVED", '"_x._udp.example": no SRV records in DNS (ENOTFOUND)'],
     ["srv:_gone._udp.example", "both", "UNRESOLVED", '"nowhere.example": no such host in DNS (ENOTFOUND)'],
-    ["six", 4, "UNRESOLVED", '"six" has only IPv6 addresses, and the node is bound to IPv4; bind [::] for both'],
-    ["::1", 4, "UNRESOLVED", '"::1" is IPv6, and the node is bound to IPv4; bind [::] for both'],
+    [
+      "six",
+      4,
+      "UNRESOLVED",
+      '"six" has only IPv6 addresses, but the node is bound to IPv4; bind to [::] to use both IPv4 and IPv6',
+    ],
+    ["::1", 4, "UNRESOLVED", '"::1" is IPv6, but the node is bound to IPv4; bind to [::] to use both IPv4 and IPv6'],
   ] as const)("%s", async (text, reach, code, message) => {
     await expect(resolveTarget(text, context({ reach }))).rejects.toMatchObject({ code, message });
   });

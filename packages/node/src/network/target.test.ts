@@ -23,22 +23,22 @@ test.each([
 });
 
 test.each([
-  ["", "has no host"],
-  [":7946", "has no host"],
-  ["10.0.0.1:0", "port 0"],
-  ["10.0.0.1:http", 'the port "http"'],
-  ["10.0.0.1:70000", 'the port "70000"'],
-  ["10.0.0.256", "is no IP address"],
-  ["10.0.0", "is no IP address"],
-  ["[::1", "no closing bracket"],
-  ["[::1]7946", "behind the bracket"],
-  ["[10.0.0.1]:7", "brackets around something other"],
+  ["", "must include a host"],
+  [":7946", "must include a host"],
+  ["10.0.0.1:0", "a port from 1 to 65535"],
+  ["10.0.0.1:http", "a port from 0 to 65535"],
+  ["10.0.0.1:70000", "a port from 0 to 65535"],
+  ["10.0.0.256", "must be a valid IP address"],
+  ["10.0.0", "must be a valid IP address"],
+  ["[::1", "must have a closing bracket"],
+  ["[::1]7946", "must have the form [address]:port"],
+  ["[10.0.0.1]:7", "brackets only around an IPv6 address"],
   ["fe80::1%eth0", "zone"],
-  ["1:2:3", "is no IP address"],
-  ["web server", "neither an IP address nor a host name"],
-  ["-web", "neither"],
-  ["srv:_a._b.example:80", "has a port"],
-  ["srv:", "is no SRV name"],
+  ["1:2:3", "must be a valid IP address"],
+  ["web server", "must be an IP address or a host name"],
+  ["-web", "an IP address or a host name"],
+  ["srv:_a._b.example:80", "must not include a port"],
+  ["srv:", "must be an SRV name"],
 ])("%j is refused: %s", (text, problem) => {
   expect(parseTarget(text)).toMatchObject({ problem: expect.stringContaining(problem) });
 });

@@ -140,7 +140,9 @@ test("tags have less room if the node announces its capabilities and its public 
     for (let length = 512; ; length--) {
       const result = resultText(() => checkTagLength({ a: "x".repeat(length) }, isExtended, isSigning));
       if (result === "undefined") return length;
-      expect(result).toBe("TAGS_TOO_LARGE tags | tags: encoded they exceed 512 bytes; set fewer or shorter ones");
+      expect(result).toBe(
+        "TAGS_TOO_LARGE tags | tags must not exceed 512 bytes when encoded; use fewer or shorter tags",
+      );
     }
   };
   const plain = longest(false, false);

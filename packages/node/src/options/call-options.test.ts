@@ -7,11 +7,11 @@ import { callOptions, lenient } from "./call-options.ts";
 test("an argument that is no object is refused, unless the method is lenient", () => {
   expect(callOptions("ready", undefined)).toEqual({});
   for (const wrong of [5, null] as never[]) {
-    expect(resultText(() => callOptions("ready", wrong))).toBe(`BAD_OPTION options | options: ${wrong} is no object`);
+    expect(resultText(() => callOptions("ready", wrong))).toBe("BAD_OPTION options | options must be an object");
     expect(callOptions("join", lenient(wrong))).toEqual({});
   }
   expect(resultText(() => callOptions("ready", { signal: "x" }))).toBe(
-    'BAD_OPTION signal | signal: "x" is no AbortSignal',
+    'BAD_OPTION signal | signal must be an AbortSignal, received "x"',
   );
 });
 
@@ -19,7 +19,7 @@ test("a signal may be of another realm, but must be whole", () => {
   const other = { aborted: false, addEventListener() {} };
   expect(callOptions("join", { signal: other } as never)).toEqual({ signal: other });
   for (const signal of [{ aborted: false }, { addEventListener() {} }, { aborted: 0, addEventListener() {} }]) {
-    expect(() => callOptions("join", { signal } as never)).toThrow("is no AbortSignal");
+    expect(() => callOptions("join", { signal } as never)).toThrow("must be an AbortSignal");
   }
   expect(callOptions("join", { signal: null } as never)).toEqual({ signal: null });
 });
@@ -37,8 +37,8 @@ test("an unknown option is ignored with a warning, once", () => {
     expect(warn.mock.calls).toEqual(
       [
         "forceLeave() ignores the unknown option prun; did you mean prune?",
-        "fetchFile() ignores the unknown option zzzzz; it has version, pin, signal",
-        "alive() ignores the unknown option signal; it has self",
+        "fetchFile() ignores the unknown option zzzzz; valid options: version, pin, signal",
+        "alive() ignores the unknown option signal; valid options: self",
       ].map((text) => [text, { type: "HearsayWarning", code: "HEARSAY_UNKNOWN_OPTION" }]),
     );
   } finally {

@@ -96,11 +96,11 @@ test("a damaged snapshot is a warning, and stays as it is", async () => {
   const { logger, lines } = recordingLogger();
   expect(await problems({ snapshotPath, logger })).toEqual([]);
   expect(lines.map(({ level, message }) => `${level} ${message.replaceAll(folder, "FOLDER")}`)).toEqual([
-    'warn snapshotPath: FOLDER/damaged lacks its end: the last 20 bytes are no whole record, and are lost; it has 1 lines that are no records, passed over; line 2: "odd line"',
+    'warn snapshotPath: FOLDER/damaged is truncated: an incomplete record of 20 bytes was discarded; it has 1 invalid line (skipped), starting at line 2: "odd line"',
   ]);
   expect(readFileSync(snapshotPath, "utf8")).toBe(text);
   mkdirSync(join(folder, "sub"));
   expect(await problems({ snapshotPath: join(folder, "sub") })).toEqual([
-    expect.stringMatching(/^SNAPSHOT .*is no regular file/),
+    expect.stringMatching(/^SNAPSHOT .*is not a regular file/),
   ]);
 });

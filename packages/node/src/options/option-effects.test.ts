@@ -230,12 +230,12 @@ test("createMemberlist and createDevice accept the options of pools, and those t
   expect([
     accepts({ name: "a", meta: 1, logger: undefined }),
     accepts({ name: "a", tags: undefined }),
-    accepts({ name: "a", devices: true }, "createDevice"),
+    accepts({ name: "a", devices: true }),
     accepts(null as never),
   ]).toEqual([
     '"a"',
     '"a"',
-    "BAD_OPTION devices | devices: true is no option of createDevice",
-    "BAD_OPTION options | options: null is no object",
+    "BAD_OPTION devices | unknown option devices",
+    "BAD_OPTION options | options must be an object",
   ]);
 });

@@ -97,72 +97,88 @@ test("given options apply; undefined ones have their default", () => {
 
 describe("one line each, naming the option, the value and what would be right", () => {
   const cases: [options: object, option: string, message: string][] = [
-    [{ name: "" }, "name", 'name: "" is no name; want 1 … 255 bytes of text'],
-    [{ name: "ä".repeat(128) }, "name", "is 256 bytes long; want 1 … 255"],
-    [{ name: 7 }, "name", "name: 7 is no name"],
-    [{ bind: "0.0.0.0:99999" }, "bind", 'bind: "0.0.0.0:99999" has the port "99999"; want a number from 0 to 65535'],
+    [{ name: "" }, "name", 'name must be a non-empty string, received ""'],
+    [{ name: "ä".repeat(128) }, "name", "must be at most 255 bytes long, received 256 bytes"],
+    [{ name: 7 }, "name", "name must be a non-empty string, received 7"],
+    [{ bind: "0.0.0.0:99999" }, "bind", 'bind must have a port from 0 to 65535, received "0.0.0.0:99999"'],
     [
       { bind: "300.0.0.1" },
       "bind",
-      'bind: "300.0.0.1" is no IP address; want one such as 0.0.0.0, 10.0.0.5 or [::1], with :port or without',
+      'bind must be a valid IP address, received "300.0.0.1"; use an address such as 0.0.0.0, 10.0.0.5 or [::1], with an optional port',
     ],
-    [{ bind: "[nonsense:x]:7946" }, "bind", "is no IP address; want one such as 0.0.0.0, 10.0.0.5 or [::1]"],
-    [{ bind: "a b" }, "bind", "nor a host name; want one such as 0.0.0.0"],
-    [{ advertise: "1:2:3" }, "advertise", "is no IP address; want one such as 10.0.0.5 or [2001:db8::5], with :port"],
+    [
+      { bind: "[nonsense:x]:7946" },
+      "bind",
+      'valid IP address, received "[nonsense:x]:7946"; use an address such as 0.0.0.0, 10.0.0.5 or [::1]',
+    ],
+    [{ bind: "a b" }, "bind", 'or a host name, received "a b"; use an address such as 0.0.0.0'],
+    [
+      { advertise: "1:2:3" },
+      "advertise",
+      'valid IP address, received "1:2:3"; use an address such as 10.0.0.5 or [2001:db8::5], with an optional port',
+    ],
     [{ bind: "fe80::1%eth0" }, "bind", "zone"],
-    [{ advertise: "0.0.0.0" }, "advertise", "cannot be dialled"],
-    [{ advertise: "10.0.0.1:0" }, "advertise", "has port 0"],
-    [{ seeds: "10.0.0.1" }, "seeds", 'seeds: "10.0.0.1" is no list'],
-    [{ seeds: ["10.0.0.1", "a b"] }, "seeds[1]", 'seeds[1]: "a b" is neither an IP address nor a host name'],
-    [{ tags: { role: 1 } }, "tags.role", "tags.role: 1 is no text"],
-    [{ tags: ["web"] }, "tags", "is no object"],
-    [{ profile: "lna" }, "profile", 'profile: "lna" is no profile; want lan, wan or local'],
-    [{ config: { probeInterval: 5 } }, "config.probeInterval", "is no setting; did you mean config.probeIntervalMs?"],
-    [{ config: { gossipNodes: 2.5 } }, "config.gossipNodes", "2.5 is out of range; want a whole number from 1 to 1000"],
-    [{ config: { probeTimeoutMs: 5000 } }, "config.probeTimeoutMs", "is longer than config.probeIntervalMs (1000)"],
-    [{ config: { streamPings: 1 } }, "config.streamPings", "neither true nor false"],
-    [{ label: "x".repeat(256) }, "label", "is 256 bytes long"],
-    [{ compression: "yes" }, "compression", "neither true nor false"],
-    [{ seed: ["10.0.0.1"] }, "seed", "is no option of createNode; did you mean seeds?"],
-    [{ signal: {} }, "signal", "is no AbortSignal"],
-    [{ protocol: 6 }, "protocol", "want a whole number from 2 to 5"],
+    [{ advertise: "0.0.0.0" }, "advertise", "must be a specific address"],
+    [{ advertise: "10.0.0.1:0" }, "advertise", "must have a port from 1 to 65535"],
+    [
+      { seeds: "10.0.0.1" },
+      "seeds",
+      'seeds must be an array of addresses such as "10.0.0.1:7946", received "10.0.0.1"',
+    ],
+    [{ seeds: ["10.0.0.1", "a b"] }, "seeds[1]", 'seeds[1] must be an IP address or a host name, received "a b"'],
+    [{ tags: { role: 1 } }, "tags.role", "tags.role must be a string, received 1"],
+    [{ tags: ["web"] }, "tags", "must be an object"],
+    [{ profile: "lna" }, "profile", 'profile must be lan, wan or local, received "lna"'],
+    [
+      { config: { probeInterval: 5 } },
+      "config.probeInterval",
+      "unknown option config.probeInterval; did you mean config.probeIntervalMs?",
+    ],
+    [{ config: { gossipNodes: 2.5 } }, "config.gossipNodes", "must be an integer from 1 to 1000, received 2.5"],
+    [{ config: { probeTimeoutMs: 5000 } }, "config.probeTimeoutMs", "must not exceed config.probeIntervalMs (1000)"],
+    [{ config: { streamPings: 1 } }, "config.streamPings", "must be a boolean"],
+    [{ label: "x".repeat(256) }, "label", "must be at most 255 bytes long, received 256 bytes"],
+    [{ compression: "yes" }, "compression", "must be a boolean"],
+    [{ seed: ["10.0.0.1"] }, "seed", "unknown option seed; did you mean seeds?"],
+    [{ signal: {} }, "signal", "must be an AbortSignal"],
+    [{ protocol: 6 }, "protocol", "must be an integer from 2 to 5"],
     [
       { keyringFile: "keys.json", keys: [new Uint8Array(16)] },
       "keyringFile",
-      'keyringFile: "keys.json" excludes keys; give the keys in the file, or keys without a file',
+      "keyringFile cannot be combined with keys; use one or the other",
     ],
-    [{ keyringFile: "" }, "keyringFile", 'keyringFile: "" is no path; want the name of a file'],
+    [{ keyringFile: "" }, "keyringFile", 'keyringFile must be a non-empty string, received ""'],
     [
       { stateFile: "x", snapshotPath: "./x" },
       "snapshotPath",
-      'snapshotPath: "./x" is a file of stateFile; give each its own',
+      'snapshotPath must not be a file that stateFile also uses, received "./x"',
     ],
-    [{ stateFile: "x", keyringFile: "x.log" }, "keyringFile", "is a file of stateFile"],
-    [{ stateFile: "x", keyringFile: "x.log.new" }, "keyringFile", "is a file of stateFile"],
+    [{ stateFile: "x", keyringFile: "x.log" }, "keyringFile", "a file that stateFile also uses"],
+    [{ stateFile: "x", keyringFile: "x.log.new" }, "keyringFile", "a file that stateFile also uses"],
     [
       { stateFile: "x", snapshotPath: "x.all", levels: { seeds: ["10.0.0.1"] }, tags: { zone: "eu" } },
       "snapshotPath",
-      "is a file of stateFile",
+      "a file that stateFile also uses",
     ],
-    [{ snapshotPath: "y", keyringFile: "a/../y" }, "keyringFile", "is a file of snapshotPath"],
-    [{ snapshotPath: 7 }, "snapshotPath", "snapshotPath: 7 is no path"],
+    [{ snapshotPath: "y", keyringFile: "a/../y" }, "keyringFile", "a file that snapshotPath also uses"],
+    [{ snapshotPath: 7 }, "snapshotPath", "snapshotPath must be a non-empty string, received 7"],
     [{ snapshotPath: "a\0b" }, "snapshotPath", "null character"],
-    [{ rejoinAfterLeave: 1 }, "rejoinAfterLeave", "neither true nor false"],
-    [{ coordinates: "on" }, "coordinates", "neither true nor false"],
+    [{ rejoinAfterLeave: 1 }, "rejoinAfterLeave", "must be a boolean"],
+    [{ coordinates: "on" }, "coordinates", "must be a boolean"],
     [{ channels: { maxMessage: 5 } }, "channels.maxMessage", "did you mean channels.maxMessages?"],
-    [{ channels: { maxBytes: 5 } }, "channels.maxBytes", "want a whole number from 1024"],
-    [{ flapDamping: "off" }, "flapDamping", "is no object"],
+    [{ channels: { maxBytes: 5 } }, "channels.maxBytes", "must be an integer from 1024"],
+    [{ flapDamping: "off" }, "flapDamping", "must be an object"],
     [{ flapDamping: { halfLife: 5 } }, "flapDamping.halfLife", "did you mean flapDamping.halfLifeMs?"],
     [{ flapDamping: { reuseLimit: 5 } }, "flapDamping", "reuseLimit: 5 is above suppressLimit (4)"],
     [
       { userEventSizeLimit: 9217 },
       "userEventSizeLimit",
-      "userEventSizeLimit: 9217 is too large: user event size limit exceeds limit of 9216 bytes",
+      "userEventSizeLimit must be at most 9216, received 9217; user event size limit exceeds limit of 9216 bytes",
     ],
-    [{ userEventSizeLimit: 0 }, "userEventSizeLimit", "want a whole number from 1 to 9216"],
-    [{ querySizeLimit: 0.5 }, "querySizeLimit", "want a whole number of at least 1"],
-    [{ queryResponseSizeLimit: -1 }, "queryResponseSizeLimit", "want a whole number of at least 1"],
-    [{ tombstoneTimeoutMs: 0 }, "tombstoneTimeoutMs", "want a number of at least 1"],
+    [{ userEventSizeLimit: 0 }, "userEventSizeLimit", "must be an integer from 1 to 9216"],
+    [{ querySizeLimit: 0.5 }, "querySizeLimit", "must be an integer of at least 1"],
+    [{ queryResponseSizeLimit: -1 }, "queryResponseSizeLimit", "must be an integer of at least 1"],
+    [{ tombstoneTimeoutMs: 0 }, "tombstoneTimeoutMs", "must be a number of at least 1"],
   ];
   test.each(cases)("%j", (options, option, message) => {
     const error = refused(() => settingsOf(options as NodeOptions));
@@ -173,8 +189,8 @@ describe("one line each, naming the option, the value and what would be right", 
 
   test("keys, whose values are never shown", () => {
     for (const [key, message] of [
-      ["secret!", "keys[0]: is neither bytes nor base64; make one with: hearsay keygen"],
-      ["c2VjcmV0", "keys[0]: is 6 bytes long; want 16, 24 or 32 (AES-128, -192, -256)"],
+      ["secret!", "keys[0] must be a Uint8Array or a base64 string; generate a key with: hearsay keygen"],
+      ["c2VjcmV0", "keys[0] must be 16, 24 or 32 bytes long, received 6 bytes"],
     ] as const) {
       const error = refused(() => settingsOf({ keys: [key] }));
       expect(error).toMatchObject({ code: "BAD_KEY", option: "keys", message });
@@ -182,9 +198,35 @@ describe("one line each, naming the option, the value and what would be right", 
   });
 
   test("options of the other kind of node", () => {
-    expect(refused(() => poolSettings({ tags: {} } as NodeOptions, ["meta"])).message).toContain(
-      "is no option of createMemberlist",
-    );
+    expect(refused(() => poolSettings({ tags: {} } as NodeOptions, ["meta"])).message).toContain("unknown option tags");
+  });
+});
+
+describe("an unknown option", () => {
+  const messageOf = (options: object) => refused(() => settingsOf(options as NodeOptions)).message;
+
+  test("names the place of each protocol setting", () => {
+    for (const name of Object.keys(lanConfig))
+      expect(messageOf({ [name]: 1 })).toBe(`unknown option ${name}; did you mean config.${name}?`);
+  });
+
+  test.each([
+    [{ gossipInterval: 1 }, "gossipInterval; did you mean config.gossipIntervalMs?"],
+    [{ fanout: 3 }, "fanout; did you mean config.gossipNodes?"],
+    [{ config: { fanout: 3 } }, "config.fanout; did you mean config.gossipNodes?"],
+    [{ port: 1 }, 'port; did you mean bind, as in bind: "0.0.0.0:7946"?'],
+    [{ config: { crashGraceMs: 1 } }, "config.crashGraceMs; did you mean crashGraceMs?"],
+    [{ state: { stateFile: "x" } }, "state.stateFile; did you mean stateFile?"],
+    [{ config: { halfLifeMs: 1 } }, "config.halfLifeMs; did you mean flapDamping.halfLifeMs?"],
+    [{ maxMessages: 1 }, "maxMessages; did you mean channels.maxMessages?"],
+    [{ reachOutShare: 1 }, "reachOutShare; did you mean state.reachOutShare?"],
+    [{ region: "eu" }, "region; did you mean levels.region?"],
+    [{ folder: "x" }, "folder; did you mean files.folder?"],
+    [{ key: "secret" }, "key; did you mean keys?"],
+    [{ config: { keys: ["secret"] } }, "config.keys; did you mean keys?"],
+    [{ constructor: "secret" }, "constructor"],
+  ] as [object, string][])("%j is refused without its value", (options, message) => {
+    expect(messageOf(options)).toBe(`unknown option ${message}`);
   });
 });
 

@@ -67,35 +67,35 @@ test("files that are no whole snapshots", async () => {
       check: undefined
       open: no warning; 1 members, 23 bytes
     cut
-      check: lacks its end: the last 14 bytes are no whole record, and are lost
-      open: lacks its end: the last 14 bytes are no whole record, and are lost; 1 members, 23 bytes
+      check: is truncated: an incomplete record of 14 bytes was discarded
+      open: is truncated: an incomplete record of 14 bytes was discarded; 1 members, 23 bytes
     zeros
-      check: has 4 NUL bytes in place of records, as a power cut leaves them: those are lost
-      open: has 4 NUL bytes in place of records, as a power cut leaves them: those are lost; 1 members, 27 bytes
+      check: has 4 NUL bytes in place of records, probably after a power failure; those records are lost
+      open: has 4 NUL bytes in place of records, probably after a power failure; those records are lost; 1 members, 27 bytes
     odd
-      check: has 2 lines that are no records, passed over; line 2: "odd"
-      open: has 2 lines that are no records, passed over; line 2: "odd"; 1 members, 33 bytes
+      check: has 2 invalid lines (skipped), starting at line 2: "odd"
+      open: has 2 invalid lines (skipped), starting at line 2: "odd"; 1 members, 33 bytes
     both
-      check: has 1 NUL bytes in place of records, as a power cut leaves them: those are lost; it has 1 lines that are no records, passed over; line 2: "odd"
-      open: has 1 NUL bytes in place of records, as a power cut leaves them: those are lost; it has 1 lines that are no records, passed over; line 2: "odd"; 1 members, 28 bytes
+      check: has 1 NUL bytes in place of records, probably after a power failure; those records are lost; it has 1 invalid line (skipped), starting at line 2: "odd"
+      open: has 1 NUL bytes in place of records, probably after a power failure; those records are lost; it has 1 invalid line (skipped), starting at line 2: "odd"; 1 members, 28 bytes
     foreign
-      check: error: "FOLDER/foreign" is no snapshot, and would be overwritten; give another path, or remove it
-      open: error: "FOLDER/foreign" is no snapshot, and would be overwritten; give another path, or remove it
+      check: error: "FOLDER/foreign" is not a snapshot and would be overwritten; use another path, or remove the file
+      open: error: "FOLDER/foreign" is not a snapshot and would be overwritten; use another path, or remove the file
     empty
       check: undefined
       open: no warning; 0 members, 0 bytes
     large
-      check: error: "FOLDER/large" is larger than 64 MiB; move it away, and the node begins a new one
-      open: error: "FOLDER/large" is larger than 64 MiB; move it away, and the node begins a new one
+      check: error: "FOLDER/large" is larger than 64 MiB; move or delete the file so that the node can create a new one
+      open: error: "FOLDER/large" is larger than 64 MiB; move or delete the file so that the node can create a new one
     sub
-      check: error: "FOLDER/sub" is no regular file; give the path of a file, which is made if missing
-      open: error: "FOLDER/sub" is a folder; give the path of a file in it
+      check: error: "FOLDER/sub" is not a regular file
+      open: error: "FOLDER/sub" is a directory, not a file
     missing/file
-      check: error: "FOLDER/missing/file" cannot be made: its folder does not exist; make that first
-      open: error: "FOLDER/missing/file" cannot be made: its folder does not exist; make that first
+      check: error: "FOLDER/missing/file" cannot be created: the parent directory does not exist; create it first
+      open: error: "FOLDER/missing/file" cannot be created: the parent directory does not exist; create it first
     whole/file
-      check: error: "FOLDER/whole/file" cannot be made: its folder does not exist; make that first
-      open: error: "FOLDER/whole/file" cannot be made: its folder does not exist; make that first"
+      check: error: "FOLDER/whole/file" cannot be created: the parent directory does not exist; create it first
+      open: error: "FOLDER/whole/file" cannot be created: the parent directory does not exist; create it first"
   `);
   expect(readFileSync(join(folder, "cut"), "utf8")).toBe(member);
 });
@@ -103,7 +103,7 @@ test("files that are no whole snapshots", async () => {
 test("a check creates nothing and cuts nothing off", async () => {
   const content = `${member}alive: c 10.0.`;
   const path = fileWith("checked", content);
-  expect(await checkFile(path, options)).toContain("lacks its end");
+  expect(await checkFile(path, options)).toContain("is truncated");
   expect(readFileSync(path, "utf8")).toBe(content);
 });
 
@@ -123,7 +123,7 @@ test("a link is followed, and a disk that cannot be written is a warning", needs
     },
   };
   expect(await open(path, readOnly)).toBe(
-    "cannot be written: the disk is read-only; it is written when that is possible; 1 members, 23 bytes, not open",
+    "cannot be written: the disk is read-only; the node will keep retrying; 1 members, 23 bytes, not open",
   );
   expect(await open(join(folder, "new"), readOnly)).toContain("0 members, 0 bytes, not open");
 });

@@ -175,7 +175,7 @@ describe("writing", () => {
     await snapshot.close();
     expect(read(path)).toBe("alive: good 10.0.0.1:1\n");
     expect(problems).toEqual([
-      `snapshotPath: "${path}" does not remember "x\\nclock: 99" at "10.0.0.1": that cannot be written in one line`,
+      `snapshotPath: "${path}" cannot store the member "x\\nclock: 99" at "10.0.0.1": the name or address is not valid in a snapshot record`,
     ]);
   });
 
@@ -199,7 +199,7 @@ describe("writing", () => {
       await snapshot.flush();
     }
     await snapshot.close();
-    expect([problems, statSync(path).size < 1000]).toEqual([[expect.stringContaining("lacks its end")], true]);
+    expect([problems, statSync(path).size < 1000]).toEqual([[expect.stringContaining("is truncated")], true]);
     const again = await open(path);
     expect(again.snapshot.restored).toMatchObject({ clocks: times(12_345), members: { length: 7 } });
     await again.snapshot.close();
@@ -233,10 +233,14 @@ describe("writing", () => {
 
 describe("files that cannot be opened", () => {
   test.each([
-    ["a folder", () => folder, "is a folder; give the path of a file in it"],
-    ["no folder", () => join(folder, "none/x"), "cannot be made: its folder does not exist; make that first"],
-    ["a device", () => "/dev/null", "is no regular file"],
-    ["no snapshot", () => written("[Unit]\nDescription=x\n"), "is no snapshot, and would be overwritten"],
+    ["a folder", () => folder, "is a directory, not a file"],
+    [
+      "no folder",
+      () => join(folder, "none/x"),
+      "cannot be created: the parent directory does not exist; create it first",
+    ],
+    ["a device", () => "/dev/null", "is not a regular file"],
+    ["no snapshot", () => written("[Unit]\nDescription=x\n"), "is not a snapshot and would be overwritten"],
     ["too large", () => sparse(), "is larger than 64 MiB"],
   ])("%s", async (_, make, problem) => {
     const path = make();
@@ -264,7 +268,7 @@ describe("files that cannot be opened", () => {
   test("ignored lines are reported, also to a listener that is added later", async () => {
     const { snapshot, problems } = await open(written("clock: 1\nbogus line\nmore\n"));
     expect(problems).toEqual([
-      expect.stringContaining('has 2 lines that are no records, passed over; line 2: "bogus line"'),
+      expect.stringContaining('has 2 invalid lines (skipped), starting at line 2: "bogus line"'),
     ]);
     await snapshot.close();
   });
@@ -312,7 +316,7 @@ describe("a disk that cannot be written at the start", () => {
       expect(snapshot.restored.members).toHaveLength(1);
       snapshot.alive("b", "10.0.0.2", 1);
       await expect(snapshot.flush()).rejects.toMatchObject({ code: "SNAPSHOT" });
-      expect(problems[0]).toMatch(/cannot be written: the disk .*; it is written when that is possible$/);
+      expect(problems[0]).toMatch(/cannot be written: the disk .*; the node will keep retrying$/);
       isWell = true;
       now.mockReturnValue(40_000);
       await snapshot.close();
@@ -372,8 +376,10 @@ describe("errors during the run", () => {
     expect(tries).toBe(1);
     await expect(snapshot.leave()).rejects.toMatchObject({ code: "SNAPSHOT" });
     expect(tries).toBe(2);
-    expect(problems[0]).toContain("cannot be written: the disk is full; it is written anew when that is possible");
-    expect(problems[1]).toContain(`cannot be written anew as ${path}.compact: the disk is full`);
+    expect(problems[0]).toContain(
+      "cannot be written: the disk is full; the node will rewrite the file as soon as possible",
+    );
+    expect(problems[1]).toContain(`cannot be compacted into ${path}.compact: the disk is full`);
     full = false;
     now.mockReturnValue(40_000);
     snapshot.clocks(times(4));
@@ -422,7 +428,9 @@ describe("errors during the run", () => {
     await vi.waitFor(() => expect(hang).toBeDefined(), { timeout: 240_000 });
     const long = "n".repeat(240);
     for (let i = 0; i < 40_000; i++) snapshot.alive(`${long}${i % 50}`, "10.0.0.1", 1 + i);
-    expect(problems).toEqual([expect.stringContaining("the disk does not keep up; it is written anew")]);
+    expect(problems).toEqual([
+      expect.stringContaining("cannot be written: the disk is too slow; the node will rewrite the file"),
+    ]);
     const closing = snapshot.close();
     const closed = expect(closing).rejects.toMatchObject({
       code: "SNAPSHOT",
@@ -447,7 +455,7 @@ describe("errors during the run", () => {
     await two.snapshot.flush();
     one.snapshot.alive("c", "10.0.0.3", 1);
     await one.snapshot.flush();
-    expect(one.problems).toEqual([expect.stringContaining("give every node a file of its own")]);
+    expect(one.problems).toEqual([expect.stringContaining("use a separate file for each node")]);
     await two.snapshot.close();
     rmSync(path);
     one.snapshot.alive("d", "10.0.0.4", 1);

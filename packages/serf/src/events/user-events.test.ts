@@ -73,8 +73,16 @@ describe("a user event of this node", () => {
       { limit: 9300, packetLimit: 1395 },
       "encoded user event exceeds reasonable limit of 9216 bytes after encoding",
     ],
-    [1395, { limit: 9216, packetLimit: 1395 }, "encoded user event of 1425 bytes fits no packet: 1395 is the most"],
-    [1366, { limit: 9216, packetLimit: 1395 }, "encoded user event of 1396 bytes fits no packet: 1395 is the most"],
+    [
+      1395,
+      { limit: 9216, packetLimit: 1395 },
+      "encoded user event of 1425 bytes exceeds the packet limit of 1395 bytes",
+    ],
+    [
+      1366,
+      { limit: 9216, packetLimit: 1395 },
+      "encoded user event of 1396 bytes exceeds the packet limit of 1395 bytes",
+    ],
   ])("of %d bytes with limits of %o is refused", (bytes, limits, message) => {
     const { copied, sent, events, say } = bench();
     const name = "evt";

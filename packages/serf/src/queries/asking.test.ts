@@ -68,7 +68,7 @@ describe("filters", () => {
   it("refuse an invalid pattern, unless `uncheckedPatterns` is set", () => {
     for (const filterTags of [{ role: "(" }, { role: "a(?=b)" }, { ok: "a", role: "x".repeat(5000) }]) {
       const request = { name: "x", payload: null, filterTags };
-      expect(() => encodeFilters(request)).toThrow(error("query-filter", /^tag "role": /));
+      expect(() => encodeFilters(request)).toThrow(error("query-filter", /^the filter for tag "role" /));
       expect(encodeFilters({ ...request, uncheckedPatterns: true })).toHaveLength(Object.keys(filterTags).length);
     }
   });
@@ -107,10 +107,12 @@ describe("a query", () => {
     expect(() => size(10_000_000)).toThrow(error("query-too-long", /^query exceeds limit of 1024 bytes$/));
     const large = { limit: 5000, packetLimit: 1395 };
     expect(size(1395 - overhead, large)).toBe(1395);
-    expect(() => size(1396 - overhead, large)).toThrow(error("query-too-long", /1396 bytes fits no packet: 1395/));
+    expect(() => size(1396 - overhead, large)).toThrow(
+      error("query-too-long", /1396 bytes exceeds the packet limit of 1395/),
+    );
   });
 
   it.each([-1, 256, 1.5, Number.NaN])("refuses the relay factor %d", (relayFactor) => {
-    expect(() => buildQuery({ name: "x", payload: null, relayFactor }, stamp, limits)).toThrow(/^relayFactor: /);
+    expect(() => buildQuery({ name: "x", payload: null, relayFactor }, stamp, limits)).toThrow(/^relayFactor must /);
   });
 });

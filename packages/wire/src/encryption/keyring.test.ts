@@ -39,9 +39,9 @@ describe("a keyring", () => {
   test("refuses to remove its primary key, to use an unknown one, and keys of other lengths", () => {
     const ring = new Keyring([key(1), key(2)], key(2));
     expect(() => ring.remove(key(2))).toThrow("the primary key cannot be removed");
-    expect(() => ring.use(key(9))).toThrow("only a key on the ring");
+    expect(() => ring.use(key(9))).toThrow("a key must be installed");
     for (const length of [0, 15, 17, 23, 25, 31, 33])
-      expect(() => ring.add(key(1, length))).toThrow(`a key has 16, 24 or 32 bytes, not ${length}`);
+      expect(() => ring.add(key(1, length))).toThrow(`a key must be 16, 24 or 32 bytes long, received ${length}`);
     for (const length of [24, 32]) ring.add(key(1, length));
     expect(ring.keys().map(({ length }) => length)).toEqual([16, 16, 24, 32]);
   });

@@ -214,7 +214,7 @@ test("remarks of members, and members that a Serf agent does not name", async ()
 
 test("a list and a removal say that the count of devices is incomplete", async () => {
   await using gateway = await CliStand.open([{ name: "n1", keys: [NEW, OLD], devices: true }]);
-  const reason = "no device has checked in with a living gateway";
+  const reason = "no device has checked in with a live gateway";
   expect(await gateway.run(["keys", "-list"])).toMatchObject({
     code: 0,
     out: expect.stringContaining(`${OLD}  [1/1]  devices: 0 or more\n`),

@@ -40,10 +40,10 @@ test("the health of an older agent: its members and its queues are counted", asy
       serf: { intent_queue: "202", event_queue: "203", query_queue: "204" },
     });
     expect((await reasons()).map(({ message }) => message.split(" queue:")[0])).toEqual([
-      "201 messages wait in the member",
-      "202 messages wait in the intent",
-      "203 messages wait in the event",
-      "204 messages wait in the query",
+      "201 messages are waiting in the member",
+      "202 messages are waiting in the intent",
+      "203 messages are waiting in the event",
+      "204 messages are waiting in the query",
     ]);
   } finally {
     commands.set("health", command);

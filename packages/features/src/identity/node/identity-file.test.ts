@@ -37,7 +37,7 @@ describe("the identity file", () => {
 
   const pair = newKeyPair();
   test.each([
-    ["nonsense", ":1:1: keys and texts"],
+    ["nonsense", ":1:1: keys and strings"],
     ["null", ": has no valid key pair"],
     [JSON.stringify({ ...pair, publicKey: newKeyPair().publicKey, start: 1 }), ": has no valid key pair"],
     [JSON.stringify(pair), ": has no valid start number"],

@@ -70,6 +70,6 @@ test.each([overview, withRegions])("JSON has everything", async (shown) => {
 
 test("an agent without other zones", async () => {
   expect(await stand.fails("zones")).toBe(
-    "1 Error: this node knows no other zones: set the option levels, or -retry-join-wan of an agent\n",
+    "1 Error: this node is not part of a federation: set the levels option, or -retry-join-wan on an agent\n",
   );
 });

@@ -41,7 +41,7 @@ describe.each(variants)("$where", (variant) => {
     const { logger, lines } = recordingLogger();
     const node = await nodes.start("a", { stateFile, logger });
     await node.rollout("app", { version: "1", apply() {} });
-    const warning = `roll-out of app: ${stateFile}.rollout-app cannot be read: it is a folder; give the path of a file in it`;
+    const warning = `roll-out of app: ${stateFile}.rollout-app cannot be read: the path is a directory, not a file`;
     expect(lines).toContainEqual({ level: "warn", fields: expect.anything(), message: warning });
     await nodes.close();
     rmSync(folder, { recursive: true });

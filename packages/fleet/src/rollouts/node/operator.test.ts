@@ -67,39 +67,39 @@ test("the plan that each option gives, or its error", async () => {
     {"aggregate":{"name":"load","most":0.8}}
       {"version":"2","stages":[0.01,0.1,1],"gate":{"healthy":0.99,"forMs":300000,"atLeast":1,"aggregate":{"name":"load","most":0.8}},"from":"1","revoked":[],"applyTimeoutMs":1800000}
     {"aggregate":{"name":"load","most":"NaN"}}
-      BAD_OPTION aggregate.most | aggregate.most: NaN is no finite number
+      BAD_OPTION aggregate.most | aggregate.most is no finite number, received NaN
     {"aggregate":{"most":1}}
       BAD_KEY_NAME | the aggregate's name undefined is no text; want 1 … 64 bytes of text
     {"aggregate":5}
-      BAD_OPTION aggregate.most | aggregate.most: undefined is no finite number
+      BAD_OPTION aggregate.most | aggregate.most is no finite number, received undefined
     {"stages":[]}
-      BAD_OPTION stages | stages: [] is no list of up to 20 rising shares above 0, at most 1
+      BAD_OPTION stages | stages is no list of up to 20 rising shares above 0, at most 1, received []
     {"stages":[0.5,0.5]}
-      BAD_OPTION stages | stages: [0.5,0.5] is no list of up to 20 rising shares above 0, at most 1
+      BAD_OPTION stages | stages is no list of up to 20 rising shares above 0, at most 1, received [0.5,0.5]
     {"stages":[0,1]}
-      BAD_OPTION stages | stages: [0,1] is no list of up to 20 rising shares above 0, at most 1
+      BAD_OPTION stages | stages is no list of up to 20 rising shares above 0, at most 1, received [0,1]
     {"stages":[1.1]}
-      BAD_OPTION stages | stages: [1.1] is no list of up to 20 rising shares above 0, at most 1
+      BAD_OPTION stages | stages is no list of up to 20 rising shares above 0, at most 1, received [1.1]
     {"stages":[0.047619047619047616,0.09523809523809523,0.14285714285714285,0.19047619047619047,0.23809523809523808,0.2857142857142857,0.3333333333333333,0.38095238095238093,0.42857142857142855,0.47619047619047616,0.5238095238095238,0.5714285714285714,0.6190476190476191,0.6666666666666666,0.7142857142857143,0.7619047619047619,0.8095238095238095,0.8571428571428571,0.9047619047619048,0.9523809523809523,1]}
-      BAD_OPTION stages | stages: [0.047619047619047616,0.09523809523809523,0.1428571428571… is no list of up to 20 rising shares above 0, at most 1
+      BAD_OPTION stages | stages is no list of up to 20 rising shares above 0, at most 1, received [0.047619047619047616,0.09523809523809523,0.1428571428571…
     {"healthy":0}
-      BAD_OPTION healthy | healthy: 0 is out of range; want a number from 0.01 to 1
+      BAD_OPTION healthy | healthy must be a number from 0.01 to 1, received 0
     {"healthy":1.01}
-      BAD_OPTION healthy | healthy: 1.01 is out of range; want a number from 0.01 to 1
+      BAD_OPTION healthy | healthy must be a number from 0.01 to 1, received 1.01
     {"forMs":-1}
-      BAD_OPTION forMs | forMs: -1 is out of range; want a whole number from 0 to 2147483648
+      BAD_OPTION forMs | forMs must be an integer from 0 to 2147483648, received -1
     {"forMs":0.5}
-      BAD_OPTION forMs | forMs: 0.5 is out of range; want a whole number from 0 to 2147483648
+      BAD_OPTION forMs | forMs must be an integer from 0 to 2147483648, received 0.5
     {"forMs":2147483649}
-      BAD_OPTION forMs | forMs: 2147483649 is out of range; want a whole number from 0 to 2147483648
+      BAD_OPTION forMs | forMs must be an integer from 0 to 2147483648, received 2147483649
     {"atLeast":0}
-      BAD_OPTION atLeast | atLeast: 0 is out of range; want a whole number from 1 to 1000000
+      BAD_OPTION atLeast | atLeast must be an integer from 1 to 1000000, received 0
     {"atLeast":1000001}
-      BAD_OPTION atLeast | atLeast: 1000001 is out of range; want a whole number from 1 to 1000000
+      BAD_OPTION atLeast | atLeast must be an integer from 1 to 1000000, received 1000001
     {"applyTimeoutMs":0}
-      BAD_OPTION applyTimeoutMs | applyTimeoutMs: 0 is out of range; want a whole number from 1 to 2147483647
+      BAD_OPTION applyTimeoutMs | applyTimeoutMs must be an integer from 1 to 2147483647, received 0
     {"applyTimeoutMs":2147483648}
-      BAD_OPTION applyTimeoutMs | applyTimeoutMs: 2147483648 is out of range; want a whole number from 1 to 2147483647"
+      BAD_OPTION applyTimeoutMs | applyTimeoutMs must be an integer from 1 to 2147483647, received 2147483648"
   `);
 });
 

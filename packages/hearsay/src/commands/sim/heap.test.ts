@@ -47,7 +47,7 @@ async function run(what: string, env = {}, more = 2, ownsProcess = true) {
 
 test("runs again in a process with more heap, and returns its exit code", async () => {
   expect(await run("end")).toEqual([7, ""]);
-  expect(await run("crash")).toEqual([1, "the run was ended by SIGKILL: out of memory?\n"]);
+  expect(await run("crash")).toEqual([1, "the simulation was killed by SIGKILL; it may have run out of memory\n"]);
   // Not if the heap is large enough, nor for a program that calls the command line.
   expect(await run("end", {}, -9)).toEqual([undefined, ""]);
   expect(await run("end", {}, 2, false)).toEqual([undefined, ""]);

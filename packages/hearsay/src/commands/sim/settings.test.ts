@@ -49,14 +49,10 @@ test.each<[Setting, string, unknown]>([
 });
 
 test.each<[Setting, string, string]>([
-  [setting("share"), "-some-ms=101%", "-some-ms: 0% to 100%, not 101%"],
-  [setting("duration"), "-some=-1s", '-some: a time such as 500ms, 10s or 2m expected, not "-1s"'],
-  [setting("integer", { max: 9 }), "-some-ms=10", "-some-ms: at most 9, not 10"],
-  [
-    setting("list", { whole: true }),
-    "-some-ms=1,2.5",
-    '-some-ms: whole numbers with commas between expected, not "2.5"',
-  ],
+  [setting("share"), "-some-ms=101%", "-some-ms must be 0% to 100%, received 101%"],
+  [setting("duration"), "-some=-1s", '-some must be a duration such as 500ms, 10s or 2m, received "-1s"'],
+  [setting("integer", { max: 9 }), "-some-ms=10", "-some-ms must be at most 9, received 10"],
+  [setting("list", { whole: true }), "-some-ms=1,2.5", '-some-ms must be comma-separated integers, received "2.5"'],
 ])("%j refuses %s", (one, word, message) => {
   expect(() => read(one, word)).toThrow(message);
 });
@@ -70,8 +66,8 @@ test.each([
   ["ENOENT", "no such file or directory"],
   ["EISDIR", "is a directory"],
   ["ENOTDIR", "exists but is not a directory"],
-  ["EROFS", "not allowed"],
-  ["EACCES", "not allowed"],
+  ["EROFS", "read-only file system"],
+  ["EACCES", "permission denied"],
   ["ENOSPC", "no space left"],
   ["EIO", "disk error"],
 ])("%s in words", (code, text) => {

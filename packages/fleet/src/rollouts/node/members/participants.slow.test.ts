@@ -323,7 +323,7 @@ describe("in a pool that is too large for the attempts of all members", () => {
   test("a disk that cannot be written keeps no member from its version", async () => {
     const [count, story] = await attempts({ stateFile: join(folder, "missing", "state") });
     expect(count).toBeGreaterThan(1);
-    expect(story.lines.join()).toContain("state.rollout-app cannot be written: its folder does not exist");
+    expect(story.lines.join()).toContain("state.rollout-app cannot be written: the parent directory does not exist");
     story.end();
   });
 });
