@@ -1,3 +1,4 @@
+import { NodeError, optionError } from "@hearsay/node/api/errors";
 import { createNode } from "hearsay";
 import { expect, test } from "vitest";
 import { type AgentConfig, DEFAULT_CONFIG, table } from "../../test/composed.ts";
@@ -35,6 +36,24 @@ test.each<[Partial<AgentConfig>, RegExp]>([
     (reason: unknown) => reason,
   );
   expect(inFlagWords(error, config)).toMatch(message);
+});
+
+const badOption = (option: string, message: string) => new NodeError("BAD_OPTION", message, { option });
+
+test.each([
+  [optionError("name", 1, "must be a string"), "-node must be a string, received 1", "nodeName"],
+  [optionError("tags.a b", 1, "must be a string"), "-tag a b must be a string, received 1", "tags"],
+  [optionError("seeds[0]", 1, "must be a string"), "-retry-join must be a string, received 1", "retryJoin"],
+  [badOption("keys", "keys[0] must be base64"), "-encrypt must be base64", "encryptKey"],
+  [
+    badOption("identityFile", "identityFile requires signedClaims"),
+    "-identity-file requires -signed-claims",
+    "identityFile",
+  ],
+  [badOption("bind", "bind: the port is in use"), "-bind: the port is in use", "bind"],
+  [badOption("bind", "binding failed"), "-bind: binding failed", "bind"],
+])("%s names the flag once, and leads to the setting", (error, text, setting) => {
+  expect([inFlagWords(error, DEFAULT_CONFIG), settingIn(text, table)]).toEqual([text, setting]);
 });
 
 test("keys, and errors without a flag", async () => {

@@ -1,16 +1,23 @@
 /** Rewrites errors for users of the agent: flags, or keys of configuration files, replace the names of library options. */
 import type { AgentConfig, SettingTable } from "./config.ts";
 
+/** A second option in a message, which the first is compared with or requires. */
+const OTHER_OPTION = /\bconfig\.\w+Ms\b|(?<= requires )[\w.]+(?=$|[,;])/g;
+
 /** The message of an error from starting a node, with the flag in front if the error names an option. */
 export function inFlagWords(error: unknown, config: AgentConfig): string {
   const { message, option } = error as Error & { readonly option?: string };
   const flag = option === undefined ? undefined : flagOf(option, config);
-  if (flag === undefined) return message;
-  // The message begins with the option, which may have an index or a key.
-  const found = /^([A-Za-z]+(?:\.[^:\s]*|\[\d+\])*): /.exec(message);
-  const problem = message.slice(found?.[0].length);
-  // The problem may compare the value with another setting.
-  return `${flag}: ${problem.replace(/\bconfig\.\w+Ms\b/, (other) => flagOf(other, config) ?? other)}`;
+  if (option === undefined || flag === undefined) return message;
+  return flag + afterOption(message, option).replace(OTHER_OPTION, (other) => flagOf(other, config) ?? other);
+}
+
+/** The text to put after the flag: ` must be …` if the option is the subject of the message, otherwise `: problem`. */
+function afterOption(message: string, option: string): string {
+  // The option may have an index or a key.
+  const rest = message.slice(option.length).replace(/^(\.[^:\s]*|\[\d+\])*/, "");
+  if (message.startsWith(option) && /^:? /.test(rest)) return rest;
+  return `: ${message.replace(/^[A-Za-z]+(\.[^:\s]*|\[\d+\])*: /, "")}`;
 }
 
 /** An error text about flags, for a reader who looks at a configuration file: `"bind"` replaces `-bind`. */
