@@ -18,7 +18,7 @@ export function inputsOf(flags: Flags, sim: Sim): PlanInputs {
     return sim.planInputs(numberOf("nodes", nodes), { ...inputs, profile: profileOf(flags), config });
   } catch (error) {
     if (!(error instanceof sim.PlanError)) throw error;
-    throw new UsageError(`${flagOf(error.setting)}: ${error.reason}`);
+    throw new UsageError(`${flagOf(error.setting)} ${error.reason}`);
   }
 }
 

@@ -58,13 +58,14 @@ function answerLines(plan: Plan, columns: number): string[] {
   const allKnowMs = (group: string) => groups.find(({ key }) => key === group)?.figures[0]?.value;
   const crash = duration(allKnowMs("processCrash")!);
   const loss = duration(allKnowMs("hostLoss") ?? detection.everyone.medianMs);
+  const members = zones ? "Within the zone, members" : "All members";
   const answers = {
     Fits: fitText(plan),
     Cost: costText(plan),
     Memory: memoryText(plan),
     ...(zones && { Zones: zonesText(zones) }),
     News: newsText(plan, allKnowMs("userEvent")!),
-    Verdict: `All members know of a crashed process after ${crash}, and of a lost machine after ${loss}.`,
+    Verdict: `${members} know of a crashed process after ${crash}, and of a lost machine after ${loss}.`,
     Tested: `${grouped(LARGEST_RUN.real)} real members have run together, and one real member among ${grouped(LARGEST_RUN.played)} played ones.`,
   };
   return Object.entries(answers).flatMap(([label, text]) =>
@@ -269,10 +270,9 @@ function share(amount: number): string {
   return one < 1e12 ? `1 in ${grouped(Number(one.toPrecision(2)))}` : "never";
 }
 
-/** Three significant digits. Exponents only for very small numbers. */
+/** Three significant digits. Less than a millionth counts as 0. */
 function significant(amount: number): string {
-  if (amount === 0) return "0";
-  if (Math.abs(amount) < 1e-6) return amount.toExponential(1);
+  if (Math.abs(amount) < 1e-6) return "0";
   const rounded = Number(amount.toPrecision(3));
   return Math.abs(rounded) >= 1000 ? grouped(Math.round(rounded)) : String(rounded);
 }

@@ -32,6 +32,29 @@ async function watched(argv: readonly string[], onProgress?: (text: string) => v
   return run;
 }
 
+test.each([
+  ["-latency=500ms", "-latency"],
+  ["-latency=2s -loss=1%", "-latency"],
+  ["-latency=40ms -loss=30%", "-loss"],
+])("with %s, the plan blames %s for healthy members that are declared dead", async (flags, blamed) => {
+  const { out } = await cli("-nodes=100", ...flags.split(" "));
+  expect(out).toContain(`No. The pool exceeds a limit: healthy members declared dead, whole pool (${blamed})`);
+  expect(out).not.toContain("no healthy member is suspected");
+});
+
+test("without churn, the plan blames full queues on the cause of the false suspicions", async () => {
+  const { out } = await cli("-nodes=5000", "-latency=2s");
+  expect(out).toMatch(/^ {2}updates, whole pool .* -latency /m);
+});
+
+test("with zones, times that leave out their distance say so, and no figure has an exponent", async () => {
+  const { out } = await cli("-nodes=100", "-latency=20ms", "-zones=2", "-zone-latency=150ms");
+  expect(out).toContain("Verdict:  Within the zone, members know of a crashed process");
+  expect(out).toContain("After the crash of a process, within the zone\n");
+  expect(out).toContain("After the loss of a machine, within the zone\n");
+  expect(out).not.toMatch(/\de-\d/);
+});
+
 test("a plan as text", async () => {
   const { code, out, err } = await cli("--nodes", "5000", "-loss=2%", "--meta", "200", "-churn", "5/min");
   expect([code, err]).toEqual([0, ""]);
@@ -206,16 +229,16 @@ describe("refused in one line", () => {
   test.each([
     [[], "-nodes is required: the number of members in the pool"],
     [["-nodes=many"], '-nodes must be a non-negative integer, received "many"'],
-    [["-nodes=1"], "-nodes: 2 to 1000000, not 1"],
+    [["-nodes=1"], "-nodes must be between 2 and 1000000, received 1"],
     [["-nodes=9", "-loss=two"], '-loss must be a percentage or fraction such as 2% or 0.02, received "two"'],
-    [["-nodes=9", "-loss=80%"], "-loss: 0 to 0.5, not 0.8"],
-    [["-nodes=9", "-latency=11s"], "-latency: 0.001 ms to 10000 ms, not 11000 ms"],
-    [["-nodes=9", "-retransmit-mult=101"], "-retransmit-mult: 1 to 100, not 101"],
+    [["-nodes=9", "-loss=80%"], "-loss must be between 0 and 0.5, received 0.8"],
+    [["-nodes=9", "-latency=11s"], "-latency must be between 0.001 ms and 10000 ms, received 11000 ms"],
+    [["-nodes=9", "-retransmit-mult=101"], "-retransmit-mult must be between 1 and 100, received 101"],
     [["-nodes=9", "-churn=5"], '-churn must be a rate such as 5/min, 2/s, 100/h or 50/day, received "5"'],
     [["-nodes=9", "-latency=soon"], '-latency must be a duration such as 200ms, 1.5s or 5m, received "soon"'],
     [["-nodes=9", "-budget=lots"], '-budget must be a rate such as 125kB/s or 1MB/s, received "lots"'],
     [["-nodes=9", "-profile=mars"], '-profile must be lan, wan or local, received "mars"'],
-    [["-nodes=9", "-probe-timeout=2s"], "-probe-timeout: 1 ms to the probe interval, not 2000 ms"],
+    [["-nodes=9", "-probe-timeout=2s"], "-probe-timeout must be between 1 ms and the probe interval, received 2000 ms"],
     [["-nodes=9", "-gossip-node=3"], "unknown flag -gossip-node; did you mean -gossip-nodes?"],
     [["-nodes=10001", "-verify"], "-verify supports at most 10000 members, received 10001"],
     [["-nodes=9", "-seed=4"], "-seed requires -verify"],
@@ -272,7 +295,8 @@ test.each([
   [12.34, "packets/s", "12.3/s"],
   [99.94, "count", "99.9"],
   [2_345_678, "packets/s", "2,350,000/s"],
-  [0.0000001, "count", "1.0e-7"],
+  [0.0000001, "count", "0"],
+  [3.1e-42, "bytes/s", "0 B/s"],
   [Number.POSITIVE_INFINITY, "ms", "never"],
 ] as const)("%d %s is written %s", (amount, unit, text) => {
   expect(value(amount, unit)).toBe(text);

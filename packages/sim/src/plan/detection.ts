@@ -146,19 +146,22 @@ function answerMsOf(probeTimeoutMs: number, latencyMs: number): number {
   return Math.max(minAnswerMs, probeTimeoutMs / 10, answerRoundTrips * Math.min(2 * latencyMs, probeTimeoutMs));
 }
 
+/** For the titles of times that leave out the delay between zones. */
+const withinZone = (zones: number) => (zones > 1 ? ", within the zone" : "");
+
 /** Time from the end of a process until all Hearsay members know of it. Other members wait for failed probes. */
-export function processCrashGroup({ config, latencyMs }: PlanInputs): FigureGroup {
+export function processCrashGroup({ config, latencyMs, zones }: PlanInputs): FigureGroup {
   const answerMs = answerMsOf(config.probeTimeoutMs, latencyMs);
   // The end of the stream takes one way, the refused connection two, and the report about it one.
   const value = checkMs + 3 * latencyMs + Math.max(graceMs, latencyMs + answerMs);
   const formula = "check + 3 one-way delays + grace time, or the time for an answer";
   const figure = { key: "allKnowMs", title: "all members know", value, unit: "ms", formula } as const;
   const figures = [{ ...figure, source: "features/src/detectors/protocol/crash/refusals.ts" }];
-  return { key: "processCrash", title: "After the crash of a process", figures };
+  return { key: "processCrash", title: `After the crash of a process${withinZone(zones)}`, figures };
 }
 
 /** With `hostGraceMs`, and while two watchers of the member remain. Otherwise `detectionGroup` applies. */
-export function hostLossGroup({ config, latencyMs, nodes, hostGraceMs = 0 }: PlanInputs): FigureGroup {
+export function hostLossGroup({ config, latencyMs, nodes, zones, hostGraceMs = 0 }: PlanInputs): FigureGroup {
   const answerMs = answerMsOf(config.probeTimeoutMs, latencyMs);
   const everyMs = keepaliveMs(hostGraceMs);
   const silenceMs = Math.max(inquiryMs(hostGraceMs, everyMs), inquiryRounds * 2 * latencyMs);
@@ -168,10 +171,10 @@ export function hostLossGroup({ config, latencyMs, nodes, hostGraceMs = 0 }: Pla
   const formula = "wait for a keepalive + host's grace time + spread + grace time of a crash";
   const figure = { key: "allKnowMs", title: "all members know, median", value, unit: "ms", formula } as const;
   const figures = [{ ...figure, source: "features/src/detectors/protocol/crash/host-watch.ts" }];
-  return { key: "hostLoss", title: "After the loss of a machine, found by its watchers", figures };
+  return { key: "hostLoss", title: `After the loss of a machine${withinZone(zones)}, found by its watchers`, figures };
 }
 
-export function detectionGroup(d: Detection): FigureGroup {
+export function detectionGroup({ zones }: PlanInputs, d: Detection): FigureGroup {
   const figures: Figure[] = [];
   const add = (key: string, title: string, delay: Delay, formula: string, source: string): void => {
     figures.push(
@@ -200,5 +203,5 @@ export function detectionGroup(d: Detection): FigureGroup {
     "+ spread of the message, and each member's own timer",
     "sim/src/plan/spread.ts",
   );
-  return { key: "detection", title: "After the loss of a machine", figures };
+  return { key: "detection", title: `After the loss of a machine${withinZone(zones)}`, figures };
 }

@@ -55,7 +55,7 @@ export class PlanError extends RangeError {
   readonly reason: string;
 
   constructor(setting: string, reason: string) {
-    super(`${setting}: ${reason}`);
+    super(`${setting} ${reason}`);
     this.setting = setting;
     this.reason = reason;
   }
@@ -118,11 +118,12 @@ function check(inputs: PlanInputs): void {
   number("budgetBytesPerSecond", inputs.budgetBytesPerSecond, 1, 1e12);
   if (inputs.hostGraceMs) {
     number("hostGraceMs", inputs.hostGraceMs, ...hostGraceRange);
-    if (inputs.nodes < 3) throw new PlanError("hostGraceMs", "needs at least 3 members: two observe the third");
+    if (inputs.nodes < 3)
+      throw new PlanError("hostGraceMs", "requires at least 3 members, so that two can observe the third");
   }
   const digits = String(inputs.nodes - 1).length;
   if (inputs.nameBytes < digits) {
-    throw new PlanError("nameBytes", `${inputs.nodes} different names take at least ${digits} bytes`);
+    throw new PlanError("nameBytes", `must be at least ${digits} for ${inputs.nodes} unique names`);
   }
 
   for (const key of Object.keys(swimSettings) as (keyof SwimConfig)[]) {
@@ -140,12 +141,15 @@ function check(inputs: PlanInputs): void {
 
 function number(setting: string, value: number, min: number, max: number, maxName = text(setting, max)): void {
   if (value >= min && value <= max) return;
-  throw new PlanError(setting, `${text(setting, min)} to ${maxName}, not ${text(setting, value)}`);
+  throw new PlanError(
+    setting,
+    `must be between ${text(setting, min)} and ${maxName}, received ${text(setting, value)}`,
+  );
 }
 
 function integer(setting: string, value: number, min: number, max: number, maxName?: string): void {
   number(setting, value, min, max, maxName);
-  if (!Number.isInteger(value)) throw new PlanError(setting, `a whole number, not ${value}`);
+  if (!Number.isInteger(value)) throw new PlanError(setting, `must be an integer, received ${value}`);
 }
 
 /** A setting's value with its unit. */

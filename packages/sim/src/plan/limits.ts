@@ -11,7 +11,7 @@ import { churn } from "./churn.ts";
 import { convergence } from "./convergence.ts";
 import { papers } from "./figure.ts";
 import { isLargePool, longestLatencyMs, type PlanInputs } from "./inputs.ts";
-import { mistakes } from "./mistakes.ts";
+import { causeOfMistakes, mistakes } from "./mistakes.ts";
 import { sizesOf } from "./sizes.ts";
 import { carriersPerSecond, transmitLimit } from "./transmissions.ts";
 
@@ -67,6 +67,7 @@ export function limitsOf(inputs: PlanInputs): Limit[] {
   const traffic = bandwidth(inputs);
   const carried = churn(inputs);
   const wrong = mistakes(inputs);
+  const cause = causeOfMistakes(inputs);
   const news = convergence(inputs, coarse);
   const list: Limit[] = [];
   const add = (limit: Omit<Limit, "share">): void => {
@@ -79,7 +80,7 @@ export function limitsOf(inputs: PlanInputs): Limit[] {
     used: sizes.aliveMessage + 2,
     available: config.maxPacketBytes - 2 - sizes.ping,
     unit: "bytes",
-    beyond: "joins and changes of meta no longer fit beside a ping, then into no packet at all",
+    beyond: "joins and meta changes cannot be piggybacked on a ping, and eventually do not fit in any packet",
     formula: "alive + 2 <= packet - ping - 2",
     source: "core/src/gossip/gossip.ts fill",
   });
@@ -90,7 +91,7 @@ export function limitsOf(inputs: PlanInputs): Limit[] {
     used: sizes.userMessage + 2,
     available: config.maxPacketBytes - 2,
     unit: "bytes",
-    beyond: "the broadcast fits into no packet and is never sent",
+    beyond: "the broadcast does not fit in a packet and is never sent",
     formula: "payload + 3 <= packet - 2",
     source: "core/src/gossip/gossip.ts fill",
   });
@@ -102,7 +103,7 @@ export function limitsOf(inputs: PlanInputs): Limit[] {
       used: config.maxPacketBytes,
       available: frameBytes,
       unit: "bytes",
-      beyond: "full packets travel in fragments, and the loss of one loses all",
+      beyond: "full packets are fragmented, and one lost fragment loses the whole packet",
       formula: "packet <= 1500 - 28",
       source: "RFC 791, RFC 768",
     });
@@ -110,13 +111,17 @@ export function limitsOf(inputs: PlanInputs): Limit[] {
   add({
     key: "queue-growth",
     title: "updates, whole pool",
-    setting: "churnPerSecond",
+    // False suspicions and their refutations fill the queues, too.
+    setting:
+      carried.offeredUpdatesPerSecond > carried.capacityUpdatesPerSecond && inputs.churnPerSecond === 0
+        ? cause
+        : "churnPerSecond",
     used: carried.offeredUpdatesPerSecond,
     available: carried.capacityUpdatesPerSecond,
     unit: "per second",
     beyond: isLargePool(inputs)
-      ? "the queues of random gossip grow without end (Hearsay nodes need it mainly for suspicions, and carry more)"
-      : "queues grow without end, news arrives late or never",
+      ? "the queues of random gossip grow without bound (Hearsay nodes need it mainly for suspicions, and carry more)"
+      : "queues grow without bound, and updates arrive late or never",
     formula: "updates/s x transmissions <= packets/s x updates in a packet",
     source: "core/src/context/broadcast-queue.ts",
   });
@@ -138,7 +143,7 @@ export function limitsOf(inputs: PlanInputs): Limit[] {
     used: delayQuantileMs(2, latencyMs, 0.99),
     available: config.probeTimeoutMs,
     unit: "ms",
-    beyond: "healthy members miss pings, relays and streams take over",
+    beyond: "direct pings to healthy members time out, so probes fall back to relays and TCP",
     formula: "q99(round trip) <= probe timeout",
     source: `${papers.swim} 3.1 (T >= 3 x RTT)`,
   });
@@ -159,11 +164,11 @@ export function limitsOf(inputs: PlanInputs): Limit[] {
   add({
     key: "false-deaths",
     title: "healthy members declared dead, whole pool",
-    setting: "loss",
+    setting: cause,
     used: wrong.deathsPerPoolDay,
     available: 1,
     unit: "per day",
-    beyond: "more than one wrong death a day",
+    beyond: "more than one healthy member a day is declared dead",
     formula: "n x suspicions x (unheard + missed)",
     source: `${papers.swim} 3.1, 4.2`,
   });
@@ -210,7 +215,7 @@ export function limitsOf(inputs: PlanInputs): Limit[] {
       used: ((inputs.churnPerSecond / 2) * traffic.pushPullEveryMs) / 2 / 1000,
       available: Math.max(1, Math.floor(nodes / 16)),
       unit: "count",
-      beyond: "each burst of newcomers brings early push/pulls on top",
+      beyond: "each burst of joins triggers extra push/pulls",
       formula: "joins/s x interval x scale/2 <= n/16",
       source: "core/src/push-pull/push-pull.ts onJoined",
     });
@@ -233,7 +238,7 @@ export function limitsOf(inputs: PlanInputs): Limit[] {
     used: ((carriersPerSecond(inputs) * pauseMs) / 1000) * (config.maxPacketBytes + packetCostBytes),
     available: receiveBufferBytes,
     unit: "bytes",
-    beyond: "the system drops packets while a process stands still",
+    beyond: "the kernel drops packets while a process is paused",
     formula: "packets/s at full load x 1 s x (packet + 800) <= 4 MiB",
     source: "node/src/network/sockets.ts; socket(7) SO_RCVBUF",
   });

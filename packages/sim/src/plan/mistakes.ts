@@ -56,6 +56,13 @@ export function mistakes(inputs: PlanInputs): Mistakes {
   };
 }
 
+/** The input that, by itself, makes more probes of healthy members fail. */
+export function causeOfMistakes(inputs: PlanInputs): "latencyMs" | "loss" {
+  const byLatency = probeChances({ ...inputs, loss: 0 }).suspected;
+  const byLoss = probeChances({ ...inputs, latencyMs: 0.001 }).suspected;
+  return byLatency > byLoss ? "latencyMs" : "loss";
+}
+
 export function mistakesGroup({ config }: PlanInputs, m: Mistakes): FigureGroup {
   const health = `${papers.swim} 3.1; ${papers.lifeguard} IV-A; sim/src/plan/health.ts`;
   const unheard = config.buddy ? "(gossip and pings lost)" : "(gossip lost; no buddy system)";
@@ -63,7 +70,7 @@ export function mistakesGroup({ config }: PlanInputs, m: Mistakes): FigureGroup 
   const stream = `${papers.rfc6298} 2.1; core/src/probe/probe.ts`;
   return {
     key: "mistakes",
-    title: "Mistakes about a healthy member, by this loss alone",
+    title: "Mistakes about a healthy member, by this loss and latency alone",
     figures: [
       {
         key: "packetsFail",

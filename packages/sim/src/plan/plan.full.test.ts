@@ -123,18 +123,22 @@ test("very rare false suspicions cost nearly nothing", () => {
 });
 
 test.each([
-  [1, {}, "nodes: 2 to 1000000, not 1"],
-  [10.5, {}, "nodes: a whole number, not 10.5"],
-  [10, { loss: 0.6 }, "loss: 0 to 0.5, not 0.6"],
-  [10, { loss: Number.NaN }, "loss: 0 to 0.5, not NaN"],
-  [10, { latencyMs: 0 }, "latencyMs: 0.001 ms to 10000 ms, not 0 ms"],
-  [10, { metaBytes: 513 }, "metaBytes: 0 to 512, not 513"],
-  [1001, { nameBytes: 3 }, "nameBytes: 1001 different names take at least 4 bytes"],
-  [10, { zones: 6 }, "zones: 1 to half of the members, not 6"],
-  [10, { zones: 4, regions: 5 }, "regions: 1 to the number of zones, not 5"],
-  [10, { config: { gossipNodes: 0 } }, "gossipNodes: 1 to 1000, not 0"],
-  [10, { config: { probeTimeoutMs: 2000 } }, "probeTimeoutMs: 1 ms to the probe interval, not 2000 ms"],
-  [10, { config: { settleIntervalMs: -1 } }, "settleIntervalMs: 0 ms to 3600000 ms, not -1 ms"],
+  [1, {}, "nodes must be between 2 and 1000000, received 1"],
+  [10.5, {}, "nodes must be an integer, received 10.5"],
+  [10, { loss: 0.6 }, "loss must be between 0 and 0.5, received 0.6"],
+  [10, { loss: Number.NaN }, "loss must be between 0 and 0.5, received NaN"],
+  [10, { latencyMs: 0 }, "latencyMs must be between 0.001 ms and 10000 ms, received 0 ms"],
+  [10, { metaBytes: 513 }, "metaBytes must be between 0 and 512, received 513"],
+  [1001, { nameBytes: 3 }, "nameBytes must be at least 4 for 1001 unique names"],
+  [10, { zones: 6 }, "zones must be between 1 and half of the members, received 6"],
+  [10, { zones: 4, regions: 5 }, "regions must be between 1 and the number of zones, received 5"],
+  [10, { config: { gossipNodes: 0 } }, "gossipNodes must be between 1 and 1000, received 0"],
+  [
+    10,
+    { config: { probeTimeoutMs: 2000 } },
+    "probeTimeoutMs must be between 1 ms and the probe interval, received 2000 ms",
+  ],
+  [10, { config: { settleIntervalMs: -1 } }, "settleIntervalMs must be between 0 ms and 3600000 ms, received -1 ms"],
 ])("refused: %d %j", (nodes, changes, message) => {
   expect(() => planInputs(nodes, changes)).toThrow(PlanError);
   expect(() => planInputs(nodes, changes)).toThrow(message);

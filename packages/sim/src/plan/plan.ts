@@ -78,18 +78,18 @@ export function plan(inputs: PlanInputs): Plan {
       convergenceGroup(inputs, news),
       processCrashGroup(inputs),
       ...(inputs.hostGraceMs ? [hostLossGroup(inputs)] : []),
-      detectionGroup(crash),
+      detectionGroup(inputs, crash),
       mistakesGroup(inputs, wrong),
       memoryGroup(held),
       churnGroup(changes),
     ],
     limits: limitsOf(inputs),
     breaks: breakingPoint(inputs),
-    notes: notes(inputs),
+    notes: notes(inputs, wrong),
   };
 }
 
-function notes(inputs: PlanInputs): string[] {
+function notes(inputs: PlanInputs, wrong: Mistakes): string[] {
   const list = [
     "Figures are those of a node with default options, and without keys, counters, channels or rings.",
     "Keys: members pass a write on at once; under load, once per interval. The fan-out governs repetitions.",
@@ -102,7 +102,7 @@ function notes(inputs: PlanInputs): string[] {
     list.push(
       "Each packet is lost by itself here. Real losses come in bursts, which cause more mistakes than their mean.",
     );
-  } else {
+  } else if (wrong.suspicionsPerPoolDay < 1) {
     list.push(
       "Without loss, no healthy member is suspected here; in real pools pauses and bursts of loss are the cause.",
     );

@@ -140,7 +140,13 @@ export function zonesGroup({ zones }: PlanInputs, plan: ZonesPlan): FigureGroup 
       figure("levelsBytesPerSecond", "with levels", "bytes/s", "a pool of 3 bridges for each zone", levels),
       figure("flatBroadcastBytes", "a broadcast, one pool", "bytes", "(1 - 1/zones) x packets x bytes"),
       figure("taggedBroadcastBytes", "a broadcast, with the tag", "bytes", "20 x zones x bytes"),
-      figure("everyoneMs", "all zones know of a crash", "ms", "detection, with the delay between zones", "this plan"),
+      figure(
+        "everyoneMs",
+        "all zones know of a lost machine",
+        "ms",
+        "detection, with the delay between zones",
+        "this plan",
+      ),
       figure("levelsMembers", "levels: members that one lists", "count", "n/zones", levels),
       figure("levelsMemoryBytes", "levels: memory for them", "bytes", "memory in a pool of one zone", levels),
       figure(
