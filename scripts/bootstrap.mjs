@@ -90,7 +90,7 @@ function checkNode() {
   const [major = 0, minor = 0] = process.versions.node.split(".").map(Number);
   if (major > 22 || (major === 22 && minor >= 12) || (major === 20 && minor >= 19)) return;
   throw new SetupError(
-    `Node.js 20.19 or 22.12 or newer is needed; this is ${process.versions.node} (${process.execPath})`,
+    `Node.js 20.19 or 22.12 or newer is required; found ${process.versions.node} (${process.execPath})`,
   );
 }
 

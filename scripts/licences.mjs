@@ -15,7 +15,7 @@ export function licences(moduleIds) {
     const own = readdirSync(folder).find((entry) => /^licen[cs]e/i.test(entry));
     // Some packages contain no licence text, only its name.
     const file = own === undefined ? join(root, "scripts/licences", `${license}.txt`) : join(folder, own);
-    if (!existsSync(file)) throw new Error(`${name} has no licence file to bring along; add ${file}`);
+    if (!existsSync(file)) throw new Error(`${name} has no licence file to bundle; add ${file}`);
     return `${name} ${version} (${license})\n\n${readFileSync(file, "utf8").trim()}\n`;
   });
   return `This package contains code of these packages:\n\n${texts.join("\n----\n\n")}`;

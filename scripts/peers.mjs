@@ -65,7 +65,7 @@ export async function bringPeers() {
   ];
   const tools = isRoot && wanted.length > 0;
   if (peers.serf && peers.prometheus && peers.alertmanager && !tools) return peers;
-  process.stderr.write("hearsay: bringing the peers of the interop suites ... ");
+  process.stderr.write("hearsay: installing the peers for the interop tests ... ");
   const fetch = async () => {
     const serf = peers.serf !== undefined || (await unpack("serf"));
     const prometheus = peers.prometheus !== undefined || (await unpack("prometheus"));

@@ -13,6 +13,6 @@ export async function saveScreenshot(page, path, colours = 128) {
     input,
   });
   if (error) throw new SetupError(`pngquant cannot run (${error.message}): apt-get install pngquant`);
-  if (status !== 0) throw new SetupError(`pngquant has failed: ${stderr}`);
+  if (status !== 0) throw new SetupError(`pngquant failed: ${stderr}`);
   writeFileSync(path, stdout);
 }

@@ -21,7 +21,7 @@ const places = [
 await runMain(async () => {
   const [version = ""] = process.argv.slice(2);
   if (!/^\d+\.\d+\.\d+(-[\w.]+)?$/.test(version))
-    throw new SetupError("name the version: node scripts/version.mjs 1.2.3");
+    throw new SetupError("a version is required: node scripts/version.mjs 1.2.3");
   for (const { files, around } of places) {
     for (const file of files) rewrite(file, (text) => text.replace(around, `$1${version}`));
   }

@@ -159,7 +159,7 @@ describe.skipIf(!canNetns)("an agent continues, reports its losses, and restarts
     read("seen-2");
     await waitFor(async () => {
       await sendEvents(client, 1);
-      return /\[WARN\] agent: \d+ log lines were lost: the reader is gone/.test(seen("seen-2"));
+      return /\[WARN\] agent: \d+ log lines were lost: the pipe was closed/.test(seen("seen-2"));
     });
     await killAgent(client);
   });
@@ -179,7 +179,7 @@ describe.skipIf(!canNetns)("an agent continues, reports its losses, and restarts
     await once(terminal, "exit");
     await sendEvents(client, 3);
     for await (const told of await client.monitor("WARN")) {
-      if (told.includes("log lines are lost: the terminal or the disk is gone")) break;
+      if (told.includes("log lines are being dropped: the terminal or disk is no longer available")) break;
     }
     expect((await client.counters.get("kept")).value).toBe(2n);
     await killAgent(client);

@@ -19,7 +19,7 @@ vi.mock("../../packages/hearsay/src/node.ts", { spy: true });
 type Script = (name: string, address: string, event: string) => unknown;
 
 const DEPARTURES = "member-leave,member-failed";
-const LATE_LEAVE = "names the address of the living member";
+const LATE_LEAVE = "now belongs to the live member";
 /** Without crash watches, only probes find a crash, as for a lost machine. */
 const plain = { state: false } as const;
 const sleep = (ms: number) => new Promise((resolve) => setTimeout(resolve, ms));

@@ -80,7 +80,7 @@ const plants: Readonly<Record<string, Plant>> = {
   },
   "a node that holds wrong metadata of another": {
     checker: "agreement",
-    message: /node-03: other meta here than by itself/,
+    message: /node-03: meta here differs from its own view/,
     faults: [meta(5000)],
     broken: on("node-05", (options) => {
       const spoil = <T extends Alive | PushPullNode>(claim: T): T => ({ ...claim, meta: Uint8Array.of(1) });
@@ -167,14 +167,14 @@ const plants: Readonly<Record<string, Plant>> = {
   },
   "a node that does not deliver user messages": {
     checker: "delivery",
-    message: /\d+ of 12 broadcasts never came/,
+    message: /\d+ of 12 broadcasts never arrived/,
     faults: [],
     settings: { breakMs: 5000 },
     broken: onVictim((options) => new NoDelivery(options)),
   },
   "a node that does not send user messages": {
     checker: "delivery",
-    message: /a broadcast of its never came to 7 members/,
+    message: /one of its broadcasts never reached 7 members/,
     // With this seed the node sends one of the broadcasts at the end.
     seed: 3,
     faults: [],

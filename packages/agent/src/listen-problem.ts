@@ -3,15 +3,15 @@ export function listenProblem(error: unknown, where: string): string {
   const { code, message } = error as NodeJS.ErrnoException;
   switch (code) {
     case "EADDRINUSE":
-      return `${where} is in use by another process; stop it, or listen elsewhere (port 0 takes a free one)`;
+      return `${where} is in use by another process; stop that process, or use another port (0 picks a free one)`;
     case "EADDRNOTAVAIL":
-      return `${where} is no address of this machine`;
+      return `${where} is not an address of this machine`;
     case "ENOTFOUND":
     case "EAI_AGAIN":
       return `${where} cannot be resolved`;
     case "EACCES":
-      return `${where} is not allowed for this user; use a port above 1023`;
+      return `cannot listen on ${where}: permission denied; use a port above 1023`;
     default:
-      return `cannot listen at ${where}: ${message}`;
+      return `cannot listen on ${where}: ${message}`;
   }
 }

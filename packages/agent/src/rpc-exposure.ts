@@ -18,7 +18,7 @@ export function exposureWarning(
 ): string | undefined {
   if (token || isLoopback(listening.address)) return undefined;
   return (
-    `the RPC at ${formatEndpoint(listening)} can be reached from other machines and asks for no token: ` +
+    `the RPC server at ${formatEndpoint(listening)} is reachable from other machines and requires no token: ` +
     "any client can control this agent; set -rpc-auth, or listen on a loopback address with -rpc-addr"
   );
 }

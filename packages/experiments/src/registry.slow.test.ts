@@ -125,7 +125,7 @@ function checkMeasurements(report: Report): void {
   const { experiment, failures, tables, plots } = report;
   // The run of state-partition has a limit of 100 ms, which no pool meets.
   const expected =
-    experiment === "state-partition" ? [expect.stringMatching(/all the same after .* s, not 0\.1$/)] : [];
+    experiment === "state-partition" ? [expect.stringMatching(/convergence took .* s, but the limit is 0\.1 s$/)] : [];
   expect(failures, experiment).toEqual(expected);
   checkText(report);
   const coordinates = plots.flatMap(({ series }) => series.flatMap(({ points }) => points.flat()));

@@ -48,7 +48,7 @@ test.skipIf(!built)("a command whose output cannot be written reports it", needs
   const full = openSync("/dev/full", "w");
   const child = spawnSync(process.execPath, [program, "help"], { stdio: ["ignore", full, "pipe"], encoding: "utf8" });
   closeSync(full);
-  expect([child.status, child.stderr]).toEqual([1, "the output cannot be written: the disk is full\n"]);
+  expect([child.status, child.stderr]).toEqual([1, "cannot write the output: the disk is full\n"]);
 });
 
 test.skipIf(!built)(

@@ -91,7 +91,7 @@ test("a poll reaches the member that it names, and otherwise says which member h
   await pool.until(job.close());
   await pool.advance("5s");
   const second = await poll(`member=n1&after=${first.lastEventId}&read=v1/keys&read=v1/page&read=v1/activity`);
-  const refused = { problem: expect.stringContaining("nothing is at") };
+  const refused = { problem: expect.stringContaining("no route matches") };
   const withoutJob = { answer: { features: { ring: [ring[0]] } } };
   expect(second).toMatchObject({ isContinued: true, results: [refused, refused, withoutJob] });
   expect(second.events.map(({ type, member }) => `${type} ${member.name}`)).toContain("member-update n2");
@@ -117,7 +117,7 @@ test("malformed and oversized answers do not reach the page, and malformed quest
   }
   answer = { ...valid, results: [{ answer: { features: { channels: 1 } } }] };
   const { results } = await poll("member=n1&read=v1/activity&read=v1/state");
-  expect(results).toEqual(Array(2).fill({ problem: "the member's answer is not valid" }));
+  expect(results).toEqual(Array(2).fill({ problem: "the member sent an invalid response" }));
   for (const question of [null, "other", { read: [1] }, { read: Array(9).fill("v1/self") }])
     await expect(pool.until(nodes[1]!.request("n0", HANDLER, question))).rejects.toThrow("the handler threw");
 });

@@ -158,7 +158,7 @@ test("the log of its commands", async () => {
       "[INFO] agent: Force leaving node: old",
       "[INFO] agent: Force leaving node: old (prune)",
       "[INFO] agent: Force leaving node: nobody",
-      "[WARN] agent: force-leave: no member "nobody" is known here; "hearsay members" lists the names",
+      "[WARN] agent: force-leave: unknown member "nobody"; run "hearsay members" to list the members",
       "[INFO] agent: Force leaving node: nobody",
       "[INFO] agent: Force leaving node: nobody",
       "[INFO] agent: configuration reloaded",
@@ -270,7 +270,7 @@ test("events of unfinished handlers are reported when the agent is closed", asyn
   const finished = agent.finish();
   await agent.close();
   await finished;
-  expect(text).toContain("[WARN] agent: 2 events are lost, because their event handlers were still busy");
+  expect(text).toContain("[WARN] agent: 2 events were dropped because their event handlers were still busy");
 });
 
 test("refused before anything starts", async () => {
@@ -305,7 +305,9 @@ test("an agent that loses the name conflict vote ends; one that wins, or gets no
   node.emit("name-vote", { responses: 3, matching: 1, keep: false });
   expect(await agent.ended).toEqual({
     type: "name-taken",
-    message: expect.stringMatching(/^node name "me" is another's: 1 of 3 members .*choose another with -node$/),
+    message: expect.stringMatching(
+      /^node name "me" belongs to another member: only 1 of 3 responding members .*choose another with -node$/,
+    ),
   });
   expect(text).toContain("[INFO] serf: majority in name conflict resolution [2 / 3]");
   expect(text).toContain("[WARN] serf: minority in name conflict resolution [1 / 3]");

@@ -50,7 +50,7 @@ test("-retry-join with only its own address ends after -retry-max", async () => 
   const [agent] = await start({ bind: address, retryJoin: [address], retryIntervalMs: 10, retryMaxAttempts: 1 });
   expect(await agent.ended).toEqual({
     type: "failed",
-    message: "gave up joining after 2 tries: only this agent itself answered",
+    message: "gave up joining after 2 attempts: only this agent itself answered",
   });
 });
 

@@ -65,7 +65,7 @@ test("repeated events caused by a peer are logged once", () => {
   expect(lines.filter((line) => line.startsWith("WARN"))).toEqual([
     "WARN memberlist: state exchange with 10.0.0.9:40000 refused: its protocol version (9) is incompatible",
     `WARN memberlist: name conflict: this agent's name "me" is taken by 10.0.0.9:7946; give each agent its own name with -node`,
-    "WARN memberlist: b advertises 10.0.0.1:7946, the address of this agent: packets to it arrive here; set -advertise on one of the two to an address of its own",
+    "WARN memberlist: b advertises this agent's address 10.0.0.1:7946, so its packets are delivered here; set a unique -advertise address on each agent",
   ]);
 });
 
@@ -103,7 +103,7 @@ test("the result of a vote on a name: only a majority for this agent is no warni
   node.emit("name-vote", { responses: 0, matching: 0, keep: true });
   expect(lines).toEqual([
     "INFO serf: majority in name conflict resolution [2 / 3]",
-    "WARN serf: minority in name conflict resolution [1 / 3]: the pool knows the name at another address",
+    "WARN serf: minority in name conflict resolution [1 / 3]: most members list this name at another address",
     "WARN serf: no member answered the vote on the name conflict; both agents keep the name",
   ]);
 });

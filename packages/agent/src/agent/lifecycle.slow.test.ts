@@ -96,7 +96,7 @@ test("-retry-join waits between its attempts, and names the problem", async () =
   const join = vi.spyOn(node, "join").mockResolvedValue({ contacted: 0, failures });
   const started = await start({ retryJoin: ["n9:1"], retryMaxAttempts: 2, retryIntervalMs: 90_000 });
   const problem = "Failed to join n9:1: no; answer";
-  expect(await started.ended).toEqual({ type: "failed", message: `gave up joining after 3 tries: ${problem}` });
+  expect(await started.ended).toEqual({ type: "failed", message: `gave up joining after 3 attempts: ${problem}` });
   expect(text).toContain(`Join failed: ${problem}; trying again in 1m30s\n`);
   expect([join.mock.calls.length, waits]).toEqual([3, [90_000, 90_000]]);
 });
@@ -126,12 +126,15 @@ test("the configuration in force: a reload changes some settings only", async ()
 });
 
 test.each([
-  ["EADDRINUSE", "127.0.0.1:0 is in use by another process; stop it, or listen elsewhere (port 0 takes a free one)"],
-  ["EADDRNOTAVAIL", "127.0.0.1:0 is no address of this machine"],
+  [
+    "EADDRINUSE",
+    "127.0.0.1:0 is in use by another process; stop that process, or use another port (0 picks a free one)",
+  ],
+  ["EADDRNOTAVAIL", "127.0.0.1:0 is not an address of this machine"],
   ["ENOTFOUND", "127.0.0.1:0 cannot be resolved"],
   ["EAI_AGAIN", "127.0.0.1:0 cannot be resolved"],
-  ["EACCES", "127.0.0.1:0 is not allowed for this user; use a port above 1023"],
-  ["EMFILE", "cannot listen at 127.0.0.1:0: too many files"],
+  ["EACCES", "cannot listen on 127.0.0.1:0: permission denied; use a port above 1023"],
+  ["EMFILE", "cannot listen on 127.0.0.1:0: too many files"],
 ])("the RPC server cannot start: %s", async (code, problem) => {
   vi.spyOn(RpcServer, "listen").mockRejectedValue(Object.assign(new Error("too many files"), { code }));
   await expect(start()).rejects.toThrow(`-rpc-addr: ${problem}`);
@@ -142,7 +145,7 @@ test("the HTTP server cannot start: nothing else remains", async () => {
   const other = createServer();
   await new Promise<void>((resolve) => other.listen(0, "127.0.0.1", resolve));
   const address = `127.0.0.1:${(other.address() as AddressInfo).port}`;
-  const problem = `-http-addr: ${address} is in use by another process; stop it, or listen elsewhere`;
+  const problem = `-http-addr: ${address} is in use by another process; stop that process, or use another port`;
   await expect(start({ httpAddr: address })).rejects.toThrow(problem);
   other.close();
   expect([pool.calls, node.eventNames()]).toEqual([[["close"]], ["error"]]);
@@ -154,7 +157,9 @@ test("a warning if other machines can reach the RPC server without a token", asy
     Object.defineProperty(await listen(host, options), "address", { value: "10.0.0.1" }),
   );
   await (await start()).close();
-  expect(text).toMatch(/\[WARN\] agent: the RPC at 10\.0\.0\.1:\d+ can be reached from other machines and asks for no/);
+  expect(text).toMatch(
+    /\[WARN\] agent: the RPC server at 10\.0\.0\.1:\d+ is reachable from other machines and requires no/,
+  );
   text = "";
   node = await startNode("me");
   await start({ rpcAuth: "sesame" });

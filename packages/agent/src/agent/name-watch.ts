@@ -33,8 +33,8 @@ export function watchName(node: BaseNode, config: AgentConfig, stop: (message: s
   };
   const onVote = ({ responses, matching, keep }: NameVote) => {
     if (keep) return;
-    const asked = `${matching} of ${responses} members that were asked know it at the address of this agent`;
-    stop(`node name "${node.name}" is another's: ${asked}; choose another with -node`);
+    const asked = `only ${matching} of ${responses} responding members list it at this agent's address`;
+    stop(`node name "${node.name}" belongs to another member: ${asked}; choose another with -node`);
   };
   node.on("member-join", onJoin).on("conflict", onConflict).on("name-vote", onVote);
   return () => node.off("member-join", onJoin).off("conflict", onConflict).off("name-vote", onVote);

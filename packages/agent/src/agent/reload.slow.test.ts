@@ -104,7 +104,7 @@ const effects: Readonly<Record<string, () => Promise<void>>> = {
   async retry_max_attempts() {
     const { agent, reload } = await start({ retryJoin: [await nowhere()] });
     await reload({ retryMaxAttempts: 1, retryIntervalMs: 10 });
-    expect(await agent.ended).toMatchObject({ message: expect.stringContaining("gave up joining after 2 tries") });
+    expect(await agent.ended).toMatchObject({ message: expect.stringContaining("gave up joining after 2 attempts") });
   },
   async files_publishers() {
     const { agent, reload, address } = await start();
@@ -187,7 +187,7 @@ describe("a reload", () => {
     for (const [name, setting] of settingEntries.filter(([, { key }]) => !reloaded.includes(key))) {
       for (let times = 0; times < 2; times++) {
         const lines = await reload({ [name]: otherValue(setting) });
-        expect(lines).toContain(`[WARN] agent: changed settings need a restart of the agent: "${setting.key}"\n`);
+        expect(lines).toContain(`[WARN] agent: restart the agent to apply these changed settings: "${setting.key}"\n`);
         expect(lines).toContain(`configuration reloaded, except "${setting.key}"\n`);
       }
       expect(agent.config).toEqual(before);

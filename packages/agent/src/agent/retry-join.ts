@@ -44,7 +44,7 @@ export async function retryJoin(host: RetryJoinHost, settings: RetrySettings, si
       }
       const problem = problemText(result, admissionMs > 0);
       if (retryMaxAttempts > 0 && retries >= retryMaxAttempts) {
-        host.onGiveUp(`gave up joining after ${retries + 1} tries: ${problem}`);
+        host.onGiveUp(`gave up joining after ${retries + 1} attempts: ${problem}`);
         return;
       }
       const next = `trying again in ${formatDuration(retryIntervalMs)}`;
@@ -74,7 +74,7 @@ async function waitForPeer(host: RetryJoinHost, limitMs: number, signal: AbortSi
 function problemText({ contacted, failures }: JoinResult, mayRefuseMembers: boolean): string {
   const problems: string[] = [];
   if (contacted > 0) {
-    problems.push(`only this agent itself answered${mayRefuseMembers ? ", or members that it refuses" : ""}`);
+    problems.push(`only this agent itself${mayRefuseMembers ? " or rejected members" : ""} answered`);
   }
   if (failures.length > 0) problems.push(oneLine(joinErrorText(failures)));
   return problems.join("; ");

@@ -117,7 +117,7 @@ test.each([
   ["", "1:1: the file is empty"],
   ['{\n  "bind": "x",\n', "2:15: unexpected end of file"],
   ['{ "bind": 1', "1:12: unexpected end of file"],
-  ['{\n  "tags": {\n    "a": "b",\n    "c": 5\n  }\n}', '4:10: "tags": "c" must be a string, not 5'],
+  ['{\n  "tags": {\n    "a": "b",\n    "c": 5\n  }\n}', '4:10: "tags": "c" must be a string, received 5'],
   ['{\n  "start_join": [\n    "a",\n    7 ] }', '4:5: "start_join" must be an array of strings'],
   ['{\n  "profile": "x",\n  "profile": "fast" }', '3:14: "profile": Unknown profile: fast'],
   ['{\n  "node_nmae": "x" }', '2:16: unknown key "node_nmae"; did you mean "node_name"?'],

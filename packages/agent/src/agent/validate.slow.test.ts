@@ -169,7 +169,7 @@ test("each problem has its place; flags of the agent's messages become keys", as
   expect(problems.map((line) => line.replaceAll(`${folder}/`, ""))).toEqual([
     "cannot read third.json: no such file or directory",
     'cannot read second.json:2:14: unexpected end of file: a closing ", ] or } is missing',
-    'first.json:2:11: "bind" must be a string, not 5',
+    'first.json:2:11: "bind" must be a string, received 5',
     'first.json:4:11: unknown key "mdsn"; did you mean "mdns"?',
     'first.json:5:18: "encrypt_key" must be a string',
   ]);
@@ -177,7 +177,9 @@ test("each problem has its place; flags of the agent's messages become keys", as
 
 test("the place is that of the setting in the message", async () => {
   const path = put("agent.json", '{\n  "http_addr": "127.0.0.1",\n  "http_token": "a b"\n}');
-  expect((await validate([path])).problems).toEqual([expect.stringContaining('agent.json:3:17: "http_token": want')]);
+  expect((await validate([path])).problems).toEqual([
+    expect.stringContaining('agent.json:3:17: "http_token" must contain'),
+  ]);
 });
 
 test("several problems of valid values, in several files", async () => {
@@ -185,14 +187,14 @@ test("several problems of valid values, in several files", async () => {
   put("folder/b.json", { encrypt_key: KEY, keyring_file: "k", rpc_addr: "a:b:c" });
   const { problems } = await validate([join(folder, "folder")]);
   expect(problems.map((line) => line.replaceAll(`${folder}/folder/`, ""))).toEqual([
-    'b.json:1:16: Encryption key not allowed while using a keyring: give "encrypt_key" or "keyring_file", not both',
-    'b.json:1:93: "rpc_addr": "a:b:c" is no address; write HOST:PORT, such as 127.0.0.1:7373',
+    'b.json:1:16: Encryption key not allowed while using a keyring: use "encrypt_key" or "keyring_file", not both',
+    'b.json:1:93: "rpc_addr" must be HOST:PORT, such as 127.0.0.1:7373, received "a:b:c"',
   ]);
   rmSync(join(folder, "folder/b.json"));
   const later = await validate([join(folder, "folder")]);
-  expect(later.problems.map((line) => line.replace(/^.*\//, "").slice(0, 30))).toEqual([
-    'a.json:1:9: "bind": "x y:7946"',
-    'a.json:1:23: "label": "xxxxxxx',
+  expect(later.problems.map((line) => line.replace(/^.*\//, ""))).toEqual([
+    expect.stringMatching(/^a\.json:1:9: "bind" .*, received "x y:7946"/),
+    expect.stringMatching(/^a\.json:1:23: "label" .*300 bytes/),
   ]);
 });
 
@@ -214,7 +216,7 @@ test("warnings do not refuse the configuration", async () => {
   expect(await validate([path, empty])).toEqual({
     problems: [],
     warnings: [
-      `${empty}: no *.json file is there`,
+      `${empty}: no *.json files found`,
       expect.stringContaining("without snapshot file"),
       expect.stringContaining('"statsd_addr" has no effect'),
     ],
@@ -225,9 +227,9 @@ test("the settings of discovery are checked, although nothing is sent", async ()
   const problemsOf = async (settings: object) =>
     (await validate([put("agent.json", { ...HERE, ...settings })])).problems;
   expect(await problemsOf({ discover: "a..b" })).toEqual([
-    expect.stringMatching(/:1:\d+: "discover": .*"a\.\.b" cannot/),
+    expect.stringMatching(/:1:\d+: "discover": .*empty DNS labels, received "a\.\.b"/),
   ]);
-  const elsewhere = [expect.stringMatching(/"discover": mdns: "none0" is no interface/)];
+  const elsewhere = [expect.stringMatching(/"discover": mdns: "none0" does not exist/)];
   expect(await problemsOf({ discover: "x", mdns: { interface: "none0" } })).toEqual(elsewhere);
   const [own] = Object.keys(networkInterfaces());
   expect(await problemsOf({ discover: "x", interface: own })).toEqual([]);

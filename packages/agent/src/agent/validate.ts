@@ -32,7 +32,7 @@ export async function validate(paths: readonly string[], program: Program): Prom
   const lists = await Promise.all(paths.map((path) => attempt(() => jsonFiles(path))));
   const warnings = paths
     .filter((_, i) => lists[i]!.value?.length === 0)
-    .map((path) => `${path}: no *.json file is there`);
+    .map((path) => `${path}: no *.json files found`);
   const names = lists.flatMap(({ value = [] }) => value);
   const read = await Promise.all(names.map((name) => attempt(() => readConfigFile(name, table))));
   const files = read.flatMap(({ value }) => value ?? []);

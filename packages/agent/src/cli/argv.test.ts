@@ -89,8 +89,8 @@ describe("refused", () => {
     [["-nmae", "x"], "unknown flag -nmae; did you mean -name?"],
     [["-rep"], "unknown flag -rep; did you mean -replay?"],
     [["-zzzzzz"], /^unknown flag -zzzzzz$/],
-    [["-name"], "-name needs a value: -name=NAME"],
-    [["-replay=maybe"], "-replay is a switch"],
+    [["-name"], "-name requires a value: -name=NAME"],
+    [["-replay=maybe"], "-replay is a boolean flag"],
   ])("%j", (argv, message) => {
     expect(() => read(...argv)).toThrow(message);
     expect(() => read(...argv)).toThrow(UsageError);

@@ -39,7 +39,7 @@ export function readWords(argv: readonly string[], flags: readonly FlagSpec[], f
     if (flag.value === undefined) given.push([name, switchValue(name, inline)]);
     else if (inline !== undefined) given.push([name, inline]);
     else if (++i < argv.length) given.push([name, argv[i]!]);
-    else throw new UsageError(`-${name} needs a value: -${name}=${flag.value}`);
+    else throw new UsageError(`-${name} requires a value: -${name}=${flag.value}`);
   }
   return { given, args };
 }
@@ -68,7 +68,7 @@ function switchValue(name: string, inline: string | undefined): "true" | "false"
   // The values that Go's flag package accepts.
   if (inline === undefined || /^(1|t|true|T|TRUE|True)$/.test(inline)) return "true";
   if (/^(0|f|false|F|FALSE|False)$/.test(inline)) return "false";
-  throw new UsageError(`-${name} is a switch: write -${name} or -${name}=false, not -${name}=${inline}`);
+  throw new UsageError(`-${name} is a boolean flag: use -${name} or -${name}=false, not -${name}=${inline}`);
 }
 
 /** The end of an error about an unknown word: `; did you mean "members"?`. Empty if no known word is similar. */

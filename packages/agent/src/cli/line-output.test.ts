@@ -26,8 +26,8 @@ function make() {
 
 test.each([
   ["ENOSPC", "the disk is full"],
-  ["EPIPE", "the reader is gone"],
-  ["EIO", "the terminal or the disk is gone (EIO)"],
+  ["EPIPE", "the pipe was closed"],
+  ["EIO", "the terminal or disk is no longer available (EIO)"],
   ["EBADF", "EBADF"],
 ])("%s: every lost line is counted once, and reported when a line can be written", async (code, cause) => {
   const { written, heard, state, write } = make();
@@ -51,8 +51,8 @@ test("at most 4 MiB wait for the reader of the log", async () => {
   await write("1", "2");
   state.unread = 0;
   await write("3");
-  expect(written).toEqual(["0\n", "2 lost: the reader of the log does not keep up\n", "3\n"]);
-  expect(heard).toEqual(["trouble: the reader of the log does not keep up", "reported: 2"]);
+  expect(written).toEqual(["0\n", "2 lost: the process reading the log cannot keep up\n", "3\n"]);
+  expect(heard).toEqual(["trouble: the process reading the log cannot keep up", "reported: 2"]);
 });
 
 test("only the report after a failed write begins on a new line", async () => {
@@ -67,6 +67,6 @@ test("only the report after a failed write begins on a new line", async () => {
   await write("4");
   expect(written.filter((text) => text.includes("lost"))).toEqual([
     "\n1 lost: the disk is full\n",
-    "1 lost: the reader of the log does not keep up\n",
+    "1 lost: the process reading the log cannot keep up\n",
   ]);
 });

@@ -36,7 +36,7 @@ export class LineOutput {
     const { write, unread, report, onReported } = this.#options;
     // Drop the line. A Serf agent would block until its log is read.
     if (unread() > MAX_UNREAD_BYTES) {
-      this.#lose("the reader of the log does not keep up");
+      this.#lose("the process reading the log cannot keep up");
       return;
     }
     const lost = this.#lost;
@@ -72,9 +72,9 @@ export function outputProblem(error: NodeJS.ErrnoException): string {
     case "EDQUOT":
       return "the disk is full";
     case "EPIPE":
-      return "the reader is gone";
+      return "the pipe was closed";
     case "EIO":
-      return "the terminal or the disk is gone (EIO)";
+      return "the terminal or disk is no longer available (EIO)";
     default:
       return error.code ?? error.message;
   }

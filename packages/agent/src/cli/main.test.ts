@@ -57,7 +57,7 @@ test("bytes that Node.js has replaced are restored for a payload, and refused el
   expect(stand.pool.calls).toEqual([["userEvent", "deploy", "café", true]]);
   expect(await stand.run(["members", "-name=caf\ufffd"], { ownsProcess: true })).toMatchObject({
     code: 1,
-    err: '"-name=caf\\xe9" is not UTF-8 (see "hearsay members -h")\n',
+    err: '"-name=caf\\xe9" is not valid UTF-8 (see "hearsay members -h")\n',
   });
   // The words of a program that calls `main` are taken as they are.
   exact.mockClear();

@@ -15,7 +15,7 @@ export function parseCommand(
   const surplus = args.slice(names.length);
   if (surplus.length > 0 && !spec.args?.endsWith("...")) {
     // The user probably knows commands that accept flags after arguments.
-    const hint = spec.flagsFirst && surplus[0]!.startsWith("-") ? "; flags stand before the first argument" : "";
+    const hint = spec.flagsFirst && surplus[0]!.startsWith("-") ? "; flags must come before the first argument" : "";
     throw new UsageError(`too many arguments: ${surplus.join(" ")}${hint}`);
   }
   return { flags: new Flags(given), args };

@@ -4,5 +4,5 @@ import { UsageError } from "./spec.ts";
 
 export function scopeOf(text = "zone"): Scope {
   if (text === "zone" || text === "region" || text === "all") return text;
-  throw new UsageError(`-scope: "${text}" is no scope; write zone, region or all`);
+  throw new UsageError(`-scope must be zone, region or all, received "${text}"`);
 }

@@ -20,7 +20,7 @@ export function guardStandardStreams(command: string | undefined): void {
   process.stdout.on("error", (error: NodeJS.ErrnoException) => {
     if (command === "agent" || command === "shell") return;
     if (error.code === "EPIPE") process.exit(0);
-    process.stderr.write(`the output cannot be written: ${outputProblem(error)}\n`, () => process.exit(1));
+    process.stderr.write(`cannot write the output: ${outputProblem(error)}\n`, () => process.exit(1));
   });
 }
 

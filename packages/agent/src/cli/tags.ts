@@ -5,7 +5,7 @@ import { UsageError } from "./spec.ts";
 export function parseTags(texts: readonly string[], flag = "tag"): Record<string, string> {
   const pairs = texts.map((text): readonly [string, string] => {
     const at = text.indexOf("=");
-    if (at < 1) throw new UsageError(`Invalid tag: '${text}'; write -${flag} KEY=VALUE`);
+    if (at < 1) throw new UsageError(`Invalid tag: '${text}'; expected -${flag} KEY=VALUE`);
     return [text.slice(0, at), text.slice(at + 1)];
   });
   return Object.fromEntries(pairs);

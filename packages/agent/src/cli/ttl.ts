@@ -6,7 +6,7 @@ import { UsageError } from "./spec.ts";
 export function readTtl(text: string | undefined): number | undefined {
   if (text === undefined) return undefined;
   const ms = parseDuration(text);
-  if (ms === undefined) throw new UsageError(`-ttl=${text} is no duration: write 500ms, 30s or 24h`);
-  if (ms < 1) throw new UsageError(`-ttl=${text} is too short: at least 1ms`);
+  if (ms === undefined) throw new UsageError(`-ttl must be a duration such as 500ms, 30s or 24h, received "${text}"`);
+  if (ms < 1) throw new UsageError(`-ttl must be at least 1ms, received "${text}"`);
   return Math.round(ms);
 }

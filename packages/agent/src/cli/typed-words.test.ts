@@ -44,15 +44,15 @@ test("characters of each length between wrong bytes", needsUnix("arguments as by
 });
 
 test("where the bytes are not known, doubtful words are refused", needsUnix("arguments as bytes"), () => {
-  expect(() => exactWords(["caf\ufffd"], Buffer.from("node\0another\0"))).toThrow("is not UTF-8");
+  expect(() => exactWords(["caf\ufffd"], Buffer.from("node\0another\0"))).toThrow("is not valid UTF-8");
   expect(exactWords(["café"], Buffer.alloc(0))).toEqual(["café"]);
 });
 
 test("only a payload may be any bytes", needsUnix("arguments as bytes"), () => {
   const words = typed(Buffer.from("deploy"), Buffer.from([0x63, 0xe9]));
   expect(() => refuseBytes(EVENT, words, words)).not.toThrow();
-  expect(() => refuseBytes(EVENT, words, [...words].reverse())).toThrow('"c\\xe9" is not UTF-8');
-  expect(() => refuseBytes(AGENT_SPEC, words, [])).toThrow('"c\\xe9" is not UTF-8');
+  expect(() => refuseBytes(EVENT, words, [...words].reverse())).toThrow('"c\\xe9" is not valid UTF-8');
+  expect(() => refuseBytes(AGENT_SPEC, words, [])).toThrow('"c\\xe9" is not valid UTF-8');
 });
 
 test("any mix of Unicode and invalid bytes arrives as typed", needsUnix("arguments as bytes"), () => {
@@ -63,11 +63,11 @@ test("any mix of Unicode and invalid bytes arrives as typed", needsUnix("argumen
     expect(Buffer.from(wordBytes(words[0]!))).toEqual(bytes);
     const asName = expect(() => refuseBytes(AGENT_SPEC, words, []));
     if (isUtf8(bytes)) asName.not.toThrow();
-    else asName.toThrow("is not UTF-8");
+    else asName.toThrow("is not valid UTF-8");
   });
   fc.assert(property, { numRuns: 200 });
 });
 
 test("a refusal escapes only the invalid bytes", () => {
-  expect(() => refuseBytes(AGENT_SPEC, ["📦\udce9\udcff"], [])).toThrow('"📦\\xe9\\xff" is not UTF-8');
+  expect(() => refuseBytes(AGENT_SPEC, ["📦\udce9\udcff"], [])).toThrow('"📦\\xe9\\xff" is not valid UTF-8');
 });

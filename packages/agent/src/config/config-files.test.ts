@@ -71,7 +71,7 @@ describe("replicated state", () => {
     await expect(load("-detector=raft")).rejects.toThrow(
       "-detector: Unknown detector: raft. It must be swim, phi or cut",
     );
-    await expect(load("-state=maybe")).rejects.toThrow("-state is a switch");
+    await expect(load("-state=maybe")).rejects.toThrow("-state is a boolean flag");
     await expect(load("-config-file", put("x.json", { state: "no" }))).rejects.toThrow('"state" must be true or false');
   });
 });
@@ -226,7 +226,7 @@ describe("merging", () => {
     });
     const expected = [
       expect.stringMatching(/^'RejoinAfterLeave' enabled without snapshot file/),
-      expect.stringMatching(/^the log cannot go to syslog by itself: .*logger -t serf/),
+      expect.stringMatching(/^logging to syslog is not supported: .*logger -t serf/),
       expect.stringMatching(/^"statsd_addr" has no effect: .*hearsay info/),
       '"syslog_facility" has no effect in Hearsay: remove it',
     ];
@@ -255,7 +255,7 @@ describe("keys", () => {
     const key = (length: number) => Buffer.alloc(length, 1).toString("base64");
     for (const length of [16, 24, 32]) expect((await load("-encrypt", key(length))).keys).toEqual([key(length)]);
     for (const length of [15, 17, 31, 33]) {
-      const problem = `-encrypt: Invalid encryption key: key size must be 16, 24 or 32 bytes, not ${length}; make one with "hearsay keygen"`;
+      const problem = `-encrypt: Invalid encryption key: key size must be 16, 24 or 32 bytes, not ${length}; generate one with "hearsay keygen"`;
       await expect(load("-encrypt", key(length))).rejects.toThrow(problem);
     }
   });
@@ -282,11 +282,11 @@ describe("refused, with one line that names the position", () => {
     [{ node_nmae: "x" }, 'unknown key "node_nmae"; did you mean "node_name"?'],
     // Two of four letters differ from "role": too many for a suggestion.
     [{ code: "x" }, /unknown key "code"$/],
-    [{ node_name: 7 }, '"node_name" must be a string, not 7'],
+    [{ node_name: 7 }, '"node_name" must be a string, received 7'],
     [{ tags: ["x"] }, '"tags" must be an object of strings'],
     [{ tags: "" }, '"tags" must be an object of strings'],
     [{ leave_on_terminate: "" }, '"leave_on_terminate" must be true or false'],
-    [{ tags: { a: 1 } }, '"tags": "a" must be a string, not 1'],
+    [{ tags: { a: 1 } }, '"tags": "a" must be a string, received 1'],
     [{ start_join: "x" }, '"start_join" must be an array of strings'],
     [{ leave_on_terminate: "yes" }, '"leave_on_terminate" must be true or false'],
     [{ retry_interval: "5" }, '"retry_interval" must be a duration such as "30s"'],
@@ -296,12 +296,12 @@ describe("refused, with one line that names the position", () => {
     [{ protocol: 9 }, "Protocol version '9' too high. Must be in range: [2, 5]"],
     [{ protocol: 1 }, "Protocol version '1' too low"],
     [{ encrypt_key: "!" }, "Invalid encryption key"],
-    [[], "must hold a JSON object"],
+    [[], "must contain a JSON object"],
     [{ event_handlers: "x" }, '"event_handlers" must be an array of strings'],
     [{ event_handlers: ["bogus=x"] }, "\"event_handlers\": Invalid event script: Event 'bogus' invoking 'x'"],
-    [{ event_handlers: ["member-join[x]=y"] }, "is no tag filter"],
+    [{ event_handlers: ["member-join[x]=y"] }, "is not a valid tag filter"],
     [{ mdns: [] }, '"mdns" must be an object'],
-    [{ mdns: { iface: "x" } }, '"iface" is not a key of mdns'],
+    [{ mdns: { iface: "x" } }, '"mdns": unknown key "iface"'],
     [{ mdns: { disable_ipv4: "x" } }, '"disable_ipv4" must be true or false'],
     [{ user_event_size_limit: -1 }, '"user_event_size_limit" must be 0 or more'],
     [{ statsd_addr: 1 }, '"statsd_addr" must be a string'],

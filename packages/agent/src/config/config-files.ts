@@ -64,7 +64,7 @@ export function readConfigFile(file: string, table: SettingTable): ConfigFile {
   const json = readJson(file);
   const content = json.value;
   if (typeof content !== "object" || content === null || Array.isArray(content)) {
-    throw new ConfigError(`${file}: must hold a JSON object`);
+    throw new ConfigError(`${file}: must contain a JSON object`);
   }
   const values: NamedValue[] = [];
   const problems: ConfigError[] = [];
@@ -115,7 +115,7 @@ function readKey(written: string, value: unknown, table: SettingTable): readonly
     const found = settings.find(([, setting]) => setting.key === `${key}.${part.toLowerCase()}`);
     if (found !== undefined) return [found[0], readValue(found[1], `${where}: "${part}"`, content), [written, part]];
     const known = settings.map(([, setting]) => setting.key.slice(key.length + 1));
-    throw new ConfigError(`${where}: "${part}" is not a key of ${key}; it has ${enumeration(known, "and")}`);
+    throw new ConfigError(`${where}: unknown key "${part}"; valid keys are ${enumeration(known, "and")}`);
   });
 }
 
@@ -135,7 +135,7 @@ async function readKeys({ encryptKey, keyringFile }: AgentConfig): Promise<reado
   try {
     return (await readKeyringFile(keyringFile)).map((key) => Buffer.from(key).toString("base64"));
   } catch (error) {
-    throw new ConfigError((error as Error).message.replace(/^keyringFile: /, "keyring file "));
+    throw new ConfigError((error as Error).message.replace(/^keyringFile:? /, "keyring file "));
   }
 }
 

@@ -62,7 +62,7 @@ test.each<[ConfigLayer, string?]>([
   [{ encryptKey: "k", encryptVerifyIncoming: false }, "unencrypted messages are accepted"],
   [{ keyringFile: "f", encryptVerifyIncoming: false }, "unencrypted messages are accepted"],
   [{ encryptVerifyIncoming: false }],
-  [{ enableSyslog: true }, "the log cannot go to syslog by itself"],
+  [{ enableSyslog: true }, "logging to syslog is not supported"],
   [{ statsdAddr: "a" }, '"statsd_addr" has no effect'],
   [{ statsiteAddr: "a" }, '"statsite_addr" has no effect'],
   [{ eventHandlers: [handler] }],

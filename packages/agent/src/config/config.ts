@@ -121,19 +121,19 @@ export function configWarnings(config: AgentConfig, layers: readonly ConfigLayer
   return found.filter((one) => one !== false);
 }
 
-const NO_METRICS = 'has no effect: no metrics are sent; the counters are in "hearsay info"';
+const NO_METRICS = 'has no effect: the agent does not push metrics; read them with "hearsay info"';
 
 const ownRules: SettingGroup = {
   contradictions: ({ encryptKey, keyringFile, discover, mdnsInterface, mdnsDisableIpv4, mdnsDisableIpv6 }) => [
     encryptKey !== undefined &&
       keyringFile !== undefined && [
         "encryptKey",
-        "Encryption key not allowed while using a keyring: give -encrypt or -keyring-file, not both",
+        "Encryption key not allowed while using a keyring: use -encrypt or -keyring-file, not both",
       ],
     mdnsInterface !== undefined &&
       discover === undefined && [
         "mdnsInterface",
-        "mDNS interface specified without enabling mDNS discovery: give -discover as well",
+        "mDNS interface specified without enabling mDNS discovery: set -discover as well",
       ],
     discover !== undefined &&
       mdnsDisableIpv4 &&
@@ -142,17 +142,18 @@ const ownRules: SettingGroup = {
   warnings: (config) => [
     config.rejoinAfterLeave &&
       config.snapshotPath === undefined &&
-      "'RejoinAfterLeave' enabled without snapshot file: give -snapshot, or the agent remembers no members",
+      "'RejoinAfterLeave' enabled without snapshot file: set -snapshot so that the agent remembers its peers",
     !config.encryptVerifyIncoming &&
       (config.encryptKey ?? config.keyringFile) !== undefined &&
-      "unencrypted messages are accepted: leave -encrypt-verify-incoming=false out as soon as all members have the key",
+      "unencrypted messages are accepted: remove -encrypt-verify-incoming=false once all members have the key",
     // The local syslog receives datagrams on a Unix socket, which Node.js cannot send.
     config.enableSyslog &&
-      "the log cannot go to syslog by itself: run the agent under systemd, or pipe it: hearsay agent … | logger -t serf",
+      "logging to syslog is not supported: run the agent under systemd, or pipe its output: hearsay agent … | logger -t serf",
     // Orphaned processes become children of process 1. Node.js reaps only children that it has started itself.
     process.pid === 1 &&
       config.eventHandlers.length > 0 &&
-      "this agent is process 1 of its container: processes that event handlers leave running stay as zombies when they end; start the container with an init process (docker run --init)",
+      "this agent is PID 1 in its container, so processes orphaned by event handlers become zombies; " +
+        "start the container with an init process (docker run --init)",
     config.statsiteAddr !== undefined && `"statsite_addr" ${NO_METRICS}`,
     config.statsdAddr !== undefined && `"statsd_addr" ${NO_METRICS}`,
   ],

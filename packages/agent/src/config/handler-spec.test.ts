@@ -85,12 +85,12 @@ describe("tag filters", () => {
   });
 
   test.each([
-    ["member-join[role]=x", "'[role]' in 'member-join[role]' is no tag filter; write [TAG=PATTERN]"],
-    ["member-join[=web]=x", "is no tag filter"],
-    ["member-join[role=web", "does not end"],
+    ["member-join[role]=x", "'[role]' in 'member-join[role]' is not a valid tag filter; expected [TAG=PATTERN]"],
+    ["member-join[=web]=x", "is not a valid tag filter"],
+    ["member-join[role=web", "unclosed tag filter"],
     ["member-join[role=web]", "or no command"],
     ["member-join[role=web]x=y", "'x' after a tag filter"],
-    ["member-join[role=a)(b]=x", "'a)(b' in 'member-join[role=a)(b]' is no regular expression"],
+    ["member-join[role=a)(b]=x", "'a)(b' in 'member-join[role=a)(b]' is not a valid RE2 regular expression"],
     ["*[role=web]=x", "Event '*[role' invoking 'web]=x'"],
     ["member-bogus[role=web]=x", "Event 'member-bogus[role=web]' invoking 'x'"],
   ])("refused: %s", (text, message) => {

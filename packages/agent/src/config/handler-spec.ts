@@ -64,7 +64,7 @@ function split(text: string): { readonly parts: readonly string[]; readonly comm
     }
   }
   throw new HandlerSpecError(
-    `Invalid event script: '${text}' has a tag filter that does not end, or no command; write EVENT[TAG=PATTERN]=COMMAND`,
+    `Invalid event script: '${text}' has an unclosed tag filter or no command; expected EVENT[TAG=PATTERN]=COMMAND`,
   );
 }
 
@@ -96,7 +96,9 @@ function parseTagFilters(text: string, from: number): TagFilter[] {
   for (let at = from; at < text.length; ) {
     const end = text[at] === "[" ? closingBracket(text, at) : -1;
     if (end < 0)
-      throw new HandlerSpecError(`Invalid event script: '${text.slice(at)}' after a tag filter in '${text}'`);
+      throw new HandlerSpecError(
+        `Invalid event script: unexpected '${text.slice(at)}' after a tag filter in '${text}'`,
+      );
     tags.push(parseTagFilter(text.slice(at + 1, end), text));
     at = end + 1;
   }
@@ -106,15 +108,15 @@ function parseTagFilters(text: string, from: number): TagFilter[] {
 function parseTagFilter(text: string, part: string): TagFilter {
   const at = text.indexOf("=");
   if (at < 1) {
-    throw new HandlerSpecError(`Invalid event script: '[${text}]' in '${part}' is no tag filter; write [TAG=PATTERN]`);
+    throw new HandlerSpecError(
+      `Invalid event script: '[${text}]' in '${part}' is not a valid tag filter; expected [TAG=PATTERN]`,
+    );
   }
   const source = text.slice(at + 1);
   // Compile the pattern alone first: some invalid patterns, such as `a)(b`, become valid inside the added parentheses.
   const pattern = Pattern.compile(source) && Pattern.compile(`^(?:${source})$`);
   if (pattern === undefined) {
-    throw new HandlerSpecError(
-      `Invalid event script: '${source}' in '${part}' is no regular expression of RE2's syntax`,
-    );
+    throw new HandlerSpecError(`Invalid event script: '${source}' in '${part}' is not a valid RE2 regular expression`);
   }
   return { tag: text.slice(0, at), pattern };
 }

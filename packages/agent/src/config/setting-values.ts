@@ -13,37 +13,37 @@ type Read<T> = (where: string, value: unknown, setting: AgentSetting) => T;
 
 const text = (where: string, value: unknown, path: readonly string[] = []): string => {
   if (typeof value === "string") return value;
-  throw new ConfigError(`${where} must be a string, not ${JSON.stringify(value)}`, { path });
+  throw new ConfigError(`${where} must be a string, received ${JSON.stringify(value)}`, { path });
 };
 
 const onOff: Read<boolean> = (where, value) => {
   if (typeof value === "boolean") return value;
-  throw new ConfigError(`${where} must be true or false, not ${JSON.stringify(value)}`);
+  throw new ConfigError(`${where} must be true or false, received ${JSON.stringify(value)}`);
 };
 
 const list: Read<readonly string[]> = (where, value) => {
   const wrong = Array.isArray(value) ? value.findIndex((item) => typeof item !== "string") : 0;
   if (Array.isArray(value) && wrong < 0) return value;
-  throw new ConfigError(`${where} must be an array of strings, not ${JSON.stringify(value)}`, { path: [wrong] });
+  throw new ConfigError(`${where} must be an array of strings, received ${JSON.stringify(value)}`, { path: [wrong] });
 };
 
 const duration: Read<number> = (where, value) => {
   const ms = typeof value === "string" ? parseDuration(value) : undefined;
   if (ms !== undefined) return ms;
-  throw new ConfigError(`${where} must be a duration such as "30s" or "1h30m", not ${JSON.stringify(value)}`);
+  throw new ConfigError(`${where} must be a duration such as "30s" or "1h30m", received ${JSON.stringify(value)}`);
 };
 
 /** Accepts text as well, because flag values are text. */
 function integer(where: string, value: unknown): number {
   const number = typeof value === "string" && /^-?\d+$/.test(value) ? Number(value) : value;
   if (typeof number === "number" && Number.isInteger(number)) return number;
-  throw new ConfigError(`${where} must be a whole number, not ${JSON.stringify(value)}`);
+  throw new ConfigError(`${where} must be an integer, received ${JSON.stringify(value)}`);
 }
 
 const count: Read<number> = (where, value) => {
   const number = integer(where, value);
   if (number >= 0) return number;
-  throw new ConfigError(`${where} must be 0 or more, not ${number}`);
+  throw new ConfigError(`${where} must be 0 or more, received ${number}`);
 };
 
 const choice: Read<string> = (where, value, { key, choices = [] }) => {
@@ -77,7 +77,7 @@ const tags: Read<SettingValues["tags"]> = (where, value) => {
 /** @throws ConfigError */
 export function objectOf(where: string, value: unknown, what = "an object"): object {
   if (typeof value === "object" && value !== null && !Array.isArray(value)) return value;
-  throw new ConfigError(`${where} must be ${what}, not ${JSON.stringify(value)}`);
+  throw new ConfigError(`${where} must be ${what}, received ${JSON.stringify(value)}`);
 }
 
 const handlers: Read<SettingValues["handlers"]> = (where, value, setting) => {
@@ -99,7 +99,7 @@ const encryptionKey: Read<string | undefined> = (where, value) => {
   const { length } = decodeKey(key, where);
   if (length === 16 || length === 24 || length === 32) return key;
   throw new ConfigError(
-    `${where}: Invalid encryption key: key size must be 16, 24 or 32 bytes, not ${length}; make one with "hearsay keygen"`,
+    `${where}: Invalid encryption key: key size must be 16, 24 or 32 bytes, not ${length}; generate one with "hearsay keygen"`,
   );
 };
 
@@ -110,7 +110,7 @@ function decodeKey(key: string, where: string): Uint8Array {
   } catch {
     // The error below names the flag or file.
   }
-  throw new ConfigError(`${where}: Invalid encryption key: not base64; make one with "hearsay keygen"`);
+  throw new ConfigError(`${where}: Invalid encryption key: not base64; generate one with "hearsay keygen"`);
 }
 
 /** Ignores an empty text: configuration templates and Go's JSON encoder write one for a missing value. */

@@ -60,7 +60,7 @@ test.each(["", "{", "[]", '"x"', "7", '{"a": 1}'])("refused: %j", async (content
 test("the error has the place of the wrong tag", async () => {
   writeFileSync(path, '{\n  "role": "web",\n  "rack": 5\n}');
   await expect(readTagsFile(path)).rejects.toThrow(
-    `${path}:3:11: it must hold a JSON object of strings; repair the file`,
+    `${path}:3:11: it must contain a JSON object of strings; repair the file`,
   );
 });
 

@@ -11,7 +11,7 @@ import { type AgentConfig, ConfigError } from "./config.ts";
 
 type Tags = Readonly<Record<string, string>>;
 
-export const TAGS_TWICE = "Tags config not allowed while using tag files: give -tag or -tags-file, not both";
+export const TAGS_TWICE = "Tags config not allowed while using tag files: use -tag or -tags-file, not both";
 
 const REMEDY = '; repair the file, or delete it and set the tags again with "hearsay tags -set"';
 
@@ -39,7 +39,7 @@ export async function readTagsFile(path: string): Promise<Tags | undefined> {
   const wrong = entries.find(([, value]) => typeof value !== "string");
   if (typeof tags === "object" && !Array.isArray(tags) && !wrong) return Object.fromEntries(entries) as Tags;
   const place = json.place(wrong ? [wrong[0]] : []);
-  throw new ConfigError(`Failed to decode tags file: ${place}: it must hold a JSON object of strings${REMEDY}`);
+  throw new ConfigError(`Failed to decode tags file: ${place}: it must contain a JSON object of strings${REMEDY}`);
 }
 
 /**
@@ -62,7 +62,7 @@ export async function readTagsAtStart(path: string, log: Logger): Promise<Tags> 
   if (!bytes?.every((byte) => byte === 0)) return (await readTagsFile(path)) ?? {};
   log.warn(
     { file: path },
-    `tags file ${path} is empty, as after a power cut: its tags are lost; set them again with "hearsay tags -set"`,
+    `tags file ${path} is empty, possibly after a power failure; restore the tags with "hearsay tags -set"`,
   );
   return {};
 }

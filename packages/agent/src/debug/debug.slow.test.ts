@@ -44,7 +44,7 @@ test("the archive has what a bug report needs, and no secret", async () => {
   const path = join(folder, "report.tar.gz");
   expect(await ok("debug", `-out=${path}`, ...access)).toMatch(/^Wrote \S+report\.tar\.gz\. It has /);
   expect(statSync(path).mode & 0o777).toBe(0o600);
-  expect(await failure("debug", `-out=${path}`, ...access)).toContain("it exists already");
+  expect(await failure("debug", `-out=${path}`, ...access)).toContain("the file already exists");
 
   execFileSync("tar", ["-xzf", path, "-C", folder]);
   const unpacked = join(folder, readdirSync(folder).find((name) => name.startsWith("hearsay-debug-"))!);

@@ -12,9 +12,9 @@ test.each([
   ["Event 'member-join' script output: SECRET", "Event 'member-join' script output: [removed]"],
   ["Error invoking script 'curl SECRET': exit status 22: SECRET", "Error invoking script '[removed]': exit status 22"],
   ["Script 'a 'b' SECRET' slow, execution exceeding 1s", "Script '[removed]' slow, execution exceeding"],
-  ["Script 'SECRET' is too slow: 5 events wait for it", "Script '[removed]' is too slow: 5 events"],
+  ["Script 'SECRET' is too slow: 5 events are queued", "Script '[removed]' is too slow: 5 events"],
   [
-    'configuration not reloaded: a.json:3:5: "event_handlers" must be an array of strings, not "SECRET"',
+    'configuration not reloaded: a.json:3:5: "event_handlers" must be an array of strings, received "SECRET"',
     'configuration not reloaded: [removed]a.json:3:5: "event_handlers"',
   ],
   ["configuration not reloaded: -event-handler: SECRET", "configuration not reloaded: [removed]"],

@@ -15,7 +15,7 @@ export function shownMember(member: Member): object {
 const QUOTING: readonly (readonly [start: RegExp, kept?: RegExp])[] = [
   [/^Event '[\w-]+' script output: /],
   [/^Error invoking script '/, /': exit status \d+/],
-  [/^Script '/, /' (slow, execution exceeding|is too slow: \d+ events|generated \d+ bytes|has ended)/],
+  [/^Script '/, /' (slow, execution exceeding|is too slow: \d+ events|generated \d+ bytes|has exited)/],
   [/^configuration not reloaded: /, /^\S+:\d+:\d+: "\w+"/],
   [/^tags not reloaded: /],
 ];

@@ -416,9 +416,9 @@ describe("starting", () => {
   const closedDoor: OpenLink = () => Promise.reject(new Error("bind EACCES"));
 
   test.each([
-    [{ ipv4: false }, "mdns: IPv4 and IPv6 are both switched off"],
-    [{ cluster: "" }, 'discover: "" cannot be announced'],
-    [{ interfaceName: "none0" }, 'mdns: "none0" is no interface with an address; this machine has '],
+    [{ ipv4: false }, "mdns: both IPv4 and IPv6 are disabled"],
+    [{ cluster: "" }, 'cluster name must be 1 to 57 bytes without control characters or empty DNS labels, received ""'],
+    [{ interfaceName: "none0" }, 'mdns: "none0" does not exist or has no address; available interfaces: '],
     [
       { openLink: closedDoor, ipv6: true },
       "mdns: no interface can receive multicast (IPv4: bind EACCES; IPv6: bind EACCES)",

@@ -77,11 +77,11 @@ export function checkDiscovery({
   ipv6,
 }: Pick<DiscoveryOptions, "cluster" | "nodeName" | "interfaceName" | "ipv4" | "ipv6">): void {
   encodeQuestion(serviceOf({ cluster, nodeName, address: "", port: 0, hostName: hostname() }).name);
-  if (!ipv4 && !ipv6) throw new Error("mdns: IPv4 and IPv6 are both switched off; leave one of them on");
+  if (!ipv4 && !ipv6) throw new Error("mdns: both IPv4 and IPv6 are disabled; enable at least one");
   const names = Object.keys(networkInterfaces());
   if (interfaceName !== undefined && !names.includes(interfaceName)) {
     throw new Error(
-      `mdns: ${JSON.stringify(interfaceName)} is no interface with an address; this machine has ${names.sort().join(", ") || "none"}`,
+      `mdns: ${JSON.stringify(interfaceName)} does not exist or has no address; available interfaces: ${names.sort().join(", ") || "none"}`,
     );
   }
 }

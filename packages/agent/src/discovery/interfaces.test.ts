@@ -18,10 +18,10 @@ const all: Interfaces = {
 test("-iface: the first address that is not link-local", () => {
   expect(checkInterface("", "eth0", all)).toBe("10.1.2.3");
   expect(checkInterface("", "lo", all)).toBe("127.0.0.1");
-  expect(() => checkInterface("", "wg0", all)).toThrow('iface: "wg0" has no address that is not link-local');
+  expect(() => checkInterface("", "wg0", all)).toThrow('iface: "wg0" has no routable address');
   for (const name of ["eth9", "constructor"]) {
     expect(() => checkInterface("", name, all)).toThrow(
-      `iface: "${name}" is no interface with an address; this machine has eth0, lo, wg0`,
+      `iface: "${name}" does not exist or has no address; available interfaces: eth0, lo, wg0`,
     );
   }
 });
@@ -32,10 +32,10 @@ test("-iface and -bind: the interface owns the address, or gives one for a wildc
   expect(checkInterface("10.1.2.3", "eth0", all)).toBe("10.1.2.3");
   expect(checkInterface("2001:DB8:0::1", "eth0", all)).toBe("2001:DB8:0::1");
   expect(() => checkInterface("10.1.2.4", "eth0", all)).toThrow(
-    /^iface: "eth0" does not have the bind address 10\.1\.2\.4; it has 169\.254\.3\.4, 10\.1\.2\.3, .*: bind one of them/,
+    /^iface: "eth0" does not have the bind address 10\.1\.2\.4 \(it has 169\.254\.3\.4, 10\.1\.2\.3, .*\); bind to one of its addresses/,
   );
-  expect(() => checkInterface("0.0.0.0", "wg0", all)).toThrow("has no IPv4 address");
-  expect(() => checkInterface("10.1.2.3", "none", all)).toThrow("is no interface");
+  expect(() => checkInterface("0.0.0.0", "wg0", all)).toThrow("has no routable IPv4 address");
+  expect(() => checkInterface("10.1.2.3", "none", all)).toThrow("does not exist");
 });
 
 test("the same link", () => {

@@ -21,7 +21,7 @@ export function checkInterface(bindHost: string, name: string, all: Interfaces =
   if (addresses.some(({ address }) => isSame(address, wanted))) return bindHost;
   const list = addresses.map(({ address }) => address).join(", ") || "no addresses";
   throw new Error(
-    `iface: ${JSON.stringify(name)} does not have the bind address ${bindHost}; it has ${list}: bind one of them, or a wildcard address`,
+    `iface: ${JSON.stringify(name)} does not have the bind address ${bindHost} (it has ${list}); bind to one of its addresses or to a wildcard address`,
   );
 }
 
@@ -68,7 +68,7 @@ function firstAddress(name: string, family: "IPv4" | "IPv6" | undefined, all: In
   if (first) return first.address;
   const kind = family === undefined ? "" : `${family} `;
   throw new Error(
-    `iface: ${JSON.stringify(name)} has no ${kind}address that is not link-local; give it one, or bind an address instead`,
+    `iface: ${JSON.stringify(name)} has no routable ${kind}address; assign one, or bind to an address instead`,
   );
 }
 
@@ -77,7 +77,7 @@ function addressesOf(name: string, all: Interfaces): readonly NetworkInterfaceIn
   if (addresses) return addresses;
   // `networkInterfaces` omits interfaces without an address.
   const names = Object.keys(all).sort().join(", ") || "none";
-  throw new Error(`iface: ${JSON.stringify(name)} is no interface with an address; this machine has ${names}`);
+  throw new Error(`iface: ${JSON.stringify(name)} does not exist or has no address; available interfaces: ${names}`);
 }
 
 function isLinkLocal(address: string): boolean {

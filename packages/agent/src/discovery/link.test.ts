@@ -182,10 +182,10 @@ test("without another interface than the loopback, the system chooses; a machine
 });
 
 test("an interface that does not exist, or cannot join the group", async () => {
-  await expect(open({ interfaceName: "none0" })).rejects.toThrow("no interface takes part in multicast");
+  await expect(open({ interfaceName: "none0" })).rejects.toThrow("no interface could join the multicast group");
   broken.add("10.0.0.1");
   await expect(open({ interfaceName: "eth0" })).rejects.toThrow(
-    "multicast (eth0 10.0.0.1: Error: addMembership ENODEV)",
+    "multicast group (eth0 10.0.0.1: Error: addMembership ENODEV)",
   );
   expect([...sockets]).toEqual([]);
   const { link, problems } = await open();

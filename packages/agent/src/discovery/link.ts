@@ -58,7 +58,7 @@ export const openMulticastLink: OpenLink = async (options) => {
   link.refresh();
   if (link.isUseless) {
     await link.close();
-    throw new Error(`no interface takes part in multicast${link.firstProblem ? ` (${link.firstProblem})` : ""}`);
+    throw new Error(`no interface could join the multicast group${link.firstProblem ? ` (${link.firstProblem})` : ""}`);
   }
   return link;
 };

@@ -71,12 +71,12 @@ describe("answers", () => {
   test("a cluster name with dots has at most 120 bytes", () => {
     const name = `${"abc.".repeat(29)}abcd`;
     expect(serviceName(name)).toBe(`_serf_${name}._tcp.local`);
-    expect(() => serviceName(`${name}e`)).toThrow("cannot be announced");
+    expect(() => serviceName(`${name}e`)).toThrow("must be 1 to 57 bytes");
   });
 
   test.each(["", "a..b", "n".repeat(58), "line\nfeed"])("invalid cluster name: %j", (cluster) => {
     expect(() => serviceName(cluster)).toThrow(
-      /^discover: ".*" cannot be announced; want a cluster name of 1 to 57 bytes/,
+      /^the mDNS cluster name must be 1 to 57 bytes without control characters or empty DNS labels, received ".*"/,
     );
   });
 });

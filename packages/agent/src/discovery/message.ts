@@ -55,7 +55,7 @@ export function serviceName(cluster: string): string {
   // DNS could carry control characters, but they are certainly a mistake.
   if (cluster === "" || !sound || Buffer.byteLength(cluster) > MAX_NAME_BYTES || hasControl(cluster)) {
     throw new Error(
-      `discover: ${JSON.stringify(cluster)} cannot be announced; want a cluster name of 1 to 57 bytes without control characters`,
+      `the mDNS cluster name must be 1 to 57 bytes without control characters or empty DNS labels, received ${JSON.stringify(cluster)}`,
     );
   }
   return `_serf_${cluster}._tcp.local`;

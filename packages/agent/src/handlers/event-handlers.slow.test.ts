@@ -178,7 +178,7 @@ test("a slow handler loses its oldest events; they are counted and logged once",
     handlers.handle({ kind: "user", event: { name, lTime: 1, coalesce: false, payload } });
   }
   expect(handlers.lost).toBe(2);
-  expect(lines.filter((line) => line.includes("too slow: 3 events wait"))).toHaveLength(1);
+  expect(lines.filter((line) => line.includes("too slow: 3 events are queued"))).toHaveLength(1);
   rmSync(path("busy"));
   await handlers.idle();
   expect(content("seen")).toBe("runs\na\nb\nc\n");
@@ -230,7 +230,7 @@ test("close drops the queue and does not wait", async () => {
   // The running command continues.
   rmSync(path("busy"));
   await expect.poll(() => content("seen")).toBe("a\n");
-  expect(lines).toEqual(["WARN 1 event is lost, because its event handler was still busy"]);
+  expect(lines).toEqual(["WARN 1 event was dropped because its event handler was still busy"]);
 });
 
 test("outputs that background processes keep open: at most 64, and none after close", async () => {
@@ -262,13 +262,13 @@ test("a failure that goes on is logged again after a minute, with the number of 
   vi.advanceTimersByTime(59_999);
   expect(await fail(1)).toHaveLength(1);
   vi.advanceTimersByTime(1);
-  expect((await fail(1)).slice(1)).toEqual(["exit status 4 (4 times since the last such line)"]);
+  expect((await fail(1)).slice(1)).toEqual(["exit status 4 (4 times since last logged)"]);
 });
 
 test.each([
-  ["EMFILE", "spawn: no file descriptor is left; raise the limit of open files (ulimit -n)"],
-  ["ENFILE", "spawn: no file descriptor is left; raise the limit of open files (ulimit -n)"],
-  ["EAGAIN", "spawn: there are too many processes; raise their limit (ulimit -u)"],
+  ["EMFILE", "spawn: out of file descriptors; raise the open file limit (ulimit -n)"],
+  ["ENFILE", "spawn: out of file descriptors; raise the open file limit (ulimit -n)"],
+  ["EAGAIN", "spawn: too many processes; raise the process limit (ulimit -u)"],
   ["ENOMEM", "spawn"],
 ])("a command that cannot be started, with the remedy: %s", async (code, message) => {
   const run = vi.spyOn(await import("./run-script.ts"), "runScript");

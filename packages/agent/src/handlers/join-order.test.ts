@@ -83,7 +83,7 @@ test("a notifier that hangs delays a join for 10 s, and no removal; a departed m
   expect(await tell("failed", "b@4")).toEqual(["remove: failed b"]);
   expect(await advance(9999)).toEqual([]);
   expect(await advance(1)).toEqual(["add: join a"]);
-  expect(log.warn.mock.lastCall![1]).toContain("A join runs before");
+  expect(log.warn.mock.lastCall![1]).toContain("Handling a join while");
 });
 
 test("a handler for joins and departures neither waits nor is awaited", async () => {
@@ -114,7 +114,7 @@ test("close counts a waiting join as lost, and leaves no timer", async () => {
   await tell("join", "a@2");
   expect(handlers.waiting).toBe(1);
   handlers.close();
-  expect(log.warn.mock.lastCall![1]).toContain("1 event is lost");
+  expect(log.warn.mock.lastCall![1]).toContain("1 event was dropped");
   expect(await end("remove")).toEqual([]);
   expect(vi.getTimerCount()).toBe(0);
 });

@@ -166,7 +166,7 @@ test("a command that takes too long is ended with its children", needsShell, asy
     expect(pids.map(isRunning)).toEqual([true, true]);
     vi.advanceTimersByTime(90_000);
     vi.useRealTimers();
-    await expect(ended).rejects.toThrow("ended, because it took longer than 1m30s: begun");
+    await expect(ended).rejects.toThrow("timed out after 1m30s: begun");
     expect(pids.map(isRunning)).toEqual([false, false]);
   } finally {
     vi.useRealTimers();

@@ -37,7 +37,7 @@ export class ClockJumps {
     if (this.#jump === undefined || now - this.#jump.at > REPORTED_MS) return [];
     const seconds = Math.round(Math.abs(this.#jump.ms) / 1000);
     const direction = this.#jump.ms > 0 ? "forward" : "back";
-    const message = `the clock of this machine jumped ${direction} by ${seconds} s: the machine was suspended, or its clock was set; check its time server (NTP)`;
+    const message = `the system clock jumped ${direction} by ${seconds} s: the machine was suspended, or its clock was changed; check time synchronization (NTP)`;
     return [{ code: "clock-jump", severity: "warning", message }];
   }
 }

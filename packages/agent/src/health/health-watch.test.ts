@@ -51,9 +51,9 @@ test("jumps of the clock, but no gradual corrections", () => {
   // Up to a second, and a thousandth of the time.
   expect(pass(10_000, 11_010)).toEqual([]);
   expect(pass(10_000_000, 10_005_000)).toEqual([]);
-  expect(pass(10_000, 3_610_000)).toEqual(["the clock of this machine jumped forward by 3600 s"]);
-  expect(pass(10_000, -50_000)).toEqual(["the clock of this machine jumped back by 60 s"]);
+  expect(pass(10_000, 3_610_000)).toEqual(["the system clock jumped forward by 3600 s"]);
+  expect(pass(10_000, -50_000)).toEqual(["the system clock jumped back by 60 s"]);
   expect(pass(180_000)).toHaveLength(1);
   expect(pass(1)).toEqual([]);
-  expect(pass(10_000, 11_011)).toEqual(["the clock of this machine jumped forward by 1 s"]);
+  expect(pass(10_000, 11_011)).toEqual(["the system clock jumped forward by 1 s"]);
 });

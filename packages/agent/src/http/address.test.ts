@@ -4,7 +4,7 @@ import { httpEndpoint } from "./address.ts";
 test("an error of the name resolution is kept: under systemd, an agent starts again after it", async () => {
   const cause = Object.assign(new Error("getaddrinfo EAI_AGAIN web"), { code: "EAI_AGAIN" });
   await expect(httpEndpoint("web", "", () => Promise.reject(cause))).rejects.toMatchObject({
-    message: '-http-addr: the host "web" has no address',
+    message: '-http-addr: cannot resolve the host "web"',
     cause,
   });
 });
@@ -18,11 +18,13 @@ test("accepts an IPv6 address with and without brackets", async () => {
 
 test("refuses a port above 65535, and a name with an address that other machines reach", async () => {
   const resolve = async () => ["127.0.0.1", "10.0.0.1"].map((address) => ({ address, family: 4 }));
-  await expect(httpEndpoint("web:65536", "x", resolve)).rejects.toThrow('-http-addr: "web:65536" is not an address');
+  await expect(httpEndpoint("web:65536", "x", resolve)).rejects.toThrow(
+    '-http-addr must be HOST:PORT, such as 127.0.0.1:7374, received "web:65536"',
+  );
   await expect(httpEndpoint("web", "", resolve)).rejects.toThrow("-http-addr: other machines can reach web");
   expect(await httpEndpoint("web:65535", "x", resolve)).toEqual({ host: "127.0.0.1", port: 65_535 });
 });
 
 test.each(["sesame\n", "open sesame", "sésame"])("refuses the token %j", async (token) => {
-  await expect(httpEndpoint("127.0.0.1", token)).rejects.toThrow("-http-token: ");
+  await expect(httpEndpoint("127.0.0.1", token)).rejects.toThrow("-http-token must contain only");
 });

@@ -19,13 +19,13 @@ export async function httpEndpoint(
 ): Promise<{ readonly host: string; readonly port: number }> {
   const at = parseHttpAddress(address);
   if (!/^[!-~]*$/.test(token)) {
-    throw new ConfigError("-http-token: want ASCII characters without blanks: clients cannot send others");
+    throw new ConfigError("-http-token must contain only printable ASCII characters without spaces");
   }
   const ips = await resolve(at.host).catch((cause): never => {
-    throw new ConfigError(`-http-addr: the host "${at.host}" has no address`, { cause });
+    throw new ConfigError(`-http-addr: cannot resolve the host "${at.host}"`, { cause });
   });
   if (token === "" && !ips.every((ip) => isLoopback(ip.address))) {
-    const problem = `other machines can reach ${address}: set a token with -http-token, or listen at 127.0.0.1`;
+    const problem = `other machines can reach ${address}: set a token with -http-token, or listen on 127.0.0.1`;
     throw new ConfigError(`-http-addr: ${problem}`);
   }
   return { ...at, host: await listenAddress(ips[0]!.address) };
@@ -38,9 +38,7 @@ function parseHttpAddress(text: string): { readonly host: string; readonly port:
   const host = bracketed ?? plain;
   const port = portText === undefined ? DEFAULT_PORT : Number(portText);
   if (host === undefined || port > 65535) {
-    throw new ConfigError(
-      `-http-addr: "${text}" is not an address; write HOST:PORT, such as 127.0.0.1:${DEFAULT_PORT}`,
-    );
+    throw new ConfigError(`-http-addr must be HOST:PORT, such as 127.0.0.1:${DEFAULT_PORT}, received "${text}"`);
   }
   return { host, port };
 }

@@ -175,7 +175,7 @@ test("answers of all routes", async () => {
     lines.push(`${route}${body === undefined ? "" : ` ${JSON.stringify(body)}`}`);
     lines.push(...calls.map((call) => `  calls ${call}`));
     // The end of a message about wrong JSON comes from Node.js, and differs between its versions.
-    const text = answer.body === undefined ? "" : ` ${JSON.stringify(answer.body).replace(/(in UTF-8): .*/, "$1 …")}`;
+    const text = answer.body === undefined ? "" : ` ${JSON.stringify(answer.body).replace(/(UTF-8 JSON): .*/, "$1 …")}`;
     lines.push(`  ${answer.status}${text.replace(/"atMs":\d+/, '"atMs":…')}`, "");
   }
   await expect(lines.join("\n")).toMatchFileSnapshot("answers.txt");

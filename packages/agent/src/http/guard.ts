@@ -27,19 +27,20 @@ interface Access {
 export function checkAccess(headers: IncomingHttpHeaders, access: Access, token: string): void {
   const host = headers.host ?? "";
   if (token === "" && !isLocalHost(host)) {
-    const problem = `the Host header names "${host}"; without a token, the agent answers only at localhost or an IP address`;
+    const problem = `the Host header must be localhost or an IP address unless the agent has a token, received "${host}"`;
     throw new HttpProblem(421, "WRONG_HOST", problem);
   }
   const { origin } = headers;
   if (origin === undefined ? isForeignLoad(headers) : !isSameHost(origin, host, headers["sec-fetch-site"])) {
-    const hint = origin === undefined ? "" : ` at "${host}"; a proxy must pass on the Host header with its port`;
-    const problem = `web pages of ${origin ?? "other origins"} may not use this agent${hint}`;
+    const hint = origin === undefined ? "" : ` at "${host}"; a proxy must forward the Host header, including the port`;
+    const problem = `web pages from ${origin ?? "other origins"} are not allowed to access this agent${hint}`;
     throw new HttpProblem(403, "OTHER_ORIGIN", problem);
   }
   if (access.isPublic) return;
   if (token !== "") checkToken(headers.authorization, token, "agent");
   else if (access.isChange) {
-    const problem = "this request needs a token, and the agent has none: start it with -http-token or set http_token";
+    const problem =
+      "this request requires a token, but none is configured: start the agent with -http-token or set http_token";
     throw new HttpProblem(403, "READ_ONLY", problem);
   }
 }
@@ -71,7 +72,7 @@ function isSameHost(origin: string, host: string, site: unknown): boolean {
 export function checkToken(authorization: string | undefined, token: string, server: "agent" | "dashboard"): void {
   const challenge = { "www-authenticate": 'Bearer realm="hearsay"' };
   if (!authorization) {
-    const problem = `this ${server} needs its token, in the header: Authorization: Bearer TOKEN`;
+    const problem = `this ${server} requires a token; send the header Authorization: Bearer TOKEN`;
     throw new HttpProblem(401, "TOKEN_MISSING", problem, challenge);
   }
   const [, sent = ""] = /^Bearer +(.*)$/i.exec(authorization) ?? [];
@@ -79,7 +80,7 @@ export function checkToken(authorization: string | undefined, token: string, ser
     throw new HttpProblem(
       401,
       "TOKEN_WRONG",
-      `the token in the Authorization header is not this ${server}'s`,
+      `the token in the Authorization header is not valid for this ${server}`,
       challenge,
     );
   }

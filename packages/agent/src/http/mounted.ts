@@ -47,7 +47,7 @@ export class MountedDashboard {
     this.#options = options;
     // `encodeURIComponent` throws on a lone surrogate, which the way through UTF-8 replaces.
     this.#member = encodeURIComponent(Buffer.from(node.name).toString());
-    this.#router = new Router(options.routes, "this dashboard has only the routes that its page reads");
+    this.#router = new Router(options.routes, "this dashboard serves only the routes that its page uses");
     const events = new EventFeed(node, "members");
     const history = new StatsHistory(node);
     this.#sources = { host: { node, health: () => node.health() } as RpcHost, events, history, signal: options.ended };
@@ -73,10 +73,14 @@ export class MountedDashboard {
     const { token, ended } = this.#options;
     const { method, headers } = request;
     if (method !== "GET" && method !== "HEAD")
-      throw new HttpProblem(405, "READ_ONLY", "this dashboard can only be read", { allow: "GET, HEAD" });
+      throw new HttpProblem(405, "READ_ONLY", "this dashboard is read-only", { allow: "GET, HEAD" });
     // `Host` is not compared with `Origin`: the program's proxies may rewrite it.
     if (isForeignLoad(headers))
-      throw new HttpProblem(403, "OTHER_ORIGIN", "web pages of other origins may not use this dashboard");
+      throw new HttpProblem(
+        403,
+        "OTHER_ORIGIN",
+        "web pages from other origins are not allowed to access this dashboard",
+      );
     const whole = urlOf(request.originalUrl ?? request.url);
     const path = this.#ownPath(request, whole.pathname);
     if (path === "/" && !whole.pathname.endsWith("/")) {
@@ -107,13 +111,13 @@ export class MountedDashboard {
     const { path: prefix } = this.#options;
     if (prefix === undefined) return urlOf(request.url).pathname;
     if (whole === prefix || whole.startsWith(`${prefix}/`)) return whole.slice(prefix.length) || "/";
-    throw new HttpProblem(404, "UNKNOWN_ROUTE", "the request is outside the dashboard's option path");
+    throw new HttpProblem(404, "UNKNOWN_ROUTE", "the request path is not under the dashboard's configured path");
   }
 }
 
 /** @throws HttpProblem */
 function urlOf(target = "/"): URL {
-  if (!target.startsWith("/")) throw new HttpProblem(400, "BAD_REQUEST", "the request has no valid path");
+  if (!target.startsWith("/")) throw new HttpProblem(400, "BAD_REQUEST", "the request path is invalid");
   // `URL` reads a backslash as a slash.
   return new URL(`http://program${target.replaceAll("\\", "%5C")}`);
 }
@@ -121,7 +125,7 @@ function urlOf(target = "/"): URL {
 /** Only a client with access learns the cause. */
 function internal(error: unknown, response: ServerResponse): HttpProblem {
   const cause = response.hasHeader(MEMBER_HEADER) ? `: ${String(error)}` : "";
-  return new HttpProblem(500, "INTERNAL", `the dashboard has failed to answer${cause}`);
+  return new HttpProblem(500, "INTERNAL", `the dashboard failed to handle the request${cause}`);
 }
 
 function send(response: ServerResponse, status: number, type: string, text: string, headers: object = {}): void {

@@ -69,13 +69,14 @@ export class PageData {
 
   async #forward(member: string, poll: Poll): Promise<Page> {
     const page = v.parse(pageSchema, await this.#peers.ask(member, poll, FORWARD_MS), { abortEarly: true });
-    if (!page.members.some(({ name }) => name === member)) throw new Error("the member does not list itself");
+    if (!page.members.some(({ name }) => name === member))
+      throw new Error("the member is missing from its own member list");
     const results = poll.read.map((target, i) => {
       const result = page.results[i] ?? { answer: undefined };
       if ("problem" in result) return result;
       const { route } = this.#find(target);
       const schema = route === ACTIVITY_ROUTE ? activitySchema : (route.answer ?? v.string());
-      return v.is(schema, result.answer) ? result : { problem: "the member's answer is not valid" };
+      return v.is(schema, result.answer) ? result : { problem: "the member sent an invalid response" };
     });
     return { ...page, self: member, results };
   }

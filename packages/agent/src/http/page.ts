@@ -32,7 +32,7 @@ export class DashboardFiles {
     } catch (error) {
       if (error instanceof HttpProblem) throw error;
       const problem = `the dashboard's files cannot be read (${systemCode(error) ?? "not found"})`;
-      const remedy = "restart the process if the package hearsay has changed, and keep that package out of bundles";
+      const remedy = "restart the process if the hearsay package has changed, and exclude that package from bundling";
       throw new HttpProblem(500, "NO_PAGES", `${problem}; ${remedy}`);
     }
   }

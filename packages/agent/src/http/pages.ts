@@ -32,7 +32,7 @@ function pagesFolder(): string {
     fileURLToPath(new URL(path, import.meta.url)),
   );
   const found = folders.find((folder) => existsSync(join(folder, "lab.html")));
-  if (found === undefined) throw new Error("the pages for browsers are missing: this installation is incomplete");
+  if (found === undefined) throw new Error("the web UI files are missing: this installation is incomplete");
   return found;
 }
 

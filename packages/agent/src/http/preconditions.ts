@@ -22,7 +22,7 @@ export async function checkChange(
   else if (match !== undefined) {
     // The error that the request would get without its preconditions takes precedence (section 13.2.1).
     if (absence !== undefined && method === "DELETE") throw absence;
-    throw new HttpProblem(412, "PRECONDITION_FAILED", "If-Match needs a resource that exists, and nothing is here");
+    throw new HttpProblem(412, "PRECONDITION_FAILED", "the If-Match precondition failed: the resource does not exist");
   }
 }
 

@@ -17,7 +17,8 @@ export function readQuery(text: URLSearchParams, schema: QuerySchema | undefined
     if (!Object.hasOwn(entries, key)) throw unknownName("parameter", key, entries);
     const all = text.getAll(key);
     const isRepeatable = isList(entries[key]);
-    if (!isRepeatable && all.length > 1) throw new HttpProblem(400, "BAD_REQUEST", `${key}: given more than once`);
+    if (!isRepeatable && all.length > 1)
+      throw new HttpProblem(400, "BAD_REQUEST", `${key} must not be specified more than once`);
     values[key] = isRepeatable ? all : all[0];
   }
   return schema === undefined ? values : checked(schema, values);
@@ -27,7 +28,7 @@ export function readQuery(text: URLSearchParams, schema: QuerySchema | undefined
 export async function readBody(request: IncomingMessage, schema: v.GenericSchema | undefined): Promise<unknown> {
   if (schema === undefined) {
     // Some of these routes need no token, so no part of a body is kept in memory.
-    await readBytes(request, 0, new HttpProblem(400, "BAD_REQUEST", "this route takes no body"));
+    await readBytes(request, 0, new HttpProblem(400, "BAD_REQUEST", "this route does not accept a request body"));
     return undefined;
   }
   const tooLarge = new HttpProblem(413, "BODY_TOO_LARGE", `the body is larger than ${MAX_BODY_BYTES} bytes`);
@@ -37,11 +38,15 @@ export async function readBody(request: IncomingMessage, schema: v.GenericSchema
 
 /** The body as it arrives. It ends with an error if the client has not sent all of it. @throws HttpProblem */
 export function bodyBytes(request: IncomingMessage): AsyncIterable<Uint8Array> {
-  if (!hasBody(request)) throw new HttpProblem(400, "BAD_REQUEST", "this route needs a body: the content");
+  if (!hasBody(request)) throw new HttpProblem(400, "BAD_REQUEST", "this route requires a request body");
   // A part of the content, or a compressed form, would be taken for the whole (RFC 9110, section 14.5).
   const { "content-range": range, "content-encoding": coding = "identity" } = request.headers;
   if (range !== undefined || coding !== "identity")
-    throw new HttpProblem(400, "BAD_REQUEST", "send the whole content, without Content-Range and Content-Encoding");
+    throw new HttpProblem(
+      400,
+      "BAD_REQUEST",
+      "Content-Range and Content-Encoding are not supported; send the whole body uncompressed",
+    );
   return request.iterator({ destroyOnReturn: false });
 }
 
@@ -54,7 +59,7 @@ function parsed(bytes: Buffer): unknown {
     text = new TextDecoder("utf-8", { fatal: true }).decode(bytes);
     value = JSON.parse(text);
   } catch (error) {
-    throw new HttpProblem(400, "BAD_JSON", `the body must be JSON in UTF-8: ${oneLine((error as Error).message)}`);
+    throw new HttpProblem(400, "BAD_JSON", `the body is not valid UTF-8 JSON: ${oneLine((error as Error).message)}`);
   }
   const rounded = roundedInteger(text);
   if (rounded !== undefined) throw new HttpProblem(400, "BAD_REQUEST", rounded);
@@ -79,7 +84,8 @@ async function readBytes(request: IncomingMessage, limit: number, tooLarge: Http
 function checked(schema: v.GenericSchema, value: unknown): unknown {
   const { success, output, issues } = v.safeParse(schema, value, { abortEarly: true });
   if (success) return output;
-  if (value === undefined) throw new HttpProblem(400, "BAD_REQUEST", "this route needs a body: a JSON object");
+  if (value === undefined)
+    throw new HttpProblem(400, "BAD_REQUEST", "this route requires a JSON object as the request body");
   const [issue] = issues;
   const path = v.getDotPath(issue);
   if (issue.expected === "never" && issue.path?.length === 1)
@@ -89,7 +95,7 @@ function checked(schema: v.GenericSchema, value: unknown): unknown {
 
 function unknownName(kind: "parameter" | "field", name: string, known: object): HttpProblem {
   const names = Object.keys(known).join(", ") || "none";
-  return new HttpProblem(400, "BAD_REQUEST", `unknown ${kind} "${name}": this route has ${names}`);
+  return new HttpProblem(400, "BAD_REQUEST", `unknown ${kind} "${name}"; this route accepts ${names}`);
 }
 
 function fieldsOf(schema: unknown): object {

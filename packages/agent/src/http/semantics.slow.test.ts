@@ -50,8 +50,8 @@ test("Allow names exactly the methods that a path accepts", async () => {
 
 describe("targets", () => {
   test.each([
-    ["//elsewhere/v1/self", /^404 .*nothing is at \/\/elsewhere\/v1\/self/],
-    ["//v1/self", /^404 .*nothing is at \/\/v1\/self/],
+    ["//elsewhere/v1/self", /^404 .*no route matches \/\/elsewhere\/v1\/self/],
+    ["//v1/self", /^404 .*no route matches \/\/v1\/self/],
     ["//[", /^404 /],
     ["/v1\\self", /^404 /],
     ["/v1/self/", /^404 /],
@@ -59,10 +59,10 @@ describe("targets", () => {
     ["/v1/x/../%73elf", /^200 /],
     ["/v1/self?", /^200 /],
     ["HTTP://localhost:1/v1/self", /^200 /],
-    ["/v1/self#x", /^400 .*no valid path/],
-    ["*", /^400 .*no valid path/],
-    ["ftp://localhost/v1/self", /^400 .*no valid path/],
-    ["http://user@localhost/v1/self", /^400 .*no valid path/],
+    ["/v1/self#x", /^400 .*path is invalid/],
+    ["*", /^400 .*path is invalid/],
+    ["ftp://localhost/v1/self", /^400 .*path is invalid/],
+    ["http://user@localhost/v1/self", /^400 .*path is invalid/],
   ])("%s", async (target, answer) => {
     expect(await raw(target)).toMatch(answer);
   });

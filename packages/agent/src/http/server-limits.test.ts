@@ -35,8 +35,8 @@ test("RPC", async () => {
 });
 
 test.each([
-  ["HTTP", http, "accepting HTTP clients: accept EMFILE", { condition: "http-failed" }],
-  ["RPC", net, "accepting clients: accept EMFILE", { condition: "clients-failed", component: "agent.ipc" }],
+  ["HTTP", http, "cannot accept HTTP clients: accept EMFILE", { condition: "http-failed" }],
+  ["RPC", net, "cannot accept RPC clients: accept EMFILE", { condition: "clients-failed", component: "agent.ipc" }],
 ] as const)(
   "%s: clients that cannot be accepted are an error in the log, and the server goes on",
   async (_, from, ...line) => {

@@ -225,7 +225,7 @@ test("an invalid path, and metrics with Serf's names", async () => {
         .on("error", reject)
         .end();
     });
-  expect(await answer("*")).toMatch(/^400 application\/json .*"the request has no valid path"/);
+  expect(await answer("*")).toMatch(/^400 application\/json .*"the request path is invalid"/);
   expect(await answer("/metrics")).toMatch(/^200 text\/plain; version=0\.0\.4.*\nup\{serf="false"\} 1\n$/s);
   expect(await answer("/metrics?serf-names=true")).toContain('up{serf="true"} 1');
 });
@@ -314,7 +314,8 @@ test("clients that hold all connections do not keep out health checks, nor end o
   try {
     await expect.poll(() => closed).toBeGreaterThanOrEqual(41);
     for (let i = 0; i < 3; i++) expect(await agent.ask("GET /livez")).toMatchObject({ status: 200 });
-    const warning = "an idle HTTP client was disconnected: 20 are connected; close connections that are not needed";
+    const warning =
+      "an idle HTTP client was disconnected: the limit of 20 connections was reached; close unused connections";
     expect(agent.host.logged).toEqual([warning]);
     const isOver = stream
       .body!.getReader()
@@ -375,10 +376,10 @@ test("a bug of the agent is logged, and its client gets an answer", async () => 
   agent.node.zones = () => Promise.reject(new TypeError("x is undefined"));
   expect(await agent.ask("GET /v1/zones")).toEqual({
     status: 500,
-    body: { code: "INTERNAL", message: "the agent has failed to answer; its log says why" },
+    body: { code: "INTERNAL", message: "internal error; see the agent's log for details" },
   });
   expect(agent.host.logged).toEqual([
-    expect.stringMatching(/^a request has failed, .*TypeError: x is undefined\n +at /s),
+    expect.stringMatching(/^a request failed because of a bug .*TypeError: x is undefined\n +at /s),
   ]);
   // A stream that has begun ends with an event.
   const call = agent.node.query.bind(agent.node);

@@ -130,13 +130,13 @@ export class HttpServer implements AsyncDisposable {
     const http = new HttpServer(server, host, options.token);
     server.on("request", (request, response) => void http.#answer(request, response));
     const warn = (what: string) => {
-      const problem = `${what}: ${maxConnections} are connected; close connections that are not needed`;
+      const problem = `${what}: the limit of ${maxConnections} connections was reached; close unused connections`;
       http.#conditions.warn("http-clients-full", "", {}, problem);
     };
     closeIdleConnections(server, maxConnections, () => warn("an idle HTTP client was disconnected"));
-    server.on("drop", () => warn("an HTTP client was turned away"));
+    server.on("drop", () => warn("an HTTP client was rejected"));
     server.on("error", (error) => {
-      http.#conditions.error("http-failed", error.message, {}, `accepting HTTP clients: ${error.message}`);
+      http.#conditions.error("http-failed", error.message, {}, `cannot accept HTTP clients: ${error.message}`);
     });
     return http;
   }
@@ -225,7 +225,7 @@ export class HttpServer implements AsyncDisposable {
     const { maxStreams = DEFAULT_STREAMS } = route;
     const open = this.#streams.get(route) ?? 0;
     if (open >= maxStreams) {
-      const problem = `${maxStreams} streams of ${route.path} are open; close those that are not needed`;
+      const problem = `too many open streams for ${route.path} (the limit is ${maxStreams}); close unused streams`;
       throw new HttpProblem(503, "TOO_MANY_STREAMS", problem);
     }
     this.#streams.set(route, open + 1);
@@ -259,15 +259,15 @@ export class HttpServer implements AsyncDisposable {
 
   #bug(error: unknown): HttpProblem {
     const text = error instanceof Error ? (error.stack ?? error.message) : String(error);
-    this.#conditions.error("http-bug", text, {}, `a request has failed, which is a bug of the agent: ${text}`);
-    return new HttpProblem(500, "INTERNAL", "the agent has failed to answer; its log says why");
+    this.#conditions.error("http-bug", text, {}, `a request failed because of a bug in the agent: ${text}`);
+    return new HttpProblem(500, "INTERNAL", "internal error; see the agent's log for details");
   }
 
   /** @throws HttpProblem if other clients have not read their answers */
   #send(response: ServerResponse, status: number, type: string, text: string): void {
     const length = Buffer.byteLength(text);
     if (length > SHORT_ANSWER_BYTES && this.#unreadBytes + length > MAX_UNREAD_BYTES) {
-      throw new HttpProblem(503, "BUSY", "clients have not read their answers yet; try again later");
+      throw new HttpProblem(503, "BUSY", "too many responses are waiting for slow clients; try again later");
     }
     this.#unreadBytes += length;
     response.once("close", () => {
@@ -321,7 +321,7 @@ async function inTime<T>(run: () => Promise<T>, gone: AbortController, hasBegun 
   const late = new Promise<never>((_, reject) => {
     timer = setTimeout(() => {
       if (hasBegun()) return;
-      const problem = `not done within ${ANSWER_TIMEOUT_MS / 1000} s; it may still be done`;
+      const problem = `the request timed out after ${ANSWER_TIMEOUT_MS / 1000} s; the operation may still complete`;
       reject(new HttpProblem(504, "TIMED_OUT", problem));
       gone.abort();
     }, ANSWER_TIMEOUT_MS);

@@ -18,7 +18,7 @@ export function targetOf({ url = "/", headersDistinct }: IncomingMessage): Targe
   const [host = "", ...more] = headersDistinct.host ?? [];
   if (more.length > 0) throw new HttpProblem(400, "BAD_REQUEST", "the request has more than one Host header");
   const [form, authority = host, rest = "/"] = TARGET.exec(url) ?? [];
-  if (form === undefined) throw new HttpProblem(400, "BAD_REQUEST", "the request has no valid path");
+  if (form === undefined) throw new HttpProblem(400, "BAD_REQUEST", "the request path is invalid");
   // As a relative URL, `//a/b` would name the host `a`. `URL` also reads a backslash as a slash.
   const { pathname, searchParams } = new URL(`http://agent${rest.replaceAll("\\", "%5C")}`);
   return { host: authority, path: pathname, search: searchParams };

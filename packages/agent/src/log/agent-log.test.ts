@@ -59,16 +59,16 @@ test("lost lines stay in the ring buffer, which also reports the loss", () => {
   log.child("serf").error({}, "four");
   expect(lines.map((line) => line.trim().slice(20))).toEqual([
     "[ERR] serf: one",
-    "[WARN] agent: 2 log lines were lost: the reader of the log does not keep up",
+    "[WARN] agent: 2 log lines were lost: the process reading the log cannot keep up",
     "[ERR] serf: four",
   ]);
   expect(log.buffer.history().map(({ text }) => text.slice(20))).toEqual([
     "[ERR] serf: one",
     "[ERR] serf: two",
-    '[WARN] agent: log lines are lost: the reader of the log does not keep up; "hearsay monitor" shows the latest',
+    '[WARN] agent: log lines are being dropped: the process reading the log cannot keep up; run "hearsay monitor" to see recent lines',
     "[ERR] serf: three",
     "[ERR] serf: four",
-    "[WARN] agent: 2 log lines were lost: the reader of the log does not keep up",
+    "[WARN] agent: 2 log lines were lost: the process reading the log cannot keep up",
   ]);
 });
 

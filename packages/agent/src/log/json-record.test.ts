@@ -48,7 +48,7 @@ test("a repeated value is written twice; an unreadable or too large value become
     },
   };
   expect(JSON.parse(write({ unreadable, peer: "x" }))).toMatchObject({
-    unreadable: "[cannot be written: no]",
+    unreadable: "[cannot be serialized: no]",
     peer: "x",
     msg: "m",
   });

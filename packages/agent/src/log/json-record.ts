@@ -58,7 +58,7 @@ function encodeUnusual(value: unknown): string | undefined {
       return part;
     });
   } catch (error) {
-    return JSON.stringify(`[cannot be written: ${error instanceof Error ? error.message : "unknown error"}]`);
+    return JSON.stringify(`[cannot be serialized: ${error instanceof Error ? error.message : "unknown error"}]`);
   }
 }
 

@@ -59,7 +59,9 @@ test("-serf-names adds the names of Serf and memberlist", async () => {
   const text = await ok("info", `-rpc-addr=${a.rpc}`, "-format=prometheus", "-serf-names");
   expect(text).toMatch(/^memberlist_health_score \d$/m);
   expect(sample(text, "agent_ipc_accept")).toBe(1);
-  expect(await failure("info", `-rpc-addr=${a.rpc}`, "-serf-names")).toContain("-serf-names needs -format=prometheus");
+  expect(await failure("info", `-rpc-addr=${a.rpc}`, "-serf-names")).toContain(
+    "-serf-names requires -format=prometheus",
+  );
 });
 
 test("an agent without metrics", async () => {

@@ -12,8 +12,8 @@ test("values are JSON or bytes, and exactly one of them", () => {
     expect(value.http.join(JSON.parse(JSON.stringify(value.http.split(one))))).toEqual(one);
     expect(overRpc(s.struct({ value: sentValue }), { value: one })).toEqual({ value: one });
   }
-  expect(() => value.http.join({})).toThrow("value and valueBase64: give one of them");
-  expect(() => value.http.join({ value: null, valueBase64: "" })).toThrow("give one of them");
+  expect(() => value.http.join({})).toThrow("specify either value or valueBase64");
+  expect(() => value.http.join({ value: null, valueBase64: "" })).toThrow("specify either value or valueBase64");
 });
 
 test("missing fields", () => {

@@ -127,7 +127,7 @@ export function choice<const Word extends string>(
   words: readonly Word[],
   description?: string,
   other = (word: string): NoInfer<Word> => {
-    throw new Refusal(400, "BAD_REQUEST", `"${word}" is none of ${words.join(", ")}`);
+    throw new Refusal(400, "BAD_REQUEST", `expected one of ${words.join(", ")}, received "${word}"`);
   },
 ): Shape<Word> {
   const find = (word: string) => words.find((known) => known === word) ?? other(word);

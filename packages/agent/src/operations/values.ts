@@ -13,7 +13,7 @@ type Value = Json | Uint8Array;
 const MAX_SENT_VALUE_BYTES = 255 * 1024;
 
 const badRequest = (problem: string) => new Refusal(400, "BAD_REQUEST", problem);
-const noValue = () => badRequest("The value is neither JSON nor bytes");
+const noValue = () => badRequest("The value must be JSON or bytes");
 
 // ---- HTTP
 
@@ -25,7 +25,7 @@ interface HttpFields {
 function fromHttp({ value, valueBase64 }: HttpFields): Value {
   if (value !== undefined && valueBase64 === undefined) return value;
   if (value === undefined && valueBase64 !== undefined) return Uint8Array.from(Buffer.from(valueBase64, "base64"));
-  throw badRequest("value and valueBase64: give one of them");
+  throw badRequest("specify either value or valueBase64");
 }
 
 function toHttp(value: Value): HttpFields {
@@ -69,7 +69,7 @@ function exactFromRpc(fields: RpcFields): Value {
   const value = fromRpc(fields);
   if (value instanceof Uint8Array) return value;
   const rounded = roundedInteger(fields.Json!);
-  if (rounded !== undefined) throw badRequest(`The value is not exact: ${rounded}`);
+  if (rounded !== undefined) throw badRequest(`The value would lose precision: ${rounded}`);
   return value;
 }
 
@@ -82,7 +82,7 @@ function limitedToRpc(value: Value): RpcFields {
   const fields = toRpc(value);
   const bytes = Buffer.byteLength(fields.Json ?? fields.Bytes!);
   if (bytes > MAX_SENT_VALUE_BYTES) {
-    const problem = `a value of ${bytes} bytes is too large: a request takes ${MAX_SENT_VALUE_BYTES}`;
+    const problem = `the value is too large: ${bytes} bytes, but the limit per request is ${MAX_SENT_VALUE_BYTES}`;
     throw new Refusal(413, "BODY_TOO_LARGE", problem);
   }
   return fields;

@@ -84,7 +84,7 @@ test("a client with the maximum number of streams that never reads", async () =>
   }
   // All records together would have 1.1 GB.
   expect(buffered() - before).toBeLessThan(64 * 1024 * 1024);
-  expect(host.logged.filter((line) => line.includes("read too slowly")).length).toBeGreaterThan(0);
+  expect(host.logged.filter((line) => line.includes("too slowly; dropping records")).length).toBeGreaterThan(0);
 });
 
 test("a client that sends requests and never reads: the requests wait in its own connection", async () => {
@@ -156,7 +156,7 @@ test("log lines quote only the beginning of a refused request", async () => {
   const peer = await connected();
   peer.send(request("members-filtered", 1), { Name: `(${"x".repeat(200_000)}` });
   expect(await peer.next()).toBe("closed");
-  expect(host.logged.at(-1)).toMatch(/sent a broken pattern: \(xxx/);
+  expect(host.logged.at(-1)).toMatch(/sent an invalid pattern: \(xxx/);
   expect(host.logged.at(-1)!.length).toBeLessThan(500);
 });
 

@@ -127,7 +127,7 @@ describe("refusals", () => {
       peer.socket.write("GET / HTTP/1.1\r\n\r\n");
       expect(await peer.next()).toBe("closed");
     }
-    expect(host.logged.filter((line) => line.startsWith("closed 127.0.0.1:"))).toHaveLength(1);
+    expect(host.logged.filter((line) => line.startsWith("disconnected client 127.0.0.1:"))).toHaveLength(1);
   });
 
   test("connections over the limit are closed", async () => {
@@ -136,7 +136,9 @@ describe("refusals", () => {
     const second = await connected();
     const third = dial();
     expect(await third.next()).toBe("closed");
-    expect(host.logged).toEqual(["a client was turned away: 2 are connected; close those that are not needed"]);
+    expect(host.logged).toEqual([
+      "an RPC client was rejected: the limit of 2 connections was reached; close unused connections",
+    ]);
     second.socket.destroy();
     await once(second.socket, "close");
     await expect.poll(() => server.connections).toBe(1);
@@ -259,7 +261,7 @@ describe("commands", () => {
         ["Type", "ping-unanswered"],
       ]),
     );
-    expect(await peer.header()).toEqual({ seq: 2, error: 'no member is or was called "nobody"' });
+    expect(await peer.header()).toEqual({ seq: 2, error: 'no current or former member is named "nobody"' });
   });
 });
 
@@ -320,7 +322,7 @@ describe("streams", () => {
       await keen.header();
       await keen.next();
     }
-    expect(host.logged.filter((line) => line.includes("read too slowly"))).toHaveLength(1);
+    expect(host.logged.filter((line) => line.includes("too slowly; dropping records"))).toHaveLength(1);
   });
 
   test("no listeners are left after a client has disconnected, or the server has closed", async () => {

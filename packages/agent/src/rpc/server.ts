@@ -70,11 +70,11 @@ export class RpcServer implements AsyncDisposable {
     server.on("connection", (socket) => rpc.#accept(socket, host, options.token ?? ""));
     const fields = { component: "agent.ipc" };
     server.on("drop", () => {
-      const problem = `a client was turned away: ${server.maxConnections} are connected; close those that are not needed`;
+      const problem = `an RPC client was rejected: the limit of ${server.maxConnections} connections was reached; close unused connections`;
       rpc.#conditions.warn("clients-full", "", fields, problem);
     });
     server.on("error", (error) => {
-      rpc.#conditions.error("clients-failed", error.message, fields, `accepting clients: ${error.message}`);
+      rpc.#conditions.error("clients-failed", error.message, fields, `cannot accept RPC clients: ${error.message}`);
     });
     return rpc;
   }

@@ -90,17 +90,18 @@ export class StatePartitionOutput {
   #judge(run: string, { equalMs, found, later, differed }: SplitOutcome): void {
     const { failures } = this.#report;
     const within = this.#withinMs / 1000;
-    if (equalMs === undefined) failures.push(`${run}: not all members had the same when the wait was over`);
-    else if (equalMs > this.#withinMs) failures.push(`${run}: all the same after ${equalMs / 1000} s, not ${within}`);
-    if (!differed) failures.push(`${run}: the sides never differed, so that nothing was put to the test`);
+    if (equalMs === undefined) failures.push(`${run}: the members had not converged by the deadline`);
+    else if (equalMs > this.#withinMs)
+      failures.push(`${run}: convergence took ${equalMs / 1000} s, but the limit is ${within} s`);
+    if (!differed) failures.push(`${run}: the sides never differed, so nothing was tested`);
     const times = [
       ["after healing", found],
       ["later", later],
     ] as const;
     for (const [when, { wrong, missing, resurrected }] of times) {
-      if (wrong > 0) failures.push(`${run}: ${when} ${wrong} keys have another value than was written last`);
+      if (wrong > 0) failures.push(`${run}: ${when} ${wrong} keys differ from the last value written`);
       if (missing > 0) failures.push(`${run}: ${when} ${missing} keys are missing`);
-      if (resurrected > 0) failures.push(`${run}: ${when} ${resurrected} deleted keys are there`);
+      if (resurrected > 0) failures.push(`${run}: ${when} ${resurrected} deleted keys have reappeared`);
     }
   }
 

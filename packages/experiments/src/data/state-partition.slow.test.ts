@@ -41,14 +41,16 @@ describe("state-partition", () => {
   it("fails when agreement takes longer than allowed", () => {
     const report = reportOf({ ...small, splitMs: "30000", withinMs: 100, watchMs: 0 });
     expect(report.failures).toHaveLength(1);
-    expect(report.failures[0]).toMatch(/^split for 30 s, run 1: all the same after \d+(\.\d+)? s, not 0\.1$/);
+    expect(report.failures[0]).toMatch(
+      /^split for 30 s, run 1: convergence took \d+(\.\d+)? s, but the limit is 0\.1 s$/,
+    );
     expect(reportText(report)).toContain(`FAILED: ${report.failures[0]}\n`);
     expect(JSON.parse(JSON.stringify(report)).failures).toEqual(report.failures);
   });
 
   it("fails when there is no agreement", () => {
     const report = reportOf({ ...small, splitMs: "30000", healMs: 1000, watchMs: 0 });
-    expect(report.failures.join("\n")).toContain("not all members had the same when the wait was over");
+    expect(report.failures.join("\n")).toContain("the members had not converged by the deadline");
   });
 
   it("gives the same results for the same seed", () => {

@@ -104,7 +104,7 @@ function* run(report: Report, settings: Settings): Generator<Progress, void, voi
     const { fleet } = rollout;
     if (2 * fleet.chunkMs > awakeMs) {
       const seconds = Math.ceil((2 * fleet.chunkMs) / 1000);
-      throw new SettingError(`awake: at least ${seconds} s, twice the time that a chunk takes on this link`);
+      throw new SettingError(`awake must be at least ${seconds} s, twice the time that a chunk takes on this link`);
     }
     if (i === 0) {
       // The image has to pass the link of each device once, and only the publisher and devices on mains power send.
@@ -131,8 +131,9 @@ function optionsOf(read: SettingReader): Omit<DeviceRolloutOptions, "failing"> {
   const periodMs = read.number("periodMs");
   const awakeMs = read.number("awakeMs");
   const stages = read.list("stages");
-  if (awakeMs > periodMs) throw new SettingError("awake: at most the period");
-  if (!isStages(stages) || stages.at(-1) !== 1) throw new SettingError("stages: shares that rise to 1");
+  if (awakeMs > periodMs) throw new SettingError("awake must not exceed the period");
+  if (!isStages(stages) || stages.at(-1) !== 1)
+    throw new SettingError("stages must be increasing fractions that end with 1");
   return {
     devices: read.number("devices"),
     periodMs,

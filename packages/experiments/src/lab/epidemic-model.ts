@@ -23,7 +23,7 @@ export class EpidemicModel implements LabModel {
 
   constructor(settings: LabSettings, listener: LabListener) {
     const { mode, members: nodes, fanout, loss, seed, intervalMs } = settings;
-    if (!isEpidemic(mode)) throw new RangeError(`${mode} is no epidemic in rounds`);
+    if (!isEpidemic(mode)) throw new RangeError(`${mode} is not a round-based epidemic mode`);
     this.#settings = settings;
     this.#listener = listener;
     this.#rounds = new EpidemicRounds({ mode, nodes, fanout, loss }, new Rng(seed));

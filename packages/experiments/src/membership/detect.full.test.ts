@@ -102,8 +102,8 @@ describe("detect with both detectors", () => {
 });
 
 it("detect refuses invalid values and names the setting", () => {
-  expect(() => reportOf({ nodes: "2" })).toThrow("nodes: 4 … 10000, not 2");
-  expect(() => reportOf({ loss: "0,x" })).toThrow(/^loss: /);
-  expect(() => reportOf({ detector: "both?" })).toThrow(/^detector: both, swim, phi, not /);
-  expect(() => reportOf({ nodes: "8", slow: "5" })).toThrow("slow: at most half of the nodes, not 5 of 8");
+  expect(() => reportOf({ nodes: "2" })).toThrow("nodes must be a number from 4 to 10000, received 2");
+  expect(() => reportOf({ loss: "0,x" })).toThrow(/^loss must be /);
+  expect(() => reportOf({ detector: "both?" })).toThrow(/^detector must be one of both, swim, phi, received /);
+  expect(() => reportOf({ nodes: "8", slow: "5" })).toThrow("slow must be at most half of the nodes, received 5 of 8");
 });

@@ -99,7 +99,8 @@ function casesOf(read: SettingReader): Case[] {
     ...more.map((slow) => ({ nodes, loss: Math.min(...losses), slow })),
   ];
   const tooMany = conditions.find(({ nodes: size, slow }) => 2 * slow > size);
-  if (tooMany) throw new SettingError(`slow: at most half of the nodes, not ${tooMany.slow} of ${tooMany.nodes}`);
+  if (tooMany)
+    throw new SettingError(`slow must be at most half of the nodes, received ${tooMany.slow} of ${tooMany.nodes}`);
   const detectors = detectorsOf(read);
   return conditions.flatMap((condition) => detectors.map((detector) => ({ detector, ...condition })));
 }

@@ -118,7 +118,7 @@ function* run(report: Report, settings: Settings): Generator<Progress, void, voi
   const read = new SettingReader(lifeguard, settings);
   const nodes = read.number("nodes");
   const cells = cellsOf(read).filter(({ slow }) => slow < nodes);
-  if (cells.length === 0) throw new SettingError(`slow: at most ${nodes - 1} with ${nodes} nodes`);
+  if (cells.length === 0) throw new SettingError(`slow must be at most ${nodes - 1} with ${nodes} nodes`);
   const detectors = detectorsOf(read);
   const chosen = Object.entries(configurations).filter(([, { detector }]) => detectors.includes(detector));
   const output = new LifeguardOutput(

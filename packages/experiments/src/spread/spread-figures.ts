@@ -28,7 +28,7 @@ export function numberList(name: string, value: Cell | boolean | undefined, min:
   for (const [i, number] of numbers.entries()) {
     if (!(number >= min && number <= max)) {
       throw new RangeError(
-        `${name}: numbers from ${min} to ${max} with commas between, not "${value}" (number ${i + 1})`,
+        `${name} must be comma-separated numbers from ${min} to ${max}, received "${value}" (item ${i + 1} is invalid)`,
       );
     }
   }

@@ -170,7 +170,7 @@ describe("the experiment", () => {
   });
 
   it("refuses an invalid list", () => {
-    expect(() => run({ ...small, nodes: "10,many" })).toThrow("nodes: numbers from 2 to 20000");
+    expect(() => run({ ...small, nodes: "10,many" })).toThrow("nodes must be comma-separated numbers from 2 to 20000");
     expect(() => numberList("nodes", "", 1, 10)).toThrow(RangeError);
     expect(numberList("nodes", "30, 10,30", 1, 100)).toEqual([10, 30]);
   });

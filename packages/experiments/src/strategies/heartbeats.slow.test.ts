@@ -74,8 +74,8 @@ describe("the roster", () => {
   });
 
   it("refuses duplicate and unsupported addresses", () => {
-    expect(() => new Roster([endpointOf(0), endpointOf(0)])).toThrow("10.0.0.1 is there twice");
-    expect(() => new Roster([{ address: "::1", port: 1 }])).toThrow("no IPv4 address");
+    expect(() => new Roster([endpointOf(0), endpointOf(0)])).toThrow("duplicate address 10.0.0.1");
+    expect(() => new Roster([{ address: "::1", port: 1 }])).toThrow("not an IPv4 address");
   });
 });
 

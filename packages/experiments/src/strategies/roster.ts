@@ -21,8 +21,8 @@ export class Roster {
     this.#wire = new Uint8Array(memberBytes * endpoints.length);
     for (const [member, { address, port }] of endpoints.entries()) {
       const bytes = addressBytes(address);
-      if (bytes?.length !== 4) throw new RangeError(`roster: ${address} is no IPv4 address`);
-      if (this.#byText.has(address)) throw new RangeError(`roster: ${address} is there twice`);
+      if (bytes?.length !== 4) throw new RangeError(`roster: ${address} is not an IPv4 address`);
+      if (this.#byText.has(address)) throw new RangeError(`roster: duplicate address ${address}`);
       this.#wire.set([...bytes, port >> 8, port & 255], memberBytes * member);
       this.#byText.set(address, member);
       this.#byAddress.set(getU32(bytes, 0), member);

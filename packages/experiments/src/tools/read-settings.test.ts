@@ -21,14 +21,16 @@ it("reads lists, numbers, texts and flags", () => {
 it("names the invalid setting", () => {
   for (const nodes of ["1", "101", "8,,9", "", "x", "8;9", true, null]) {
     expect(() => new SettingReader({ settings }, { nodes }).list("nodes"), String(nodes)).toThrow(
-      /^nodes: 2 … 100, not /,
+      /^nodes must be a number from 2 to 100, received /,
     );
   }
-  expect(() => new SettingReader({ settings }, { stop: "die" }).text("stop")).toThrow('stop: leave, kill, not "die"');
-  expect(() => new SettingReader({ settings }, { repeat: 1.5 }).number("repeat")).toThrow(
-    "repeat: 1 … 9, whole, not 1.5",
+  expect(() => new SettingReader({ settings }, { stop: "die" }).text("stop")).toThrow(
+    'stop must be one of leave, kill, received "die"',
   );
-  expect(() => new SettingReader({ settings }, {}).number("size")).toThrow("size: no such setting");
+  expect(() => new SettingReader({ settings }, { repeat: 1.5 }).number("repeat")).toThrow(
+    "repeat must be an integer from 1 to 9, received 1.5",
+  );
+  expect(() => new SettingReader({ settings }, {}).number("size")).toThrow("unknown setting size");
 });
 
 it("gives each run its own seed, which is always the same", () => {

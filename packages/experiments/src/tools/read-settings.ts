@@ -22,7 +22,9 @@ export class SettingReader {
     const value = this.#settings[name];
     const { choices } = this.#of(name);
     if (typeof value !== "string" || (choices !== undefined && !choices.includes(value))) {
-      throw new RangeError(`${name}: ${choices ? choices.join(", ") : "a text"}, not ${JSON.stringify(value)}`);
+      throw new RangeError(
+        `${name} must be ${choices ? `one of ${choices.join(", ")}` : "a string"}, received ${JSON.stringify(value)}`,
+      );
     }
     return value;
   }
@@ -44,14 +46,16 @@ export class SettingReader {
     const { kind, min = Number.NEGATIVE_INFINITY, max = Number.POSITIVE_INFINITY } = this.#of(name);
     const whole = kind === "integer";
     if (typeof value !== "number" || !(value >= min && value <= max) || (whole && !Number.isInteger(value))) {
-      throw new RangeError(`${name}: ${min} … ${max}${whole ? ", whole" : ""}, not ${JSON.stringify(value)}`);
+      throw new RangeError(
+        `${name} must be ${whole ? "an integer" : "a number"} from ${min} to ${max}, received ${JSON.stringify(value)}`,
+      );
     }
     return value;
   }
 
   #of(name: string): Setting {
     const setting = this.#known.find((known) => known.name === name);
-    if (setting === undefined) throw new RangeError(`${name}: no such setting`);
+    if (setting === undefined) throw new RangeError(`unknown setting ${name}`);
     return setting;
   }
 }

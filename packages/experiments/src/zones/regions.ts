@@ -119,7 +119,7 @@ function* measure(
     far.packets = 0;
     pool.act(all[(i * 7919) % size]!, (levels) => levels.userEvent(`event ${i}`, new Uint8Array(payloadBytes), false));
     yield* advance(world, broadcastMs, doing("events", shareAt(i), shareAt(i + 1)));
-    if (times.length < size) throw new Error(`event ${i} has reached ${times.length} of ${size} members`);
+    if (times.length < size) throw new Error(`event ${i} reached only ${times.length} of ${size} members`);
     // Events travel in packets. The few exchanges by stream in this time would hide them.
     outcomes.push({ bytes: far.packets - (rest.packets / restMs) * broadcastMs, times });
   }

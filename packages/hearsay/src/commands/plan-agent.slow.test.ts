@@ -31,7 +31,7 @@ test("an agent runs with the printed file, and a change of the file needs a rest
 
   writeFileSync(file, JSON.stringify({ ...planned.agent.config, gossip_nodes: 6 }));
   signal("SIGHUP");
-  await expect.poll(() => running.out).toContain('changed settings need a restart of the agent: "gossip_nodes"');
+  await expect.poll(() => running.out).toContain('restart the agent to apply these changed settings: "gossip_nodes"');
 });
 
 test.each(["lan", "wan", "local"])("the file repeats no value of the profile %s", async (profile) => {

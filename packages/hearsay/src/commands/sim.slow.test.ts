@@ -187,9 +187,12 @@ describe("run", () => {
   test("settings that do not fit together are reported like a wrong one", async () => {
     const known = experiments.filter(({ name }) => name === "detect" || name === "firmware");
     const slow = await simOf(known, {}, "run", "detect", "-nodes=4", "-slow=3");
-    expect(slow).toMatchObject({ code: 1, err: expect.stringMatching(/^-slow: at most half .*sim run detect -h/) });
+    expect(slow).toMatchObject({
+      code: 1,
+      err: expect.stringMatching(/^-slow must be at most half .*sim run detect -h/),
+    });
     const short = await simOf(known, {}, "run", "firmware", "-link-bytes=1000");
-    expect(short).toMatchObject({ code: 1, err: expect.stringMatching(/^-awake: at least \d+ s/) });
+    expect(short).toMatchObject({ code: 1, err: expect.stringMatching(/^-awake must be at least \d+ s/) });
   });
 
   test("failures found by an experiment are printed and written, and set the exit code", async () => {
@@ -243,7 +246,7 @@ describe("run", () => {
     [["run", "carsh"], 'unknown experiment or file "carsh"; did you mean "crash"? (see "hearsay sim list")'],
     [["run", "nowhere/rack.txt"], "nowhere/rack.txt: no such file"],
     [["run", "crash", "-node=5"], 'unknown flag -node; did you mean -nodes? (see "hearsay sim run crash -h")'],
-    [["run", "crash", "-nodes"], '-nodes needs a value: -nodes=N (see "hearsay sim run crash -h")'],
+    [["run", "crash", "-nodes"], '-nodes requires a value: -nodes=N (see "hearsay sim run crash -h")'],
     [["run", "crash", "-nodes=1"], '-nodes must be 2 to 1000, received 1 (see "hearsay sim run crash -h")'],
     [["run", "crash", "-nodes=1e2"], '-nodes must be an integer, received "1e2" (see "hearsay sim run crash -h")'],
     [["run", "crash", "-loss=60%"], '-loss must be 0% to 50%, received 60% (see "hearsay sim run crash -h")'],
@@ -266,7 +269,7 @@ describe("run", () => {
       ["run", "crash", "-profile=moon"],
       '-profile must be lan or wan, received "moon" (see "hearsay sim run crash -h")',
     ],
-    [["run", "crash", "-is-quick=5"], /^-is-quick is a switch/],
+    [["run", "crash", "-is-quick=5"], /^-is-quick is a boolean flag/],
     [["run", "crash", "-seed=-1"], /^-seed must be an integer from 0 to 9007199254740991, received "-1"/],
     [["run", "crash", "again"], 'too many arguments: again (see "hearsay sim run crash -h")'],
     [["list", "crash"], 'too many arguments: crash (see "hearsay sim list -h")'],
@@ -355,7 +358,7 @@ describe("run", () => {
     };
     const { code, out, err } = await simOf([interrupted], {}, "run", "crash", "-run=100h", `-out=${folder}`);
     expect(code).toBe(130);
-    expect(out).toContain("INCOMPLETE: broken off before the end");
+    expect(out).toContain("INCOMPLETE: the run was interrupted");
     expect(err).toMatch(/^written: .*\ninterrupted after \d+\.\d s; at most/);
     const report = JSON.parse(readFileSync(join(folder, "crash.json"), "utf8"));
     expect(report.complete).toBe(false);
@@ -469,7 +472,7 @@ describe.skipIf(!built)("the built program", () => {
     child.kill("SIGINT");
     const code = await new Promise((resolve) => child.on("close", resolve));
     expect(code).toBe(130);
-    expect(out).toContain("INCOMPLETE: broken off before the end.");
+    expect(out).toContain("INCOMPLETE: the run was interrupted.");
     expect(JSON.parse(readFileSync(join(files, "long.json"), "utf8")).complete).toBe(false);
   });
 });

@@ -46,17 +46,17 @@ function watch() {
 const right = [view("a"), view("b")];
 
 test.each<[string, readonly MemberView[], (readonly (readonly [string, string])[])?]>([
-  ["b: suspect here, and there", [view("a"), view("b", { state: "suspect" })]],
-  ["b: incarnation 1 here, 2 by itself", [view("a"), view("b", { incarnation: 1 })]],
+  ["b: suspect here, but running", [view("a"), view("b", { state: "suspect" })]],
+  ["b: incarnation 1 here, but 2 in its own view", [view("a"), view("b", { incarnation: 1 })]],
   [
-    "b: at 10.0.0.1:80 here, 10.0.0.1:7946 by itself",
+    "b: at 10.0.0.1:80 here, but at 10.0.0.1:7946 in its own view",
     [view("a"), view("b", { endpoint: { address: "10.0.0.1", port: 80 } })],
   ],
-  ["b: other meta here than by itself", [view("a"), view("b", { meta: Uint8Array.of(2) })]],
-  ["c: alive here, and gone", [...right, view("c")]],
-  ["b: unknown here, and there", [view("a")]],
+  ["b: meta here differs from its own view", [view("a"), view("b", { meta: Uint8Array.of(2) })]],
+  ["c: alive here, but gone", [...right, view("c")]],
+  ["b: unknown here, but running", [view("a")]],
   [
-    "b: left to the layer above, wrongly",
+    "b: wrongly reported as left to the layer above",
     right,
     [
       ["a", "alive"],
@@ -64,7 +64,7 @@ test.each<[string, readonly MemberView[], (readonly (readonly [string, string])[
     ],
   ],
   [
-    "c: alive to the layer above, wrongly",
+    "c: wrongly reported as alive to the layer above",
     right,
     [
       ["a", "alive"],
@@ -93,6 +93,6 @@ it("is reached when suspicions from before have ended, and must last from then o
   expect(look(1100, [...right, view("c", { state: "dead" }), view("d", { state: "left" })])).toEqual([]);
   expect(agreement.agreedAt).toBe(1100);
   expect(look(1150, [view("a"), view("b", { state: "suspect" })])).toEqual([
-    "a about b: b: suspect here, and there; 50 ms after all had agreed",
+    "a about b: b: suspect here, but running; 50 ms after all had agreed",
   ]);
 });

@@ -37,14 +37,14 @@ export class Agreement implements Checker {
     if (statuses) {
       for (const [name, status] of statuses) {
         if ((status === "alive") !== this.#truth.has(name)) {
-          this.#wrong.push({ node: node.name, about: name, what: `${status} to the layer above, wrongly` });
+          this.#wrong.push({ node: node.name, about: name, what: `wrongly reported as ${status} to the layer above` });
         }
       }
     }
     if (right === this.#truth.size || this.#wrong.length > 0) return;
     const seen = new Set(members.map((member) => member.name));
     for (const name of this.#truth.keys()) {
-      if (!seen.has(name)) this.#wrong.push({ node: node.name, about: name, what: "unknown here, and there" });
+      if (!seen.has(name)) this.#wrong.push({ node: node.name, about: name, what: "unknown here, but running" });
     }
   }
 
@@ -71,11 +71,12 @@ export class Agreement implements Checker {
 /** The error in a view, compared with the member's own data; undefined when they match. */
 function difference(view: MemberView, own: MemberView | undefined): string | undefined {
   if (own === undefined)
-    return view.state === "dead" || view.state === "left" ? undefined : `${view.state} here, and gone`;
-  if (view.state !== "alive") return `${view.state} here, and there`;
-  if (view.incarnation !== own.incarnation) return `incarnation ${view.incarnation} here, ${own.incarnation} by itself`;
+    return view.state === "dead" || view.state === "left" ? undefined : `${view.state} here, but gone`;
+  if (view.state !== "alive") return `${view.state} here, but running`;
+  if (view.incarnation !== own.incarnation)
+    return `incarnation ${view.incarnation} here, but ${own.incarnation} in its own view`;
   const here = formatEndpoint(view.endpoint);
   const there = formatEndpoint(own.endpoint);
-  if (here !== there) return `at ${here} here, ${there} by itself`;
-  return equalBytes(view.meta, own.meta) ? undefined : "other meta here than by itself";
+  if (here !== there) return `at ${here} here, but at ${there} in its own view`;
+  return equalBytes(view.meta, own.meta) ? undefined : "meta here differs from its own view";
 }

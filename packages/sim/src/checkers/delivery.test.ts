@@ -43,12 +43,12 @@ it("allows what chance explains: for one broadcast, for one member, and for the 
   expect(judged([])).toEqual([]);
   expect(judged(pairs(3, (i) => [5, i + 1]))).toEqual([]);
   expect(judged(pairs(4, (i) => [5, i + 1]))).toEqual([
-    "a broadcast of its never came to 4 members; chance explains 3",
+    "one of its broadcasts never reached 4 members; chance explains 3",
   ]);
   expect(judged(pairs(3, (i) => [i, 7]))).toEqual([]);
-  expect(judged(pairs(4, (i) => [i, 7]))).toEqual(["4 of 12 broadcasts never came; chance explains 3"]);
+  expect(judged(pairs(4, (i) => [i, 7]))).toEqual(["4 of 12 broadcasts never arrived; chance explains 3"]);
   expect(judged(pairs(5, (i) => [i, i + 1]))).toEqual([]);
   expect(judged(pairs(6, (i) => [i, i + 1]))).toEqual([
-    "6 times one of 12 broadcasts never came to a member; chance explains 5",
+    "6 times one of 12 broadcasts never reached a member; chance explains 5",
   ]);
 });

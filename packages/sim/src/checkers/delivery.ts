@@ -60,7 +60,7 @@ export class Delivery implements Checker {
       const mean = aliveCount * Math.exp(-transmitLimit(context.config, memberCount));
       expected += mean;
       if (missing.size > quantile(mean)) {
-        const message = `a broadcast of its never came to ${missing.size} members; chance explains ${quantile(mean)}`;
+        const message = `one of its broadcasts never reached ${missing.size} members; chance explains ${quantile(mean)}`;
         context.report(this, from.name, message);
       }
       missed += missing.size;
@@ -69,12 +69,12 @@ export class Delivery implements Checker {
     const allowedEach = quantile(expected / Math.max(1, context.living().length));
     for (const [node, misses] of perNode) {
       if (misses <= allowedEach) continue;
-      context.report(this, node.name, `${misses} of ${count} broadcasts never came; chance explains ${allowedEach}`);
+      context.report(this, node.name, `${misses} of ${count} broadcasts never arrived; chance explains ${allowedEach}`);
     }
     const allowed = quantile(expected);
     if (missed > allowed) {
       const node = [...perNode].sort((a, b) => b[1] - a[1])[0]![0];
-      const message = `${missed} times one of ${count} broadcasts never came to a member; chance explains ${allowed}`;
+      const message = `${missed} times one of ${count} broadcasts never reached a member; chance explains ${allowed}`;
       context.report(this, node.name, message);
     }
   }

@@ -127,7 +127,7 @@ export class Pool<M extends PooledMachine<E>, E, O extends MachineOptions> {
    * seconds.
    */
   *converge(own: readonly Partial<O>[]): Generator<SimNode<M, E>, void, void> {
-    if (this.world.nodes.length > 0) throw new RangeError("addConverged: into an empty world only");
+    if (this.world.nodes.length > 0) throw new RangeError("addConverged requires an empty world");
     const all = own.map((options, index) => this.#optionsOf(index, options));
     const known = new KnownMembers(
       all.map((options, index) => {

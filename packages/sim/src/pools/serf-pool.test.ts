@@ -84,7 +84,7 @@ describe("a pool that begins converged", () => {
     pool.world.run(15_000);
     expect(pool.agreed()).toBe(true);
     expect(pool.nodes[3]!.machine.member("node-05")!.status).toBe("failed");
-    expect(() => pool.addConverged(2)).toThrow("addConverged: into an empty world only");
+    expect(() => pool.addConverged(2)).toThrow("addConverged requires an empty world");
   });
 });
 

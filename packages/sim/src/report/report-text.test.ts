@@ -42,7 +42,7 @@ very very very very very very very very very very long.
 test("a stopped run is marked as incomplete", () => {
   const report = sample();
   report.complete = false;
-  expect(reportText(report)).toMatch(/^INCOMPLETE: broken off before the end;/);
+  expect(reportText(report)).toMatch(/^INCOMPLETE: the run was interrupted;/);
 });
 
 test.each([

@@ -25,7 +25,7 @@ export function reportText(report: Report): string {
 
 function outcomeText({ complete, failures, conclusions }: Report): string {
   const sentences = [...failures.map((failure) => `FAILED: ${failure}`), ...conclusions];
-  if (!complete) sentences.unshift("INCOMPLETE: broken off before the end; the tables show the results until then.");
+  if (!complete) sentences.unshift("INCOMPLETE: the run was interrupted; the tables show partial results.");
   return sentences.map((sentence) => `${wrap(sentence, reportWidth, "", 2).join("\n")}\n`).join("");
 }
 

@@ -128,7 +128,7 @@ function ends({ from, to }: Link): NodeSet {
 }
 
 export function notRunning(nodes: NodeSet): string {
-  return `${nodesText(nodes)} ${nodes.length === 1 ? "does" : "do"} not run`;
+  return `${nodesText(nodes)} ${nodes.length === 1 ? "is" : "are"} not running`;
 }
 
 /** Applies an action to one node after another, evenly spread over a time; the first at once. */

@@ -59,7 +59,7 @@ function condition(words: Words, reading: Reading): Condition {
   }
   if (!/^(all|\d[\d.,]*)$/.test(words.ahead)) {
     if (words.ended) throw words.wrong(`a condition is missing: ${conditionUsage}`);
-    throw words.wrong(`"${words.ahead}" is no condition: ${conditionUsage}`);
+    throw words.wrong(`unknown condition "${words.ahead}"; expected ${conditionUsage}`);
   }
   const who = nodesThere(words, reading);
   words.need("see");

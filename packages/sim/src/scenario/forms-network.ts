@@ -108,7 +108,7 @@ export const networkForms: readonly Form[] = [
     parse: (words, reading) => {
       const found = link(words, reading);
       if (!reading.cuts.some((cut) => overlap(cut, found))) {
-        throw words.wrong("nothing was cut there before this line; heal mends partitions");
+        throw words.wrong("this link has not been cut; use heal to end a partition");
       }
       return { type: "mend", link: found };
     },
@@ -151,7 +151,7 @@ function latency(words: Words): Latency {
     case "uniform": {
       const minMs = time("TIME");
       const maxMs = time("TIME");
-      if (maxMs < minMs) throw words.wrong("latency uniform: the shorter time comes first");
+      if (maxMs < minMs) throw words.wrong("latency uniform: the shorter time must come first");
       return { kind, minMs, maxMs };
     }
     case "lognormal":
@@ -164,7 +164,7 @@ function latency(words: Words): Latency {
         else rows.at(-1)!.push(time("TIME"));
       }
       if (rows.some((row) => row.length !== rows.length)) {
-        throw words.wrong(`latency zones: as many times in each row as there are rows, ${rows.length}`);
+        throw words.wrong(`latency zones: each row must have ${rows.length} values, one per zone`);
       }
       return { kind, medianMs: rows, sigma };
     }

@@ -16,7 +16,7 @@ export const nodeForms: readonly Form[] = [
     about:
       "Starts with a converged pool: these nodes (default: all) know each other already. Serf nodes join before the clock starts.",
     parse: (words, reading) => {
-      if (reading.there.size > 0) throw words.wrong("warm comes before any join, once");
+      if (reading.there.size > 0) throw words.wrong("warm must appear only once, before any join");
       const nodes = words.ended ? absent(reading) : words.nodes("NODES", reading.size);
       enter(reading, nodes);
       return { type: "warm", nodes };
@@ -31,8 +31,9 @@ export const nodeForms: readonly Form[] = [
       const named = /^(all|\d[\d.,]*)$/.test(words.ahead);
       const nodes = named ? words.nodes("NODES", reading.size) : absent(reading);
       const present = nodes.find((node) => reading.there.has(node));
-      if (present !== undefined) throw words.wrong(`node ${present} is there already; restart brings one back`);
-      if (nodes.length === 0) throw words.wrong("all nodes are there already; restart brings one back");
+      if (present !== undefined)
+        throw words.wrong(`node ${present} has already joined; use restart to bring a node back`);
+      if (nodes.length === 0) throw words.wrong("all nodes have already joined; use restart to bring a node back");
       // `join 1s` is short for `join over 1s`.
       const overMs = /^\d/.test(words.ahead) ? words.duration("over") : over(words);
       const via = words.take("via") ? nodeThere(words, reading, "via") : undefined;
@@ -96,7 +97,7 @@ export const nodeForms: readonly Form[] = [
     parse: (words, reading) => {
       const nodes = nodesThere(words, reading);
       const sign = /^[+-]/.exec(words.ahead)?.[0];
-      if (sign === undefined) throw words.wrong(`+TIME or -TIME expected, not "${words.ahead}": ${words.usage}`);
+      if (sign === undefined) throw words.wrong(`expected +TIME or -TIME, received "${words.ahead}": ${words.usage}`);
       return { type: "clock", nodes, ms: (sign === "-" ? -1 : 1) * words.signed("clock") };
     },
   },
@@ -105,7 +106,7 @@ export const nodeForms: readonly Form[] = [
     usage: "meta NODES TEXT",
     about: "Replaces the metadata of nodes in a raw pool.",
     parse: (words, reading) => {
-      if (reading.layer !== "memberlist") throw words.wrong("meta is for layer memberlist; Serf's nodes have tags");
+      if (reading.layer !== "memberlist") throw words.wrong("meta requires layer memberlist; use tags with layer serf");
       const nodes = nodesThere(words, reading);
       return { type: "meta", nodes, text: limited(words, words.rest("TEXT"), 512) };
     },
@@ -115,7 +116,7 @@ export const nodeForms: readonly Form[] = [
     usage: "tags NODES KEY=VALUE...",
     about: "Replaces the tags of Serf nodes.",
     parse: (words, reading) => {
-      if (reading.layer === "memberlist") throw words.wrong("tags are for layer serf; a raw pool's nodes have meta");
+      if (reading.layer === "memberlist") throw words.wrong("tags require layer serf; use meta with layer memberlist");
       const nodes = nodesThere(words, reading);
       const tags: Record<string, string> = Object.fromEntries(
         words
@@ -123,14 +124,14 @@ export const nodeForms: readonly Form[] = [
           .split(/\s+/)
           .map((word) => {
             const at = word.indexOf("=");
-            if (at < 1) throw words.wrong(`KEY=VALUE expected, not "${word}"`);
+            if (at < 1) throw words.wrong(`expected KEY=VALUE, received "${word}"`);
             return [word.slice(0, at), word.slice(at + 1)];
           }),
       );
       try {
         encodeTags(tags);
       } catch {
-        throw words.wrong(`tags: at most ${maxTagBytes} bytes altogether`);
+        throw words.wrong(`tags must be at most ${maxTagBytes} bytes in total`);
       }
       return { type: "tags", nodes, tags };
     },
@@ -181,6 +182,6 @@ function enter(reading: Reading, nodes: NodeSet): void {
 }
 
 function limited(words: Words, text: string, bytes: number): string {
-  if (encodeUtf8(text).length > bytes) throw words.wrong(`TEXT: at most ${bytes} bytes`);
+  if (encodeUtf8(text).length > bytes) throw words.wrong(`TEXT must be at most ${bytes} bytes`);
   return text;
 }

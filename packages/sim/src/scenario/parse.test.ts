@@ -189,13 +189,13 @@ describe("mistakes are one line with file and line number", () => {
 
     test.each([
       // Zones beyond the matrix, in either order of the lines.
-      [`${zones}\nzone 3..4 2`, "4: there is no zone 2; latency zones has zones 0..1"],
-      [`zone 3 1\nzone 4,5 2\n${zones}`, "5: node 4 is in zone 2 (line 4), and this has zones 0..1"],
-      [`${zones}\nzone 3 1\nlatency zones 0 1ms`, "5: node 3 is in zone 1 (line 4), and this has only zone 0"],
+      [`${zones}\nzone 3..4 2`, "4: there is no zone 2; the latency matrix defines zones 0..1"],
+      [`zone 3 1\nzone 4,5 2\n${zones}`, "5: node 4 is in zone 2 (line 4), but this line defines zones 0..1"],
+      [`${zones}\nzone 3 1\nlatency zones 0 1ms`, "5: node 3 is in zone 1 (line 4), but this line defines only zone 0"],
       // Zones without a matrix.
-      ["zone 3 0", '3: zone means nothing without "latency zones", here or below'],
-      ["latency constant 2ms\nzone 3 1", '4: zone means nothing without "latency zones", here or below'],
-      [`${zones}\nlatency constant 2ms\nzone 3 1`, '5: zone means nothing without "latency zones", here or below'],
+      ["zone 3 0", '3: zone has no effect without "latency zones"'],
+      ["latency constant 2ms\nzone 3 1", '4: zone has no effect without "latency zones"'],
+      [`${zones}\nlatency constant 2ms\nzone 3 1`, '5: zone has no effect without "latency zones"'],
       // Times beyond the end of the scenario.
       ["stop 1..5 over 1m\nadvance 10s", "3: node 5 stops 48s after this, but the scenario ends at most 10s later"],
       ["crash 1..5 over 1m\nadvance 10s", "3: node 5 crashes 48s after this, but the scenario ends at most 10s later"],
@@ -205,12 +205,12 @@ describe("mistakes are one line with file and line number", () => {
         "3: node 1 is back 5m after this, but the scenario ends at most 4m later",
       ],
       ["restart 1,2 over 1m\nadvance 1s", "3: node 2 restarts 30s after this, but the scenario ends at most 1s later"],
-      ["stall 1 1s every 10s for 9s", "3: for: from 10s to 24h, not 9s"],
-      ["flip 1 every 10s for 9s", "3: for: from 10s to 24h, not 9s"],
+      ["stall 1 1s every 10s for 9s", "3: for must be between 10s and 24h, received 9s"],
+      ["flip 1 every 10s for 9s", "3: for must be between 10s and 24h, received 9s"],
       // Links that were never cut.
-      ["cut 1 > 2\nmend 2 > 1", "4: nothing was cut there before this line; heal mends partitions"],
-      ["partition 1 | 2\nmend 1 <> 2", "4: nothing was cut there before this line; heal mends partitions"],
-      ["cut 1 > 2\nheal\nmend 1 > 2", "5: nothing was cut there before this line; heal mends partitions"],
+      ["cut 1 > 2\nmend 2 > 1", "4: this link has not been cut; use heal to end a partition"],
+      ["partition 1 | 2\nmend 1 <> 2", "4: this link has not been cut; use heal to end a partition"],
+      ["cut 1 > 2\nheal\nmend 1 > 2", "5: this link has not been cut; use heal to end a partition"],
     ])("%j", (text, message) => {
       expect(complaint(`nodes 10\nwarm\n${text}`)).toBe(`a/rack.txt:${message}`);
     });
@@ -239,32 +239,32 @@ describe("mistakes are one line with file and line number", () => {
   const after = (line: string) => complaint(`${raw}\nwarm 0..8\n\n# three lines above\n${line}\nadvance 1s`);
 
   test.each([
-    ["", 'rack.txt:1: empty: a scenario begins with "nodes COUNT"'],
-    ["warm", 'rack.txt:1: "nodes COUNT" comes first, before "warm"'],
-    ["# a\n\nnodes ten", 'rack.txt:3: COUNT: a whole number from 1 to 20000 expected, not "ten"'],
-    ["nodes 0", 'rack.txt:1: COUNT: a whole number from 1 to 20000 expected, not "0"'],
+    ["", 'rack.txt:1: the scenario is empty; it must begin with "nodes COUNT"'],
+    ["warm", 'rack.txt:1: "nodes COUNT" must come before "warm"'],
+    ["# a\n\nnodes ten", 'rack.txt:3: COUNT must be an integer from 1 to 20000, received "ten"'],
+    ["nodes 0", 'rack.txt:1: COUNT must be an integer from 1 to 20000, received "0"'],
     ["nodes 5 sed 7", 'rack.txt:1: unknown setting "sed"; did you mean "seed"?'],
-    ["nodes 5 qqq 7", 'rack.txt:1: unknown setting "qqq": profile, seed, layer, fidelity or meta expected'],
-    ["nodes 5 seed -1", 'rack.txt:1: seed: a whole number from 0 to 9007199254740991 expected, not "-1"'],
-    ["nodes 5 seed 1 seed 2", "rack.txt:1: seed is there twice"],
-    ["nodes 5 profile man", 'rack.txt:1: profile: lan, wan or local expected, not "man"'],
-    ["nodes 5 layer serf meta 7", "rack.txt:1: meta is for layer memberlist; Serf's nodes have tags"],
-    ["nodes 5\nnodes 6", "rack.txt:2: nodes is there twice"],
+    ["nodes 5 qqq 7", 'rack.txt:1: unknown setting "qqq"; expected profile, seed, layer, fidelity or meta'],
+    ["nodes 5 seed -1", 'rack.txt:1: seed must be an integer from 0 to 9007199254740991, received "-1"'],
+    ["nodes 5 seed 1 seed 2", "rack.txt:1: seed must appear only once"],
+    ["nodes 5 profile man", 'rack.txt:1: profile must be lan, wan or local, received "man"'],
+    ["nodes 5 layer serf meta 7", "rack.txt:1: meta requires layer memberlist; use tags with layer serf"],
+    ["nodes 5\nnodes 6", "rack.txt:2: nodes must appear only once"],
     ["nodes 5\nconfig probe-interva 1s", 'rack.txt:2: unknown setting "probe-interva"; did you mean "probe-interval"?'],
-    ["nodes 5\nconfig zzz 1s", 'rack.txt:2: unknown setting "zzz"; docs/internals/scenarios.md lists them'],
-    ["nodes 5\nconfig gossip-nodes 3s", 'rack.txt:2: gossip-nodes: a whole number from 0 to 1000 expected, not "3s"'],
-    ["nodes 5\nconfig probe-interval 0s", "rack.txt:2: probe-interval: from 1ms to 24h, not 0s"],
-    ["nodes 5\nconfig user-share 60%", "rack.txt:2: user-share: at most 50%"],
-    ["nodes 5\nconfig stream-pings yes", 'rack.txt:2: stream-pings: on or off expected, not "yes"'],
+    ["nodes 5\nconfig zzz 1s", 'rack.txt:2: unknown setting "zzz"; see docs/internals/scenarios.md'],
+    ["nodes 5\nconfig gossip-nodes 3s", 'rack.txt:2: gossip-nodes must be an integer from 0 to 1000, received "3s"'],
+    ["nodes 5\nconfig probe-interval 0s", "rack.txt:2: probe-interval must be between 1ms and 24h, received 0s"],
+    ["nodes 5\nconfig user-share 60%", "rack.txt:2: user-share must be at most 50%"],
+    ["nodes 5\nconfig stream-pings yes", 'rack.txt:2: stream-pings must be on or off, received "yes"'],
     [
       "nodes 5\nconfig probe-interval 100ms\nconfig gossip-nodes 2\nwarm",
       "rack.txt:3: probe-timeout (500ms) is longer than probe-interval (100ms)",
     ],
     ["nodes 5\nconfig probe-interval 100ms", "rack.txt:2: probe-timeout (500ms) is longer than probe-interval (100ms)"],
-    ["nodes 5\nwarm\nconfig gossip-nodes 2", "rack.txt:3: config comes right behind nodes, before everything else"],
-    ["nodes 5\nwarm\nwarm", "rack.txt:3: warm comes before any join, once"],
+    ["nodes 5\nwarm\nconfig gossip-nodes 2", "rack.txt:3: config must come directly after nodes"],
+    ["nodes 5\nwarm\nwarm", "rack.txt:3: warm must appear only once, before any join"],
     ["nodes 5\ncrash 1", "rack.txt:2: node 1 is not in the pool yet: begin with warm or join"],
-    ["nodes 5\nwarm\njoin", "rack.txt:3: all nodes are there already; restart brings one back"],
+    ["nodes 5\nwarm\njoin", "rack.txt:3: all nodes have already joined; use restart to bring a node back"],
   ])("%j", (text, message) => {
     expect(complaint(text)).toBe(`a/${message}`);
   });
@@ -274,48 +274,48 @@ describe("mistakes are one line with file and line number", () => {
     ["frobnicate", 'unknown command "frobnicate"'],
     ["partition 0..3 | 3..5", "node 3 is in two groups"],
     ["crash 9", "node 9 is not in the pool yet: join it first"],
-    ["crash 10", "NODES: there is no node 10; 10 nodes are 0..9"],
-    ["crash 5..3", "NODES: 5..3 runs backwards; write 3..5"],
-    ["crash five", 'NODES: nodes expected (3, 0..9, 0..4,7 or all), not "five"'],
+    ["crash 10", "NODES: there is no node 10; the 10 nodes are numbered 0..9"],
+    ["crash 5..3", "NODES: the range 5..3 is reversed; did you mean 3..5?"],
+    ["crash five", 'NODES must be node numbers such as 3, 0..9, 0..4,7 or all, received "five"'],
     ["crash", "NODES is missing: crash [host] NODES [over TIME]"],
-    ["resets 3", 'resets: into or from expected, not "3"'],
-    ["crash 1 2", '"2" is too much: crash [host] NODES [over TIME]'],
-    ["join 3", "node 3 is there already; restart brings one back"],
-    ["members 1,2", "NODE: one node expected, not 2"],
-    ["advance 10", 'TIME: a time with its unit expected (500ms, 10s, 2m), not "10"'],
-    ["advance 0s", "TIME: from 1ms to 24h, not 0s"],
-    ["advance 3000h", "TIME: from 1ms to 24h, not 3000h"],
-    ["loss 120%", 'loss: a share from 0% to 100% expected, not "120%"'],
-    ["loss 5", 'loss: a share from 0% to 100% expected, not "5"'],
+    ["resets 3", 'resets must be into or from, received "3"'],
+    ["crash 1 2", 'unexpected argument "2": crash [host] NODES [over TIME]'],
+    ["join 3", "node 3 has already joined; use restart to bring a node back"],
+    ["members 1,2", "NODE must be a single node, received 2 nodes"],
+    ["advance 10", 'TIME must be a duration such as 500ms, 10s or 2m, received "10"'],
+    ["advance 0s", "TIME must be between 1ms and 24h, received 0s"],
+    ["advance 3000h", "TIME must be between 1ms and 24h, received 3000h"],
+    ["loss 120%", 'loss must be a percentage from 0% to 100%, received "120%"'],
+    ["loss 5", 'loss must be a percentage from 0% to 100%, received "5"'],
     [
       "loss 1 > 2",
       "loss is missing: loss SHARE|off | loss into|from NODES SHARE|off | loss NODES >|<> NODES SHARE|off",
     ],
     ["cut 1 2", '">" expected, not "2": cut NODES >|<> NODES'],
-    ["bandwidth 100 queue 5kB", 'bandwidth: bytes with their unit expected (500B/s, 64kB/s), not "100"'],
-    ["bandwidth 1kB/s queue 0B", 'queue: bytes with their unit expected (500B, 64kB), not "0B"'],
+    ["bandwidth 100 queue 5kB", 'bandwidth must be a number with a unit, such as 500B/s or 64kB/s, received "100"'],
+    ["bandwidth 1kB/s queue 0B", 'queue must be a number with a unit, such as 500B or 64kB, received "0B"'],
     [
       "bursts every 10s losing 5%",
       '"for" expected, not "losing": bursts every TIME for TIME losing SHARE | bursts off',
     ],
-    ["latency gamma 1ms", 'latency: constant, uniform, lognormal or zones expected, not "gamma"'],
-    ["latency constant 0ms", "TIME: from 0.001ms to 1m, not 0ms"],
-    ["latency uniform 5ms 1ms", "latency uniform: the shorter time comes first"],
-    ["latency lognormal 1ms x", 'SIGMA: a number from 0 to 3 expected, not "x"'],
-    ["latency zones 0.3 1ms 2ms | 3ms", "latency zones: as many times in each row as there are rows, 2"],
-    ["flip 1 every 10s down 20s for 1m", "down: from 1ms to 10s, not 20s"],
-    ["clock 1 5s", '+TIME or -TIME expected, not "5s": clock NODES +TIME|-TIME'],
-    ["clock 1 -x", 'clock: a time from -1ms to -24h expected, not "-x"'],
-    ["tags 1 a=b", "tags are for layer serf; a raw pool's nodes have meta"],
-    [`meta 1 ${"x".repeat(513)}`, "TEXT: at most 512 bytes"],
+    ["latency gamma 1ms", 'latency must be constant, uniform, lognormal or zones, received "gamma"'],
+    ["latency constant 0ms", "TIME must be between 0.001ms and 1m, received 0ms"],
+    ["latency uniform 5ms 1ms", "latency uniform: the shorter time must come first"],
+    ["latency lognormal 1ms x", 'SIGMA must be a number from 0 to 3, received "x"'],
+    ["latency zones 0.3 1ms 2ms | 3ms", "latency zones: each row must have 2 values, one per zone"],
+    ["flip 1 every 10s down 20s for 1m", "down must be between 1ms and 10s, received 20s"],
+    ["clock 1 5s", 'expected +TIME or -TIME, received "5s": clock NODES +TIME|-TIME'],
+    ["clock 1 -x", 'clock must be a duration from -1ms to -24h, received "-x"'],
+    ["tags 1 a=b", "tags require layer serf; use meta with layer memberlist"],
+    [`meta 1 ${"x".repeat(513)}`, "TEXT must be at most 512 bytes"],
     ["restart 1 with", '"memory" is missing: restart NODES [with memory] [over TIME] [down TIME]'],
     ["until agreed", '"within" is missing: until CONDITION within TIME'],
     ["until heard within 5s", "nothing was broadcast before this line"],
-    ["expect 0 see 5 asleep", 'STATE: alive, suspect, dead, left or unknown expected, not "asleep"'],
-    ["expect 0 see 11 alive", 'COUNT: a whole number from 0 to 10 expected, not "11"'],
+    ["expect 0 see 5 asleep", 'STATE must be alive, suspect, dead, left or unknown, received "asleep"'],
+    ["expect 0 see 11 alive", 'COUNT must be an integer from 0 to 10, received "11"'],
     [
       "expect peace",
-      '"peace" is no condition: agreed | heard [by NODES] | STATE NODES | NODES see COUNT STATE | NODES see node NODES STATE | no false deaths',
+      'unknown condition "peace"; expected agreed | heard [by NODES] | STATE NODES | NODES see COUNT STATE | NODES see node NODES STATE | no false deaths',
     ],
   ])("%s", (line, message) => {
     expect(after(line)).toBe(`a/rack.txt:5: ${message}`);
@@ -323,9 +323,9 @@ describe("mistakes are one line with file and line number", () => {
 
   test("tags: shape, length, layer", () => {
     const tagged = (line: string) => complaint(`${serf}\nwarm\n${line}`);
-    expect(tagged("tags 1 role")).toBe('a/rack.txt:3: KEY=VALUE expected, not "role"');
-    expect(tagged(`tags 1 a=${"x".repeat(600)}`)).toBe("a/rack.txt:3: tags: at most 512 bytes altogether");
-    expect(tagged("meta 1 x")).toBe("a/rack.txt:3: meta is for layer memberlist; Serf's nodes have tags");
+    expect(tagged("tags 1 role")).toBe('a/rack.txt:3: expected KEY=VALUE, received "role"');
+    expect(tagged(`tags 1 a=${"x".repeat(600)}`)).toBe("a/rack.txt:3: tags must be at most 512 bytes in total");
+    expect(tagged("meta 1 x")).toBe("a/rack.txt:3: meta requires layer memberlist; use tags with layer serf");
   });
 
   test("any line of a file, cut anywhere, either parses or gives an error", () => {

@@ -46,7 +46,7 @@ class Parser {
       else this.#asides.set(this.#line, raw.trim());
     }
     this.#checkConfig();
-    if (this.#settings === undefined) throw this.#wrong('empty: a scenario begins with "nodes COUNT"');
+    if (this.#settings === undefined) throw this.#wrong('the scenario is empty; it must begin with "nodes COUNT"');
     this.#checkWhole();
     return { file: this.#file, settings: this.#settings, commands: this.#commands, asides: this.#asides };
   }
@@ -55,7 +55,7 @@ class Parser {
     const words = new Words(text, (what) => this.#wrong(what));
     const name = words.next("a command");
     if (name === "nodes") this.#nodes(words, text);
-    else if (this.#settings === undefined) throw this.#wrong(`"nodes COUNT" comes first, before "${name}"`);
+    else if (this.#settings === undefined) throw this.#wrong(`"nodes COUNT" must come before "${name}"`);
     else if (name === "config") this.#config(words, text, this.#settings);
     else {
       const form = forms.find((one) => one.name === name);
@@ -71,7 +71,7 @@ class Parser {
   }
 
   #nodes(words: Words, text: string): void {
-    if (this.#settings !== undefined) throw this.#wrong("nodes is there twice");
+    if (this.#settings !== undefined) throw this.#wrong("nodes must appear only once");
     const settings = parseNodes(words);
     this.#settings = settings;
     this.#asides.set(this.#line, text);
@@ -87,7 +87,7 @@ class Parser {
   }
 
   #config(words: Words, text: string, settings: PoolSettings): void {
-    if (this.#commands.length > 0) throw this.#wrong("config comes right behind nodes, before everything else");
+    if (this.#commands.length > 0) throw this.#wrong("config must come directly after nodes");
     this.#settings = parseConfig(words, settings);
     this.#asides.set(this.#line, text);
     this.#configLine = this.#line;
@@ -104,7 +104,7 @@ class Parser {
     const late = neverDone(this.#commands);
     if (late !== undefined) throw this.#wrong(late.what, late.line);
     const idle = this.#reading?.zones.idleLine;
-    if (idle !== undefined) throw this.#wrong('zone means nothing without "latency zones", here or below', idle);
+    if (idle !== undefined) throw this.#wrong('zone has no effect without "latency zones"', idle);
   }
 
   #wrong(what: string, line = this.#line): ScenarioError {

@@ -78,7 +78,7 @@ export class ScenarioResult {
 
   /** The transcript as one string. */
   text(): string {
-    const end = this.report.complete ? "" : "INCOMPLETE: broken off before the end.\n";
+    const end = this.report.complete ? "" : "INCOMPLETE: the run was interrupted.\n";
     return `${this.transcript.join("\n")}\n${end}`;
   }
 

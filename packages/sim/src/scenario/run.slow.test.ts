@@ -169,7 +169,7 @@ expect 2 see 1 dead`);
     expect(result.failed).toBe(true);
     expect(result.failures).toEqual([
       { line: 4, what: "expect 0..1 see 5 alive: 0,1 see 12" },
-      { line: 6, what: "until dead 4 within 10ms: not in that time: alive to 0..3,5..11" },
+      { line: 6, what: "until dead 4 within 10ms: timed out: alive to 0..3,5..11" },
       { line: 7, what: "expect 0 see node 4 dead: alive to 0" },
       { line: 8, what: "expect agreed: 11 run; 11 see 12 alive" },
       { line: 10, what: "expect heard by 1..2: not heard by 1,2" },
@@ -190,7 +190,7 @@ expect 2 see 1 dead`);
 
   test("of a pool that never forms", () => {
     expect(run("nodes 2 layer serf\nloss 100%\nwarm").failures.map(({ what }) => what)).toEqual([
-      "warm: the pool did not form; too hard a network?",
+      "warm: the pool did not form; the network may be too slow or lossy",
     ]);
   });
 
@@ -248,11 +248,11 @@ test("a stopped run has its transcript, tables and plot so far", () => {
   result.report.complete = false;
   expect(last.doing).toBe("advance 60s");
   const text = result.text();
-  expect(text).toMatch(/3 suspected by 0\.\.2,4\.\.11\n.*declared dead.*\n +broken off here\nINCOMPLETE/);
+  expect(text).toMatch(/3 suspected by 0\.\.2,4\.\.11\n.*declared dead.*\n +interrupted here\nINCOMPLETE/);
   expect(text).not.toContain("expect agreed");
   const { tables, plots, complete } = JSON.parse(JSON.stringify(result));
   expect(complete).toBe(false);
-  expect(tables[0].rows.at(-1)).toMatchObject({ command: "advance 60s", result: "broken off here" });
+  expect(tables[0].rows.at(-1)).toMatchObject({ command: "advance 60s", result: "interrupted here" });
   expect(plots[0].series[0].points.length).toBeGreaterThan(10);
 });
 

@@ -76,7 +76,7 @@ class Run {
       const began = this.#now;
       this.#result.begin(command, began);
       // A stopped run ends inside this statement: the events up to then are kept.
-      let outcome: Outcome = { lines: ["broken off here"] };
+      let outcome: Outcome = { lines: ["interrupted here"] };
       try {
         outcome = yield* this.#do(command);
       } finally {
@@ -129,14 +129,14 @@ class Run {
     this.#origin = this.#pool.now;
     this.#nextSample = 0;
     this.#traffic.reset();
-    if (!ready) return { lines: [], failure: "the pool did not form; too hard a network?" };
+    if (!ready) return { lines: [], failure: "the pool did not form; the network may be too slow or lossy" };
     return { lines: [`${nodesText(nodes)} know each other`] };
   }
 
   *#until(condition: Condition, withinMs: number): Generator<Progress, Outcome, void> {
     const tookMs = yield* this.#pass(withinMs, () => holds(condition, this.#known));
     if (tookMs !== undefined) return { lines: [tookMs === 0 ? "at once" : `after ${(tookMs / 1000).toFixed(2)} s`] };
-    return { lines: [], failure: `not in that time: ${missing(condition, this.#known)}` };
+    return { lines: [], failure: `timed out: ${missing(condition, this.#known)}` };
   }
 
   /** Advances time until `done` holds. Returns the elapsed ms, or undefined when `ms` passed first. */

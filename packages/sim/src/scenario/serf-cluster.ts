@@ -69,7 +69,7 @@ export class SerfCluster extends Cluster<HearsayMachine, ExtendedEvent, SerfOpti
   }
 
   override setMeta(): void {
-    throw new RangeError("meta is for layer memberlist");
+    throw new RangeError("meta requires layer memberlist");
   }
 
   override setTags(node: number, tags: Tags): void {

@@ -21,17 +21,17 @@ export function parseNodes(words: Words): PoolSettings {
   const given = new Map<string, string | number>();
   while (!words.ended) {
     const key = words.next("a setting");
-    if (given.has(key)) throw words.wrong(`${key} is there twice`);
+    if (given.has(key)) throw words.wrong(`${key} must appear only once`);
     if (key === "profile") given.set(key, words.choice("profile", ["lan", "wan", "local"]));
     else if (key === "seed") given.set(key, words.integer("seed", 0, Number.MAX_SAFE_INTEGER));
     else if (key === "layer") given.set(key, words.choice("layer", ["memberlist", "serf", "hearsay"]));
     else if (key === "fidelity") given.set(key, words.choice("fidelity", ["bytes", "objects"]));
     else if (key === "meta") given.set(key, words.integer("meta", 0, 512));
-    else throw words.wrong(`unknown setting "${key}"${suggestionText(key, pairs) || `: ${listText(pairs)} expected`}`);
+    else throw words.wrong(`unknown setting "${key}"${suggestionText(key, pairs) || `; expected ${listText(pairs)}`}`);
   }
   const layer = (given.get("layer") ?? "memberlist") as PoolSettings["layer"];
   if (layer !== "memberlist" && given.has("meta")) {
-    throw words.wrong("meta is for layer memberlist; Serf's nodes have tags");
+    throw words.wrong("meta requires layer memberlist; use tags with layer serf");
   }
   return {
     nodes,
@@ -65,9 +65,7 @@ export function parseConfig(words: Words, settings: PoolSettings): PoolSettings 
   const key = keys.get(word);
   if (key === undefined) {
     const names = [...keys.keys()];
-    throw words.wrong(
-      `unknown setting "${word}"${suggestionText(word, names) || "; docs/internals/scenarios.md lists them"}`,
-    );
+    throw words.wrong(`unknown setting "${word}"${suggestionText(word, names) || "; see docs/internals/scenarios.md"}`);
   }
   const value = readValue(words, word, key);
   words.end();
@@ -86,7 +84,7 @@ function readValue(words: Words, word: string, key: keyof ExperimentConfig): num
       return words.duration(word, neverZero.includes(key) ? 1 : min);
     case "share": {
       const share = words.share(word);
-      if (share > max) throw words.wrong(`${word}: at most ${100 * max}%`);
+      if (share > max) throw words.wrong(`${word} must be at most ${100 * max}%`);
       return share;
     }
   }

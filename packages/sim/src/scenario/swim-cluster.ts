@@ -38,7 +38,7 @@ export class SwimCluster extends Cluster<Swim, SwimEvent, SwimOptions> {
   }
 
   override setTags(): void {
-    throw new RangeError("tags are for layer serf");
+    throw new RangeError("tags require layer serf");
   }
 
   protected override optionsOf(node: number): Partial<SwimOptions> {

@@ -85,7 +85,7 @@ export class Words {
   }
 
   end(): void {
-    if (!this.ended) throw this.wrong(`"${this.ahead}" is too much: ${this.usage}`);
+    if (!this.ended) throw this.wrong(`unexpected argument "${this.ahead}": ${this.usage}`);
   }
 
   /** The rest of the line, as written. */
@@ -100,14 +100,14 @@ export class Words {
     const word = this.next(what);
     const found = words.find((one) => one === word);
     if (found !== undefined) return found;
-    throw this.wrong(`${what}: ${listText(words)} expected, not "${word}"`);
+    throw this.wrong(`${what} must be ${listText(words)}, received "${word}"`);
   }
 
   integer(what: string, min: number, max: number): number {
     const word = this.next(what);
     const value = Number(word);
     if (/^\d+$/.test(word) && value >= min && value <= max) return value;
-    throw this.wrong(`${what}: a whole number from ${min} to ${max} expected, not "${word}"`);
+    throw this.wrong(`${what} must be an integer from ${min} to ${max}, received "${word}"`);
   }
 
   /** A number without a unit. */
@@ -115,16 +115,16 @@ export class Words {
     const word = this.next(what);
     const value = Number(word);
     if (/^\d+(\.\d+)?$/.test(word) && value >= min && value <= max) return value;
-    throw this.wrong(`${what}: a number from ${min} to ${max} expected, not "${word}"`);
+    throw this.wrong(`${what} must be a number from ${min} to ${max}, received "${word}"`);
   }
 
   /** A duration in ms. */
   duration(what: string, minMs = 0, maxMs = maxDurationMs): number {
     const word = this.next(what);
     const ms = parseDuration(word);
-    if (ms === undefined) throw this.wrong(`${what}: a time with its unit expected (500ms, 10s, 2m), not "${word}"`);
+    if (ms === undefined) throw this.wrong(`${what} must be a duration such as 500ms, 10s or 2m, received "${word}"`);
     if (ms >= minMs && ms <= maxMs) return ms;
-    throw this.wrong(`${what}: from ${durationText(minMs)} to ${durationText(maxMs)}, not ${word}`);
+    throw this.wrong(`${what} must be between ${durationText(minMs)} and ${durationText(maxMs)}, received ${word}`);
   }
 
   /** `+5s` or `-5s`: ms without the sign, at least 1. */
@@ -132,7 +132,7 @@ export class Words {
     const word = this.next(what);
     const ms = parseDuration(word.slice(1));
     if (ms !== undefined && ms >= 1 && ms <= maxDurationMs) return ms;
-    throw this.wrong(`${what}: a time from ${word[0]}1ms to ${word[0]}24h expected, not "${word}"`);
+    throw this.wrong(`${what} must be a duration from ${word[0]}1ms to ${word[0]}24h, received "${word}"`);
   }
 
   /** `5%` or `0.05`: 0 … 1. */
@@ -142,7 +142,7 @@ export class Words {
     // Converted from decimal text: a division by 100 would turn 7% into 0.07000000000000001.
     const value = digits === undefined ? Number.NaN : percent ? Number(`${digits}e-2`) : Number(digits);
     if (value >= 0 && value <= 1) return value;
-    throw this.wrong(`${what}: a share from 0% to 100% expected, not "${word}"`);
+    throw this.wrong(`${what} must be a percentage from 0% to 100%, received "${word}"`);
   }
 
   /** `64kB`, `1.5MB`: bytes, at least 1. */
@@ -152,13 +152,15 @@ export class Words {
     const [, digits, unit] = /^(\d+(?:\.\d+)?)(B|kB|MB|GB)$/.exec(body) ?? [];
     const value = digits === undefined ? 0 : Math.round(Number(digits) * bytesOf[unit!]!);
     if (value >= 1) return value;
-    throw this.wrong(`${what}: bytes with their unit expected (500B${suffix}, 64kB${suffix}), not "${word}"`);
+    throw this.wrong(
+      `${what} must be a number with a unit, such as 500B${suffix} or 64kB${suffix}, received "${word}"`,
+    );
   }
 
   node(what: string, size: number): number {
     const nodes = this.nodes(what, size);
     if (nodes.length === 1) return nodes[0]!;
-    throw this.wrong(`${what}: one node expected, not ${nodes.length}`);
+    throw this.wrong(`${what} must be a single node, received ${nodes.length} nodes`);
   }
 
   /** Node numbers in ascending order, without duplicates; at least one. */
@@ -169,12 +171,13 @@ export class Words {
     for (const part of word.split(",")) {
       const [, first, last] = /^(\d+)(?:\.\.(\d+))?$/.exec(part) ?? [];
       if (first === undefined) {
-        throw this.wrong(`${what}: nodes expected (3, 0..9, 0..4,7 or all), not "${word}"`);
+        throw this.wrong(`${what} must be node numbers such as 3, 0..9, 0..4,7 or all, received "${word}"`);
       }
       const low = Number(first);
       const high = Number(last ?? first);
-      if (high < low) throw this.wrong(`${what}: ${part} runs backwards; write ${high}..${low}`);
-      if (high >= size) throw this.wrong(`${what}: there is no node ${high}; ${size} nodes are 0..${size - 1}`);
+      if (high < low) throw this.wrong(`${what}: the range ${part} is reversed; did you mean ${high}..${low}?`);
+      if (high >= size)
+        throw this.wrong(`${what}: there is no node ${high}; the ${size} nodes are numbered 0..${size - 1}`);
       for (let i = low; i <= high; i++) found.add(i);
     }
     return [...found].sort((a, b) => a - b);

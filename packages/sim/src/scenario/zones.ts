@@ -21,7 +21,7 @@ export class Zones {
   /** The error in a `zone` line, if any. */
   place(nodes: NodeSet, zone: number, line: number): string | undefined {
     if (this.#rows === undefined) this.#idle.push(line);
-    else if (zone >= this.#rows) return `there is no zone ${zone}; latency zones has ${this.#range()}`;
+    else if (zone >= this.#rows) return `there is no zone ${zone}; the latency matrix defines ${this.#range()}`;
     for (const node of nodes) this.#placed.set(node, { zone, line });
     return undefined;
   }
@@ -35,7 +35,7 @@ export class Zones {
     if (rows === undefined) return undefined;
     this.#idle = [];
     for (const [node, { zone, line }] of this.#placed) {
-      if (zone >= rows) return `node ${node} is in zone ${zone} (line ${line}), and this has ${this.#range()}`;
+      if (zone >= rows) return `node ${node} is in zone ${zone} (line ${line}), but this line defines ${this.#range()}`;
     }
     return undefined;
   }

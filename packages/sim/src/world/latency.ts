@@ -76,7 +76,10 @@ function checkLatency(latency: Latency): void {
             latency.medianMs.every((row) => row.length === latency.medianMs.length && row.every(positive)) &&
             latency.sigma >= 0 &&
             latency.sigma <= 3;
-  if (!fine) throw new RangeError(`latency: delays are above 0 ms and sigma is 0 … 3, not ${JSON.stringify(latency)}`);
+  if (!fine)
+    throw new RangeError(
+      `latency must have positive delays and a sigma from 0 to 3, received ${JSON.stringify(latency)}`,
+    );
 }
 
 function tableOf(latency: Latency): Float64Array {

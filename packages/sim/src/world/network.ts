@@ -331,11 +331,12 @@ function occupy(lanes: readonly Lane[], bytes: number, now: number): number {
 
 function checkConditions(conditions: NetworkConditions): void {
   const share = (name: string, value: number | undefined) => {
-    if (value !== undefined && !(value >= 0 && value <= 1)) throw new RangeError(`${name}: 0 … 1, not ${value}`);
+    if (value !== undefined && !(value >= 0 && value <= 1))
+      throw new RangeError(`${name} must be a number from 0 to 1, received ${value}`);
   };
   const above = (name: string, value: number | undefined) => {
     if (value !== undefined && !(value > 0 && Number.isFinite(value))) {
-      throw new RangeError(`${name}: above 0, not ${value}`);
+      throw new RangeError(`${name} must be greater than 0, received ${value}`);
     }
   };
   const { bursts, reorder, bandwidth } = conditions;

@@ -11,6 +11,6 @@ export function hasTags(member: MemberRecord, wanted: Readonly<Record<string, st
 /** The name of the agent at the other end. @param instead advice if the agent does not report it */
 export async function ownName(client: RpcClient, instead: string): Promise<string> {
   const { agent } = await client.stats();
-  if (agent?.name === undefined) throw new CommandError(`The agent does not tell its own name; ${instead}`);
+  if (agent?.name === undefined) throw new CommandError(`The agent did not report its own name; ${instead}`);
   return agent.name;
 }

@@ -18,7 +18,7 @@ test.each([
 ])("%s", (text, host, port) => expect(parseRpcAddress(text)).toEqual({ host, port }));
 
 test.each(["", ":", "7373", "a:b", "a:65536", "::1", "[]:1", "a:70000", "a:1:2"])("%j is refused", (text) => {
-  expect(() => parseRpcAddress(text)).toThrow(`"${text}" is no address; write HOST:PORT`);
+  expect(() => parseRpcAddress(text)).toThrow(`must be HOST:PORT, such as 127.0.0.1:7373, received "${text}"`);
 });
 
 test("a port alone, at both ends", async () => {
@@ -42,15 +42,14 @@ test.each([
   const io = { out: () => {}, err: (text: string) => void (err += text), env: {} };
   expect(await main(["members", `-rpc-addr=127.0.0.1:${port}`], io)).toBe(1);
   expect(err).toMatch(
-    /is that the gossip port \(7946 by default\) or the HTTP port \(7374\)\? The RPC has its own, by default 7373\n$/,
+    /use the RPC port \(7373 by default\), not the gossip port \(7946\) or the HTTP port \(7374\)\n$/,
   );
   gossip.close();
 });
 
 const START =
-  '; start one with "hearsay agent", or say with -rpc-addr where it is; for an application without an agent, use "hearsay shell"';
-const GOSSIP =
-  "; is that the gossip port (7946 by default) or the HTTP port (7374)? The RPC has its own, by default 7373";
+  '; start one with "hearsay agent", or pass its address with -rpc-addr; for an application without an agent, use "hearsay shell"';
+const GOSSIP = "; use the RPC port (7373 by default), not the gossip port (7946) or the HTTP port (7374)";
 
 test.each<[RpcErrorCode, string, string]>([
   ["UNREACHABLE", "refused", START],
@@ -58,7 +57,7 @@ test.each<[RpcErrorCode, string, string]>([
   ["CLOSED", "hung up", GOSSIP],
   ["BAD_ANSWER", "unreadable", GOSSIP],
   ["REFUSED", "Invalid authentication token", "; check -rpc-auth"],
-  ["REFUSED", "Authentication required", "; give the agent's token with -rpc-auth"],
+  ["REFUSED", "Authentication required", "; pass the agent's token with -rpc-auth"],
   ["REFUSED", "Unsupported IPC version", ""],
 ])("advice after %s: %s", async (code, message, advice) => {
   const connect = vi.spyOn(RpcClient, "connect").mockRejectedValue(new RpcError(code, message));

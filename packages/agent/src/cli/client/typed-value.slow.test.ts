@@ -11,7 +11,7 @@ afterAll(() => rmSync(folder, { recursive: true }));
 test("a word that is not UTF-8 is a value of bytes, but no JSON", () => {
   // Bytes of the command line that are not UTF-8 come as U+DC80 to U+DCFF.
   expect(typedValue("caf\udce9", false)).toEqual(Uint8Array.from(Buffer.from("café", "latin1")));
-  expect(() => typedValue('"\udce9"', true)).toThrow("VALUE is no JSON: it is not UTF-8");
+  expect(() => typedValue('"\udce9"', true)).toThrow("VALUE is not valid JSON: invalid UTF-8");
 });
 
 test("an integer that JSON.parse would round is refused with -json, and is a text without", () => {
@@ -24,7 +24,7 @@ test("a file of 255 KiB is read, a larger one is refused", async () => {
   writeFileSync(file, Buffer.alloc(261_120, 1));
   expect(await readBytes(file, "255 KiB")).toEqual(new Uint8Array(261_120).fill(1));
   writeFileSync(file, Buffer.alloc(261_121));
-  await expect(readBytes(file, "255 KiB")).rejects.toThrow(`${file} is too large: no value has more than 255 KiB`);
+  await expect(readBytes(file, "255 KiB")).rejects.toThrow(`${file} is too large: values are limited to 255 KiB`);
 });
 
 test.each([

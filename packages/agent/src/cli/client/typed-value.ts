@@ -11,12 +11,12 @@ type JsonValue = null | boolean | number | string | readonly JsonValue[] | { rea
 /** The text itself, its bytes if it is not UTF-8, or with `-json` the content of the JSON document. */
 export function typedValue(text: string, isJson: boolean): JsonValue | Uint8Array {
   if (!isJson) return isText(text) ? text : wordBytes(text);
-  if (!isText(text)) throw new UsageError("VALUE is no JSON: it is not UTF-8");
+  if (!isText(text)) throw new UsageError("VALUE is not valid JSON: invalid UTF-8");
   let value: JsonValue;
   try {
     value = JSON.parse(text) as JsonValue;
   } catch (error) {
-    throw new UsageError(`VALUE is no JSON: ${(error as Error).message}`);
+    throw new UsageError(`VALUE is not valid JSON: ${(error as Error).message}`);
   }
   const rounded = roundedInteger(text);
   if (rounded !== undefined) throw new UsageError(`VALUE: ${rounded}`);
@@ -38,7 +38,7 @@ export async function readBytes(file: string, limit: string): Promise<Uint8Array
       chunks.push(chunk as Uint8Array);
       bytes += (chunk as Uint8Array).length;
       if (bytes <= MAX_SENT_VALUE_BYTES) continue;
-      throw new CommandError(`${source} is too large: no value has more than ${limit}`);
+      throw new CommandError(`${source} is too large: values are limited to ${limit}`);
     }
   } catch (error) {
     if (error instanceof CommandError) throw error;

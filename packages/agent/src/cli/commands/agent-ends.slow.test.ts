@@ -99,7 +99,7 @@ test("a leave that hangs ends after two broadcast timeouts and 3 s", async () =>
   expect(run.err).toBe("");
   await vi.advanceTimersByTimeAsync(1);
   vi.useRealTimers();
-  expect([await run.code, run.err]).toEqual([1, "==> Leaving took too long; stopped without it\n"]);
+  expect([await run.code, run.err]).toEqual([1, "==> Graceful leave timed out; stopping anyway\n"]);
 });
 
 test("nothing keeps the process alive after a leave", async () => {
@@ -190,7 +190,8 @@ test("a service manager learns when the agent is ready and when it stops", async
   expect(notify.mock.calls).toEqual([["READY=1", "STATUS=me at 10.0.0.1:7946"], ["STOPPING=1"]]);
   install("exit 3");
   const other = await start();
-  const warning = "systemd does not know that this agent is ready: systemd-notify ended with exit code 3; without this";
+  const warning =
+    "cannot notify systemd that this agent is ready: systemd-notify exited with code 3; systemd will stop";
   await expect.poll(() => other.out).toContain(warning);
   signal("SIGTERM");
   await other.code;

@@ -44,7 +44,9 @@ describe("start and stop", () => {
       /^agent:\n\tname = b\n(drops:\n(\t.*\n)+)?event_handlers:\nhearsay:\n/,
     );
     expect(await ok("why", "a", `-rpc-addr=${b.rpc}`)).toMatch(/^a {2}alive\n/);
-    expect(await failure("why", "nobody", `-rpc-addr=${b.rpc}`)).toBe('Error: no member is or was called "nobody"');
+    expect(await failure("why", "nobody", `-rpc-addr=${b.rpc}`)).toBe(
+      'Error: no current or former member is named "nobody"',
+    );
     expect(await ok("leave", `-rpc-addr=${b.rpc}`)).toBe("Graceful leave complete\n");
     expect(await b.code).toBe(0);
     await expect.poll(() => ok("members", `-rpc-addr=${a.rpc}`)).toMatch(/^b .* left +hs=\w+$/m);
@@ -182,7 +184,9 @@ describe("start and stop", () => {
     signal("SIGINT");
     signal("SIGINT");
     expect(await a.code).toBe(1);
-    expect(a.out).toMatch(/Gracefully shutting down agent\.\.\.\n.*==> Caught signal: interrupt; stopping at once/s);
+    expect(a.out).toMatch(
+      /Gracefully shutting down agent\.\.\.\n.*==> Caught signal: interrupt; stopping immediately/s,
+    );
     const skips = cliConfig({ skip_leave_on_interrupt: true });
     const b = await agent("-node=b", "-config-file", skips.file);
     signal("SIGINT");
@@ -195,7 +199,7 @@ describe("start and stop", () => {
     const { file, remove } = cliConfig({});
     const a = await agent("-node=a", "-syslog", `-snapshot=${file}.snapshot`);
     expect(a.out).toMatch(/^ +Snapshot: true$/m);
-    expect(a.out).toMatch(/\[WARN\] agent: the log cannot go to syslog by itself/);
+    expect(a.out).toMatch(/\[WARN\] agent: logging to syslog is not supported/);
     signal("SIGTERM");
     await a.code;
     remove();
@@ -259,9 +263,9 @@ describe("errors are one line", () => {
     [["-protocol=9"], "Protocol version '9' too high"],
     [["-bind=1.2.3.4"], "1.2.3.4:7946 (UDP) is not an address of this machine"],
     [["-bind=999"], '-bind must be a valid IP address, received "999:7946"'],
-    [["-rpc-addr=1:2:3"], '"1:2:3" is no address'],
+    [["-rpc-addr=1:2:3"], '-rpc-addr must be HOST:PORT, such as 127.0.0.1:7373, received "1:2:3"'],
     [["-broadcast-timeout=x"], "-broadcast-timeout must be a duration"],
-    [["-retry-max=x"], "-retry-max must be a whole number"],
+    [["-retry-max=x"], "-retry-max must be an integer"],
     [["-config-file=/nowhere.json"], "cannot read /nowhere.json"],
     [[`-tag=a=${"x".repeat(600)}`], "exceed 512 bytes"],
     [["-bogus"], "unknown flag -bogus"],
@@ -320,7 +324,7 @@ describe("the command line itself", () => {
   test("unknown and missing commands", async () => {
     const unknown = cli("membrs");
     expect(await unknown.code).toBe(127);
-    expect(unknown.err).toMatch(/^"membrs" is no command; did you mean "members"\? \(see "hearsay -h"\)\n$/);
+    expect(unknown.err).toMatch(/^unknown command "membrs"; did you mean "members"\? \(see "hearsay -h"\)\n$/);
     const none = cli();
     expect([await none.code, none.out]).toEqual([127, ""]);
   });
@@ -337,12 +341,12 @@ describe("the command line itself", () => {
   test("no agent there", async () => {
     const address = await closedAddress();
     const line = await failure("members", `-rpc-addr=${address}`);
-    expect(line).toContain(`Error connecting to the agent at ${address}: no program listens there `);
+    expect(line).toContain(`Error connecting to the agent at ${address}: nothing is listening there `);
     expect(line).toContain('; start one with "hearsay agent"');
   });
   test("tokens", async () => {
     const a = await agent("-node=a", "-rpc-auth=sesame");
-    expect(await failure("members", `-rpc-addr=${a.rpc}`)).toMatch(/Authentication required; give the agent's token/);
+    expect(await failure("members", `-rpc-addr=${a.rpc}`)).toMatch(/Authentication required; pass the agent's token/);
     expect(await failure("join", "x", `-rpc-addr=${a.rpc}`)).toMatch(/Authentication required/);
     expect(await failure("members", `-rpc-addr=${a.rpc}`, "-rpc-auth=x")).toMatch(
       /Invalid authentication token; check/,

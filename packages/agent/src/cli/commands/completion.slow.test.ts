@@ -45,7 +45,7 @@ test("an unknown shell", async () => {
   let err = "";
   const io = { out: () => {}, err: (text: string) => void (err += text), env: {} };
   expect(await main(["completion", "fihs"], io)).toBe(1);
-  expect(err).toContain('"fihs" is neither bash, zsh nor fish; did you mean fish?');
+  expect(err).toContain('the shell must be bash, zsh or fish, received "fihs"; did you mean fish?');
 });
 
 test("special characters are escaped for zsh", () => {

@@ -11,7 +11,9 @@ const SCRIPTS = { bash: bashScript, zsh: zshScript, fish: fishScript };
 export async function run({ commands, args, io }: Call): Promise<number> {
   const shell = args[0]!;
   if (!isKnown(shell))
-    throw new UsageError(`"${shell}" is neither bash, zsh nor fish${suggestion(shell, Object.keys(SCRIPTS), String)}`);
+    throw new UsageError(
+      `the shell must be bash, zsh or fish, received "${shell}"${suggestion(shell, Object.keys(SCRIPTS), String)}`,
+    );
   io.out(SCRIPTS[shell](completionModel(await Promise.all(commands.map(withFlags)))));
   return 0;
 }

@@ -6,7 +6,7 @@ import { withAgent } from "../client/rpc-connection.ts";
 import { fileProblem } from "../output.ts";
 import { type Call, CommandError } from "../spec.ts";
 
-const FAILING = "Error making the report";
+const FAILING = "Error creating the report";
 const NO_REPORT = "this agent runs Serf or Hearsay 0.1.0; update it";
 
 const CONTENT = `It has the configuration, the log, the counters, and the names and addresses of all members. Keys, tokens, the values
@@ -46,7 +46,7 @@ async function writeNew(path: string, bytes: Uint8Array): Promise<void> {
     const { code } = error as NodeJS.ErrnoException;
     const problem =
       code === "EEXIST"
-        ? "it exists already; remove it, or choose another file with -out"
+        ? "the file already exists; remove it, or choose another file with -out"
         : fileProblem(error as Error);
     throw new CommandError(`cannot write ${path}: ${problem}`);
   }

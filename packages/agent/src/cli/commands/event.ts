@@ -10,7 +10,7 @@ export async function run(call: Call): Promise<number> {
   // Unlike other switches, this one is on by default.
   const coalesce = flags.text("coalesce") !== "false";
   const scope = scopeOf(flags.text("scope"));
-  await withHearsayAgent(call, "Error sending event", "knows no other zones", (client) =>
+  await withHearsayAgent(call, "Error sending event", "does not support -scope", (client) =>
     client.event(name, wordBytes(payload), { coalesce, scope }),
   );
   io.out(`Event '${name}' dispatched! Coalescing enabled: ${coalesce}\n`);

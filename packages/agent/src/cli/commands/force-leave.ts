@@ -12,7 +12,7 @@ export async function run(call: Call): Promise<number> {
     await client.forceLeave(name, { prune: flags.on("prune") });
     if (names.includes(name)) return;
     const meant = printable(suggestion(name, names)) || ".";
-    io.err(`Warning: the agent knows no member "${printable(name)}"${meant} The message was sent anyway.\n`);
+    io.err(`Warning: unknown member "${printable(name)}"${meant} The message was sent anyway.\n`);
   });
   return 0;
 }

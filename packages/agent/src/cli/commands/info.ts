@@ -12,7 +12,7 @@ export async function run(call: Call): Promise<number> {
     call.io.out(withoutProcess(await withAgent(call, FAILING, (client) => client.metrics({ serfNames }), NO_METRICS)));
     return 0;
   }
-  if (call.flags.on("serf-names")) throw new UsageError("-serf-names needs -format=prometheus");
+  if (call.flags.on("serf-names")) throw new UsageError("-serf-names requires -format=prometheus");
   const format = parseFormat(wanted);
   const stats = await withAgent(call, FAILING, (client) => client.stats());
   const groups = Object.entries(sorted(stats)).map(([name, group]) => [name, sorted(group)] as const);

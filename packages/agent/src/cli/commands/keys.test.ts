@@ -54,7 +54,7 @@ test("a failed member is named, and the change succeeds", async () => {
   for (const call of ["install", "list"] as const) vi.spyOn(stand.node.keys, call).mockResolvedValue(result);
   expect(await stand.run(["keys", "-install", NEW])).toMatchObject({
     code: 0,
-    err: "missed:  db-1  has failed, and needs the pool's current keys to return\n",
+    err: "missed:  db-1  has failed, and needs the pool's current keys to rejoin\n",
   });
   expect(JSON.parse((await stand.run(["keys", "-list", "-format=json"])).out).failed).toEqual(["db-1"]);
 });
@@ -176,15 +176,17 @@ test("the keys of all zones", async () => {
     { zone: "eu", keys: { [NEW]: 2 }, members: 2, error: null },
     { zone: "us", keys: { [NEW]: 1 } },
   ]);
-  expect(await stand.fails("keys", "-scope=region", "-list")).toContain("1 -scope: all zones have the same keys");
+  expect(await stand.fails("keys", "-scope=region", "-list")).toContain("1 -scope must be zone or all");
 });
 
 test("refused", async () => {
-  expect(await stand.fails("keys")).toContain("1 What to do is missing");
-  expect(await stand.fails("keys", "-install=")).toContain("1 What to do is missing");
+  expect(await stand.fails("keys")).toContain("1 One of -install=KEY, -use=KEY, -remove=KEY or -list is required");
+  expect(await stand.fails("keys", "-install=")).toContain(
+    "1 One of -install=KEY, -use=KEY, -remove=KEY or -list is required",
+  );
   expect(await stand.fails("keys", "-list", "-use", NEW)).toContain("1 Only one of -install, -use, -remove, or -list");
   expect(await stand.fails("keys", "-install", "a", "-use", "b")).toContain("1 Only one of");
-  expect(await stand.fails("keys", "-use", NEW, "-format=json")).toContain("1 -format=json goes with -list only");
+  expect(await stand.fails("keys", "-use", NEW, "-format=json")).toContain("1 -format=json requires -list");
   expect(await stand.fails("keys", "-install", "abc")).toMatch(/^1 Error installing key: illegal base64 data/);
 });
 
@@ -203,7 +205,7 @@ test("remarks of members, and members that a Serf agent does not name", async ()
   const missing = { ok: false, error: "1/2 nodes reported success", responses: 1, messages: {} };
   install.mockResolvedValue({ ...result, ...missing, keys: {}, primaryKeys: {} });
   expect(await stand.fails("keys", "-install", NEW)).toBe(
-    '1 Error installing key: 1/2 nodes reported success; "hearsay reachability" shows who does not answer\n',
+    '1 Error installing key: 1/2 nodes reported success; run "hearsay reachability" to find unresponsive members\n',
   );
   const refused = { ok: false, error: "1/2 nodes reported failure", responses: 1, errors: 1, messages: { n2: "no" } };
   install.mockResolvedValue({ ...result, ...refused, keys: {}, primaryKeys: {} });
@@ -218,7 +220,7 @@ test("a list and a removal say that the count of devices is incomplete", async (
   expect(await gateway.run(["keys", "-list"])).toMatchObject({
     code: 0,
     out: expect.stringContaining(`${OLD}  [1/1]  devices: 0 or more\n`),
-    err: `The count of devices is incomplete: ${reason}\n`,
+    err: `The device count is incomplete: ${reason}\n`,
   });
   expect(await gateway.run(["keys", `-remove=${OLD}`])).toMatchObject({
     code: 0,

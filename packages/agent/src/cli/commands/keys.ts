@@ -13,7 +13,7 @@ import { scopeOf } from "../scope.ts";
 import { type Call, CommandError, type Io, UsageError } from "../spec.ts";
 
 /** What a Serf agent, or an earlier version, lacks for the scope `all`. It supports the other one. */
-const lacking = "does not manage the keys of all zones";
+const lacking = "cannot manage keys across zones";
 
 type KeyScope = NonNullable<KeyOptions["scope"]>;
 
@@ -49,15 +49,15 @@ export async function run(call: Call): Promise<number> {
   const { flags } = call;
   const format = parseFormat(flags.text("format"));
   const scope = scopeOf(flags.text("scope"));
-  if (scope === "region") throw new UsageError("-scope: all zones have the same keys; write zone or all");
+  if (scope === "region") throw new UsageError("-scope must be zone or all, because all zones share the same keys");
   // As in Serf, an empty key counts as not given: it usually comes from an unset variable of a script.
   const wanted = Object.keys(CHANGES).filter((name) => flags.text(name));
   const count = wanted.length + (flags.on("list") ? 1 : 0);
   if (count > 1) throw new UsageError("Only one of -install, -use, -remove, or -list allowed");
-  if (count === 0) throw new UsageError("What to do is missing: -install=KEY, -use=KEY, -remove=KEY or -list");
+  if (count === 0) throw new UsageError("One of -install=KEY, -use=KEY, -remove=KEY or -list is required");
   const [name] = wanted;
   if (name === undefined) return list(call, scope, format === "json");
-  if (format === "json") throw new UsageError("-format=json goes with -list only");
+  if (format === "json") throw new UsageError("-format=json requires -list");
   return change(call, CHANGES[name]!, flags.text(name)!, scope);
 }
 
@@ -105,7 +105,7 @@ function list(call: Call, scope: KeyScope, asJson: boolean): Promise<number> {
     }
     printMessages(io, answer);
     for (const reason of answer.devices?.incomplete ?? [])
-      io.err(`The count of devices is incomplete: ${printable(reason)}\n`);
+      io.err(`The device count is incomplete: ${printable(reason)}\n`);
     if (answer.error !== "") throw new CommandError(`${failing}: ${problem(answer)}`);
     return 0;
   });
@@ -126,14 +126,14 @@ function printMessages(io: Io, { messages, errors, silent, failed = [] }: KeyRes
   const word = errors > 0 ? "failed:" : "note:";
   const said = Object.entries(sorted(messages)).map(([name, message]) => [word, name, message]);
   const unanswered = silent.map((name) => ["silent:", name, "no answer"]);
-  const missed = failed.map((name) => ["missed:", name, "has failed, and needs the pool's current keys to return"]);
+  const missed = failed.map((name) => ["missed:", name, "has failed, and needs the pool's current keys to rejoin"]);
   io.err(table([...said, ...unanswered, ...missed]));
 }
 
 function problem({ error, errors, nodes, responses, silent }: KeyResult): string {
   // Serf agents do not name the members that have not answered.
   const unknown = errors === 0 && responses < nodes && silent.length === 0;
-  return `${printable(error)}${unknown ? '; "hearsay reachability" shows who does not answer' : ""}`;
+  return `${printable(error)}${unknown ? '; run "hearsay reachability" to find unresponsive members' : ""}`;
 }
 
 function jsonKeys({ zones, ...answer }: KeyResult): unknown {

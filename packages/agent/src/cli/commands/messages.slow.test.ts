@@ -31,7 +31,9 @@ describe("event", () => {
       ["userEvent", "deploy", "v2", true, "all"],
       ["userEvent", "deploy", "v3", true],
     ]);
-    expect(await stand.fails("event", "-scope=world", "deploy")).toMatch(/^1 -scope: "world" is no scope/);
+    expect(await stand.fails("event", "-scope=world", "deploy")).toMatch(
+      /^1 -scope must be zone, region or all, received "world"/,
+    );
   });
 
   test("refused", async () => {
@@ -116,11 +118,11 @@ Total Responses: 2
   });
 
   test.each([
-    [["-timeout=500", "x"], "-timeout=500 is no duration: write 500ms, 15s or 1m30s"],
-    [["-timeout=-1s", "x"], "-timeout=-1s is no duration"],
+    [["-timeout=500", "x"], '-timeout must be a duration such as 500ms, 15s or 1m30s, received "500"'],
+    [["-timeout=-1s", "x"], '-timeout must be a duration such as 500ms, 15s or 1m30s, received "-1s"'],
     [["-relay-factor=256", "x"], "Relay factor must be between 0 and 255, not 256"],
     [["-relay-factor=x", "x"], "Relay factor must be between 0 and 255, not x"],
-    [["-tag=foo", "x"], "Invalid tag: 'foo'; write -tag KEY=VALUE"],
+    [["-tag=foo", "x"], "Invalid tag: 'foo'; expected -tag KEY=VALUE"],
     [["-format=xml", "x"], 'Invalid output format "xml"'],
     [["_serf_install-key"], "Error sending query: Queries cannot contain the '_serf_' prefix"],
     [["x", "y".repeat(1100)], "Error sending query: query exceeds limit of 1024 bytes"],
@@ -158,8 +160,8 @@ describe("tags", () => {
   });
 
   test("refused", async () => {
-    expect(await stand.fails("tags")).toContain("1 nothing to change: give -set KEY=VALUE or -delete KEY");
-    expect(await stand.fails("tags", "-set=x")).toContain("1 Invalid tag: 'x'; write -set KEY=VALUE");
+    expect(await stand.fails("tags")).toContain("1 nothing to change: pass -set KEY=VALUE or -delete KEY");
+    expect(await stand.fails("tags", "-set=x")).toContain("1 Invalid tag: 'x'; expected -set KEY=VALUE");
     expect(await stand.fails("tags", "-set==x")).toContain("1 Invalid tag: '=x'");
     expect(stand.pool.calls).toEqual([]);
   });

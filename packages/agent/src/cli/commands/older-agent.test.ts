@@ -12,9 +12,9 @@ afterEach(() => stand[Symbol.asyncDispose]());
 
 test("an agent that does not report its name: the commands that need it say what to do", async () => {
   stand.host.stats = () => ({});
-  expect(await stand.fails("alive")).toBe("1 The agent does not tell its own name; add -self\n");
+  expect(await stand.fails("alive")).toBe("1 The agent did not report its own name; add -self\n");
   expect(await stand.ok("alive", "-self")).toMatch(/^n1 .*\nn2 .*\n$/);
-  expect(await stand.fails("rtt", "n2")).toBe("1 The agent does not tell its own name; give both names\n");
+  expect(await stand.fails("rtt", "n2")).toBe("1 The agent did not report its own name; specify both node names\n");
 });
 
 test("the health of an older agent: its members and its queues are counted", async () => {

@@ -68,7 +68,7 @@ describe("reachability", () => {
     stand.pool.silence("n2");
     const { code, out, err } = await stand.run(["reachability"]);
     expect([code, err]).toEqual([1, ""]);
-    expect(out).toContain("Received less acks than live nodes! Missing acks from:\n\tn2\nEither the question or ");
+    expect(out).toContain("Received less acks than live nodes! Missing acks from:\n\tn2\nEither the query or ");
     expect(out).not.toContain("Received more");
     expect(out).toContain("hearsay why NODE");
     expect(out).not.toContain("Successfully");
@@ -78,7 +78,9 @@ describe("reachability", () => {
     addRecords(() => [{ type: "ack", from: "n3" }]);
     const { code, out } = await stand.run(["reachability"]);
     expect(code).toBe(1);
-    expect(out).toContain("Received more acks than live nodes! Acks from non-live nodes:\n\tn3\nThey can be reached ");
+    expect(out).toContain(
+      "Received more acks than live nodes! Acks from non-live nodes:\n\tn3\nThese members are reachable ",
+    );
     expect(out).not.toContain("Received less");
   });
 
@@ -128,7 +130,7 @@ describe("rtt", () => {
       '1 Could not find a coordinate for node "n2"; the agent has not measured it yet\n',
     );
     expect(await stand.fails("rtt", "n1", "\u001bx")).toBe(
-      '1 Could not find a coordinate for node "\\u001bx"; the agent knows no such member\n',
+      '1 Could not find a coordinate for node "\\u001bx"; there is no such member\n',
     );
     expect(await stand.fails("rtt")).toContain("1 NODE is missing");
     expect(await stand.fails("rtt", "a", "b", "c")).toContain("1 too many arguments: c");
@@ -220,8 +222,8 @@ describe("alive and owner", () => {
   });
 
   test.each([
-    [["owner", "a", "-tag=role=cache"], /^1 No owner: no living member has the tag role=cache\n/],
-    [["owner", "a", "-count=0"], /-count: "0" is not a whole number from 1/],
+    [["owner", "a", "-tag=role=cache"], /^1 No owner: no live member has the tag role=cache\n/],
+    [["owner", "a", "-count=0"], /-count must be an integer from 1 to 999999999, received "0"/],
     [["owner", "b\ufffdcher"], /^\d+ .*KEY is not valid UTF-8/],
     [["owner"], /KEY is missing/],
   ])("%j", async (argv, expected) => {
@@ -232,8 +234,8 @@ describe("alive and owner", () => {
 describe("force-leave", () => {
   test.each([
     ["n3", ""],
-    ["web-l", 'Warning: the agent knows no member "web-l"; did you mean "web-1"? The message was sent anyway.\n'],
-    ["db", 'Warning: the agent knows no member "db". The message was sent anyway.\n'],
+    ["web-l", 'Warning: unknown member "web-l"; did you mean "web-1"? The message was sent anyway.\n'],
+    ["db", 'Warning: unknown member "db". The message was sent anyway.\n'],
   ])("%s", async (name, err) => {
     await using stand = await CliStand.open([...WITH_FAILED, "web-1"]);
     expect(await stand.run(["force-leave", name])).toEqual({ code: 0, out: "", err });

@@ -13,7 +13,7 @@ export async function run(call: Call): Promise<number> {
   const { flags, args, io } = call;
   const request = readRequest(flags, args);
   const view = parseFormat(flags.text("format")) === "json" ? new JsonView(io) : new TextView(io, request);
-  return await withHearsayAgent(call, "Error sending query", "knows no other zones", async (client) => {
+  return await withHearsayAgent(call, "Error sending query", "does not support -scope", async (client) => {
     using interruption = new Interruption();
     const { signal } = interruption;
     try {
@@ -31,7 +31,8 @@ export async function run(call: Call): Promise<number> {
 function readRequest(flags: Flags, [name, payload = ""]: readonly string[]): RpcQuery {
   const timeout = flags.text("timeout") ?? "0";
   const timeoutMs = parseDuration(timeout);
-  if (timeoutMs === undefined) throw new UsageError(`-timeout=${timeout} is no duration: write 500ms, 15s or 1m30s`);
+  if (timeoutMs === undefined)
+    throw new UsageError(`-timeout must be a duration such as 500ms, 15s or 1m30s, received "${timeout}"`);
   const relays = flags.text("relay-factor") ?? "0";
   if (!/^\d{1,3}$/.test(relays) || Number(relays) > 255) {
     throw new UsageError(`Relay factor must be between 0 and 255, not ${relays}`);

@@ -61,11 +61,11 @@ function judge(io: Io, live: ReadonlySet<string>, acked: ReadonlySet<string>, ac
   }
   if (missing.length > 0) {
     io.out(`Received less acks than live nodes! Missing acks from:\n${list(missing)}`);
-    io.out("Either the question or the answer was lost on the way, or they have failed just now.\n");
+    io.out("Either the query or the ack was lost, or these members have just failed.\n");
   }
   if (surplus.length > 0) {
     io.out(`Received more acks than live nodes! Acks from non-live nodes:\n${list(surplus)}`);
-    io.out("They can be reached although they are listed as failed or left, or they have joined just now.\n");
+    io.out("These members are reachable although they are listed as failed or left, or they have just joined.\n");
   }
   io.out(HINTS);
   return 1;
@@ -74,9 +74,9 @@ function judge(io: Io, live: ReadonlySet<string>, acked: ReadonlySet<string>, ac
 const list = (names: readonly string[]): string => names.map((name) => `\t${printable(name)}\n`).join("");
 
 const HINTS = `
-What to look at:
+What to check:
 * whether every member can be reached by all others at the address that "hearsay members" shows for it
 * whether firewalls let gossip pass, UDP and TCP, in both directions
 * whether a member sits behind a NAT, or advertises an address that does not lead to it (-advertise)
-* what the agent observed of them: "hearsay why NODE"
+* what the agent observed about the listed members: "hearsay why NODE"
 `;

@@ -123,7 +123,7 @@ test("each command with -format and -scope refuses unknown ones", async () => {
   for (const spec of scopes) {
     const value = spec.name === "state set" ? ["v"] : [];
     const line = [...spec.name.split(" "), "-scope=world", ...argsOf(spec), ...value];
-    expect(await stand.fails(...line)).toMatch(/^1 -scope: "world" is no scope; write zone, region or all /);
+    expect(await stand.fails(...line)).toMatch(/^1 -scope must be zone, region or all, received "world" /);
   }
   expect(stand.pool.calls).toEqual([]);
 });

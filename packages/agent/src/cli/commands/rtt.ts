@@ -10,7 +10,7 @@ export async function run(call: Call): Promise<number> {
   const { args, io } = call;
   const from = args[0]!;
   await withAgent(call, "Error getting coordinates", async (client) => {
-    const to = args[1] ?? (await ownName(client, "give both names"));
+    const to = args[1] ?? (await ownName(client, "specify both node names"));
     const a = await place(client, from);
     const b = await place(client, to);
     const ms = distanceMs(a, b);
@@ -26,6 +26,6 @@ async function place(client: RpcClient, name: string): Promise<Coordinate> {
   const coordinate = await client.getCoordinate(name);
   if (coordinate !== undefined) return coordinate;
   const known = (await client.members()).some((member) => member.name === name);
-  const why = known ? "the agent has not measured it yet" : "the agent knows no such member";
+  const why = known ? "the agent has not measured it yet" : "there is no such member";
   throw new CommandError(`Could not find a coordinate for node "${printable(name)}"; ${why}`);
 }

@@ -31,7 +31,7 @@ test("messages arrive in order, at the socket that later children do not inherit
 test("a message that cannot be sent is reported, and the next one is sent", needsShell, async () => {
   install("exit 1");
   const manager = new ServiceManager({ env: process.env });
-  await expect(manager.notify("READY=1")).rejects.toThrow("systemd-notify ended with exit code 1");
+  await expect(manager.notify("READY=1")).rejects.toThrow("systemd-notify exited with code 1");
   install("");
   await manager.notify("READY=1");
   vi.stubEnv("PATH", "/nowhere");

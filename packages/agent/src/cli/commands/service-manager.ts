@@ -39,5 +39,5 @@ async function send(socket: string, variables: readonly string[]): Promise<void>
   const child = spawn("systemd-notify", variables, { env, stdio: "ignore" });
   child.unref();
   const [code, signal] = await once(child, "exit");
-  if (code !== 0) throw new Error(`systemd-notify ended with ${signal ?? `exit code ${code}`}`);
+  if (code !== 0) throw new Error(`systemd-notify exited with ${signal ?? `code ${code}`}`);
 }

@@ -8,7 +8,7 @@ export async function run(call: Call): Promise<number> {
   const set = parseTags(flags.texts("set"), "set");
   const remove = flags.texts("delete");
   if (Object.keys(set).length === 0 && remove.length === 0) {
-    throw new UsageError("nothing to change: give -set KEY=VALUE or -delete KEY");
+    throw new UsageError("nothing to change: pass -set KEY=VALUE or -delete KEY");
   }
   await withAgent(call, "Error setting tags", (client) => client.tags(set, remove));
   io.out("Successfully updated agent tags\n");

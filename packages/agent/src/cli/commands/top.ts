@@ -15,7 +15,7 @@ const INTERVAL_MS = 1000;
 const SIGNALS = ["SIGINT", "SIGTERM", "SIGHUP"] as const;
 /** After this time without an answer, the list counts as outdated: ms. */
 const SILENCE_MS = 3000;
-const NO_ANSWER = "The agent does not answer. Trying again; the list is the last known one.";
+const NO_ANSWER = "The agent is not responding. Retrying; showing the last known members.";
 
 export async function run(call: Call): Promise<number> {
   const { io } = call;
@@ -42,7 +42,7 @@ async function showScreen(call: Call, ending: AbortController): Promise<void> {
     terminal?.draw(topLines({ watch, agent, now: new Date(), problem, choice }, terminal.width, terminal.height));
   };
   const explain = async (name: string) => {
-    const text = await withHearsayAgent(call, "Error", "keeps no evidence", (client) =>
+    const text = await withHearsayAgent(call, "Error", "cannot explain a member's status", (client) =>
       client.why(name, { signal: ending.signal }),
     ).then(
       (explanation) => {
@@ -88,7 +88,7 @@ async function printChanges(call: Call, signal: AbortSignal): Promise<void> {
     if (isFirst) for (const member of watch.members) line(`${printable(member.name)}: ${statusOf(member)}`);
     isFirst = false;
     for (const change of changes) line(changeText(change));
-    if (problem !== last) line(problem ?? "The agent answers again.");
+    if (problem !== last) line(problem ?? "The agent is responding again.");
     last = problem;
   });
 }

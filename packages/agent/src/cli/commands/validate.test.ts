@@ -18,7 +18,7 @@ async function validate(settings: object) {
 
 test("a line for each problem; the exit code is 0 only without problems", async () => {
   expect(await validate({ node_name: "a" })).toEqual([0, "The configuration is valid\n", ""]);
-  const warning = "warning: the log cannot go to syslog by itself: ";
+  const warning = "warning: logging to syslog is not supported: ";
   const valid = expect.stringMatching(new RegExp(`^${warning}.*\nThe configuration is valid\n$`));
   expect(await validate({ enable_syslog: true })).toEqual([0, valid, ""]);
   const one = expect.stringMatching(/^FILE:1:\d+: "profile".*\n$/);

@@ -10,7 +10,9 @@ import { clockText, dateText } from "../time-text.ts";
 export async function run(call: Call): Promise<number> {
   const format = parseFormat(call.flags.text("format"));
   const name = call.args[0]!;
-  const explanation = await withHearsayAgent(call, "Error", "keeps no evidence", (client) => client.why(name));
+  const explanation = await withHearsayAgent(call, "Error", "cannot explain a member's status", (client) =>
+    client.why(name),
+  );
   call.io.out(format === "json" ? json(jsonExplanation(explanation)) : whyText(explanation, call.io.columns));
   return 0;
 }

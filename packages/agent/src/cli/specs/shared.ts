@@ -11,6 +11,6 @@ export function family(
   verbs: readonly CommandSpec[],
   texts: Pick<CommandSpec, "summary" | "about">,
 ): CommandSpec {
-  const load = () => Promise.reject(new Error(`${name} runs by its verbs`));
+  const load = () => Promise.reject(new Error(`${name} requires a subcommand`));
   return { name, flags: [], verbs, load, ...texts };
 }

@@ -35,7 +35,7 @@ export function isRangeCurrent({ method, headers }: Request, { etag, modified }:
 }
 
 const failed = (header: string) =>
-  new HttpProblem(412, "PRECONDITION_FAILED", `the content does not meet the condition in ${header}; request it again`);
+  new HttpProblem(412, "PRECONDITION_FAILED", `the ${header} precondition failed; fetch the resource again`);
 
 const secondsOf = (date: Date | undefined) => Math.floor((date?.getTime() ?? Number.NaN) / 1000);
 

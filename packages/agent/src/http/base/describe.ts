@@ -45,6 +45,6 @@ export const number = (description: string) => described(description, v.number()
 
 /** `true` or `false` in a query string. */
 export const switchParameter = v.pipe(
-  v.picklist(["true", "false"], "want true or false"),
+  v.picklist(["true", "false"], "must be true or false"),
   v.transform((word) => word === "true"),
 );

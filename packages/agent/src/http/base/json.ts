@@ -104,5 +104,5 @@ export function payloadBytes({ payload, payloadBase64 }: PayloadJson): Uint8Arra
 const toBase64 = (bytes: Uint8Array): string => Buffer.from(bytes).toString("base64");
 
 function oneOf(a: string, b: string): HttpProblem {
-  return new HttpProblem(400, "BAD_REQUEST", `${a} and ${b}: give one of them`);
+  return new HttpProblem(400, "BAD_REQUEST", `specify either ${a} or ${b}`);
 }

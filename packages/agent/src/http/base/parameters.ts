@@ -13,7 +13,7 @@ export function tagsOf(parameters: readonly string[]): Record<string, string> {
   return Object.fromEntries(
     parameters.map((parameter) => {
       const at = parameter.indexOf("=");
-      if (at < 1) throw new HttpProblem(400, "BAD_REQUEST", `tag: "${parameter}" is not a tag; write KEY=VALUE`);
+      if (at < 1) throw new HttpProblem(400, "BAD_REQUEST", `tag must be KEY=VALUE, received "${parameter}"`);
       return [parameter.slice(0, at), parameter.slice(at + 1)];
     }),
   );

@@ -43,10 +43,10 @@ export const COORDINATE_ROUTES: readonly Route[] = [
     answer: v.object({ rttMs }),
     run({ host: { node }, params: { name = "" }, query: { from = node.name } }) {
       const unknown = [name, from].find((each) => node.member(each) === undefined);
-      if (unknown !== undefined) throw new HttpProblem(404, "UNKNOWN_MEMBER", `no member is called "${unknown}"`);
+      if (unknown !== undefined) throw new HttpProblem(404, "UNKNOWN_MEMBER", `unknown member "${unknown}"`);
       const rtt = node.rtt(name, from);
       if (rtt === undefined || !Number.isFinite(rtt)) {
-        const problem = `the agent has no coordinates of "${name}" and "${from}" that can be compared`;
+        const problem = `the network coordinates of "${name}" and "${from}" are missing or incompatible`;
         throw new HttpProblem(404, "NO_COORDINATE", problem);
       }
       return { rttMs: rtt };

@@ -61,7 +61,7 @@ const routesFor = (types: Readonly<Record<string, v.GenericSchema>>): readonly R
       type: v.optional(
         described(
           "Only events of this type. May be repeated.",
-          v.array(v.picklist(Object.keys(types), `want one of ${Object.keys(types).join(", ")}`)),
+          v.array(v.picklist(Object.keys(types), `must be one of ${Object.keys(types).join(", ")}`)),
         ),
         [],
       ),
@@ -145,6 +145,6 @@ function startOf(events: EventFeed, id: string | undefined): { last: number; gap
   const first = events.after(0);
   return {
     last: first === undefined ? events.latest : first.number - 1,
-    gap: "the agent was restarted, or the id is not one of its events",
+    gap: "the agent was restarted, or the event id is unknown",
   };
 }

@@ -22,7 +22,7 @@ export const MEMBER_ROUTES: readonly Route[] = [
     summary: "All members that the agent knows, in name order.",
     query: v.object({
       status: v.optional(
-        described("Only members with this status.", v.picklist(STATUSES, `want one of ${STATUSES.join(", ")}`)),
+        described("Only members with this status.", v.picklist(STATUSES, `must be one of ${STATUSES.join(", ")}`)),
       ),
       tag: tagParameters,
     }),
@@ -41,7 +41,7 @@ export const MEMBER_ROUTES: readonly Route[] = [
     run({ host: { node }, params: { name = "" } }) {
       const explanation = node.why(name);
       if (explanation === undefined) {
-        throw new HttpProblem(404, "UNKNOWN_MEMBER", `no member is or was called "${name}"`);
+        throw new HttpProblem(404, "UNKNOWN_MEMBER", `no current or former member is named "${name}"`);
       }
       return explanationJson(explanation);
     },
@@ -69,7 +69,7 @@ export const MEMBER_ROUTES: readonly Route[] = [
     answer: memberSchema,
     run({ host: { node }, params: { key = "" }, query }) {
       const owner = node.owner(key, tagsOf(query.tag));
-      if (owner === undefined) throw new HttpProblem(404, "NO_OWNER", "no living member has these tags");
+      if (owner === undefined) throw new HttpProblem(404, "NO_OWNER", "no live member has these tags");
       return memberJson(owner);
     },
   }),

@@ -37,11 +37,7 @@ export const METRICS_ROUTES: readonly Route[] = [
     answer: v.array(v.object({ targets: v.array(v.string()), labels: valuesByName(v.string()) })),
     run({ host: { node }, query: { port, "port-tag": portTag, tag } }) {
       if (port === undefined ? portTag === undefined : !isPort(port))
-        throw new HttpProblem(
-          400,
-          "BAD_REQUEST",
-          "port: want a number from 1 to 65535, or port-tag with the name of a tag",
-        );
+        throw new HttpProblem(400, "BAD_REQUEST", "port must be an integer from 1 to 65535, unless port-tag is set");
       const wanted = Object.entries(tagsOf(tag));
       return node.members().flatMap(({ name, address, status, tags }) => {
         const own = portTag !== undefined && Object.hasOwn(tags, portTag) ? tags[portTag]! : (port ?? "");

@@ -15,7 +15,7 @@ export const POOL_ROUTES: readonly Route[] = [
     body: v.strictObject({
       addresses: described(
         "`HOST`, `HOST:PORT` or `srv:NAME`.",
-        v.pipe(v.array(v.string()), v.minLength(1, "want at least one address")),
+        v.pipe(v.array(v.string()), v.minLength(1, "must contain at least one address")),
       ),
       replay: v.optional(
         described("Deliver the user events from before the join that the members remember.", v.boolean()),
@@ -50,7 +50,7 @@ export const POOL_ROUTES: readonly Route[] = [
     }),
     async run({ host, params: { name = "" }, query: { prune } }) {
       if (host.node.member(name) === undefined) {
-        throw new HttpProblem(404, "UNKNOWN_MEMBER", `no member is called "${name}"`);
+        throw new HttpProblem(404, "UNKNOWN_MEMBER", `unknown member "${name}"`);
       }
       await host.forceLeave(name, prune);
     },

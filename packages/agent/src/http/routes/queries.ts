@@ -20,7 +20,7 @@ export const QUERY_ROUTES: readonly Route[] = [
       members: v.optional(
         described(
           "Only members with these names.",
-          v.pipe(v.array(v.string()), v.minLength(1, "want at least one name")),
+          v.pipe(v.array(v.string()), v.minLength(1, "must contain at least one name")),
         ),
       ),
       tags: v.optional(described("Only members whose tags match: tag to RE2 pattern.", valuesByName(v.string())), {}),
@@ -46,7 +46,7 @@ export const QUERY_ROUTES: readonly Route[] = [
       const { name, members, tags, timeoutMs, relayFactor, scope, payload, payloadBase64 } = body;
       const bytes = payloadBytes({ payload, payloadBase64 });
       if (isReservedQuery({ name, payload: bytes })) {
-        throw new HttpProblem(400, "BAD_REQUEST", "name: names that begin with _serf_ are reserved");
+        throw new HttpProblem(400, "BAD_REQUEST", "name must not start with the reserved prefix _serf_");
       }
       const call = node.query(name, bytes, {
         filterTags: tags,
@@ -78,7 +78,7 @@ export const QUERY_ROUTES: readonly Route[] = [
     async run({ events, params: { id = "" }, body }) {
       const query = events.query(id);
       if (query === undefined) {
-        throw new HttpProblem(404, "UNKNOWN_QUERY", `no query with the id "${id}" waits for an answer`);
+        throw new HttpProblem(404, "UNKNOWN_QUERY", `no pending query has the id "${id}"`);
       }
       await query.respond(payloadBytes(body));
     },

@@ -31,6 +31,6 @@ export function readBody<T>(bytes: Uint8Array, decode: (bytes: Uint8Array) => T)
   try {
     return decode(bytes);
   } catch (error) {
-    throw new RpcError("BAD_ANSWER", `an answer that cannot be read (${messageOf(error)})`, error);
+    throw new RpcError("BAD_ANSWER", `cannot decode the agent's response (${messageOf(error)})`, error);
   }
 }

@@ -213,10 +213,10 @@ export class RpcConnection {
       if (pending.expectBody(header)) this.#header = header;
       else this.#answered({ header, body: undefined });
     } else if (this.#feeds.has(header.seq)) {
-      if (header.error !== "") throw new Error(`an error in the midst of stream ${header.seq}: ${header.error}`);
+      if (header.error !== "") throw new Error(`unexpected error in stream ${header.seq}: ${header.error}`);
       this.#header = header;
-    } else if (pending === undefined) throw new Error("an answer to nothing");
-    else throw new Error(`an answer to request ${header.seq}, not ${pending.seq}`);
+    } else if (pending === undefined) throw new Error("received a response with no pending request");
+    else throw new Error(`expected a response to request ${pending.seq}, received one to request ${header.seq}`);
   }
 
   #answered(reply: Reply): void {

@@ -42,9 +42,9 @@ test("an idle connection is probed by the kernel, and has no time limit", async 
 });
 
 test.each([
-  ["ECONNREFUSED", "no program listens there (connection refused)"],
-  ["ENOTFOUND", "the name cannot be resolved"],
-  ["EAI_AGAIN", "the name cannot be resolved"],
+  ["ECONNREFUSED", "nothing is listening there (connection refused)"],
+  ["ENOTFOUND", "the host name cannot be resolved"],
+  ["EAI_AGAIN", "the host name cannot be resolved"],
   ["EHOSTUNREACH", "no route to that address"],
   ["ENETUNREACH", "no route to that address"],
   ["EACCES", "the system's words"],

@@ -48,10 +48,10 @@ export function dial(options: DialOptions, timeoutMs: number): Promise<Socket> {
 function dialProblem(error: NodeJS.ErrnoException): string {
   switch (error.code) {
     case "ECONNREFUSED":
-      return "no program listens there (connection refused)";
+      return "nothing is listening there (connection refused)";
     case "ENOTFOUND":
     case "EAI_AGAIN":
-      return "the name cannot be resolved";
+      return "the host name cannot be resolved";
     case "EHOSTUNREACH":
     case "ENETUNREACH":
       return "no route to that address";

@@ -135,7 +135,7 @@ export const COMMANDS: ReadonlyMap<string, Command> = new Map<string, Command>([
         const name = decodeText(body, "Node");
         const explanation = host.node.why(name);
         return explanation === undefined
-          ? { error: `no member is or was called "${name}"` }
+          ? { error: `no current or former member is named "${name}"` }
           : { body: explanationBody(explanation) };
       },
     },

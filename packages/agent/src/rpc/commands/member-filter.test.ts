@@ -34,5 +34,5 @@ test("patterns for many members let other tasks run every 10 ms, and are refused
   expect(await filterMembers(members.slice(0, 1100), filter)).toHaveLength(1100);
   isDone = true;
   expect(turns).toBeGreaterThanOrEqual(100);
-  await expect(filterMembers(members, filter)).rejects.toThrow("patterns that take too long");
+  await expect(filterMembers(members, filter)).rejects.toThrow("patterns that take too long to match");
 });

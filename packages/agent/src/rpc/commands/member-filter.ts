@@ -48,7 +48,7 @@ class Slices {
   }
   async pause(): Promise<void> {
     this.#worked += performance.now() - this.#began;
-    if (this.#worked > LIMIT_MS) throw new RefusedRequest("patterns that take too long");
+    if (this.#worked > LIMIT_MS) throw new RefusedRequest("patterns that take too long to match");
     await nextTurn();
     this.#began = performance.now();
   }
@@ -61,6 +61,6 @@ function ownTag(member: Member, key: string): string {
 
 function anchored(pattern: string): Pattern {
   const compiled = Pattern.compile(`^${pattern}$`);
-  if (compiled === undefined) throw new RefusedRequest(`a broken pattern: ${pattern.slice(0, SHOWN_LENGTH)}`);
+  if (compiled === undefined) throw new RefusedRequest(`an invalid pattern: ${pattern.slice(0, SHOWN_LENGTH)}`);
   return compiled;
 }

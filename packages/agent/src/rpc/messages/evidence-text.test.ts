@@ -55,8 +55,8 @@ const texts: Readonly<Record<EvidenceType, string>> = {
   "stream-ping-ack": "it answered the ping over TCP after 11 ms: UDP may be blocked",
   "probe-failed":
     "probe #7 failed on every path after 11 ms; 2 of 3 relays reported back; this agent may be slow itself (health score 1)",
-  silent: "no heartbeat of it for 12.0 s: phi 9.2",
-  refused: "its host refused the connections of web-3, web-4",
+  silent: "no heartbeat from it for 12.0 s: phi 9.2",
+  refused: "its host refused connections from web-3, web-4",
   "host-silent": "its host did not answer web-3, web-4 for 12.0 s",
   unreachable: "it did not answer web-3, web-4",
   suspected: "web-1 suspects it; 4000 ms to refute",
@@ -70,7 +70,7 @@ const texts: Readonly<Record<EvidenceType, string>> = {
   conflict: "another process claims its name from 10.0.0.9:7946",
   moved: "it moved to 10.0.0.9:7946",
   waited: "this agent waited longer, because it still had unread packets (lag 700 ms)",
-  stalled: "this agent was paused for 600 ms: silence in that time is no evidence",
+  stalled: "this agent was paused for 600 ms, so it ignores silence during that time",
 };
 
 test.each(Object.entries(texts))("%s", (type, text) => {

@@ -32,8 +32,8 @@ const WORDS: Readonly<Record<EvidenceType, Wording>> = {
     const slow = Number(d.healthScore) > 0 ? `; this agent may be slow itself (health score ${d.healthScore})` : "";
     return `probe #${d.seqNo} failed on every path after ${ms(d.elapsedMs)}${nacks}${slow}`;
   },
-  silent: (d) => `no heartbeat of it for ${ms(d.silentMs)}: phi ${Number(d.phi).toFixed(1)}`,
-  refused: (d) => `its host refused the connections of ${d.observers}`,
+  silent: (d) => `no heartbeat from it for ${ms(d.silentMs)}: phi ${Number(d.phi).toFixed(1)}`,
+  refused: (d) => `its host refused connections from ${d.observers}`,
   "host-silent": (d) => `its host did not answer ${d.observers} for ${ms(d.silentMs)}`,
   unreachable: (d) => `it did not answer ${d.observers}`,
   suspected: (d) => `${by(d)} suspects it; ${ms(d.remainingMs)} to refute`,
@@ -51,7 +51,7 @@ const WORDS: Readonly<Record<EvidenceType, Wording>> = {
   conflict: (d) => `another process claims its name from ${d.address}:${d.port}`,
   moved: (d) => `it moved to ${d.address}:${d.port}`,
   waited: (d) => `this agent ${waitText(String(d.cause), Number(d.lagMs), ms)} (lag ${ms(d.lagMs)}${causedBy(d)})`,
-  stalled: (d) => `this agent was paused for ${ms(d.lateMs)}: silence in that time is no evidence`,
+  stalled: (d) => `this agent was paused for ${ms(d.lateMs)}, so it ignores silence during that time`,
 };
 
 /** Descriptions of `StreamFailure` in `@hearsay/core`. Drop reasons are shown unchanged. */

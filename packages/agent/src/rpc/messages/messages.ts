@@ -78,7 +78,7 @@ export function decoder<T>(read: field.Field<T>): (bytes: Uint8Array) => T {
   return (bytes) => {
     const reader = new Reader(bytes);
     const value = read(reader);
-    if (!reader.ok) throw new RefusedRequest(`a value that cannot be read (${reader.failure})`);
+    if (!reader.ok) throw new RefusedRequest(`a malformed value (${reader.failure})`);
     return value;
   };
 }

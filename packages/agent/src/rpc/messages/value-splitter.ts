@@ -86,7 +86,10 @@ export class ValueSplitter {
     const result = scanner.step(this.#buffer, this.#end);
     if (result === "more") return this.#checkSize(1);
     if (result === "invalid") {
-      throw new SplitError("bad-marker", `byte 0x${this.#buffer[this.#scanned]!.toString(16)} begins no value`);
+      throw new SplitError(
+        "bad-marker",
+        `an invalid MessagePack type byte 0x${this.#buffer[this.#scanned]!.toString(16)}`,
+      );
     }
     const size = scanner.offset - this.#scanned;
     const children = scanner.open;
@@ -99,7 +102,8 @@ export class ValueSplitter {
     if (children > 0) {
       // Each child takes at least one byte.
       this.#checkSize(children);
-      if (this.#wanted.length >= MAX_DEPTH) throw new SplitError("value-too-deep", `nested deeper than ${MAX_DEPTH}`);
+      if (this.#wanted.length >= MAX_DEPTH)
+        throw new SplitError("value-too-deep", `a value nested deeper than ${MAX_DEPTH} levels`);
       this.#wanted.push(children);
     }
     return true;

@@ -58,7 +58,7 @@ function plain(value: string | number | Date): string | number {
 export function decodeExplanation(bytes: Uint8Array): ExplanationRecord {
   const reader = new Reader(bytes);
   const value = readValue(reader, { maxItems: 1_000_000 });
-  if (!(value instanceof Map)) throw new RefusedRequest("an explanation that cannot be read");
+  if (!(value instanceof Map)) throw new RefusedRequest("a malformed explanation");
   const evidence = value.get("Evidence");
   const member = value.get("Member");
   return {

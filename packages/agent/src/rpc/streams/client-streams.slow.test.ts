@@ -222,7 +222,7 @@ describe("with Hearsay's server", () => {
       if (record.event === "member-update" && record.members[0]!.name === `m${read}`) read++;
       if (read === 20) break;
     }
-    expect(host.logged.some((line) => line.includes("read too slowly"))).toBe(true);
+    expect(host.logged.some((line) => line.includes("too slowly; dropping records"))).toBe(true);
     expect(await client.members()).toHaveLength(2);
   });
 });

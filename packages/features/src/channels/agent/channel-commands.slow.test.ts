@@ -86,9 +86,9 @@ test("a subscription gets the saved position, and reports missed messages and re
 });
 
 test.each<[string, Record<string, MsgpackInput>, string | RegExp]>([
-  ["channel-publish", { Channel: "x" }, "The value is neither JSON nor bytes"],
-  ["channel-publish", { Channel: "x", Json: "{" }, "The value is neither JSON nor bytes"],
-  ["channel-publish", { Channel: "x", Json: "9007199254740993" }, /^The value is not exact: .* as a string$/],
+  ["channel-publish", { Channel: "x" }, "The value must be JSON or bytes"],
+  ["channel-publish", { Channel: "x", Json: "{" }, "The value must be JSON or bytes"],
+  ["channel-publish", { Channel: "x", Json: "9007199254740993" }, /^The value would lose precision: .* as a string$/],
   ["channel-publish", { Channel: "", Json: "1" }, /want a name of 1 to 128 bytes/],
   ["channel-listen", { Channel: "" }, /want a name of 1 to 128 bytes/],
   ["channel-listen", { Channel: "x", Position: "{" }, "The position is no JSON document"],

@@ -43,7 +43,9 @@ describe("publish", () => {
     await stand.ok("channel", "publish", "-scope=all", "x", "1");
     await stand.ok("channel", "publish", "x", "2");
     expect([await zone!.next(), await all!.next()].map(({ value }) => value?.value)).toEqual(["2", "1"]);
-    expect(await stand.fails("channel", "publish", "-scope=x", "x")).toMatch(/^1 -scope: "x" is no scope/);
+    expect(await stand.fails("channel", "publish", "-scope=x", "x")).toMatch(
+      /^1 -scope must be zone, region or all, received "x"/,
+    );
   });
 
   test("standard input: a text, bytes, or JSON", async () => {
@@ -60,16 +62,18 @@ describe("publish", () => {
     }
     typed(new Uint8Array(300_000));
     expect(await stand.fails("channel", "publish", "x", "-")).toBe(
-      "1 standard input is too large: no value has more than 255 KiB\n",
+      "1 standard input is too large: values are limited to 255 KiB\n",
     );
     typed(Uint8Array.of(255));
-    expect(await stand.fails("channel", "publish", "-json", "x", "-")).toMatch(/^1 VALUE is no JSON: it is not UTF-8/);
+    expect(await stand.fails("channel", "publish", "-json", "x", "-")).toMatch(
+      /^1 VALUE is not valid JSON: invalid UTF-8/,
+    );
   });
 
   test.each([
     [["publish"], 'NAME is missing (see "hearsay channel publish -h")'],
     [["publish", "x", "a", "b"], "too many arguments: b (see"],
-    [["publish", "-json", "x", "{"], "VALUE is no JSON: "],
+    [["publish", "-json", "x", "{"], "VALUE is not valid JSON: "],
     [["publish", ""], 'Error publishing to "": '],
     [["listen", ""], 'Error listening to "": '],
     [["listen", "x", "-format=xml"], 'Invalid output format "xml"'],

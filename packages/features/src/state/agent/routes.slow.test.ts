@@ -54,7 +54,7 @@ test.each([
   ["POST /v1/counters/c", { ttl: 5 }, "amount, ttlMs"],
 ])("%s answers an unknown field with the known ones", async (route, body, known) => {
   await using agent = await HttpTest.start();
-  expect((await agent.ask(route, { body })).body.message).toBe(`unknown field "ttl": this route has ${known}`);
+  expect((await agent.ask(route, { body })).body.message).toBe(`unknown field "ttl"; this route accepts ${known}`);
 });
 
 test("a key with a time to live", async () => {

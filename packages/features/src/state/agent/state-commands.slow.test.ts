@@ -109,12 +109,12 @@ describe("keys", () => {
     ["state-get", { Key: "k", Member: "x" }, "No such member"],
     ["state-get", { Key: "k", Member: "b", Shared: true }, "Shared keys belong to no member"],
     ["state-set", { Key: "k", Member: "b", Json: "1" }, "Only a member itself writes its keys"],
-    ["state-set", { Key: "k" }, "The value is neither JSON nor bytes"],
-    ["state-set", { Key: "k", Json: "{" }, "The value is neither JSON nor bytes"],
+    ["state-set", { Key: "k" }, "The value must be JSON or bytes"],
+    ["state-set", { Key: "k", Json: "{" }, "The value must be JSON or bytes"],
     [
       "state-set",
       { Key: "k", Json: "[9007199254740993]" },
-      "The value is not exact: the integer 9007199254740993 would become 9007199254740992; send it as a string",
+      "The value would lose precision: the integer 9007199254740993 would become 9007199254740992; send it as a string",
     ],
     ["state-set", { Key: "", Json: "1" }, 'the key "" is 0 bytes long; want 1 … 255 bytes of text'],
     ["state-set", { Key: "k", Bytes: new Uint8Array(70_000) }, "the value takes more than the 65536 bytes that it may"],
@@ -144,7 +144,7 @@ describe("keys", () => {
     }
     // Each cause is logged once, see server.slow.test.ts.
     const causes = host.logged
-      .filter((line) => line.includes("cannot be read"))
+      .filter((line) => line.includes("a malformed value"))
       .map((line) => line.replace(/^.*sent /, ""));
     expect(causes).toHaveLength(3);
     expect(new Set(causes).size).toBe(3);
@@ -155,14 +155,14 @@ describe("keys", () => {
     const { get, watch } = STATE_OPERATIONS.operations;
     expect(() => decodeAnswer(get, { Entry: broken })).toThrow("field-range");
     expect(() => decodeShape(watch.record, encode(broken))).toThrow("field-range");
-    expect(() => decodeAnswer(get, { Entry: { ...broken, Time: "x" } })).toThrow("cannot be read");
+    expect(() => decodeAnswer(get, { Entry: { ...broken, Time: "x" } })).toThrow("a malformed value");
   });
 
   test("the client refuses a value that is too large for a request, and stays usable", async () => {
     await using client = await dial();
     await expect(client.state.set("k", "\u0001".repeat(60_000))).rejects.toMatchObject({
       code: "REFUSED",
-      message: "a value of 360002 bytes is too large: a request takes 261120",
+      message: "the value is too large: 360002 bytes, but the limit per request is 261120",
     });
     expect(await client.members()).toHaveLength(2);
   });

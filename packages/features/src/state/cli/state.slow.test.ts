@@ -72,15 +72,15 @@ describe("set", () => {
     [[], 'KEY is missing (see "hearsay state set -h")'],
     [["k"], 'VALUE is missing: a text, or -file=FILE (see "hearsay state set -h")'],
     [["k", "a", "b"], "too many arguments: b (see"],
-    [["k", "a", "-shared"], "too many arguments: -shared; flags stand before the first argument"],
-    [["-json", "k", "{"], "VALUE is no JSON: "],
-    [["-ttl=5", "k", "v"], "-ttl=5 is no duration: write 500ms, 30s or 24h"],
-    [["-ttl=0", "k", "v"], "-ttl=0 is too short: at least 1ms"],
+    [["k", "a", "-shared"], "too many arguments: -shared; flags must come before the first argument"],
+    [["-json", "k", "{"], "VALUE is not valid JSON: "],
+    [["-ttl=5", "k", "v"], '-ttl must be a duration such as 500ms, 30s or 24h, received "5"'],
+    [["-ttl=0", "k", "v"], '-ttl must be at least 1ms, received "0"'],
     [["-tll=1s", "k", "v"], "unknown flag -tll; did you mean -ttl?"],
     [["-file=x", "k", "v"], "-file brings the value: without VALUE and -json"],
     [["-file=/nowhere/x", "k"], "cannot read /nowhere/x: no such file or directory"],
     [["-file=/", "k"], "cannot read /: it is a directory"],
-    [["-file=/dev/zero", "k"], "/dev/zero is too large: no value has more than 64 KiB"],
+    [["-file=/dev/zero", "k"], "/dev/zero is too large: values are limited to 64 KiB"],
     [["y".repeat(300), "v"], `Error writing "${"y".repeat(63)}…": the key `],
     [["", "v"], 'Error writing "": the key "" is 0 bytes long'],
     [["k", "x".repeat(70_000)], 'Error writing "k": the value takes more than the 65536 bytes that it may'],
@@ -162,7 +162,7 @@ test("the shared keys of all zones are other ones than those of the pool", async
   expect(await stand.fails("state", "get", "-scope=all", "k")).toContain("No such key");
   expect(await stand.ok("state", "get", "-shared", "k")).toBe("here\n");
   expect(await stand.fails("state", "get", "-scope=all", "-member=n1", "k")).toContain("belong to no member");
-  expect(await stand.fails("state", "get", "-scope=everything", "k")).toContain("is no scope");
+  expect(await stand.fails("state", "get", "-scope=everything", "k")).toContain("-scope must be zone, region or all");
 });
 
 describe("list", () => {
@@ -307,13 +307,13 @@ describe("the command itself", () => {
 
   test("unknown and missing subcommands", async () => {
     expect(await stand.fails("state")).toBe(
-      '1 what to do is missing: get, set, delete, list or watch (see "hearsay state -h")\n',
+      '1 missing subcommand; expected get, set, delete, list or watch (see "hearsay state -h")\n',
     );
     expect(await stand.fails("state", "wach")).toBe(
-      '1 "wach" is not a command of state; did you mean "watch"? (see "hearsay state -h")\n',
+      '1 unknown command "state wach"; did you mean "watch"? (see "hearsay state -h")\n',
     );
     expect(await stand.fails("counter", "frob")).toContain(
-      '"frob" is not a command of counter; it can be add, get, delete or list',
+      'unknown command "counter frob"; expected add, get, delete or list',
     );
   });
 });

@@ -66,7 +66,7 @@ test("keys move through the list, filter it and show why, and q gives the termin
   await expect.poll(() => written).toContain("all about n21.");
   why.mockRejectedValue(new Error("Unsupported command"));
   await press("\r", "\r");
-  await expect.poll(() => written).toContain("this agent keeps no evidence");
+  await expect.poll(() => written).toContain("this agent cannot explain a member's status");
   await press("\x1b", "\x1b");
   expect(await press(pageUp, pageUp)).toEqual(["n10", "n16", "23 more below"]);
   output.rows = 15;
@@ -94,8 +94,8 @@ test("without a terminal: a line when the agent does not answer, and when it ans
     .map((line) => line.slice(10));
   expect(lines.slice(29)).toEqual([
     "n39: alive",
-    "The agent does not answer. Trying again; the list is the last known one.",
-    "The agent answers again.",
+    "The agent is not responding. Retrying; showing the last known members.",
+    "The agent is responding again.",
   ]);
   expect(waits.slice(0, 4)).toEqual([1000, 1000, 1000, 1000]);
 });
