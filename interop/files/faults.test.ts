@@ -54,7 +54,7 @@ test("damaged data is refused, and fetched from another member", async () => {
     await until(() => member.isComplete);
     expect(await digestOf(member.path)).toBe(await digestOf(source));
     expect(link.damaged).toBeGreaterThan(0);
-    expect(member.lines.join("\n")).toContain("refused wrong data for image from behind");
+    expect(member.lines.join("\n")).toContain("rejected corrupt data for image from behind");
   } finally {
     link.close();
   }

@@ -73,7 +73,7 @@ const rows: Record<string, Row> = {
   },
   "the advertised address is unreachable": {
     node: { options: { advertise: "10.0.0.99" } },
-    warning: ["HEARSAY_UNREACHABLE", /web-1:7946 does not reach .* 10\.0\.0\.99:7946, by UDP or by TCP; set advertise/],
+    warning: ["HEARSAY_UNREACHABLE", /web-1:7946 cannot reach .* 10\.0\.0\.99:7946, by UDP or by TCP; set advertise/],
     health: ["unreachable not-ready"],
   },
   "both members advertise unreachable addresses": {

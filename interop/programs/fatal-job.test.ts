@@ -22,7 +22,7 @@ test("a tick with an unhandled rejection ends two of four processes, and is give
   const due = Date.now() + 4000;
   for (const { child } of members) child.stdin!.write(`${due}`);
   const ended = () => members.filter(({ child }) => child.exitCode !== null).length;
-  const isGivenUp = () => lines.some((line) => /^HEARSAY_JOB_FAILED.*given up/.test(line));
+  const isGivenUp = () => lines.some((line) => /^HEARSAY_JOB_FAILED.*gave up/.test(line));
   await waitFor(
     () => isGivenUp() || ended() > 2,
     undefined,

@@ -35,7 +35,7 @@ export async function rollOutWithFaults(agentCount: number, deviceCount: number)
   await victim.kill();
   await site.agent({ name: victim.name, address: victim.address });
   const isTold = ({ findings }: RolloutStatus) =>
-    findings?.first.some(({ text }) => text.includes("has restarted, and has 1"));
+    findings?.first.some(({ text }) => text.includes("restarted with version 1"));
   await site.until(isTold);
   rmSync(site.path(victim.name, "hold"));
   await site.until((now) => !isTold(now));
@@ -47,7 +47,7 @@ export async function rollOutWithFaults(agentCount: number, deviceCount: number)
   expect((await end("back", "2")).causes?.first[0]?.text).toBe("3: exit status 1: broken");
 
   // A mistyped version has no file.
-  await expect(start("2.O", "-require-files")).rejects.toThrow("no file app is published with the version 2.O");
+  await expect(start("2.O", "-require-files")).rejects.toThrow("version 2.O of the file app has not been published");
   await start("2.O");
   expect((await end("back", "2")).causes?.first[0]?.text).toMatch(/^2.O: exit status 1: cp: /);
 
@@ -55,5 +55,5 @@ export async function rollOutWithFaults(agentCount: number, deviceCount: number)
   await waitFor(async () => /^app +4 /m.test(await site.hearsay("files")), mendedMs);
   await publisher.kill();
   await start("4", "-apply-timeout=2s");
-  expect((await end("back", "2")).causes?.first[0]?.text).toMatch(/^4: its file has not arrived within 2 s/);
+  expect((await end("back", "2")).causes?.first[0]?.text).toMatch(/^4: its file did not arrive within 2 s/);
 }

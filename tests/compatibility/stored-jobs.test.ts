@@ -14,8 +14,8 @@ const content = execFileSync("tar", ["-xzOf", "-", "./jobs.state"], { input });
 
 test.each([
   { name: "throws", runs: 0, failure: "no database" },
-  { name: "killed-once", runs: 1, failure: "given up after two attempts" },
-  { name: "killed-twice", runs: 0, failure: "given up after two attempts" },
+  { name: "killed-once", runs: 1, failure: "gave up after two attempts" },
+  { name: "killed-twice", runs: 0, failure: "gave up after two attempts" },
 ])("the job $name of 0.6.0 has $runs attempts left, and keeps its outcomes", async ({ name, runs, failure }) => {
   const { logger } = recordingLogger();
   await using pool = await createTestPool({ disk: "memory", nodes: [{ stateFile: "/state", logger }] });

@@ -55,7 +55,7 @@ test.each([
     // One chunk may travel twice.
     const linkSeconds = ((chunks + 1) * CHUNK_BYTES) / bytesPerSecond;
     expect(await stand.secondsOfFetch()).toBeLessThan(1.2 * linkSeconds);
-    expect(stand.lines.filter(({ message }) => message.includes("missing parts"))).toEqual([]);
+    expect(stand.lines.filter(({ message }) => message.includes("missing chunks"))).toEqual([]);
   },
 );
 

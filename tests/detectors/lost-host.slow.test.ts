@@ -326,7 +326,7 @@ it("counts malformed messages", () => {
 
 it.each([
   [{ hostGraceMs: 100 }, "must be a number from 200 to 60000"],
-  [{ hostGraceMs: 500, crashGraceMs: 0 }, "want a crashGraceMs above 0"],
+  [{ hostGraceMs: 500, crashGraceMs: 0 }, "set crashGraceMs above 0"],
   [{ hostGraceMs: 500, state: false }, "state"],
 ])("refuses %o", async (options, text) => {
   await expect(createTestPool({ nodes: [options] })).rejects.toThrow(new RegExp(`hostGraceMs.*${text}`));

@@ -26,7 +26,11 @@ test("each setting may have its least value, and no lower one", () => {
   const least = { syncIntervalMs: 1, maxPacketBytes: 512, heartbeatBudgetPerSecond: 0.001, maxStreamBytes: 66_560 };
   for (const [name, value] of Object.entries(least)) {
     expect(checkedConfig({ [name]: value })).toMatchObject({ [name]: value });
-    expect(() => checkedConfig({ [name]: value * 0.999 })).toThrow(`${name}: ${value * 0.999} is not ${value} or more`);
+    expect(() => checkedConfig({ [name]: value * 0.999 })).toThrow(
+      `${name} must be at least ${value}, received ${value * 0.999}`,
+    );
   }
-  expect(() => checkedConfig({ deadListedMs: 1000, deadKeptMs: 1999 })).toThrow("deadKeptMs: 1999 is not 2000 or more");
+  expect(() => checkedConfig({ deadListedMs: 1000, deadKeptMs: 1999 })).toThrow(
+    "deadKeptMs must be at least 2000, received 1999",
+  );
 });

@@ -103,7 +103,7 @@ test.each(Object.entries(ranges))("%s", (_, [check, settings]) => {
 
 test("numbers of members, samples and outages are whole", () => {
   for (const name of ["windowSamples", "relearnAfter", "maxMembers"])
-    expect(() => phiSettings({ [name]: 5.5 })).toThrow(`phi: ${name} is 5.5, where a whole number from`);
+    expect(() => phiSettings({ [name]: 5.5 })).toThrow(new RegExp(`${name} must be an integer from .*, received 5.5`));
 });
 
 test("a counter table has no more counters than a member of the first release can number", () => {

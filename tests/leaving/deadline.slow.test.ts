@@ -104,7 +104,7 @@ test("a second call sets the deadline of a node that is cut off, and one warning
   const first = leaver.leave();
   await pool.advance(100);
   expect(await durationOf(Promise.all([first, leaver.leave({ timeoutMs: 1000 })]))).toBeLessThan(1005);
-  expect(warnings).toEqual([expect.stringMatching(/1 sessions.*keys of rate limits.*replicated data/)]);
+  expect(warnings).toEqual([expect.stringMatching(/1 Socket.IO sessions.*rate limit keys.*replicated data/)]);
   await pool.until(() => !client.isOpen, "1s");
 });
 
@@ -152,7 +152,7 @@ test.each([0, 1, 2])("heirs whose main threads freeze after %i frames delay a pl
     }
   }
   expect(await durationOf(leaver.leave())).toBeLessThan(2000);
-  expect(warnings).toEqual([expect.stringContaining("1 sessions")]);
+  expect(warnings).toEqual([expect.stringContaining("1 Socket.IO sessions")]);
   await pool.until(() => !client.isOpen, "1s");
 });
 
@@ -161,7 +161,7 @@ test("a server without links names its sessions", async () => {
   pool.partition([0], [1, 2, 3]);
   await pool.advance("40s");
   await pool.until(leaver.leave());
-  expect(warnings).toEqual([expect.stringContaining("1 sessions")]);
+  expect(warnings).toEqual([expect.stringContaining("1 Socket.IO sessions")]);
 });
 
 test.each(["in turn", "together"])("servers that all leave %s name no sessions", async (order) => {

@@ -14,7 +14,7 @@ const nothing = { sessions: 0, counts: 0, messages: 0, sharedKeys: 0, counters: 
 /** Member 0 has the only copy of data of each kind. */
 async function start(size: number) {
   const warnings: string[] = [];
-  const warn = (_: object, text: string) => /^"s0" has left|release of keys/.test(text) && warnings.push(text);
+  const warn = (_: object, text: string) => /^"s0" has left|failed to release keys/.test(text) && warnings.push(text);
   const logger = { trace() {}, debug() {}, info() {}, error() {}, warn };
   const server = { connectionStateRecovery: { maxDisconnectionDuration: 600_000 } };
   const cluster = await startCluster({ size, server, node: { logger } });
@@ -175,7 +175,13 @@ describe("the only heir", () => {
     const scene = await start(2);
     troubles[trouble]!(scene, 1);
     expect(await scene.pool.until(scene.leave(SPARE))).toBeLessThan(20_000);
-    for (const kind of ["2 sessions", "keys of rate limits", "entries of the cache", "60 retained", "replicated data"])
+    for (const kind of [
+      "2 Socket.IO sessions",
+      "rate limit keys",
+      "entries of the cache",
+      "60 retained",
+      "replicated data",
+    ])
       expect(scene.warnings).toEqual([expect.stringContaining(kind)]);
   });
 

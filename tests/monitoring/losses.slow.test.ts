@@ -58,7 +58,7 @@ test("a stuck reader: its loss shows before it reads again, and counts once", as
   expect(valuesOf(b, "channel")).toMatchObject({ ...lost, delivered_total: 16_884 });
   expect(valuesOf(a, "channel")).toMatchObject({ published_total: 16_884, publishes_waiting: 0 });
   expect(b.health()).toMatchObject({ ready: true, reasons: [{ code: "messages-lost", severity: "warning" }] });
-  expect(warnings).toEqual([expect.stringContaining('from a in the channel "orders": a subscription reads too')]);
+  expect(warnings).toEqual([expect.stringContaining('from a in the channel "orders": a subscriber is reading too')]);
   const late = read(stuck);
   await pool.advance("55s");
   expect([quick.missed, late.missed, warnings.length]).toEqual([0, 500, 1]);

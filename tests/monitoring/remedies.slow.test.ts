@@ -56,7 +56,7 @@ test.each(["forceLeave", "restarts"])("cache-minority ends after %s", async (rem
   }
   const call = `on each living member: Promise.all(${JSON.stringify(lost)}.map((name) => node.forceLeave(name)))`;
   if (remedy === "forceLeave") await expectRemedy(pool, "cache-minority", call, () => forceLeaveOnEach(pool));
-  else await expectRemedy(pool, "cache-minority", "restart all living members one at a time", restartEach);
+  else await expectRemedy(pool, "cache-minority", "restart all live members one at a time", restartEach);
   for (const key of "abcdefgh") {
     await pool.until(caches[0]!.set(key, 1));
     expect(await pool.until(caches[1]!.get(key))).toBe(1);
@@ -78,7 +78,7 @@ test.each(["force-leave", "restarts", "rollback"] as const)("rollout-halted ends
   await pool.advance("5s");
   await pool.until(rollouts.start("app", "2", { stages: [1], healthy: 0.3, forMs: 120_000 }));
   const remedies = {
-    "force-leave": ['"hearsay force-leave NAME" on each living member', () => forceLeaveOnEach(pool)],
+    "force-leave": ['"hearsay force-leave NAME" on each live member', () => forceLeaveOnEach(pool)],
     restarts: ["restart or reconnect", restartLost],
     rollback: [`"hearsay rollout rollback app" on an operator's agent`, () => pool.until(rollouts.back("app"))],
   } as const;

@@ -93,7 +93,7 @@ test("a lost image delays a roll-out only briefly, and the status names the imag
   await pool.until(pool.nodes[1]!.leave());
   await start(pool, 2);
   await pool.advance("2m");
-  const warning = expect.stringContaining("no living gateway holds the file firmware 1, which a rollback needs");
+  const warning = expect.stringContaining("no live gateway holds the file firmware 1, which a rollback needs");
   expect(await statusAt(pool, 2)).toMatchObject({ phase: "complete", warnings: [warning] });
   await publish(pool, 2, "1");
   await pool.advance("80s");

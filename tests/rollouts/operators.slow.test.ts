@@ -139,7 +139,7 @@ describe.each(kinds)("%s", (kind) => {
     await fleet.start("2");
     const { causes } = await fleet.until(({ phase }) => phase === "back");
     expect(causes?.first[0]?.text).toBe(
-      "2: its file was published by other, which is no operator and no listed publisher",
+      "2: its file was published by other, which is neither an operator nor a listed publisher",
     );
     expect(calls(fleet)).toEqual(["", ""]);
   });
@@ -187,7 +187,9 @@ test("a node that lists operators and is none refuses to command", async () => {
   await using fleet = await Fleet.open("members", { isGuarded: true });
   await complete(fleet, "2");
   const member = fleet.pool.nodes[2]!;
-  await expect(member.rollouts.back("app")).rejects.toThrow("obeys only listed operators, and this node is none");
+  await expect(member.rollouts.back("app")).rejects.toThrow(
+    "can only be changed by a listed operator, and this node is not listed",
+  );
   await expect(fleet.start("3", {}, member)).rejects.toMatchObject({ code: "ROLLOUT" });
 });
 

@@ -228,7 +228,7 @@ test("a version that takes too long is rolled back, and is not applied twice at 
   await pool.advance("19s");
   expect(await now()).toMatchObject({ applyTimeoutMs: 20_000, members: { pending: 1 }, problems: [] });
   await pool.advance("2s");
-  const problems = [{ member: node!.name, problem: "2.0: not ended after 20 s" }];
+  const problems = [{ member: node!.name, problem: "2.0: timed out after 20 s" }];
   expect(await now()).toMatchObject({ members: { unhealthy: 1 }, problems });
   // The second attempt, after a minute, does not make the member look better.
   await pool.until(() => calls.at(-1) === "1.0", "3m");

@@ -18,7 +18,7 @@ describe.each(kinds)("%s", (kind) => {
     await fleet.run(30);
     const status = await fleet.status();
     expect([reported(status), healthy(status), status.findings?.count]).toEqual([["1", "1"], 2, 0]);
-    const text = "2: apply has succeeded, but the installed version is 1";
+    const text = "2: apply succeeded, but the installed version is 1";
     expect(status.causes).toMatchObject({
       count: 2,
       first: ["m0", "m1"].map((name) => ({ name, state: "unhealthy", text })),
@@ -92,7 +92,7 @@ describe.each(kinds)("%s", (kind) => {
     const status = await fleet.until((now) => now.phase !== "running");
     expect([status.phase, status.causes?.first[0]?.text]).toEqual([
       phase,
-      checkTimeoutMs && "2: the check has not ended after 5 s",
+      checkTimeoutMs && "2: the check timed out after 5 s",
     ]);
   });
 
@@ -102,13 +102,13 @@ describe.each(kinds)("%s", (kind) => {
     fleet.pool.crash(1);
     await fleet.start("2", { applyTimeoutMs: 10_000 });
     const { causes } = await fleet.until(isBack);
-    expect(causes?.first[0]?.text).toMatch(/^2: its file has not arrived within 10 s/);
+    expect(causes?.first[0]?.text).toMatch(/^2: its file did not arrive within 10 s/);
     expect(fleet.machines.flatMap(({ applied }) => applied)).toEqual([]);
   });
 
   test.each([
     [false, ["2+file", "1"], "warning", /has applied 1 without its file/],
-    [true, ["2+file"], "unhealthy", /^1: its file has not arrived/],
+    [true, ["2+file"], "unhealthy", /^1: its file did not arrive/],
   ])("a rollback whose file does not come, with requireFiles %s", async (requireFiles, applied, state, text) => {
     await using fleet = await Fleet.open(kind, { size: 1 });
     await fleet.publish("1", fleet.other);
@@ -126,12 +126,12 @@ describe.each(kinds)("%s", (kind) => {
     await fleet.publish("2");
     const refusal = fleet.start("2.0", { requireFiles: true });
     await expect(refusal).rejects.toThrow(
-      /requires files, but no file app is published with the version 2.0, and .* 1, which a rollback needs/,
+      /requires files, but version 2.0 of the file app has not been published, and version 1 of the file app, which a rollback needs, has not been published/,
     );
     expect(await fleet.status()).toBeUndefined();
     await fleet.start("2", { forMs: 600_000 });
     expect((await fleet.status()).warnings).toEqual([
-      "no file app is published with the version 1, which a rollback needs: apply will be called without a file",
+      "version 1 of the file app, which a rollback needs, has not been published: apply will be called without a file",
     ]);
     await fleet.publish("1");
     expect((await fleet.status()).warnings).toEqual([]);
@@ -221,7 +221,7 @@ test("a device that ends at each sleep keeps the time that it has waited for a f
     await fleet.run(4);
     await fleet.machines[0]!.restart();
   }
-  expect((await fleet.status()).causes?.first[0]?.text).toBe("2: its file has not arrived within 20 s awake");
+  expect((await fleet.status()).causes?.first[0]?.text).toBe("2: its file did not arrive within 20 s of awake time");
 });
 
 test("members that come and go during a roll-out do not fill the shared map", async () => {

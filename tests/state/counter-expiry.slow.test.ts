@@ -83,7 +83,7 @@ test("expired counters give way in a full table, and the members keep equal tabl
   add(pool, pool.nodes[0]!, "lasting", 1);
   for (const [round, node] of pool.nodes.entries()) {
     for (let i = 0; i < 49; i++) add(pool, node, `${round}/${i}`, 1, 10_000);
-    expect(() => add(pool, node, "one more", 1)).toThrow("no room");
+    expect(() => add(pool, node, "one more", 1)).toThrow("cannot create counter");
     pool.world.run(8000);
     expect([values(pool, `${round}/48`), values(pool, "lasting")]).toEqual(Array(2).fill([1, 1, 1]));
     expect(new Set(pool.living().map(({ machine }) => machine.counters.checksums().join())).size).toBe(1);

@@ -390,7 +390,7 @@ describe("the last live member of a pool", () => {
         last!.deleteShared(`key-${net.now - 500}`, net.now);
       }
     };
-    expect(churn).toThrow("it is full");
+    expect(churn).toThrow("the shared map is full");
     net.run(300_000);
     expect(last!.inspect().sharedTombstones).toBe(0);
     expect(() => last!.setShared("more", bytes("v"), net.now)).not.toThrow();

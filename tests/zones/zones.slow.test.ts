@@ -230,7 +230,7 @@ describe("members with the tag zone=auto", () => {
   });
 
   it("cannot connect their zone with others", () => {
-    expect(() => checkPlaceName("zone", "auto")).toThrow("levels need a name that does not change");
+    expect(() => checkPlaceName("zone", "auto")).toThrow("must be a fixed name");
     expect(() => checkPlaceName("zone", "eu-west")).not.toThrow();
   });
 

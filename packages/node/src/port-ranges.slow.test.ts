@@ -89,7 +89,7 @@ test.each<[NodeOptions, string]>([
 });
 
 test("a device takes no range of gateways", async () => {
-  await expect(createDevice({ seeds: [bind] })).rejects.toThrow("has a range of ports; want a list of gateways");
+  await expect(createDevice({ seeds: [bind] })).rejects.toThrow("gateway addresses without port ranges");
 });
 
 test("names and IPv6 addresses have ranges, too", () => {

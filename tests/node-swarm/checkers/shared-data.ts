@@ -97,7 +97,11 @@ export class SharedDataChecker implements Checker {
       if (!isOrderly) return;
       if (machine.spec.hasStateFile && machine.fullUntil < endingAt) this.#onSaved(machine, holding);
       // Otherwise the member that took the data may have ended since.
-      if (ending !== "leave" || endings !== this.#endings || hasWarned(machine, "may be lost, unless its state file"))
+      if (
+        ending !== "leave" ||
+        endings !== this.#endings ||
+        hasWarned(machine, "may be lost unless they are in its state file")
+      )
         return;
       const others = this.#run.nodes.map((other) => this.#look(other));
       for (const datum of holding) {

@@ -199,7 +199,9 @@ describe("a reload", () => {
     const { agent, reload } = await start({ signedClaims: "enforce" });
     const before = agent.config;
     const lines = await reload({ memberKeys: { b: "short" }, tags: { dc: "east" } });
-    expect(lines).toMatch(/^[^\n]*configuration not reloaded: member_keys[^\n]*is no public key[^\n]*\n$/);
+    expect(lines).toMatch(
+      /^[^\n]*configuration not reloaded: member_keys[^\n]*must be the 43-character public key[^\n]*\n$/,
+    );
     expect([agent.config, agent.node.local().tags]).toEqual([before, {}]);
   });
 

@@ -66,8 +66,8 @@ describe("replicated state", () => {
     const silent = () => {};
     const logger = { trace: silent, debug: silent, info: silent, warn: silent, error: silent };
     expect(nodeOptions(config, { keys: [], tags: {}, bind: "127.0.0.1:0" }, logger)).not.toHaveProperty("stateFile");
-    await expect(load("-state=false", "-detector=phi")).rejects.toThrow("leave -state=false out");
-    await expect(load("-state=false", "-detector=cut")).rejects.toThrow("leave -state=false out");
+    await expect(load("-state=false", "-detector=phi")).rejects.toThrow("remove -state=false");
+    await expect(load("-state=false", "-detector=cut")).rejects.toThrow("remove -state=false");
     await expect(load("-detector=raft")).rejects.toThrow(
       "-detector: Unknown detector: raft. It must be swim, phi or cut",
     );

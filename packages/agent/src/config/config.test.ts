@@ -35,11 +35,11 @@ test.each<[ConfigLayer, string]>([
   [{ encryptKey: "k", keyringFile: "f" }, "encryptKey: Encryption key not allowed while using a keyring"],
   [{ mdnsInterface: "lo" }, "mdnsInterface: mDNS interface specified without enabling mDNS discovery"],
   [{ discover: "c", mdnsDisableIpv4: true, mdnsDisableIpv6: true }, "mdnsDisableIpv6: Invalid mDNS configuration"],
-  [{ state: false, signedClaims: "observe" }, "signedClaims: Signed claims travel with replicated state"],
-  [{ state: false, retryJoinWan: ["b"] }, "retryJoinWan: Bridges to other zones need replicated state"],
-  [{ state: false, detector: "phi" }, "detector: Detector phi needs the heartbeats of replicated state"],
-  [{ state: false, detector: "cut" }, "detector: Detector cut needs replicated state"],
-  [{ detector: "cut", signedClaims: "enforce" }, "detector: Detector cut cannot be combined with signed claims"],
+  [{ state: false, signedClaims: "observe" }, "signedClaims: Signed claims require replicated state"],
+  [{ state: false, retryJoinWan: ["b"] }, "retryJoinWan: Bridges to other zones require replicated state"],
+  [{ state: false, detector: "phi" }, "detector: The phi detector requires replicated state"],
+  [{ state: false, detector: "cut" }, "detector: The cut detector requires replicated state"],
+  [{ detector: "cut", signedClaims: "enforce" }, "detector: The cut detector cannot be combined with signed claims"],
 ])("refused: %j", (layer, problem) => {
   const found = contradictions(mergeLayers([layer])).map(({ setting, message }) => `${setting}: ${message}`);
   expect(found).toEqual([expect.stringContaining(problem)]);

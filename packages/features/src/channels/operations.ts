@@ -56,8 +56,8 @@ function positionIn(json: string | undefined): { readonly position?: SavedPositi
   try {
     return json === undefined ? {} : { position: JSON.parse(json) as SavedPosition };
   } catch {
-    const problem = "the id is not one of a message of a channel";
-    throw new Refusal(400, "BAD_REQUEST", problem, "The position is no JSON document");
+    const problem = "the id is not a valid channel message id";
+    throw new Refusal(400, "BAD_REQUEST", problem, "The position is not valid JSON");
   }
 }
 
@@ -124,7 +124,7 @@ export const CHANNEL_OPERATIONS = {
         const messages = service(ChannelUses).counted(name, scope, subscription);
         for await (const { from, seq, value, missed, restarted } of messages) {
           if (missed > 0)
-            await events.send("missed", { reason: `${missed} messages of ${from}: no member keeps them` });
+            await events.send("missed", { reason: `${missed} messages from ${from}: no member retains them` });
           const data = JSON.stringify(event.json({ from, seq, value, restarted: restarted || undefined }));
           sinceId += data.length;
           const messageId = idLength > SHORT_ID && sinceId < idLength ? undefined : idOf(subscription.position);

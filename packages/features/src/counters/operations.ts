@@ -75,7 +75,7 @@ export const COUNTER_OPERATIONS = {
       http: { route: "POST /v1/counters/{name}", summary: "Adds to a counter." },
       async run({ node, signal }: Context<CounterApi>, { name, amount, ttlMs, scope }) {
         if (!Number.isSafeInteger(amount)) {
-          throw new Refusal(400, "BAD_REQUEST", "The amount is no whole number between -(2^53 - 1) and 2^53 - 1");
+          throw new Refusal(400, "BAD_REQUEST", "The amount must be an integer from -(2^53 - 1) to 2^53 - 1");
         }
         const added = node.counter(name, { scope });
         try {
@@ -94,7 +94,7 @@ export const COUNTER_OPERATIONS = {
       async run({ node, signal }: Context<CounterApi>, { name, scope }) {
         await firstFetch({ node, signal }, { kind: "counters", scope });
         if (await node.counter(name, { scope }).delete({ signal })) return;
-        throw new Refusal(404, "UNKNOWN_COUNTER", `no counter is called "${name}"`, "No such counter");
+        throw new Refusal(404, "UNKNOWN_COUNTER", `counter "${name}" does not exist`, "No such counter");
       },
     }),
   },

@@ -44,11 +44,11 @@ export const IDENTITY_OPERATIONS = {
         node.identity.revoke(revocation).catch((error: NodeJS.ErrnoException) => {
           if (error.code !== "IDENTITY_FILE") throw error;
           // The message has a path of the agent's disk, which HTTP does not show.
-          log.warn({}, `a revocation is not saved: ${error.message}`);
+          log.warn({}, `a revocation could not be saved: ${error.message}`);
           throw new Refusal(
             500,
             "IDENTITY_FILE",
-            "the agent has not saved the revocation; its log says why",
+            "the agent could not save the revocation; see its log for details",
             error.message,
           );
         }),

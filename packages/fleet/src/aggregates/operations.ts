@@ -53,7 +53,12 @@ const aggregate = {
 export type AggregateRecord = s.ReadOf<typeof aggregate>;
 
 const unknownAggregate = (name: string) =>
-  new Refusal(404, "UNKNOWN_AGGREGATE", `this agent has no value in an aggregate called "${name}"`, NO_SUCH_AGGREGATE);
+  new Refusal(
+    404,
+    "UNKNOWN_AGGREGATE",
+    `this agent does not contribute to an aggregate named "${name}"`,
+    NO_SUCH_AGGREGATE,
+  );
 
 export const AGGREGATE_OPERATIONS = {
   statuses: { TOO_MANY_AGGREGATES: 507 },
@@ -89,7 +94,7 @@ export const AGGREGATE_OPERATIONS = {
       rpc: { command: "aggregate-set" },
       http: { route: "PUT /v1/aggregates/{name}", summary: "Sets this agent's value in an aggregate." },
       run({ service }, { name, value, ...params }) {
-        if (!Number.isFinite(value)) throw new Refusal(400, "BAD_REQUEST", "The value is no finite number");
+        if (!Number.isFinite(value)) throw new Refusal(400, "BAD_REQUEST", "The value must be a finite number");
         service(AgentAggregates).set(name, value, params);
       },
     }),

@@ -36,7 +36,7 @@ const options: s.Compound<RolloutStartOptions> = {
     ({ options }) => {
       const given = s.parseJson(options || "{}");
       if (typeof given === "object" && given !== null) return given;
-      throw new Refusal(400, "BAD_REQUEST", "Options is no JSON object");
+      throw new Refusal(400, "BAD_REQUEST", "Options must be a JSON object");
     },
     (given: RolloutStartOptions) => ({ options: JSON.stringify(given) }),
   ),
@@ -151,7 +151,7 @@ export const ROLLOUT_OPERATIONS = {
       input: {
         name,
         change: s.choice(CHANGES, undefined, () => {
-          throw new Refusal(400, "BAD_REQUEST", `Change is none of ${CHANGES.join(", ")}`);
+          throw new Refusal(400, "BAD_REQUEST", `Change must be one of ${CHANGES.join(", ")}`);
         }),
       },
       rpc: { command: "rollout-change" },

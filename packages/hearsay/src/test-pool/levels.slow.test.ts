@@ -208,7 +208,7 @@ test("members of one zone with different regions warn", async () => {
   const wrong = zoneOf("eu", 1, 0, "asia").map((options) => ({ ...options, name: "wrong", logger }));
   const pool = await createTestPool({ nodes: [...zoneOf("eu", 2, 0, "eu"), ...wrong] });
   await pool.until(() => lines.length > 0);
-  expect(lines[0]).toContain("the region of this node (asia) differs from that of the bridge eu-0 (eu)");
+  expect(lines[0]).toContain("this node's region (asia) differs from the region of the bridge eu-0 (eu)");
 });
 
 test("bridges forget a lost zone after reconnectTimeoutMs", async () => {

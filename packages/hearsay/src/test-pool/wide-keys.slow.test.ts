@@ -42,7 +42,7 @@ test("a member that is no bridge changes the keys of all zones, and repeats each
   const us = pool.nodes.find(({ name }) => name === "us-1")!;
   await pool.until(us.keys.use(old));
   await expect(pool.until(node.keys.remove(old, all))).rejects.toMatchObject(
-    refusal("us: 2 of 2 members encrypt with the key; use another one first"),
+    refusal("us: 2 of 2 members still encrypt with the key; switch to another key first"),
   );
   expect((await pool.until(us.keys.list(all))).primaryKeys).toEqual({ [nextName]: 5, [oldName]: 2 });
   // Calls of one node run one after another.
@@ -64,7 +64,7 @@ test("with enforce, bridges obey signed requests only", async () => {
   expect(await pool.until(node.keys.install(next, all))).toMatchObject({ ok: true, nodes: 5 });
   const sign = vi.spyOn(SignedKeyRequests.prototype, "sign").mockReturnValue(new Uint8Array(64));
   onTestFinished(() => sign.mockRestore());
-  await expect(pool.until(node.keys.list(all))).rejects.toThrow("only with the signature of a living member");
+  await expect(pool.until(node.keys.list(all))).rejects.toThrow("only accepts key requests signed by a live member");
 });
 
 test("nothing is changed while a zone cannot be reached, is not encrypted, or a member does not answer", async () => {
@@ -72,7 +72,9 @@ test("nothing is changed while a zone cannot be reached, is not encrypted, or a 
   const [pool, node] = await startZones([...nodesOf("eu", 3), ...nodesOf("us", 2), ...nodesOf("lab", 1, plain)]);
   const notReady = (message: string) => ({ code: "ZONES_NOT_READY", message: expect.stringContaining(message) });
   const install = () => pool.until(node.keys.install(next, all), "5m");
-  await expect(install()).rejects.toMatchObject(notReady("lab: its bridges have an older version, or no encryption"));
+  await expect(install()).rejects.toMatchObject(
+    notReady("lab: its bridges run an older version or do not use encryption"),
+  );
   const lab = pool.nodes[5]!;
   await expect(lab.keys.install(next, all)).rejects.toMatchObject({ code: "UNSUPPORTED" });
   await pool.until(lab.leave());

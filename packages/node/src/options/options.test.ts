@@ -169,7 +169,7 @@ describe("one line each, naming the option, the value and what would be right", 
     [{ channels: { maxBytes: 5 } }, "channels.maxBytes", "must be an integer from 1024"],
     [{ flapDamping: "off" }, "flapDamping", "must be an object"],
     [{ flapDamping: { halfLife: 5 } }, "flapDamping.halfLife", "did you mean flapDamping.halfLifeMs?"],
-    [{ flapDamping: { reuseLimit: 5 } }, "flapDamping", "reuseLimit: 5 is above suppressLimit (4)"],
+    [{ flapDamping: { reuseLimit: 5 } }, "flapDamping", "reuseLimit must not exceed suppressLimit (4), received 5"],
     [
       { userEventSizeLimit: 9217 },
       "userEventSizeLimit",

@@ -1,6 +1,6 @@
 /** The caches of a node by name, with their metrics. */
 
-import { optionError } from "@hearsay/node/api/errors";
+import { NodeError, optionError } from "@hearsay/node/api/errors";
 import { type MetricSpec, readMetrics } from "@hearsay/node/metrics/metric-table";
 import { checkNames } from "@hearsay/node/options/option-checks";
 import { NodeRing, type RingHost } from "../../ring/node/node-ring.ts";
@@ -41,22 +41,22 @@ export const cacheMetricSpecs: readonly MetricSpec<Caches>[] = [
  */
 export function createCache<V = unknown>(node: RingApi, options: CacheOptions): Cache<V> {
   if (typeof node?.ring !== "function")
-    throw optionError("node", node, "is no node; want the result of await createNode()");
+    throw new NodeError("BAD_OPTION", "node must be the result of await createNode()", { option: "node" });
   checkNames("options", options, ["name", "maxBytes", "majority"]);
   const { name, maxBytes, majority = false } = options;
   if (typeof name !== "string" || name === "" || name.length > MAX_NAME_LENGTH)
-    throw optionError("name", name, `is no name; want 1 to ${MAX_NAME_LENGTH} characters`);
+    throw optionError("name", name, `must be a string of 1 to ${MAX_NAME_LENGTH} characters`);
   if (!Number.isSafeInteger(maxBytes) || maxBytes < 0)
-    throw optionError("maxBytes", maxBytes, "is no size; want a whole number of bytes, or 0 to own no keys");
-  if (typeof majority !== "boolean") throw optionError("majority", majority, "is no boolean; want true or false");
+    throw optionError("maxBytes", maxBytes, "must be a non-negative integer");
+  if (typeof majority !== "boolean") throw optionError("majority", majority, "must be a boolean");
   // The caches are kept at the node, so that two copies of the library share them.
   const host: RingHost & { caches?: Caches } = NodeRing.hostOf(node.ring());
   host.requests.requireOpen();
   const cache = host.caches?.get(name) ?? new NodeCache(host, { name, maxBytes, majority });
   if (cache.maxBytes !== maxBytes)
-    throw optionError("maxBytes", maxBytes, `differs from the ${cache.maxBytes} of the open cache`);
+    throw optionError("maxBytes", maxBytes, `must be ${cache.maxBytes} to match the cache that is already open`);
   if (cache.majority !== majority)
-    throw optionError("majority", majority, `differs from the open cache; want ${cache.majority}`);
+    throw optionError("majority", majority, `must be ${cache.majority} to match the cache that is already open`);
   if (!host.caches) host.metrics.push(() => readMetrics(cacheMetricSpecs, host.caches!));
   if (!host.caches?.has(name)) {
     host.activities.add(() => cache.activity());

@@ -1,6 +1,6 @@
 /** A storage adapter for Keyv. It is typed by its shape, so that the package does not need Keyv. */
 
-import { type NodeError, optionError, show } from "@hearsay/node/api/errors";
+import { NodeError, show } from "@hearsay/node/api/errors";
 import { warnOnce } from "@hearsay/node/log/process-warning";
 import type { Cache } from "./cache-api.ts";
 import type { NodeCache } from "./node-cache.ts";
@@ -43,7 +43,8 @@ export interface KeyvStore {
  */
 export function keyvStore(cache: Cache): KeyvStore {
   const own = cache as NodeCache;
-  if (typeof own?.clearPrefix !== "function") throw optionError("cache", cache, "is no result of createCache");
+  if (typeof own?.clearPrefix !== "function")
+    throw new NodeError("BAD_OPTION", "cache must be the result of createCache()", { option: "cache" });
   const prefixed = (key: string) => (store.namespace ? `${store.namespace}::${key}` : key);
   const warned = new Set<string>();
   /** Keyv hides a rejection, so a wrong argument would leave the cache empty without a message. */
@@ -51,7 +52,7 @@ export function keyvStore(cache: Cache): KeyvStore {
     const kind = error.option ?? error.code;
     if (argumentCodes.includes(error.code) && !warned.has(kind)) {
       warned.add(kind);
-      warnOnce("HEARSAY_NOT_CACHED", `the cache ${show(own.name)} has refused a call of Keyv: ${error.message}`);
+      warnOnce("HEARSAY_NOT_CACHED", `the cache ${show(own.name)} rejected a call from Keyv: ${error.message}`);
     }
     throw error;
   };

@@ -63,7 +63,7 @@ test("a minority misses at once, rejects and reports it, while the majority cach
     ),
   ).toBe("loaded");
   expect(await pool.until(codeOf(keyvStore(caches[2]).set(keys[0]!, 1)), 500)).toBe("TIMED_OUT");
-  await expect(pool.until(caches[2].clear())).rejects.toThrow("reaches no majority");
+  await expect(pool.until(caches[2].clear())).rejects.toThrow("cannot reach a majority");
   expect(pool.nodes.map(reasonsOf)).toMatchObject([[], [], [{ code: "cache-minority" }]]);
   await reunite();
   expect(pool.nodes.flatMap(reasonsOf)).toEqual([]);
@@ -181,7 +181,7 @@ test("a lost majority names the missing owners, stays ready, and ends with recon
   await pool.advance("20s");
   open(await pool.add());
   await pool.advance("5s");
-  expect(reasonsOf(pool.nodes[0]!)[0]!.message).toMatch(/writes reject.*\["node-1","node-2"\].*forceLeave/);
+  expect(reasonsOf(pool.nodes[0]!)[0]!.message).toMatch(/writes are rejected.*\["node-1","node-2"\].*forceLeave/);
   expect([0, 3].map((i) => pool.nodes[i]!.health().ready)).toEqual([true, true]);
   await pool.advance("45s");
   await write(0, "new");
@@ -196,7 +196,7 @@ test("newcomers give a minority no majority", async () => {
   await pool.advance("15s");
   expect(pool.nodes[0]!.alive()).toHaveLength(2);
   expect([await read(3), await remove(4)]).toEqual([[undefined], ["TIMED_OUT"]]);
-  expect(reasonsOf(pool.nodes[3]!)[0]!.message).toContain('member "node-0" reaches no majority');
+  expect(reasonsOf(pool.nodes[3]!)[0]!.message).toContain('member "node-0" cannot reach a majority');
 });
 
 test("an owner that restarts behind a partition confirms no write", async () => {
@@ -237,8 +237,8 @@ test("the option is a boolean, and the same in each call", async () => {
   const { pool } = await logins(1);
   const open = (majority: unknown) => () =>
     createCache(pool.nodes[0]!, { name: "test", maxBytes: 64_000_000, majority: majority as boolean });
-  expect(open("true")).toThrow("want true or false");
-  expect(open(undefined)).toThrow("differs from the open cache");
+  expect(open("true")).toThrow("must be a boolean");
+  expect(open(undefined)).toThrow("to match the cache that is already open");
 });
 
 test("an owner that restarts in a partition stops serving when its side becomes the minority", async () => {

@@ -28,12 +28,16 @@ const UNANSWERED_BYTES = 4 * 1024 * 1024;
 
 function checkKey(key: string): string {
   if (checkOwnedKey(key).length <= MAX_KEY_LENGTH) return key;
-  throw optionError("key", key, `is too long; want at most ${MAX_KEY_LENGTH} characters`);
+  throw new NodeError(
+    "BAD_OPTION",
+    `key must be at most ${MAX_KEY_LENGTH} characters long, received ${key.length} characters`,
+    { option: "key" },
+  );
 }
 
 function checkTtl(ttl: unknown = FOREVER): number {
   if (typeof ttl === "number" && ttl >= 1) return Math.min(ttl, FOREVER);
-  throw optionError("ttl", ttl, "is no time to live; want at least 1 ms, or undefined for no expiry");
+  throw optionError("ttl", ttl, "must be at least 1 ms, or undefined for no expiry");
 }
 
 /** An invalid `ttlMs` fails no call, because existing programs rely on that. */
@@ -42,7 +46,7 @@ function ttlOf({ ttl, ttlMs }: CacheSetOptions): number {
   if (typeof ttlMs === "number" && ttlMs >= 1) return checkTtl(ttlMs);
   warnOnce(
     "HEARSAY_UNKNOWN_OPTION",
-    "the cache ignores an invalid ttlMs, so the entry does not expire; want a number, at least 1",
+    "ttlMs must be a number of at least 1; the invalid value is ignored, so the cache entry will not expire",
   );
   return FOREVER;
 }
@@ -131,7 +135,8 @@ export class NodeCache implements Cache {
   async fetch<T>(key: string, load: CacheLoad<T>, options?: CacheFetchOptions): Promise<T> {
     const given = callOptions("cache.fetch", options, ["ttl", "ttlMs", "signal"]);
     const { signal } = given;
-    if (typeof load !== "function") throw optionError("load", load, "is no function");
+    if (typeof load !== "function")
+      throw new NodeError("BAD_OPTION", `load must be a function, received type ${typeof load}`, { option: "load" });
     const call = { key: checkKey(key), load, ttl: ttlOf(given), signal, encode: this.#encode, count: this.#count };
     return valueIn(await abortable(this.#loads.fetch(call), signal, "fetch")) as T;
   }
@@ -147,7 +152,7 @@ export class NodeCache implements Cache {
     if (typeof value === "object" && text?.includes("{}") && hasCollection(value))
       warnOnce(
         "HEARSAY_NOT_CACHED",
-        `a value for the cache ${show(this.name)} has a Set or a Map, which returns as {}; use an array or a plain object`,
+        `a value for the cache ${show(this.name)} contains a Set or a Map, which is read back as {}; use an array or a plain object`,
       );
     return text;
   };
@@ -155,7 +160,7 @@ export class NodeCache implements Cache {
   #setOf(key: string, value: unknown, ttl: number): Operation {
     const text = this.#encode(value);
     if (text && text.length > MAX_VALUE_BYTES)
-      throw new NodeError("VALUE_TOO_LARGE", `the value has ${text.length} bytes; want at most 2 MiB`);
+      throw new NodeError("VALUE_TOO_LARGE", `the value must be at most 2 MiB, received ${text.length} bytes`);
     return { verb: "set", key: checkKey(key), token: 0, ttl, value: text };
   }
 }

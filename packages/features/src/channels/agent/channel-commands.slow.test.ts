@@ -89,11 +89,11 @@ test.each<[string, Record<string, MsgpackInput>, string | RegExp]>([
   ["channel-publish", { Channel: "x" }, "The value must be JSON or bytes"],
   ["channel-publish", { Channel: "x", Json: "{" }, "The value must be JSON or bytes"],
   ["channel-publish", { Channel: "x", Json: "9007199254740993" }, /^The value would lose precision: .* as a string$/],
-  ["channel-publish", { Channel: "", Json: "1" }, /want a name of 1 to 128 bytes/],
-  ["channel-listen", { Channel: "" }, /want a name of 1 to 128 bytes/],
-  ["channel-listen", { Channel: "x", Position: "{" }, "The position is no JSON document"],
-  ["channel-listen", { Channel: "x", Position: "null" }, /is no position/],
-  ["channel-listen", { Channel: "x", Position: '{"a":[1]}' }, /is no position/],
+  ["channel-publish", { Channel: "", Json: "1" }, /name must be a string of 1 to 128 bytes/],
+  ["channel-listen", { Channel: "" }, /name must be a string of 1 to 128 bytes/],
+  ["channel-listen", { Channel: "x", Position: "{" }, "The position is not valid JSON"],
+  ["channel-listen", { Channel: "x", Position: "null" }, /must be the position property/],
+  ["channel-listen", { Channel: "x", Position: '{"a":[1]}' }, /must be the position property/],
 ])("%s %j is refused, and the connection stays open", async (command, body, error) => {
   const peer = await connected();
   expect(await peer.send(request(command, 7), body).header()).toEqual({ seq: 7, error: expect.stringMatching(error) });

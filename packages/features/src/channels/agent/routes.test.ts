@@ -34,7 +34,7 @@ test("a subscription ends with its client, and names missed messages and restart
   await b.channel("news").publish(1);
   expect((await first).value).toMatchObject({
     event: "missed",
-    data: { reason: "7 messages of b: no member keeps them" },
+    data: { reason: "7 messages from b: no member retains them" },
   });
   expect((await messages.next()).value.data).toEqual({ from: "b", seq: 8, value: 1, restarted: true });
   const end = messages.next().catch(() => {});

@@ -98,7 +98,7 @@ describe("listen", () => {
     expect(await running).toEqual({
       code: 0,
       out: 'n1  a\\u001b\\u000ab\nn1  {"a":1}\nn2  (1 byte)\n',
-      err: "n2 has restarted\n2 earlier messages of n2 were missed: no member keeps them any more\n",
+      err: "n2 has restarted\n2 earlier messages from n2 were missed: no member retains them any longer\n",
     });
     await expect.poll(() => stand.pool.subscribed.length).toBe(0);
   });
@@ -120,7 +120,7 @@ describe("listen", () => {
     await stand.pool.of("n2").channel("x").publish("a");
     await expect.poll(() => stand.printed).toBe("n2  a\n");
     process.emit("SIGINT");
-    expect((await running).err).toBe("1 earlier message of n2 was missed: no member keeps them any more\n");
+    expect((await running).err).toBe("1 earlier message from n2 was missed: no member retains them any longer\n");
   });
 
   test("JSON, an object a line", async () => {
@@ -158,7 +158,7 @@ describe("listen", () => {
     for (const content of ["", "{", "null", "[]", "7"]) {
       writeFileSync(path, content);
       const problem = await stand.fails("channel", "listen", "x", `-position=${path}`);
-      expect(problem).toBe(`1 cannot read ${path}: it holds no position\n`);
+      expect(problem).toBe(`1 cannot read ${path}: the file does not contain a channel position\n`);
     }
   });
 
@@ -192,7 +192,7 @@ describe("listen", () => {
     expect(stand.printed).toBe("n1  unread\n");
     expect(senders()).toEqual(["", ...gone.slice(2 - senders().length).map(([name]) => name), "n1"]);
     process.emit("SIGINT");
-    const err = `${path} has too many senders: the ${8002 - senders().length} that were silent for longest are forgotten\n`;
+    const err = `${path} has too many senders: dropped the ${8002 - senders().length} least recently active\n`;
     expect(await running).toMatchObject({ code: 0, err });
   });
 

@@ -26,7 +26,7 @@ export async function run(call: Call): Promise<number> {
     await file?.begin();
     const members = async () => (await client.members()).map((member) => member.name);
     const removed = await file?.shorten(MAX_SENT_VALUE_BYTES, members);
-    if (removed) io.err(`${path} has too many senders: the ${removed} that were silent for longest are forgotten\n`);
+    if (removed) io.err(`${path} has too many senders: dropped the ${removed} least recently active\n`);
     try {
       const position = file?.position && JSON.stringify(file.position);
       const messages = await client.of(CHANNEL_OPERATIONS).listen({ name, position, scope }, { signal });
@@ -49,7 +49,7 @@ function show(io: Io, { from, value, missed, restarted }: ChannelRecord): void {
   if (restarted) io.err(`${printable(from)} has restarted\n`);
   if (missed > 0) {
     const [messages, were] = missed === 1 ? ["message", "was"] : ["messages", "were"];
-    io.err(`${missed} earlier ${messages} of ${printable(from)} ${were} missed: no member keeps them any more\n`);
+    io.err(`${missed} earlier ${messages} from ${printable(from)} ${were} missed: no member retains them any longer\n`);
   }
   io.out(`${cut(`${printable(from)}  ${valueText(value)}`, io.columns)}\n`);
 }

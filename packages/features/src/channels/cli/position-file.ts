@@ -13,7 +13,7 @@ export class PositionFile {
   private constructor(path: string, text: string) {
     this.#path = path;
     const position: unknown = JSON.parse(text);
-    if (typeof position !== "object" || Array.isArray(position)) throw new TypeError("no object");
+    if (typeof position !== "object" || Array.isArray(position)) throw new TypeError("not an object");
     this.#senders = new Map(Object.entries(position as SavedPosition));
   }
 
@@ -26,7 +26,7 @@ export class PositionFile {
     try {
       return new PositionFile(path, text);
     } catch {
-      throw new CommandError(`cannot read ${path}: it holds no position`);
+      throw new CommandError(`cannot read ${path}: the file does not contain a channel position`);
     }
   }
 

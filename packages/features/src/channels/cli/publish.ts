@@ -12,7 +12,7 @@ import { CHANNEL_OPERATIONS } from "../operations.ts";
 
 /** What an agent lacks that refuses the commands for channels. */
 export function noChannels(scope: Scope): string {
-  return scope === "zone" ? "has no channels" : "knows no other zones";
+  return scope === "zone" ? "does not support channels" : "does not support multiple zones";
 }
 
 export async function run(call: Call): Promise<number> {
@@ -31,6 +31,6 @@ export async function run(call: Call): Promise<number> {
 async function readInput(isJson: boolean): Promise<StateValue> {
   const bytes = await readBytes("-", "255 KiB");
   if (isUtf8(bytes)) return typedValue(new TextDecoder("utf-8", { ignoreBOM: true }).decode(bytes), isJson);
-  if (isJson) throw new UsageError("VALUE is no JSON: it is not UTF-8");
+  if (isJson) throw new UsageError("VALUE is not valid JSON: invalid UTF-8");
   return bytes;
 }

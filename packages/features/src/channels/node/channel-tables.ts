@@ -31,10 +31,9 @@ export const channelTables: FeatureTables = {
   },
   dropTexts: {
     "channels: full": {
-      cause:
-        "the members of this zone use more than 1023 channels of several zones, and its bridges take part in no more; use fewer",
+      cause: "this zone uses more than 1023 cross-zone channels, which is the limit of its bridges; use fewer channels",
     },
-    "channels: malformed": newer("this message of a channel cannot be read"),
-    "channels: unsent": normal("too much waits to be sent; the next comparison brings it"),
+    "channels: malformed": newer("this channel message cannot be decoded"),
+    "channels: unsent": normal("the send queue is full; the next anti-entropy round will deliver the data"),
   },
 };

@@ -77,7 +77,7 @@ test("leave warns of messages that no other member has", async () => {
   burst(pool.nodes[0]!, 2).catch(ignore);
   await pool.until(pool.nodes[0]!.leave().catch(ignore));
   expect(warnings).toContainEqual(
-    expect.stringMatching(/: 3 retained .*\. 2 messages of channels have reached no other member/),
+    expect.stringMatching(/: 3 retained .*\. 2 channel messages were lost before reaching another member/),
   );
 });
 

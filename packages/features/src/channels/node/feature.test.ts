@@ -42,7 +42,7 @@ test("a warning follows when no bridge has taken a message for 15 seconds, and n
   expect(lines).toEqual([]);
   time.advance(15_000);
   expect(lines.map(({ message }) => message)).toEqual([
-    "2 messages to channels of other zones wait: no bridge of this zone has taken any for 15 s",
+    "2 cross-zone channel messages are queued: no bridge in this zone has accepted a message for 15 s",
   ]);
   for (const id of [3, 4]) calls.onEvent({ type: "channel-published", id });
   await Promise.all(published);

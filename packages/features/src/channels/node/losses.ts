@@ -10,9 +10,9 @@ const REPEAT_MS = 60_000;
 const RECENT_MS = 180_000;
 
 const explanations = {
-  "slow-reader": "a subscription reads too slowly; make its loop faster, or publish fewer messages",
+  "slow-reader": "a subscriber is reading too slowly; speed up its loop, or publish fewer messages",
   "not-kept": "no member kept the messages long enough; look for a partition, a pause, a crash or an old position",
-  "sender-ended": "the sender ended before its messages arrived; look for a crash, or an exit without `io.close()`",
+  "sender-ended": "the sender exited before its messages arrived; look for a crash, or an exit without `io.close()`",
 } as const;
 export type LossCause = keyof typeof explanations;
 
@@ -84,11 +84,11 @@ export class Losses {
     // The process warning is not repeated, so a count would understate the loss.
     warnOnce(
       "HEARSAY_MESSAGES_LOST",
-      `messages were lost, the first ${describe(loss)}. node.health() reports further losses`,
+      `messages were lost, starting with one ${describe(loss)}. node.health() reports further losses`,
     );
   };
 
   #text(loss: Loss): string {
-    return `messages were lost (${this.#count} so far), the latest ${describe(loss)}`;
+    return `messages were lost (${this.#count} so far), most recently ${describe(loss)}`;
   }
 }

@@ -22,7 +22,7 @@ test("a message for other zones waits while their zone has no bridge, with a war
   let published = 0;
   const both = Promise.all([1, 2].map((value) => channel.publish(value).then(() => published++)));
   await pool.advance("40s");
-  const warning = "2 messages to channels of other zones wait: no bridge of this zone has taken any for 15 s";
+  const warning = "2 cross-zone channel messages are queued: no bridge in this zone has accepted a message for 15 s";
   expect([published, warnings]).toEqual([0, [warning]]);
   await pool.restart(0);
   await pool.until(both, "1m");

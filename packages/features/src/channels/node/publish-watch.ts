@@ -41,7 +41,7 @@ export class PublishWatch {
         "publish-waits",
         "",
         { messages: this.#waiting },
-        `${this.#waiting} messages to channels of other zones wait: no bridge of this zone has taken any for ${PATIENCE_MS / 1000} s`,
+        `${this.#waiting} cross-zone channel messages are queued: no bridge in this zone has accepted a message for ${PATIENCE_MS / 1000} s`,
       );
     }
     this.#timer = this.#time.setTimer(this.#check, PATIENCE_MS);

@@ -22,14 +22,16 @@ test("a message has at most the bytes that a sender may keep", () => {
   const channels = start({ maxBytes: 1000 });
   expect(channels.publish("x", new Uint8Array(1000), 0)).toBe(1);
   expect(() => channels.publish("x", new Uint8Array(1001), 0)).toThrow(
-    new RangeError("channel: a message has 1001 bytes, where at most 1000 may"),
+    new RangeError("a channel message must be at most 1000 bytes, received 1001 bytes"),
   );
 });
 
 test("a node uses at most 1024 channels of several zones, and again others when those are not used any more", () => {
   const channels = start({ maxAgeMs: 1000 }, { name: "me.a", others: { bridges: () => [] } });
   for (let i = 0; i < 1024; i++) channels.subscribe(`x${i}`, 0);
-  expect(() => channels.subscribe("more", 0)).toThrow(new RangeError("channel: there are 1024 already"));
+  expect(() => channels.subscribe("more", 0)).toThrow(
+    new RangeError("this node has reached its limit of 1024 channels"),
+  );
   channels.subscribe("x5", 0);
   channels.unsubscribe("x7");
   channels.subscribe("more", 0);
@@ -80,7 +82,7 @@ test("a name in a channel over several zones may also contain that of a region",
   const wide = () => start({}, { name: "me.a", others: { bridges: () => [] } });
   const most = "é".repeat(128);
   expect(() => wide().subscribe(most, 0)).not.toThrow();
-  for (const name of ["", `${most}x`]) expect(() => wide().subscribe(name, 0)).toThrow("bytes, where 1 to 256 may");
+  for (const name of ["", `${most}x`]) expect(() => wide().subscribe(name, 0)).toThrow("must be 1 to 256 bytes long");
 });
 
 test("128 packets are sent in five milliseconds, and the next ones at the deadline", () => {

@@ -77,9 +77,9 @@ describe("counters", () => {
   });
 
   test.each<[Record<string, MsgpackInput>, string]>([
-    [{ Name: "" }, `the counter's name "" is 0 bytes long; want 1 … 128 bytes of text`],
+    [{ Name: "" }, `the counter name must be 1 to 128 bytes long, received "" (0 bytes)`],
     [{ Name: "n", Amount: 2 ** 53 }, "closed"],
-    [{ Name: "n", Amount: 2n ** 53n }, "The amount is no whole number between -(2^53 - 1) and 2^53 - 1"],
+    [{ Name: "n", Amount: 2n ** 53n }, "The amount must be an integer from -(2^53 - 1) to 2^53 - 1"],
     [{ Name: "n", Amount: 1.5 }, "closed"],
     [{ Name: 5 }, "closed"],
   ])("%o is refused", async (body, error) => {

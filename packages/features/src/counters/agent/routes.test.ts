@@ -23,7 +23,8 @@ test("counters", async () => {
     status: 200,
     body: { counters: [{ name: "visits", value: "4", own: "-1" }] },
   });
-  const full = "stateFile lacks what was counted: the disk is full; it counts all the same, so do not repeat it";
+  const full =
+    "stateFile does not include the counter update: the disk is full; the update was still applied, so do not retry it";
   const counter = agent.node.counter("visits");
   const add = () => Promise.reject(new NodeError("STATE_FILE", full));
   const failing = { name: "visits", value: () => counter.value(), contribution: () => counter.contribution(), add };

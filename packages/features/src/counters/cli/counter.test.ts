@@ -38,10 +38,16 @@ describe("counter", () => {
 
   test.each([
     [["add"], "NAME is missing"],
-    [["add", "hits", "1.5"], "1.5 is no whole number between -9007199254740991 and 9007199254740991"],
-    [["add", "hits", "9007199254740992"], "9007199254740992 is no whole number"],
-    [["add", "hits", ""], " is no whole number"],
-    [["add", ""], `Error counting "": the counter's name "" is 0 bytes long`],
+    [
+      ["add", "hits", "1.5"],
+      'the amount must be an integer from -9007199254740991 to 9007199254740991, received "1.5"',
+    ],
+    [
+      ["add", "hits", "9007199254740992"],
+      'the amount must be an integer from -9007199254740991 to 9007199254740991, received "9007199254740992"',
+    ],
+    [["add", "hits", ""], 'the amount must be an integer from -9007199254740991 to 9007199254740991, received ""'],
+    [["add", ""], `Error adding to "": the counter name must be 1 to 128 bytes long, received "" (0 bytes)`],
     [["get"], "NAME is missing"],
   ])("refused: %j", async (words, message) => {
     expect(await stand.fails("counter", ...words)).toContain(`1 ${message}`);

@@ -9,19 +9,19 @@ import { named } from "@hearsay/agent/cli/value-text";
 import type { RpcClient } from "@hearsay/agent/rpc/client/client";
 import { COUNTER_OPERATIONS, type CounterRecord } from "../operations.ts";
 
-const NO_COUNTERS = "has no counters";
+const NO_COUNTERS = "does not support counters";
 
 export async function add(call: Call): Promise<number> {
   const [name, amount = "1"] = call.args as [string, string?];
   const n = /^[+-]?\d+$/.test(amount) ? Number(amount) : Number.NaN;
   if (!Number.isSafeInteger(n)) {
     throw new UsageError(
-      `${amount} is no whole number between -${Number.MAX_SAFE_INTEGER} and ${Number.MAX_SAFE_INTEGER}`,
+      `the amount must be an integer from -${Number.MAX_SAFE_INTEGER} to ${Number.MAX_SAFE_INTEGER}, received "${amount}"`,
     );
   }
   const ttl = readTtl(call.flags.text("ttl"));
   const scope = scopeOf(call.flags.text("scope"));
-  return one(call, `Error counting ${named(name)}`, (client) =>
+  return one(call, `Error adding to ${named(name)}`, (client) =>
     client.of(COUNTER_OPERATIONS).add({ name, amount: n, ttlMs: ttl, scope }),
   );
 }

@@ -145,7 +145,7 @@ test("if compaction fails, the log grows, the problem is reported, and it is com
   const { path, log, add } = await begin();
   const unblock = block(path);
   while (fs.statSync(path).size < 1024 * 1024 + 1000) await add();
-  expect(problems).toEqual([expect.stringContaining("grows, since it cannot be written anew")]);
+  expect(problems).toEqual([expect.stringContaining("keeps growing because it cannot be compacted")]);
   const counted = await restored(path);
   unblock();
   while (fs.statSync(path).size > 1000) await add();
@@ -182,7 +182,7 @@ test("by the rules of Windows: created again, truncated after a full disk, and c
   await add();
   expect([await restored(path), problems]).toEqual([
     3n,
-    [expect.stringContaining("the disk is full"), expect.stringContaining("ends in a broken line")],
+    [expect.stringContaining("the disk is full"), expect.stringContaining("ends with an incomplete line")],
   ]);
   const large = 1024 * 1024;
   while (fs.statSync(path).size < large - 1000) await add();

@@ -176,9 +176,11 @@ test("a folder, and a file that is too large for a log, are refused", async () =
   const large = join(folder, "large");
   writeFileSync(large, "");
   truncateSync(large, 64 * 1024 * 1024 + 1);
-  await expect(readCounterLog(large, realDisk)).rejects.toThrow("is larger than 64 MiB; is it a log?");
+  await expect(readCounterLog(large, realDisk)).rejects.toThrow(
+    "is larger than 64 MiB; check that the file is a counter log",
+  );
   rmSync(large);
-  await expect(readCounterLog(folder, realDisk)).rejects.toThrow("is no regular file");
+  await expect(readCounterLog(folder, realDisk)).rejects.toThrow("is not a regular file");
 });
 
 test("each time that a log is removed is reported, and nothing is written after the close", async () => {

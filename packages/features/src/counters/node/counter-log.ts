@@ -34,7 +34,10 @@ export const counterLogFormat: LogFormat = {
 
 /** @throws NodeError STATE_FILE */
 export async function readCounterLog(path: string, disk: Disk): Promise<LoadedLog> {
-  const hints = { noFile: "the log of what was counted has to be there", tooLarge: "is it a log?" };
+  const hints = {
+    noFile: "this path is reserved for the counter log",
+    tooLarge: "check that the file is a counter log",
+  };
   return { path, ...readGenerations((await readWhole(path, disk, MAX_FILE_BYTES, hints)) ?? Buffer.alloc(0)) };
 }
 
@@ -135,9 +138,9 @@ export class CounterLog implements TableLog {
   /** Appends the additions since the last write. */
   #write(): void {
     const lines = this.#lines(this.#written);
-    if (this.#file === undefined) throw new Error("it cannot be opened again");
+    if (this.#file === undefined) throw new Error("the log cannot be reopened");
     try {
-      if (this.#bytes + lines.length > MAX_FILE_BYTES) throw new Error("it is full, and could not be written anew");
+      if (this.#bytes + lines.length > MAX_FILE_BYTES) throw new Error("the log is full and could not be compacted");
       this.#file.writeFile(lines);
     } catch (error) {
       this.#cutBack(this.#file);
@@ -176,14 +179,16 @@ export class CounterLog implements TableLog {
   }
 
   #nameProblem(): string | undefined {
-    if (this.#file === undefined) return "could not be opened again";
+    if (this.#file === undefined) return "could not be reopened";
     const ours = this.#file.stat(exact);
     const { sync } = this.#owner.disk;
     if (!sync.exists(this.#path)) return "was removed while in use";
     const named = sync.stat(this.#path);
     if (named.ino !== ours.ino || named.dev !== ours.dev) return "was replaced while in use";
     if (Number(ours.size) === this.#bytes) return undefined;
-    return this.#isTorn ? "ends in a broken line, and is written anew" : "was changed by another process while in use";
+    return this.#isTorn
+      ? "ends with an incomplete line and will be rewritten"
+      : "was changed by another process while in use";
   }
 
   /**
@@ -194,7 +199,7 @@ export class CounterLog implements TableLog {
       this.#rewrite();
     } catch (error) {
       this.#compactAt = 2 * this.#bytes;
-      this.#report(`grows, since it cannot be written anew: ${fileProblem(error)}`, error);
+      this.#report(`keeps growing because it cannot be compacted: ${fileProblem(error)}`, error);
     }
   }
 

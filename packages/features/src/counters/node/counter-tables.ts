@@ -6,16 +6,17 @@ import type { FeatureTables } from "@hearsay/node/options/feature-tables";
 export const counterTables: FeatureTables = {
   limits: {
     counters: "new counters will be refused; delete some, or give short-lived counters a ttl",
-    "counter-processes": "additions of new processes will be refused; upgrade older members, or delete old counters",
+    "counter-processes":
+      "counter updates from new processes will be refused; upgrade older members, or delete old counters",
   },
   dropTexts: {
-    "counters: gap": normal("earlier news of this counter was lost; it is sent again"),
+    "counters: gap": normal("an earlier update of this counter was lost and will be resent"),
     "counters: full": {
-      cause: "the pool has more counters, or processes that count, than this node keeps",
+      cause: "the number of counters, or of processes that update them, exceeds this node's limit",
       losesData: true,
     },
-    "counters: own": normal("this node's own counts came back from before its restart"),
-    "counters: malformed": newer("this message about counters cannot be read"),
-    "counters: unsent": normal("too much waits to be sent; it is asked for again"),
+    "counters: own": normal("this node received its own counts from before its restart"),
+    "counters: malformed": newer("this counter message cannot be decoded"),
+    "counters: unsent": normal("the send queue is full; the peer will request the data again"),
   },
 };

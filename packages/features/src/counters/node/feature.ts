@@ -55,7 +55,7 @@ export const countersFeature: Feature<CounterCalls | undefined, CounterPort | un
 
 function counterFor(port: CounterPort, name: string): Counter {
   return {
-    name: checkName("the counter's name", name, maxCounterNameBytes),
+    name: checkName("the counter name", name, maxCounterNameBytes),
     async add(amount = 1, options) {
       const { ttl, signal } = checkWrite("counter.add", options);
       await port.add(name, checkAmount(amount), ttl, signal);
@@ -69,5 +69,5 @@ function counterFor(port: CounterPort, name: string): Counter {
 /** @throws NodeError BAD_OPTION */
 function checkAmount(amount: unknown): number {
   if (Number.isSafeInteger(amount)) return amount as number;
-  throw optionError("amount", amount, "is out of range; want a whole number from -(2^53 - 1) to 2^53 - 1");
+  throw optionError("amount", amount, "must be a safe integer");
 }

@@ -65,7 +65,7 @@ test.each<[string, accepted: Writer, refused: Writer]>([
   ["the number of counts", delta({ tallies: tallies(8192) }), delta({ tallies: tallies(8193) })],
   ["the fields of a count", delta({}), delta({ tallies: [{ fields: 3 }] })],
   [
-    "the counter's name",
+    "the counter name",
     delta({ tallies: [{ counter: "c".repeat(128) }] }),
     delta({ tallies: [{ counter: "c".repeat(129) }] }),
   ],

@@ -67,7 +67,9 @@ test("a counter with a time to live ends at its time, and is removed six minutes
 test("the name of an instance fits the table's names", () => {
   const { counters } = setUp();
   expect(counters.target("x".repeat(111), 5).length).toBe(128);
-  expect(() => counters.target("x".repeat(112), 5)).toThrow("the counter's name takes 112 bytes, where 111 may");
+  expect(() => counters.target("x".repeat(112), 5)).toThrow(
+    "the counter name must be at most 111 bytes long, received 112 bytes",
+  );
   expect(counters.target("x".repeat(128), undefined)).toHaveLength(128);
 });
 

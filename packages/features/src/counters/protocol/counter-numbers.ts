@@ -61,7 +61,7 @@ export class CounterNumbers {
     if (bytes < 1 || bytes > maxCounterNameBytes)
       throw new CounterError(
         "counter-name",
-        `a counter's name takes ${bytes} bytes, where 1 to ${maxCounterNameBytes} may`,
+        `the counter name must be 1 to ${maxCounterNameBytes} bytes long, received ${bytes} bytes`,
       );
     if (this.#numbers.size >= this.#limit) return undefined;
     const number = this.#free.pop() ?? this.#names.length;

@@ -24,13 +24,14 @@ export function encodeGenerations(generations: readonly GenerationDelta[]): Uint
 /** Throws CounterError "counter-snapshot". */
 export function decodeGenerations(bytes: Uint8Array): GenerationDelta[] {
   const end = bytes.length - checkBytes;
-  if (end < headBytes || magic.some((byte, i) => bytes[i] !== byte)) throw invalid("these are no counters");
-  if (bytes[4] !== format) throw invalid(`they are of format ${bytes[4]}, where ${format} can be read`);
+  if (end < headBytes || magic.some((byte, i) => bytes[i] !== byte))
+    throw invalid("the data is not a counter snapshot");
+  if (bytes[4] !== format) throw invalid(`expected format ${format}, found format ${bytes[4]}`);
   const body = bytes.subarray(0, end);
-  if (new FixedReader(bytes, end).u32() !== crc32(body)) throw invalid("they are damaged");
+  if (new FixedReader(bytes, end).u32() !== crc32(body)) throw invalid("the data is damaged");
   const reader = new Reader(body, headBytes);
   const generations = field.list(readGeneration)(reader);
-  if (!reader.ok || reader.remaining > 0) throw invalid("they are malformed");
+  if (!reader.ok || reader.remaining > 0) throw invalid("the data is malformed");
   return generations;
 }
 

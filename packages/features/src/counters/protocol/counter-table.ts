@@ -85,12 +85,12 @@ export class CounterTable {
     if (bytes < 1 || bytes > maxWriterBytes)
       throw new CounterError(
         "counter-writer",
-        `the writer's name takes ${bytes} bytes, where 1 to ${maxWriterBytes} may`,
+        `the writer name must be 1 to ${maxWriterBytes} bytes long, received ${bytes} bytes`,
       );
     if (!Number.isSafeInteger(counterGeneration) || counterGeneration < 0)
       throw new CounterError(
         "counter-writer",
-        `the writer's generation is ${counterGeneration}, where a whole number from 0 to 2^53 - 1 belongs`,
+        `the writer's generation must be an integer from 0 to 2^53 - 1, received ${counterGeneration}`,
       );
     this.limits = { maxCounters: Math.min(maxCounters, 0xffff), maxGenerations };
     this.#numbers = new CounterNumbers(withReserve(this.limits.maxCounters));
@@ -122,13 +122,13 @@ export class CounterTable {
     if (!Number.isSafeInteger(amount))
       throw new CounterError(
         "counter-amount",
-        `cannot add ${amount} to "${counter}": a whole number up to 2^53 - 1 belongs`,
+        `cannot add ${amount} to "${counter}": the amount must be a safe integer`,
       );
     const hasRoom = () => this.has(counter) || this.size < this.limits.maxCounters;
     if (!hasRoom() && !(this.makeRoom() && hasRoom()))
       throw new CounterError(
         "counters-full",
-        `no room for "${parseInstance(counter).counter}": there are ${this.limits.maxCounters} counters`,
+        `cannot create counter "${parseInstance(counter).counter}": the limit of ${this.limits.maxCounters} counters has been reached`,
       );
     const number = this.#numberOf(counter);
     if (amount === 0) return;
@@ -138,7 +138,7 @@ export class CounterTable {
     if (!Number.isSafeInteger(sum))
       throw new CounterError(
         "counter-overflow",
-        `cannot add ${amount} to "${parseInstance(counter).counter}": this process's share would pass 2^53 - 1`,
+        `cannot add ${amount} to "${parseInstance(counter).counter}": this process's total would exceed 2^53 - 1`,
       );
     const before = this.#own.checksum();
     this.#own.version++;

@@ -57,10 +57,12 @@ test("the errors name the old member, and what to do", () => {
   const { counters, set } = setUp();
   set("sca");
   for (let i = 0; i < 1024; i++) counters.add(`n${i}`, 1, undefined);
-  const rest = 'while member "b" runs a version that would keep it; upgrade that member first';
+  const rest = 'while member "b" runs a version that cannot remove counters; upgrade that member first';
   expect(() => counters.delete("n0")).toThrow(`cannot delete a counter ${rest}`);
-  expect(() => counters.add("m", 1, 1000)).toThrow(`cannot give a counter a time to live ${rest}`);
-  expect(() => counters.add("m", 1, undefined)).toThrow('no room for "m": member "b" takes 1024 counters; upgrade it');
+  expect(() => counters.add("m", 1, 1000)).toThrow(`cannot set a ttl on a counter ${rest}`);
+  expect(() => counters.add("m", 1, undefined)).toThrow(
+    'cannot create counter "m": member "b" supports only 1024 counters; upgrade that member',
+  );
   counters.add("n0", 1, undefined);
 });
 

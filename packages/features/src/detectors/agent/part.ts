@@ -37,21 +37,17 @@ export const part: AgentPart<DetectorsConfig> = {
   settings,
   contradictions: ({ state, detector, crashGraceMs, hostGraceMs, signedClaims = "off" }) => [
     hostGraceMs > 0 &&
-      crashGraceMs === 0 && ["hostGraceMs", "-host-grace needs crash reports: leave -crash-grace=0 out"],
+      crashGraceMs === 0 && ["hostGraceMs", "-host-grace requires crash reports; remove -crash-grace=0"],
     !state &&
       detector === "phi" && [
         "detector",
-        "Detector phi needs the heartbeats of replicated state: leave -state=false out",
+        "The phi detector requires replicated state for its heartbeats; remove -state=false",
       ],
-    !state &&
-      detector === "cut" && [
-        "detector",
-        "Detector cut needs replicated state, which announces it: leave -state=false out",
-      ],
+    !state && detector === "cut" && ["detector", "The cut detector requires replicated state; remove -state=false"],
     signedClaims !== "off" &&
       detector === "cut" && [
         "detector",
-        "Detector cut cannot be combined with signed claims: its reports are not signed",
+        "The cut detector cannot be combined with signed claims, because its reports are not signed",
       ],
   ],
 };

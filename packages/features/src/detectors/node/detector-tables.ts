@@ -1,11 +1,11 @@
 /** What the failure detectors and flap damping add to the tables of a node. */
 
 import type { MeshEvent } from "@hearsay/mesh/model/types";
-import { optionError } from "@hearsay/node/api/errors";
+import { NodeError, optionError } from "@hearsay/node/api/errors";
 import type { FeatureTables } from "@hearsay/node/options/feature-tables";
 import { checkNames, checkSetting, inOptionWords } from "@hearsay/node/options/option-checks";
 import type { KeysOptions } from "../../state/node/state-api.ts";
-import { needsState } from "../../state/node/state-options.ts";
+import { stateRequired } from "../../state/node/state-options.ts";
 import { hostGraceRange } from "../protocol/crash/host-watch.ts";
 import type { DetectorEvent } from "../protocol/extension.ts";
 import type { DampingSettings } from "../protocol/flap-damping.ts";
@@ -30,17 +30,24 @@ export const detectorTables: FeatureTables = {
   settings(options: DetectorOptions & KeysOptions, { isExtended, isSigning, protocol }): WithDetectors {
     const { detector = "swim", phi = {} } = options;
     if (detector !== "swim" && detector !== "phi" && detector !== "cut")
-      throw optionError("detector", detector, "is no detector; want swim, phi or cut");
-    if (detector !== "swim" && !isExtended) throw optionError("detector", detector, needsState(options, protocol));
+      throw optionError("detector", detector, "must be swim, phi or cut");
+    if (detector !== "swim" && !isExtended)
+      throw stateRequired("detector", options, protocol, `detector "${detector}"`);
     if (detector === "cut" && isSigning)
-      throw optionError("detector", "cut", "cannot be combined with signedClaims: its reports are not signed");
+      throw new NodeError(
+        "BAD_OPTION",
+        'detector "cut" cannot be combined with signedClaims, because its reports are not signed',
+        { option: "detector" },
+      );
     const crashGraceMs = Number(checkSetting("crashGraceMs", options.crashGraceMs ?? 250, [0, 60_000]));
     const { hostGraceMs = 0 } = options;
     if (hostGraceMs !== 0) {
       checkSetting("hostGraceMs", hostGraceMs, hostGraceRange);
-      if (!isExtended) throw optionError("hostGraceMs", hostGraceMs, needsState(options, protocol));
+      if (!isExtended) throw stateRequired("hostGraceMs", options, protocol);
       if (crashGraceMs === 0)
-        throw optionError("hostGraceMs", hostGraceMs, "needs crash reports; want a crashGraceMs above 0");
+        throw new NodeError("BAD_OPTION", "hostGraceMs requires crash reports; set crashGraceMs above 0", {
+          option: "hostGraceMs",
+        });
     }
     return {
       phi: checkPhi(phi),

@@ -121,10 +121,13 @@ describe("a damped member", () => {
 test("refuses settings that are out of range or never damp", () => {
   expect(dampingSettings({})).toEqual({ halfLifeMs: 300_000, suppressLimit: 4, reuseLimit: 2, maxSuppressMs: 600_000 });
   for (const [settings, problem] of [
-    [{ halfLifeMs: 0 }, "halfLifeMs: 0 is no number above 0"],
-    [{ reuseLimit: Number.NaN }, "reuseLimit: NaN is no number above 0"],
-    [{ reuseLimit: 5 }, "reuseLimit: 5 is above suppressLimit (4)"],
-    [{ maxSuppressMs: 300_000 }, "maxSuppressMs: 300000 is too short for a penalty above suppressLimit"],
+    [{ halfLifeMs: 0 }, "halfLifeMs must be a number greater than 0, received 0"],
+    [{ reuseLimit: Number.NaN }, "reuseLimit must be a number greater than 0, received NaN"],
+    [{ reuseLimit: 5 }, "reuseLimit must not exceed suppressLimit (4), received 5"],
+    [
+      { maxSuppressMs: 300_000 },
+      "maxSuppressMs must be long enough for a penalty to decay from suppressLimit to reuseLimit, received 300000",
+    ],
   ] as const) {
     expect(() => dampingSettings(settings)).toThrow(new RangeError(problem));
   }

@@ -57,13 +57,12 @@ export type IdentityConfig = AgentConfig & Values<typeof settings> & { readonly 
 export const part: AgentPart<IdentityConfig> = {
   settings,
   contradictions: ({ state, signedClaims }) => [
-    !state &&
-      signedClaims !== "off" && ["signedClaims", "Signed claims travel with replicated state: leave -state=false out"],
+    !state && signedClaims !== "off" && ["signedClaims", "Signed claims require replicated state; remove -state=false"],
   ],
   warnings: ({ signedClaims, identityFile }) => [
     signedClaims !== "off" &&
       identityFile === undefined &&
-      "signed claims without -identity-file: this agent gets a new key at each start, and members that know its name with another key refuse it",
+      "signed claims are enabled without -identity-file: this agent gets a new key at each start, so members that know its previous key will refuse it",
   ],
   // Only with signed claims, when this agent has a public key.
   stats: (node) =>

@@ -10,7 +10,7 @@ import type { IdentityInfo, KnownMemberKey } from "../node/identity-api.ts";
 import { IDENTITY_OPERATIONS } from "../operations.ts";
 import { isPublicKey, withFile } from "./identity.ts";
 
-const NO_KEYS = "has no signed claims";
+const NO_KEYS = "does not support signed claims";
 
 export async function show(call: Call): Promise<number> {
   const format = parseFormat(call.flags.text("format"));
@@ -29,10 +29,10 @@ export async function revoke(call: Call): Promise<number> {
   const word = call.args[0]!;
   const authority = call.flags.text("authority");
   if (authority === undefined && isPublicKey(word)) {
-    throw new UsageError("-authority is missing: the identity file of the pool's authority");
+    throw new UsageError("-authority is required; specify the identity file of the pool's authority");
   }
   if (authority !== undefined && !isPublicKey(word)) {
-    throw new UsageError(`${word} is no public key; hearsay identity show lists those of all members`);
+    throw new UsageError(`${word} is not a valid public key; run "hearsay identity show" to list the members' keys`);
   }
   const revocation = authority === undefined ? word : await withFile(() => issueRevocationText(authority, word));
   if (call.flags.on("print")) call.io.out(`${revocation}\n`);
@@ -64,7 +64,7 @@ async function spread({ io }: Call, client: RpcClient, revocation: string): Prom
   });
   if (others.length === 0) return;
   const names = others.map(({ name }) => printable(name)).join(", ");
-  io.err(`not revoked on ${names}: add the key to revoked_keys there, or set authority_key and upgrade\n`);
+  io.err(`the key was not revoked on ${names}: add the key to revoked_keys there, or set authority_key and upgrade\n`);
 }
 
 const ask = <T>(call: Call, failing: string, use: (client: RpcClient) => Promise<T>): Promise<T> =>

@@ -13,12 +13,14 @@ test("identity files and tickets", async () => {
   const key = await ok("identity", "init", member);
   expect(key).toMatch(/^[A-Za-z0-9_-]{43}\n$/);
   expect(await ok("identity", "show", member)).toBe(key);
-  expect(await failure("identity", "init", member)).toContain("exists already");
+  expect(await failure("identity", "init", member)).toContain("already exists");
   expect(await failure("identity", "issue", `-authority=${authority}`, "a", key.trim())).toContain("does not exist");
   await ok("identity", "init", authority);
   const ticket = await ok("identity", "issue", `-authority=${authority}`, "-valid=1h", "a", key.trim());
   expect(Buffer.from(ticket, "base64url")).toHaveLength(70);
-  expect(await failure("identity", "issue", `-authority=${authority}`, "a", "x")).toContain("is no public key");
+  expect(await failure("identity", "issue", `-authority=${authority}`, "a", "x")).toContain(
+    "is not a valid public key",
+  );
   expect(await failure("identity", "issue", `-authority=${authority}`, "-valid=x", "a", key.trim())).toContain(
     "-valid",
   );
@@ -60,6 +62,6 @@ test("a key is revoked on one agent, and its member leaves the others", async ()
     });
   await expect.poll(() => b.out).toContain(`[WARN] serf: the authority has revoked the key ${c.key} of c`);
   expect(await ok("why", at(a), "c")).toContain("the authority has revoked its key");
-  expect(await failure("identity", "forget", at(a), `-authority=${authority}`, "b")).toContain("is alive");
-  expect(await failure("identity", "revoke", at(a), b.key)).toContain("-authority is missing");
+  expect(await failure("identity", "forget", at(a), `-authority=${authority}`, "b")).toContain("is still alive");
+  expect(await failure("identity", "revoke", at(a), b.key)).toContain("-authority is required");
 });

@@ -12,12 +12,13 @@ export const init = (call: Call): Promise<number> => print(call, () => initIdent
 export async function issue(call: Call): Promise<number> {
   const [name, key] = call.args as [string, string];
   const authority = call.flags.text("authority");
-  if (authority === undefined) throw new UsageError("-authority is missing: the identity file of the pool's authority");
-  if (name === "" || Buffer.byteLength(name) > 255) throw new UsageError("NAME must have 1 to 255 bytes");
-  if (!isPublicKey(key)) throw new UsageError(`${key} is no public key; see hearsay identity show`);
+  if (authority === undefined)
+    throw new UsageError("-authority is required; specify the identity file of the pool's authority");
+  if (name === "" || Buffer.byteLength(name) > 255) throw new UsageError("NAME must be 1 to 255 bytes long");
+  if (!isPublicKey(key)) throw new UsageError(`${key} is not a valid public key; see hearsay identity show`);
   const valid = call.flags.text("valid") ?? DEFAULT_VALID;
   const validMs = parseDuration(valid);
-  if (!validMs) throw new UsageError(`-valid must be a duration such as 720h, not ${valid}`);
+  if (!validMs) throw new UsageError(`-valid must be a duration such as 720h, received "${valid}"`);
   return print(call, () => issueAdmission(authority, name, key, Date.now() + validMs));
 }
 

@@ -28,5 +28,5 @@ export function ticketWarning(leftMs: number): string | undefined {
   if (leftMs > 7 * DAY_MS) return undefined;
   const hours = Math.floor(leftMs / 3_600_000);
   const when = leftMs < 0 ? "has expired" : hours < 1 ? "expires within an hour" : `expires in ${hours} h`;
-  return `the admission ticket of this node ${when}: members that start or meet it after the end refuse it; ${renew}`;
+  return `the admission ticket of this node ${when}: members that start or first see this node after the expiry will refuse it; ${renew}`;
 }

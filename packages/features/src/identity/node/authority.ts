@@ -11,7 +11,7 @@ import { createIdentity, type Identity, readIdentity } from "./identity-file.ts"
  * @throws NodeError IDENTITY_FILE, also if the file exists
  */
 export async function initIdentity(path: string): Promise<string> {
-  if ((await readIdentity(path)) !== undefined) throw failure(path, "exists already");
+  if ((await readIdentity(path)) !== undefined) throw failure(path, "already exists");
   return (await createIdentity(path)).publicKey;
 }
 
@@ -40,7 +40,7 @@ export function revocationBytesOf(text: unknown): Uint8Array | undefined {
 /** @throws NodeError IDENTITY_FILE, also if the file does not exist */
 export async function readExisting(path: string): Promise<Identity> {
   const identity = await readIdentity(path);
-  if (identity === undefined) throw failure(path, "does not exist; make it with hearsay identity init");
+  if (identity === undefined) throw failure(path, "does not exist; create it with hearsay identity init");
   return identity;
 }
 

@@ -84,15 +84,15 @@ test("each answer of the protocol machine has its error", async () => {
     `off: ${await failure(() => calls.revoke(new Uint8Array(1)))}`,
   );
   expect(outcomes.join("\n")).toMatchInlineSnapshot(`
-    "revoke, undefined: UNSUPPORTED | this node knows no authority; set authorityKey on all members, saved 0
-    revoke, invalid: BAD_OPTION revocation | revocation: "…" is not signed by the authority whose key is authorityKey, saved 0
-    revoke, full: TOO_MANY_KEYS | 1024 keys are revoked already; list further ones in revokedKeys, saved 0
+    "revoke, undefined: UNSUPPORTED | this node has no authority key; set authorityKey on all members, saved 0
+    revoke, invalid: BAD_OPTION revocation | revocation is not signed by the authority configured in authorityKey, saved 0
+    revoke, full: TOO_MANY_KEYS | the limit of 1024 revoked keys has been reached; list additional keys in revokedKeys, saved 0
     revoke, known: undefined, saved 1
     revoke, new: undefined, saved 1
     forget, undefined: UNSUPPORTED | signed claims are off on this node; set signedClaims
-    forget, unknown: UNKNOWN_MEMBER | this node knows no key of "web-1"
-    forget, listed: BAD_OPTION name | name: "web-1" has its key in memberKeys; change it there
-    forget, alive: BAD_OPTION name | name: "web-1" is alive and has proven its key; stop that process, and wait until the member has failed
+    forget, unknown: UNKNOWN_MEMBER | this node has no key on record for "web-1"
+    forget, listed: BAD_OPTION name | the key of member "web-1" is configured in memberKeys; change it there
+    forget, alive: BAD_OPTION name | member "web-1" is still alive and using its key; stop that process, and wait until the member is marked as failed
     forget, released: undefined
     off: UNSUPPORTED | signed claims are off on this node; set signedClaims
     off: UNSUPPORTED | signed claims are off on this node; set signedClaims"
@@ -103,10 +103,10 @@ test("an authority is created once, and issues tickets and revocations", async (
   const path = join(folder, "authority.json");
   const relative = async (act: () => Promise<unknown>) => (await failure(act)).replaceAll(path, "FILE");
   expect(await relative(() => issueAdmission(path, "web-1", "A".repeat(43), 5000))).toBe(
-    "IDENTITY_FILE | FILE: does not exist; make it with hearsay identity init",
+    "IDENTITY_FILE | FILE: does not exist; create it with hearsay identity init",
   );
   expect(await initIdentity(path)).toMatch(/^[\w-]{43}$/);
-  expect(await relative(() => initIdentity(path))).toBe("IDENTITY_FILE | FILE: exists already");
+  expect(await relative(() => initIdentity(path))).toBe("IDENTITY_FILE | FILE: already exists");
   expect(await issueAdmission(path, "web-1", "A".repeat(43), 5000)).toMatch(/^[\w-]+$/);
   const text = await issueRevocationText(path, "A".repeat(43));
   expect(Buffer.from(revocationBytesOf(`\n${text} `)!).toString("latin1")).toMatch(/^A{43}/);

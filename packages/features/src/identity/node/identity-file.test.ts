@@ -38,10 +38,10 @@ describe("the identity file", () => {
   const pair = newKeyPair();
   test.each([
     ["nonsense", ":1:1: keys and strings"],
-    ["null", ": has no valid key pair"],
-    [JSON.stringify({ ...pair, publicKey: newKeyPair().publicKey, start: 1 }), ": has no valid key pair"],
-    [JSON.stringify(pair), ": has no valid start number"],
-    [JSON.stringify({ ...pair, start: 2 ** 48 }), ": has no valid start number"],
+    ["null", ": does not contain a valid key pair"],
+    [JSON.stringify({ ...pair, publicKey: newKeyPair().publicKey, start: 1 }), ": does not contain a valid key pair"],
+    [JSON.stringify(pair), ": the start number must be an integer"],
+    [JSON.stringify({ ...pair, start: 2 ** 48 }), ": the start number must be an integer"],
   ])("with wrong content is refused and kept: %#", async (content, problem) => {
     const path = join(folder, "wrong.json");
     writeFileSync(path, content);

@@ -69,10 +69,13 @@ export async function readIdentity(path: string, disk = realDisk): Promise<Ident
   }
   const { publicKey, privateKey, start } = (json.value ?? {}) as Partial<Record<keyof Identity, unknown>>;
   if (typeof publicKey !== "string" || typeof privateKey !== "string" || !isKeyPair({ publicKey, privateKey })) {
-    throw refusal(path, "has no valid key pair; restore it, or remove the file to give this node a new identity");
+    throw refusal(
+      path,
+      "does not contain a valid key pair; restore it, or remove the file to give this node a new identity",
+    );
   }
   const isStart = typeof start === "number" && Number.isSafeInteger(start) && start >= 0 && start < MAX_START;
-  if (!isStart) throw refusal(path, `has no valid start number; want a whole number below ${MAX_START}`);
+  if (!isStart) throw refusal(path, `the start number must be an integer below ${MAX_START}`);
   return { publicKey, privateKey, start };
 }
 

@@ -86,11 +86,11 @@ export const identityTables: FeatureTables = {
     "claims: ticket-invalid": normal("a process has a ticket for another name or key, or from another authority"),
     "claims: no-answer": normal("a member did not prove a claim about itself"),
     "claims: denied": normal("a member denies a claim about itself"),
-    "claims: invalid": { cause: "the signature of a claim is wrong; was it forged?" },
-    "claims: surplus": { cause: "more signed claims arrived in a second than this node checks" },
-    "claims: data-unsigned": normal("keys or counts of a member came without its signature; signed ones follow"),
-    "claims: data-invalid": { cause: "the signature of a member's keys or counts is wrong; were they forged?" },
-    "claims: data-surplus": { cause: "more signed keys and counts arrived in a second than this node checks" },
+    "claims: invalid": { cause: "a claim has an invalid signature and may be forged" },
+    "claims: surplus": { cause: "signed claims are arriving faster than this node's verification limit" },
+    "claims: data-unsigned": normal("a member's keys or counts arrived unsigned; signed copies will follow"),
+    "claims: data-invalid": { cause: "a member's keys or counts have an invalid signature and may be forged" },
+    "claims: data-surplus": { cause: "signed keys and counts are arriving faster than this node's verification limit" },
   },
   log(event: MeshEvent | IdentityEvent, { logger, conditions }) {
     switch (event.type) {
@@ -109,7 +109,7 @@ export const identityTables: FeatureTables = {
           "members-missing",
           "",
           {},
-          "stopped waiting for the members of the pool: their list or their proofs have not arrived, so this node may name wrong owners; check UDP and TCP to the other members",
+          "stopped waiting for the members of the pool: the member list or their identity proofs have not arrived, so this node may pick the wrong key owners; check UDP and TCP connectivity to the other members",
         );
         break;
       case "claim-unproven": {

@@ -1,6 +1,6 @@
 /** Implements `node.identity` for a node in this thread and for the mirror of an isolated node: checks the arguments. */
 
-import { optionError, unlessAborted } from "@hearsay/node/api/errors";
+import { NodeError, optionError, unlessAborted } from "@hearsay/node/api/errors";
 import { callOptions } from "@hearsay/node/options/call-options";
 import type { Calls } from "@hearsay/node/port/feature";
 import { revocationBytesOf } from "./authority.ts";
@@ -16,12 +16,15 @@ export function nodeIdentity(port: Calls<IdentityCalls>): NodeIdentity {
     async revoke(revocation, options) {
       const { signal } = callOptions("identity.revoke", options);
       const bytes = revocationBytesOf(revocation);
-      if (!bytes) throw optionError("revocation", revocation, "is no text of hearsay identity revoke -print");
+      if (!bytes)
+        throw new NodeError("BAD_OPTION", 'revocation must be the output of "hearsay identity revoke -print"', {
+          option: "revocation",
+        });
       await unlessAborted(signal, "identity.revoke", () => port.revoke(bytes));
     },
     async forget(name, options) {
       const { signal } = callOptions("identity.forget", options);
-      if (typeof name !== "string" || name === "") throw optionError("name", name, "is no member's name");
+      if (typeof name !== "string" || name === "") throw optionError("name", name, "must be a member name");
       await unlessAborted(signal, "identity.forget", () => port.forget(name));
     },
   };

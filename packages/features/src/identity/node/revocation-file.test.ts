@@ -57,8 +57,13 @@ test("what is no revocation is left out, and a damaged file is reported", async 
     await read("[5"),
   ]).toEqual([
     [1],
-    [0, "warn FILE cannot be read (want a list); this node learns the revoked keys again"],
-    [0, expect.stringMatching(/^warn FILE cannot be read \(FILE:1:\d: .*\); this node learns the revoked keys again$/)],
+    [0, "warn FILE cannot be read (expected an array); this node will fetch the revoked keys from other members"],
+    [
+      0,
+      expect.stringMatching(
+        /^warn FILE cannot be read \(FILE:1:\d: .*\); this node will fetch the revoked keys from other members$/,
+      ),
+    ],
   ]);
 });
 
@@ -68,6 +73,6 @@ test("a file that cannot be written is reported, and the revocation still counts
   const file = await RevocationFile.open(path, logger, realDisk);
   await file.save(() => [first]);
   expect(lines.map(({ level, message }) => `${level} ${message}`)).toEqual([
-    `warn ${path} cannot be written (ENOENT); after a restart this node learns the revoked keys from other members`,
+    `warn ${path} cannot be written (ENOENT); after a restart this node will fetch the revoked keys from other members`,
   ]);
 });

@@ -31,13 +31,13 @@ export class RevocationFile {
     let texts: unknown = [];
     try {
       texts = JsonFile.parse(await disk.readFile(path), path).value;
-      if (!Array.isArray(texts)) throw new Error("want a list");
+      if (!Array.isArray(texts)) throw new Error("expected an array");
     } catch (error) {
       const reason = systemCode(error) ?? (error as Error).message;
       if (reason !== "ENOENT")
         logger?.warn(
           { path, err: error },
-          `${path} cannot be read (${reason}); this node learns the revoked keys again`,
+          `${path} cannot be read (${reason}); this node will fetch the revoked keys from other members`,
         );
     }
     const saved = Array.isArray(texts) ? texts.flatMap((text) => revocationBytesOf(text) ?? []) : [];
@@ -73,7 +73,7 @@ export class RevocationFile {
       const reason = systemCode(error) ?? String(error);
       this.#logger?.warn(
         { path: this.#path, err: error },
-        `${this.#path} cannot be written (${reason}); after a restart this node learns the revoked keys from other members`,
+        `${this.#path} cannot be written (${reason}); after a restart this node will fetch the revoked keys from other members`,
       );
     }
   }

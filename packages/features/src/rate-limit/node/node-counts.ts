@@ -61,7 +61,7 @@ export class NodeCounts {
       handOver: (phase) => Promise.all(Array.from(this.#rings.values(), (counts) => counts.leave(phase))),
       leftBehind: () => {
         const keys = [...this.#rings.values()].reduce((sum, counts) => sum + counts.reportLeftBehind(), 0);
-        return keys > 0 ? `${keys} keys of rate limits` : undefined;
+        return keys > 0 ? `${keys} rate limit keys` : undefined;
       },
     });
     void this.#sweepUntilEnd();

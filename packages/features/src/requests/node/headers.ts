@@ -1,6 +1,6 @@
 /** The headers of a request: a few short texts by name, such as `traceparent`. They travel as JSON. */
 
-import { optionError } from "@hearsay/node/api/errors";
+import { NodeError } from "@hearsay/node/api/errors";
 import { maxHeaderBytes } from "../protocol/messages.ts";
 
 export type Headers = Readonly<Record<string, string>>;
@@ -17,10 +17,13 @@ const isHeaders = (value: unknown): value is Headers =>
  */
 export function encodeHeaders(headers: unknown): string {
   if (headers === undefined) return "";
-  if (!isHeaders(headers)) throw optionError("headers", headers, "is no object of strings");
+  if (!isHeaders(headers))
+    throw new NodeError("BAD_OPTION", "headers must be an object with string values", { option: "headers" });
   const text = JSON.stringify(headers);
   if (Buffer.byteLength(text) > maxHeaderBytes)
-    throw optionError("headers", headers, `is too long; want at most ${maxHeaderBytes} bytes of JSON`);
+    throw new NodeError("BAD_OPTION", `headers must be at most ${maxHeaderBytes} bytes when encoded as JSON`, {
+      option: "headers",
+    });
   return text === "{}" ? "" : text;
 }
 

@@ -163,16 +163,17 @@ export class NodeRequests {
   }
 
   requireOpen(): void {
-    if (!this.#port) throw new NodeError("UNSUPPORTED", "requests are off, because the option state is false");
+    if (!this.#port)
+      throw new NodeError("UNSUPPORTED", "requests require replicated state, which is disabled (state: false)");
     this.#node.requireOpen();
   }
 
   handle(name: string, handler: RequestHandler): HandlerRegistration {
     checkHandlerName(name);
-    if (typeof handler !== "function") throw optionError("handler", handler, "is no function");
+    if (typeof handler !== "function") throw optionError("handler", handler, "must be a function");
     this.requireOpen();
     if (this.handlers.has(name))
-      throw new NodeError("ALREADY_OPEN", `this node has a handler ${show(name)} already; close that one first`);
+      throw new NodeError("ALREADY_OPEN", `this node already has a handler named ${show(name)}; close it first`);
     this.handlers.set(name, handler);
     let isOpen = true;
     const close = () => {
@@ -185,7 +186,7 @@ export class NodeRequests {
   request(to: string, name: string, value: unknown, options?: RequestOptions): Promise<unknown> {
     return new Promise((resolve, reject) => {
       const { timeoutMs, signal, headers } = requestOptions("request", options);
-      if (typeof to !== "string") throw optionError("member", to, "is no member's name");
+      if (typeof to !== "string") throw optionError("member", to, "must be a member name");
       checkHandlerName(name);
       const bytes = encodeLimited(value, this.binary.has(name));
       this.requireOpen();
@@ -279,7 +280,11 @@ export class NodeRequests {
         if (this.#isOfFeature(run) || this.isStillServed(run.job.from)) urgent.push(run);
         else if (this.#leaveCalledAt !== undefined) this.#refuse(run, "leaving");
         else this.#queue.add(run);
-      } else Job.stop(this.#jobs.get(notice[1]), new NodeError(stopCodes[notice[3]], "the caller no longer waits"));
+      } else
+        Job.stop(
+          this.#jobs.get(notice[1]),
+          new NodeError(stopCodes[notice[3]], "the caller is no longer waiting for the reply"),
+        );
     }
     // A request that arrives together with its cancellation, as after a pause, runs no handler.
     for (const run of urgent) {

@@ -15,18 +15,18 @@ const failures: Readonly<Record<Exclude<Outcome, "replied">, readonly [NodeError
   leaving: ["MEMBER_GONE", "the member is leaving"],
   old: [
     "OLD_MEMBER",
-    "the member takes no requests: it has a version before 0.3.0 or state: false, or is a Serf agent",
+    "the member does not accept requests: it runs Serf or a version before 0.3.0, or was started with state: false",
   ],
   unreachable: ["UNREACHABLE", "the member cannot be reached by TCP on its gossip port"],
-  unsent: ["UNREACHABLE", "the connection has ended before the request was written; try again"],
+  unsent: ["UNREACHABLE", "the connection closed before the request was sent; try again"],
   crowded: ["OVERLOADED", "this node or the member has too many connections in use; try again later"],
   "no-handler": ["NO_HANDLER", "the member has no handler with this name"],
-  overloaded: ["OVERLOADED", "the member has too many requests to start this one in time; try again later"],
+  overloaded: ["OVERLOADED", "the member is too busy to start this request in time; try again later"],
   full: ["OVERLOADED", "this node has too many open requests or unsent bytes; try again later"],
   threw: ["HANDLER_FAILED", "the handler threw"],
-  lost: ["REPLY_LOST", "the connection has ended; the handler may have run"],
-  "reply-dropped": ["REPLY_LOST", "the handler has run, but too many replies of the member wait to be sent"],
-  "timed-out": ["TIMED_OUT", "no reply came within timeoutMs; the handler may have run"],
+  lost: ["REPLY_LOST", "the connection closed; the handler may have run"],
+  "reply-dropped": ["REPLY_LOST", "the handler ran, but the member's reply queue is full"],
+  "timed-out": ["TIMED_OUT", "no reply arrived within timeoutMs; the handler may have run"],
 };
 
 /** @param thrown the result of `describeThrown`, as it has arrived */
@@ -47,12 +47,15 @@ export function describeThrown(error: unknown): (string | undefined)[] {
 
 export function checkHandlerName(name: unknown): void {
   if (typeof name === "string" && name !== "" && Buffer.byteLength(name) <= MAX_NAME_BYTES) return;
-  throw new NodeError("BAD_KEY_NAME", `handler ${show(name)}: want a name of 1 to ${MAX_NAME_BYTES} bytes`);
+  throw new NodeError(
+    "BAD_KEY_NAME",
+    `the handler name must be a string of 1 to ${MAX_NAME_BYTES} bytes, received ${show(name)}`,
+  );
 }
 
 /** @throws NodeError BAD_VALUE, VALUE_TOO_LARGE */
 export function encodeLimited(value: unknown, isBinary = false): Uint8Array {
   const bytes = isBinary && Buffer.isBuffer(value) ? value : encodeValue(value);
   if (bytes.length <= MAX_VALUE_BYTES + CODEC_BYTES) return bytes;
-  throw new NodeError("VALUE_TOO_LARGE", `the value has ${bytes.length} bytes; want at most 4 MiB`);
+  throw new NodeError("VALUE_TOO_LARGE", `the value must be at most 4 MiB, received ${bytes.length} bytes`);
 }

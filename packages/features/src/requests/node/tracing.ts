@@ -33,8 +33,11 @@ function areSendable(headers: Headers): boolean {
     encodeHeaders(headers);
     return true;
   } catch {
-    const problem = "a subscriber of hearsay:request has added headers that are too long or no strings";
-    warnOnce("HEARSAY_TRACE_HEADERS", `${problem}; such requests go without them, see docs/production/tracing.md`);
+    const problem = "a subscriber to hearsay:request added headers that are too long or are not strings";
+    warnOnce(
+      "HEARSAY_TRACE_HEADERS",
+      `${problem}; requests are sent without these headers (see docs/production/tracing.md)`,
+    );
     return false;
   }
 }

@@ -31,9 +31,13 @@ export function encodeValue(value: unknown): Buffer {
     return Buffer.concat([head, text, ...marks.blocks]);
   } catch (cause) {
     const problem = cause instanceof Error ? cause.message.split("\n")[0] : String(cause);
-    throw new NodeError("BAD_VALUE", `the value cannot be sent (${problem}); want JSON, with bytes at any depth`, {
-      cause,
-    });
+    throw new NodeError(
+      "BAD_VALUE",
+      `the value cannot be sent (${problem}); only JSON values and Uint8Arrays are supported`,
+      {
+        cause,
+      },
+    );
   }
 }
 
@@ -68,7 +72,7 @@ export function decodeValue(bytes: Uint8Array): unknown {
 
 function isNested(value: unknown, depth: number): value is Holder {
   if (typeof value !== "object" || value === null) return false;
-  if (depth >= MAX_DEPTH) throw new RangeError(`it has a cycle, or over ${MAX_DEPTH} levels`);
+  if (depth >= MAX_DEPTH) throw new RangeError(`it is circular or nested more than ${MAX_DEPTH} levels deep`);
   return true;
 }
 

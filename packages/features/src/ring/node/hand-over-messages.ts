@@ -40,7 +40,7 @@ function isStanding(value: unknown): boolean {
 export function checkQuestion(value: unknown): Question {
   const { ring, from, to, digest, standing } = Object(value);
   if ([ring, from, to, digest].every(isText) && isStanding(standing)) return { ring, from, to, digest, standing };
-  throw new NodeError("BAD_VALUE", "the question of a hand-over is malformed");
+  throw new NodeError("BAD_VALUE", "received a malformed hand-over request");
 }
 
 /** @throws NodeError BAD_VALUE */
@@ -50,5 +50,5 @@ function checkAnswer(value: unknown): Answer {
     Array.isArray(holders) && holders.every((one) => Array.isArray(one) && isText(one[0]) && isText(one[1]));
   const hasView = typeof isSeen === "boolean" && Number.isSafeInteger(incarnation);
   if (hasView && isList && (standing === undefined || isStanding(standing))) return value as Answer;
-  throw new NodeError("BAD_VALUE", "the answer of a hand-over is malformed");
+  throw new NodeError("BAD_VALUE", "received a malformed hand-over reply");
 }

@@ -44,7 +44,8 @@ export class Releases {
     const work = { key };
     this.#running.add(work);
     return Promise.resolve(result).finally(() => {
-      if (!this.#running.delete(work)) throw new NodeError("TIMED_OUT", "the key was released while the handler ran");
+      if (!this.#running.delete(work))
+        throw new NodeError("TIMED_OUT", "the key was released while the handler was running");
     });
   }
 
@@ -68,7 +69,7 @@ export class Releases {
     const hasTime = () => time.now() < this.#dueAt && stop.phases.finish.leftMs > 0;
     let failure: NodeError | undefined;
     const fail = (code: "TIMED_OUT" | "HANDLER_FAILED", problem: string, cause?: unknown) => {
-      const message = `the release of keys of ${this.#ring.label} has failed, so unsaved changes may be lost: ${problem}`;
+      const message = `failed to release keys of ${this.#ring.label}, so unsaved changes may be lost: ${problem}`;
       failure ??= new NodeError(code, message, { cause });
       this.#host.warn("release-failed", "HEARSAY_RELEASE_FAILED", message, cause);
     };
@@ -77,14 +78,14 @@ export class Releases {
       if (ended.aborted) return closedError();
       const overdue = [...this.#running].filter(isAwaited);
       for (const work of overdue) this.#running.delete(work);
-      if (overdue.length > 0 && !this.#holder.patienceMs) fail("TIMED_OUT", "a handler has not ended in time");
+      if (overdue.length > 0 && !this.#holder.patienceMs) fail("TIMED_OUT", "a handler did not finish in time");
       this.#dueAt = Number.POSITIVE_INFINITY;
       try {
         const isInTime = await this.#call(this.#queue.begin());
         if (!isInTime && ended.aborted) return closedError();
         // The leave has its own warning for data that has not moved.
         const isCut = this.#holder.movesData && stop.phases.handOver.signal.aborted;
-        if (!isInTime && !isCut) fail("TIMED_OUT", "the listener has not ended in time");
+        if (!isInTime && !isCut) fail("TIMED_OUT", "the listener did not finish in time");
       } catch (error) {
         fail("HANDLER_FAILED", `the listener threw: ${describeThrown(error)[0]}`, error);
       }
@@ -106,7 +107,7 @@ export class Releases {
       const result = this.#holder.release({ isReleased, reason: batch.isLost ? "lost" : "moved", signal: late.signal });
       const expired = pause(node.scheduler.time, LISTENER_MS, done.signal).then(() => false);
       const isInTime = await Promise.race([Promise.resolve(result).then(() => true), expired]);
-      if (!isInTime) late.abort(new NodeError("TIMED_OUT", "the time for the release is over"));
+      if (!isInTime) late.abort(new NodeError("TIMED_OUT", "the release timed out"));
       return isInTime;
     } finally {
       stopListening();

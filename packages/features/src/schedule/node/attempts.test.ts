@@ -20,5 +20,5 @@ test("a job is given up after two crashes, although a further tick has become du
     register(await pool.restart(1));
   }
   await pool.until(() => ticks.size === 3);
-  expect(warnings).toEqual([expect.stringContaining("given up after two attempts")]);
+  expect(warnings).toEqual([expect.stringContaining("gave up after two attempts")]);
 });

@@ -95,7 +95,7 @@ export const scheduleFeature: Feature = {
       const { name, status } = Object(request);
       if (isJobName(name) && isStatus(status)) return table.status(name, status);
       await host.port(ringFeature)?.countMalformed();
-      throw new NodeError("BAD_VALUE", "the status of a job is malformed");
+      throw new NodeError("BAD_VALUE", "received a malformed job status");
     });
     return {
       members: {},

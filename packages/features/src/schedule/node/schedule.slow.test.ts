@@ -103,7 +103,9 @@ test("an error is reported, and finishes its tick", async () => {
       Promise.reject(new Error("no")),
     );
   await pool.advance("20s");
-  expect(warnings).toEqual(ticks.map((tick) => `the job "bad" has failed in its tick of ${tick.toISOString()}: no`));
+  expect(warnings).toEqual(
+    ticks.map((tick) => `the job "bad" failed in its run scheduled for ${tick.toISOString()}: no`),
+  );
 });
 
 test("a function that ignores its argument is refused, and one without further ticks is not", async () => {

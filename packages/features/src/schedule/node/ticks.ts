@@ -1,6 +1,6 @@
 /** The times of a job's ticks: ms since 1970. */
 
-import { optionError } from "@hearsay/node/api/errors";
+import { NodeError, optionError } from "@hearsay/node/api/errors";
 import { checkNames, checkSetting } from "@hearsay/node/options/option-checks";
 import type { ScheduleOptions } from "./schedule-api.ts";
 
@@ -15,12 +15,12 @@ export type NextTick = (after: number) => number;
 export function ticksOf(options: ScheduleOptions): NextTick {
   const { everyMs, next } = checkNames("options", options, ["everyMs", "next"]);
   if ((everyMs === undefined) === (next === undefined))
-    throw optionError("options", options, "must have either everyMs or next");
+    throw new NodeError("BAD_OPTION", "options must contain exactly one of everyMs and next", { option: "options" });
   if (next === undefined) {
     const ms = Number(checkSetting("everyMs", everyMs, [1, Number.MAX_SAFE_INTEGER, true]));
     return (after) => (Math.floor(after / ms) + 1) * ms;
   }
-  if (typeof next !== "function") throw optionError("next", next, "is no function");
+  if (typeof next !== "function") throw optionError("next", next, "must be a function");
   const call = (after: number): unknown => next(new Date(after)) ?? Number.POSITIVE_INFINITY;
   return (after) => {
     if (after === Number.POSITIVE_INFINITY) return after;
@@ -32,7 +32,7 @@ export function ticksOf(options: ScheduleOptions): NextTick {
       const later = Number(call(end));
       if (later > end) return Math.ceil(later);
     }
-    throw optionError("next", tick, "was returned; want a Date after the argument, or null");
+    throw optionError("next", tick, "must return null or a Date later than its argument");
   };
 }
 

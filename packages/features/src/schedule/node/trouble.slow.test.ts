@@ -9,7 +9,7 @@ import { poolWith, sleep } from "../../ring/node/testing/documents.ts";
 
 const HOUR = 3_600_000;
 const DAY = 24 * HOUR;
-const givenUp = expect.stringContaining("given up after two attempts");
+const givenUp = expect.stringContaining("gave up after two attempts");
 const withFile = { stateFile: "/state" };
 
 const never = () => new Promise(() => {});

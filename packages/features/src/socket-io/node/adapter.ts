@@ -174,7 +174,7 @@ class HearsayAdapter extends Adapter implements Namespace {
     await asking.catch((error: NodeError) => {
       // A client may have chosen the room, and Socket.IO's own adapter never rejects.
       if (error.code !== "BAD_VALUE" && error.code !== "VALUE_TOO_LARGE") throw error;
-      this.#hub.report(`only the local sockets of ${this.nsp.name} are fetched`, error);
+      this.#hub.report(`only the local sockets of ${this.nsp.name} were fetched`, error);
     });
     return local.concat(remote);
   }
@@ -292,14 +292,14 @@ function withOffset(packet: Packet, { offset }: LoggedEvent): Packet {
 /** @throws NodeError UNSUPPORTED */
 function checkVersion(server: SocketServer): void {
   if (!server._opts)
-    throw new NodeError("UNSUPPORTED", "hearsay/socket.io needs Socket.IO 4.6 or later; update socket.io");
+    throw new NodeError("UNSUPPORTED", "hearsay/socket.io requires Socket.IO 4.6 or later; update socket.io");
   // A server does not tell its version. The original `close` ends its sockets with this reason.
   for (let owner = server; owner; owner = Object.getPrototypeOf(owner)) {
     const source = String(Object.getOwnPropertyDescriptor(owner, "close")?.value);
     if (!source.includes("server shutting down") || source.includes("adapter.close")) continue;
     warnOnce(
       "HEARSAY_SOCKET_IO",
-      "in this version of Socket.IO, io.close() leaves the adapter open, so messages and sessions can be lost at a stop; " +
+      "in this version of Socket.IO, io.close() leaves the adapter open, so messages and sessions can be lost during shutdown; " +
         "update socket.io to 4.8 or later",
     );
   }
@@ -313,12 +313,13 @@ function checkVersion(server: SocketServer): void {
  * io.adapter(createAdapter(node, { routing: "rooms" }));
  */
 export function createAdapter(node: ServerNode, options?: AdapterOptions): (nsp: unknown) => Adapter {
-  if (typeof node?.handle !== "function") throw optionError("node", node, "is no node; want `await createNode(…)`");
+  if (typeof node?.handle !== "function")
+    throw new NodeError("BAD_OPTION", "node must be the result of await createNode()", { option: "node" });
   const { key = "default", routing } = callOptions("createAdapter", options, ["key", "routing"]);
   if (typeof key !== "string" || key === "" || Buffer.byteLength(key) > 100)
-    throw optionError("key", key, "is no name of an application; want 1 to 100 bytes");
+    throw optionError("key", key, "must be a string of 1 to 100 bytes");
   if (routing !== undefined && routing !== "rooms")
-    throw optionError("routing", routing, 'is no routing; want "rooms", or no value to send each call to all servers');
+    throw optionError("routing", routing, 'must be "rooms" or undefined');
   const hubs = new WeakMap<object, Hub>();
   // Socket.IO calls this function with `new`, which an arrow function does not allow.
   return function adapterOf(nsp) {
@@ -329,7 +330,7 @@ export function createAdapter(node: ServerNode, options?: AdapterOptions): (nsp:
       if (!switchboard)
         throw new NodeError(
           "UNSUPPORTED",
-          `hearsay/socket.io needs a node with the option state, of version ${VERSION}`,
+          `hearsay/socket.io requires a node created by hearsay ${VERSION} with replicated state enabled`,
         );
       hubs.set(server, new Hub(node, switchboard, server, key, routing === "rooms"));
     }

@@ -40,7 +40,7 @@ export function sendSockets(reply: Reply, sockets: readonly Socket[], report: Re
     const socket = item as (typeof details)[number];
     const handshake = { ...socket.handshake, auth: {} };
     const without = (parts: string, changes: object) =>
-      [{ ...socket, ...changes }, `socket ${socket.id} is fetched without ${parts}`] as const;
+      [{ ...socket, ...changes }, `socket ${socket.id} was fetched without ${parts}`] as const;
     return [
       without("handshake.auth", { handshake }),
       without("data", { data: {} }),
@@ -103,6 +103,6 @@ export class Acknowledgements {
   #flush(): void {
     const items = this.#waiting;
     this.#waiting = [];
-    send(this.#reply, items, this.#total, () => [[null, "an acknowledgement is sent as null"]], this.#report);
+    send(this.#reply, items, this.#total, () => [[null, "an acknowledgement was sent as null"]], this.#report);
   }
 }

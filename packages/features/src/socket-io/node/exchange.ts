@@ -170,7 +170,7 @@ export class Exchange implements PeerEvents {
     }
     this.routes?.review();
     for (const [name, count] of this.origins.review(this.#longPause))
-      this.#host.onMissed(name, count, "sender-ended", "that server has ended");
+      this.#host.onMissed(name, count, "sender-ended", "that server has stopped");
     for (const origin of this.origins.all.values()) {
       if (origin.goneAt !== undefined && (origin.kept || origin.hasClosed)) this.#abandonBehind(origin);
     }
@@ -239,7 +239,7 @@ export class Exchange implements PeerEvents {
     );
     if (hasNewCalls && (unaware || (!isConfirmed && this.#host.awaitsJoin()))) {
       const name = unaware?.name ?? "the pool";
-      const cause = new NodeError("CLOSED", `${name} has not confirmed them within ${ms} ms of the close`);
+      const cause = new NodeError("CLOSED", `${name} did not confirm them within ${ms} ms of closing`);
       this.#host.report("the last messages may be lost", cause);
     }
     await peers.until(() => this.questions.size === 0, end - peers.now());
@@ -286,7 +286,7 @@ export class Exchange implements PeerEvents {
       if (kind === ItemKind.control) this.#onControl(peer, readControl(text), text.length);
       else this.#onCall(peer, text, kind === ItemKind.skipped);
     } catch (error) {
-      this.#host.report(`a message of ${peer.name} failed`, error);
+      this.#host.report(`failed to process a message from ${peer.name}`, error);
     }
   }
 
@@ -327,7 +327,7 @@ export class Exchange implements PeerEvents {
       try {
         step();
       } catch (error) {
-        this.#host.report(`a message of ${name} failed`, error);
+        this.#host.report(`failed to process a message from ${name}`, error);
       }
     };
   }
@@ -395,7 +395,9 @@ export class Exchange implements PeerEvents {
         break;
       }
       default:
-        this.#serve(peer, control).catch((error) => this.#host.report(`a request of ${peer.name} failed`, error));
+        this.#serve(peer, control).catch((error) =>
+          this.#host.report(`failed to process a request from ${peer.name}`, error),
+        );
     }
   }
 

@@ -289,7 +289,7 @@ describe.each([undefined, "rooms"] as const)("routing %s", (routing) => {
       for (const { client, id, expected } of clients)
         expect([client.isConnected, client.id, bySender(client.heard)]).toEqual([true, id, bySender(expected)]);
       // A closing server reports a member that it has never reached.
-      expect(cluster.errors.filter(({ message }) => !message.includes("s3 has not confirmed"))).toEqual([]);
+      expect(cluster.errors.filter(({ message }) => !message.includes("s3 did not confirm"))).toEqual([]);
     },
   );
 

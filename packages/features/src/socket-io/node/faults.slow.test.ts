@@ -158,7 +158,7 @@ describe.each([undefined, "rooms"] as const)("routing %s", (value) => {
     expect(c.errors).toMatchObject([
       {
         code: "MESSAGES_MISSED",
-        message: expect.stringMatching(/messages of a are lost: (up to )?2 were no longer kept/),
+        message: expect.stringMatching(/messages from a were lost: (up to )?2 were no longer kept/),
       },
     ]);
   });
@@ -251,13 +251,17 @@ test("applications with different keys share nodes, and do not hear each other",
 test("refuses what it cannot do", async () => {
   await start();
   const node = pool.nodes[0]!;
-  expect(() => serve(node)).toThrow("a Socket.IO server of this node has this key; give createAdapter another key");
+  expect(() => serve(node)).toThrow(
+    "another Socket.IO server on this node already uses this key; pass a different key to createAdapter",
+  );
   // Socket.IO 4.6 has added `_opts`.
   const old = Object.defineProperty(new Server(), "_opts", { value: undefined });
-  expect(() => old.adapter(createAdapter(node, { key: "x" }))).toThrow("needs Socket.IO 4.6 or later");
-  expect(() => createAdapter(node, { routing: "room" as never })).toThrow('routing: "room" is no routing');
-  expect(() => createAdapter(node, { key: "" })).toThrow('key: "" is no name of an application');
-  expect(() => createAdapter(Promise.resolve(node) as never)).toThrow("want `await createNode(…)`");
+  expect(() => old.adapter(createAdapter(node, { key: "x" }))).toThrow("requires Socket.IO 4.6 or later");
+  expect(() => createAdapter(node, { routing: "room" as never })).toThrow(
+    'routing must be "rooms" or undefined, received "room"',
+  );
+  expect(() => createAdapter(node, { key: "" })).toThrow('key must be a string of 1 to 100 bytes, received ""');
+  expect(() => createAdapter(Promise.resolve(node) as never)).toThrow("must be the result of await createNode()");
   await expect(pool.add({ state: false }).then(serve)).rejects.toMatchObject({ code: "UNSUPPORTED" });
 });
 

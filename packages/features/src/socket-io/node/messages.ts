@@ -149,7 +149,10 @@ const shapes: Record<Control["is"], Record<string, string>> = {
 export function encode(value: unknown, maxBytes = MAX_VALUE_BYTES): string {
   const bytes = encodeValue(value);
   if (bytes.length > maxBytes)
-    throw new NodeError("VALUE_TOO_LARGE", `the value has ${bytes.length} bytes; want at most ${maxBytes}`);
+    throw new NodeError(
+      "VALUE_TOO_LARGE",
+      `the value must be at most ${maxBytes} bytes, received ${bytes.length} bytes`,
+    );
   return bytes.toString("latin1");
 }
 

@@ -97,12 +97,12 @@ export class OldServers {
       if ((error as NodeError).code !== "ALREADY_OPEN") throw error;
       throw new NodeError(
         "ALREADY_OPEN",
-        "a Socket.IO server of this node has this key; give createAdapter another key",
+        "another Socket.IO server on this node already uses this key; pass a different key to createAdapter",
       );
     }
     this.#subscription = this.#channel.subscribe({ self: false });
     const reading = withoutContext(() => this.#readMessages());
-    reading.catch((error) => host.report("messages of other servers no longer arrive", error));
+    reading.catch((error) => host.report("messages from other servers are no longer arriving", error));
   }
 
   /** Whether the pool has a member of 0.3.0, has lost one that may return, or is still unknown. */
@@ -187,7 +187,10 @@ export class OldServers {
     const bytes = encodeValue({ ...message, hasLinks: true });
     const cost = bytes.length + MESSAGE_OVERHEAD_BYTES;
     if (this.#backlogBytes + cost > MAX_BACKLOG_BYTES) {
-      throw new NodeError("CHANNEL_FULL", "64 MiB of messages wait for the other servers; emit fewer a second");
+      throw new NodeError(
+        "CHANNEL_FULL",
+        "64 MiB of messages are already queued for the other servers; reduce the emit rate",
+      );
     }
     this.#backlogBytes += cost;
     try {
@@ -207,7 +210,7 @@ export class OldServers {
       await this.#node.request(to, this.#channel.name, answer);
     } catch (cause) {
       const error = cause as NodeError;
-      if (error.code === "OVERLOADED") this.#host.report(`an answer to ${to} failed`, error);
+      if (error.code === "OVERLOADED") this.#host.report(`failed to send a reply to ${to}`, error);
     }
   }
 
@@ -224,7 +227,7 @@ export class OldServers {
         if (message.ids) this.#skipUnanswerable(from, message, message.ids);
         if (message.data) this.#deliver(from, message);
       } catch (error) {
-        this.#host.report(`a message of ${from} failed`, error);
+        this.#host.report(`failed to process a message from ${from}`, error);
       }
     }
   }

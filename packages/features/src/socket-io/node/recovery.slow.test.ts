@@ -201,7 +201,7 @@ describe.each([undefined, "rooms"] as const)("routing %s", (routing) => {
     client.socket.data = { size: 1n };
     await pool.until(cluster.stop(0));
     expect([(await client.connect(1)).recovered, (await other.connect(1)).recovered]).toEqual([false, true]);
-    expect(cluster.errors).toMatchObject([{ code: "BAD_VALUE", message: expect.stringContaining("cannot move") }]);
+    expect(cluster.errors).toMatchObject([{ code: "BAD_VALUE", message: expect.stringContaining("cannot transfer") }]);
   });
 
   test("a closing server hands over no session while a server of 0.3.0 runs", async () => {

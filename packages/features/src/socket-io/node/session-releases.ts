@@ -117,7 +117,7 @@ export class SessionReleases {
         bytes += writer.write(release, session, this.#sessions.roomsOf(session), positions);
         if (!isOld) this.#setSent(session, keyOf(taker, move));
       } catch (error) {
-        this.#report(`the session of socket ${session.sid} cannot move to ${taker.name}`, error);
+        this.#report(`cannot transfer the session of socket ${session.sid} to ${taker.name}`, error);
       }
       if (session.sentIn === undefined) this.#sessions.remove(session);
     }

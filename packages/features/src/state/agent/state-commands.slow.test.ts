@@ -107,8 +107,8 @@ describe("keys", () => {
     ["state-get", { Key: "k" }, "No such key"],
     ["state-get", { Key: "k", Member: "b" }, "No such key"],
     ["state-get", { Key: "k", Member: "x" }, "No such member"],
-    ["state-get", { Key: "k", Member: "b", Shared: true }, "Shared keys belong to no member"],
-    ["state-set", { Key: "k", Member: "b", Json: "1" }, "Only a member itself writes its keys"],
+    ["state-get", { Key: "k", Member: "b", Shared: true }, "A member cannot be specified for shared keys"],
+    ["state-set", { Key: "k", Member: "b", Json: "1" }, "A member's keys can only be written by that member"],
     ["state-set", { Key: "k" }, "The value must be JSON or bytes"],
     ["state-set", { Key: "k", Json: "{" }, "The value must be JSON or bytes"],
     [
@@ -116,12 +116,12 @@ describe("keys", () => {
       { Key: "k", Json: "[9007199254740993]" },
       "The value would lose precision: the integer 9007199254740993 would become 9007199254740992; send it as a string",
     ],
-    ["state-set", { Key: "", Json: "1" }, 'the key "" is 0 bytes long; want 1 … 255 bytes of text'],
-    ["state-set", { Key: "k", Bytes: new Uint8Array(70_000) }, "the value takes more than the 65536 bytes that it may"],
+    ["state-set", { Key: "", Json: "1" }, 'the key must be 1 to 255 bytes long, received "" (0 bytes)'],
+    ["state-set", { Key: "k", Bytes: new Uint8Array(70_000) }, "the value exceeds the limit of 65536 bytes"],
     ["state-delete", { Key: "k" }, "No such key"],
-    ["state-delete", { Key: "k", Member: "b" }, "Only a member itself writes its keys"],
+    ["state-delete", { Key: "k", Member: "b" }, "A member's keys can only be written by that member"],
     ["state-list", { Member: "x" }, "No such member"],
-    ["state-watch", { Member: "b", Shared: true }, "Shared keys belong to no member"],
+    ["state-watch", { Member: "b", Shared: true }, "A member cannot be specified for shared keys"],
   ])("%s %j is refused", async (command, body, error) => {
     expect(await refusal(command, body)).toBe(error);
     expect(node.state.entries()).toEqual([]);

@@ -29,7 +29,7 @@ test("the keys of a member that has gone can still be read", async () => {
     ...recordsAfter(node, { shared: false, member, prefix: "", afterMember: "", afterKey: "" }),
   ];
   expect(["a", "b", ""].map((name) => keysOf(name).length)).toEqual([1, 1, 3]);
-  expect(() => keysOf("d")).toThrow('no member is called "d"');
+  expect(() => keysOf("d")).toThrow('unknown member "d"');
   const after = (afterMember: string, afterKey: string) => {
     const request = { shared: false, member: "", prefix: "", afterMember, afterKey };
     return [...recordsAfter(node, request)].map(({ member, value }) => [member, value]);

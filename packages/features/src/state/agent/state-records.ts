@@ -37,12 +37,13 @@ export interface Owner {
   readonly member: string;
 }
 
-export const unknownKey = (key: string) => new Refusal(404, "UNKNOWN_KEY", `no key is called "${key}"`, "No such key");
+export const unknownKey = (key: string) =>
+  new Refusal(404, "UNKNOWN_KEY", `key "${key}" does not exist`, "No such key");
 
 /** Refuses a name that is not a member and has no keys left from an earlier membership. */
 function requireMember(node: StateNode, { shared, member }: Owner): void {
   if (shared || member === "" || node.member(member) !== undefined || node.state.members().includes(member)) return;
-  throw new Refusal(404, "UNKNOWN_MEMBER", `no member is called "${member}"`, "No such member");
+  throw new Refusal(404, "UNKNOWN_MEMBER", `unknown member "${member}"`, "No such member");
 }
 
 /** @throws Refusal */

@@ -18,7 +18,8 @@ export function readPlace(flags: Flags): StateChoice {
   const shared = flags.on("shared") || scope !== "zone";
   const member = flags.text("member");
   const prefix = flags.text("prefix");
-  if (shared && member !== undefined) throw new UsageError("-shared keys belong to no member: leave -member out");
-  if (member === "") throw new UsageError("-member is empty: which one?");
+  if (shared && member !== undefined)
+    throw new UsageError("-member cannot be combined with -shared, because shared keys have no owner");
+  if (member === "") throw new UsageError("-member must not be empty");
   return { shared, scope, ...(member === undefined ? {} : { member }), ...(prefix === undefined ? {} : { prefix }) };
 }

@@ -70,20 +70,20 @@ describe("set", () => {
 
   test.each([
     [[], 'KEY is missing (see "hearsay state set -h")'],
-    [["k"], 'VALUE is missing: a text, or -file=FILE (see "hearsay state set -h")'],
+    [["k"], 'VALUE or -file=FILE is required (see "hearsay state set -h")'],
     [["k", "a", "b"], "too many arguments: b (see"],
     [["k", "a", "-shared"], "too many arguments: -shared; flags must come before the first argument"],
     [["-json", "k", "{"], "VALUE is not valid JSON: "],
     [["-ttl=5", "k", "v"], '-ttl must be a duration such as 500ms, 30s or 24h, received "5"'],
     [["-ttl=0", "k", "v"], '-ttl must be at least 1ms, received "0"'],
     [["-tll=1s", "k", "v"], "unknown flag -tll; did you mean -ttl?"],
-    [["-file=x", "k", "v"], "-file brings the value: without VALUE and -json"],
+    [["-file=x", "k", "v"], "-file cannot be combined with VALUE or -json"],
     [["-file=/nowhere/x", "k"], "cannot read /nowhere/x: no such file or directory"],
     [["-file=/", "k"], "cannot read /: it is a directory"],
     [["-file=/dev/zero", "k"], "/dev/zero is too large: values are limited to 64 KiB"],
     [["y".repeat(300), "v"], `Error writing "${"y".repeat(63)}…": the key `],
-    [["", "v"], 'Error writing "": the key "" is 0 bytes long'],
-    [["k", "x".repeat(70_000)], 'Error writing "k": the value takes more than the 65536 bytes that it may'],
+    [["", "v"], 'Error writing "": the key must be 1 to 255 bytes long, received "" (0 bytes)'],
+    [["k", "x".repeat(70_000)], 'Error writing "k": the value exceeds the limit of 65536 bytes'],
   ])("refused: %j", async (words, message) => {
     const line = await stand.fails("state", "set", ...words);
     expect(line).toContain(`1 ${message}`);
@@ -127,8 +127,8 @@ describe("get", () => {
   test.each([
     [["k"], 'Error reading "k": No such key'],
     [["-member=n9", "k"], 'Error reading "k": No such member'],
-    [["-shared", "-member=n2", "k"], "-shared keys belong to no member: leave -member out"],
-    [["-member=", "k"], "-member is empty: which one?"],
+    [["-shared", "-member=n2", "k"], "-member cannot be combined with -shared, because shared keys have no owner"],
+    [["-member=", "k"], "-member must not be empty"],
     [["\u001b"], 'Error reading "\\u001b": No such key'],
     [["-format=xml", "k"], 'Invalid output format "xml"'],
   ])("refused: %j", async (words, message) => {
@@ -161,7 +161,7 @@ test("the shared keys of all zones are other ones than those of the pool", async
   await stand.ok("state", "delete", "-scope=all", "k");
   expect(await stand.fails("state", "get", "-scope=all", "k")).toContain("No such key");
   expect(await stand.ok("state", "get", "-shared", "k")).toBe("here\n");
-  expect(await stand.fails("state", "get", "-scope=all", "-member=n1", "k")).toContain("belong to no member");
+  expect(await stand.fails("state", "get", "-scope=all", "-member=n1", "k")).toContain("shared keys have no owner");
   expect(await stand.fails("state", "get", "-scope=everything", "k")).toContain("-scope must be zone, region or all");
 });
 
@@ -179,7 +179,9 @@ describe("list", () => {
     expect(await stand.ok("state", "list", "-prefix", "lo")).toBe("n2  load  0.5\n");
     expect(await stand.ok("state", "list", "-prefix=nothing")).toBe("");
     expect(await stand.fails("state", "list", "-member=n9")).toBe("1 Error listing keys: No such member\n");
-    expect(await stand.fails("state", "list", "-shared", "-member=n1")).toContain("1 -shared keys belong to no member");
+    expect(await stand.fails("state", "list", "-shared", "-member=n1")).toContain(
+      "1 -member cannot be combined with -shared",
+    );
   });
 
   test("shared keys, with writer and time", async () => {

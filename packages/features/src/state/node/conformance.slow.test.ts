@@ -234,7 +234,10 @@ describe.each(variants)("$where", (variant) => {
     appendFileSync(`${stateFile}.log`, kept.subarray(0, -5));
     const again = await start("a", { stateFile, logger });
     expect(again.counter("n").value()).toBe(3n);
-    await until(() => lines.some((line) => /\.log" lacks its end: the last \d+ bytes/.test(line)), "the line");
+    await until(
+      () => lines.some((line) => /\.log" is truncated: discarded an incomplete record of \d+ bytes/.test(line)),
+      "the line",
+    );
     await again.close();
     const whole = readFileSync(stateFile);
     writeFileSync(`${stateFile}.log`, Buffer.concat([Buffer.from("damage\n"), kept]));

@@ -54,7 +54,10 @@ export class HistoryFile {
       this.orphanPath = `${this.path}.orphan-${number}`;
       return;
     }
-    const hints = { noFile: "the history of the counters has to be there", tooLarge: "is it the right one?" };
+    const hints = {
+      noFile: "this path is reserved for the counter history",
+      tooLarge: "check that the path is correct",
+    };
     this.#bytes = await readWhole(this.path, this.#disk, MAX_FILE_BYTES, hints);
   }
 

@@ -29,7 +29,7 @@ export function plainCopy(value: unknown, mostBytes: number, instances: Instance
 }
 
 export function tooLarge(mostBytes: number): NodeError {
-  return new NodeError("VALUE_TOO_LARGE", `the value takes more than the ${mostBytes} bytes that it may`);
+  return new NodeError("VALUE_TOO_LARGE", `the value exceeds the limit of ${mostBytes} bytes`);
 }
 
 class Copier {
@@ -75,12 +75,12 @@ class Copier {
   refusal(problem: string, cause?: unknown): NodeError {
     const message = `${oneLine(placeOf(this.#path))} ${oneLine(problem)}`;
     const details = cause === undefined ? { option: "value" } : { option: "value", cause };
-    return new NodeError("BAD_VALUE", `${message}; want bytes (a Uint8Array), or what JSON can hold`, details);
+    return new NodeError("BAD_VALUE", `${message}; only JSON values or a Uint8Array can be stored`, details);
   }
 
   #copyParts(value: object): unknown {
-    if (this.#around.includes(value)) throw this.refusal("contains itself");
-    if (this.#around.length >= MAX_DEPTH) throw this.refusal(`is nested more than ${MAX_DEPTH} deep`);
+    if (this.#around.includes(value)) throw this.refusal("contains a circular reference");
+    if (this.#around.length >= MAX_DEPTH) throw this.refusal(`is nested more than ${MAX_DEPTH} levels deep`);
     this.#around.push(value);
     const copy = Array.isArray(value) ? this.#copyList(value) : this.#copyObject(value);
     this.#around.pop();
@@ -103,8 +103,8 @@ class Copier {
     const isInstance = !isPlain(value);
     // Built-in classes such as `Set`, `Map` and `Error` have another tag. JSON would lose their content.
     if (isInstance && !(this.#converts && Object.prototype.toString.call(value) === "[object Object]"))
-      throw this.refusal(`is ${nameOf(value)}, no plain object`);
-    if (!isInstance && Object.getOwnPropertySymbols(value).length > 0) throw this.refusal("has a symbol for a key");
+      throw this.refusal(`is ${nameOf(value)}, not a plain object`);
+    if (!isInstance && Object.getOwnPropertySymbols(value).length > 0) throw this.refusal("has a symbol key");
     // Without a prototype, `__proto__` is an ordinary key.
     const copy = Object.create(null) as Record<string, unknown>;
     for (const key of Object.keys(value)) {
@@ -136,7 +136,7 @@ function isPlain(value: object): boolean {
 
 function nameOf(value: object): string {
   const { name } = value.constructor ?? {};
-  return typeof name === "string" && name !== "" ? `of the class ${name}` : "of a class";
+  return typeof name === "string" && name !== "" ? `an instance of ${name}` : "a class instance";
 }
 
 function placeOf(path: readonly (string | number)[]): string {

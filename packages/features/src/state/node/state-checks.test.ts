@@ -7,7 +7,8 @@ const refused = (code: string, message = "") =>
 test("a key has a longest length, in bytes", () => {
   const longest = `${"é".repeat(127)}x`;
   expect([checkKeyName("x"), checkKeyName(longest)]).toEqual(["x", longest]);
-  expect(() => checkKeyName(`${longest}x`)).toThrow(refused("BAD_KEY_NAME", "is 256 bytes long; want 1 … 255 "));
+  for (const text of ["1 to 255 bytes long", "(256 bytes)"])
+    expect(() => checkKeyName(`${longest}x`)).toThrow(refused("BAD_KEY_NAME", text));
   expect(() => checkKeyName("")).toThrow(refused("BAD_KEY_NAME", "the key"));
 });
 

@@ -22,7 +22,7 @@ export function checkKeyName(key: unknown): string {
 export function checkWrite(method: string, options: SetOptions | undefined): SetOptions {
   const { signal, ttlMs, ttl = ttlMs } = callOptions(method, options, ["ttl", "ttlMs", ...scopeOf(method), "signal"]);
   if (ttl !== undefined && !(Number.isInteger(ttl) && ttl >= 1 && ttl <= MAX_TTL_MS)) {
-    const problem = `is out of range; want a whole number of milliseconds from 1 to ${MAX_TTL_MS}, such as 30000 for 30 s`;
+    const problem = `must be an integer from 1 to ${MAX_TTL_MS} (milliseconds)`;
     throw optionError(Object.is(ttl, ttlMs) ? "ttlMs" : "ttl", ttl, problem);
   }
   return {
@@ -49,7 +49,7 @@ export function scopeIn(method: string, options: ScopeOptions | undefined): Scop
 /** @throws NodeError BAD_OPTION */
 export function checkPrefix(prefix: unknown): string {
   if (typeof prefix === "string") return prefix;
-  throw optionError("prefix", prefix, "is no text");
+  throw optionError("prefix", prefix, "must be a string");
 }
 
 /** @throws NodeError BAD_OPTION */
@@ -60,7 +60,7 @@ export function checkWatch(
 ): WatchOptions & { readonly prefix: string } {
   const checked = checkPrefix(prefix);
   const { initial = false, signal } = callOptions(method, options, ["initial", ...scopeOf(method), "signal"]);
-  if (typeof initial !== "boolean") throw optionError("initial", initial, "is neither true nor false");
+  if (typeof initial !== "boolean") throw optionError("initial", initial, "must be a boolean");
   return { prefix: checked, initial, ...(signal ? { signal } : {}) };
 }
 
@@ -68,14 +68,16 @@ export function checkWatch(
 export function checkName(what: string, name: unknown, mostBytes: number): string {
   const problem = nameProblem(name, mostBytes);
   if (problem !== undefined) {
-    throw new NodeError("BAD_KEY_NAME", `${what} ${show(name)} ${problem}; want 1 … ${mostBytes} bytes of text`);
+    throw new NodeError("BAD_KEY_NAME", `${what} ${problem}`);
   }
   return name as string;
 }
 
 function nameProblem(name: unknown, mostBytes: number): string | undefined {
-  if (typeof name !== "string") return "is no text";
-  if (/\p{Surrogate}/u.test(name)) return "is not well-formed Unicode";
+  if (typeof name !== "string") return `must be a string, received ${show(name)}`;
+  if (/\p{Surrogate}/u.test(name)) return `must be well-formed Unicode, received ${show(name)}`;
   const bytes = Buffer.byteLength(name);
-  return bytes >= 1 && bytes <= mostBytes ? undefined : `is ${bytes} bytes long`;
+  return bytes >= 1 && bytes <= mostBytes
+    ? undefined
+    : `must be 1 to ${mostBytes} bytes long, received ${show(name)} (${bytes} bytes)`;
 }

@@ -66,13 +66,13 @@ interface LoadedState {
  */
 export async function readStateFile(path: string, disk: Disk): Promise<LoadedState | undefined> {
   const bytes = await readWhole(path, disk, MAX_FILE_BYTES, {
-    noFile: "give the path of a file, which is made if missing",
-    tooLarge: "is it the right one?",
+    noFile: "specify a file path (the file is created if missing)",
+    tooLarge: "check that the path is correct",
   });
   if (bytes === undefined) return undefined;
   if (bytes.length === 0 || bytes[0] === 0) {
     const found = bytes.length === 0 ? "is empty" : "begins with NUL bytes";
-    const damage = `${found}, as after a power cut: the shared keys and counters it held are lost here`;
+    const damage = `${found}, possibly after a power failure: its shared keys and counters could not be restored`;
     return { generation: 0, savedMs: 0, shared: undefined, lives: [], damage };
   }
   const lineEnd = bytes.subarray(0, MAX_HEADER_BYTES).indexOf(10);
@@ -80,10 +80,13 @@ export async function readStateFile(path: string, disk: Disk): Promise<LoadedSta
   if (!header)
     throw stateFileError(
       path,
-      "is no file of replicated state, and would be overwritten; give another path, or remove it",
+      "is not a Hearsay state file and would be overwritten; use another path, or remove the file",
     );
   if (header.version !== FORMAT_VERSION)
-    throw stateFileError(path, `was written by a later release (format ${header.version}); use that, or remove it`);
+    throw stateFileError(
+      path,
+      `was written by a later release (format ${header.version}); upgrade Hearsay, or remove the file`,
+    );
   const { generation, savedMs } = header;
   const shared = bytes.subarray(lineEnd + 1, lineEnd + 1 + header.sharedBytes);
   const isSharedWhole = shared.length === header.sharedBytes && zlib.crc32(shared) === header.sharedCrc32;
@@ -106,10 +109,10 @@ export async function readStateFile(path: string, disk: Disk): Promise<LoadedSta
 
 function damageOf(isSharedWhole: boolean, written: number, read: number): string | undefined {
   const lost = [
-    ...(isSharedWhole ? [] : ["all shared keys"]),
+    ...(isSharedWhole ? [] : ["the shared keys"]),
     ...(read === written ? [] : [`${written - read} of ${written} counter records`]),
   ];
-  return lost.length === 0 ? undefined : `is damaged: ${lost.join(" and ")} in it are lost here`;
+  return lost.length === 0 ? undefined : `is damaged: ${lost.join(" and ")} could not be restored`;
 }
 
 /**
@@ -191,7 +194,7 @@ export async function readWhole(
   try {
     file = await disk.open(path, "r");
     const stats = await file.stat(exact);
-    if (!stats.isFile()) throw stateFileError(path, `is no regular file; ${hints.noFile}`);
+    if (!stats.isFile()) throw stateFileError(path, `is not a regular file; ${hints.noFile}`);
     if (stats.size > maxBytes) throw stateFileError(path, `is larger than ${maxBytes >> 20} MiB; ${hints.tooLarge}`);
     return await file.readFile();
   } catch (error) {

@@ -1,6 +1,6 @@
 /** Checks the options for replicated state, and converts them to plain data that can be sent to a worker thread. */
 
-import { optionError } from "@hearsay/node/api/errors";
+import { NodeError } from "@hearsay/node/api/errors";
 import { checkNames, checkPath, checkSetting, inOptionWords } from "@hearsay/node/options/option-checks";
 import { checkedConfig, type GossipSettings, type StateConfig, stateDefaults } from "../protocol/config/config.ts";
 import type { KeysOptions } from "./state-api.ts";
@@ -33,13 +33,17 @@ export function stateSettings(options: KeysOptions, protocol: number): StateSett
     checkSetting("stateSaveIntervalMs", options.stateSaveIntervalMs ?? 10_000, [100, Number.MAX_SAFE_INTEGER]),
   );
   if (state !== false && protocol >= LEAST_PROTOCOL) return { config, file, saveIntervalMs };
-  if (file !== undefined) throw optionError("stateFile", file, needsState(options, protocol));
+  if (file !== undefined) throw stateRequired("stateFile", options, protocol);
   return undefined;
 }
 
-/** The problem of an option on a node without replicated state. */
-export function needsState({ state }: KeysOptions, protocol: number): string {
-  return `needs replicated state: ${state === false ? "state is false" : `protocol is ${protocol}, want ${LEAST_PROTOCOL} or more`}`;
+/** The error for an option on a node without replicated state. */
+export function stateRequired(option: string, { state }: KeysOptions, protocol: number, subject = option): NodeError {
+  const reason =
+    state === false
+      ? "is disabled (state: false)"
+      : `needs protocol ${LEAST_PROTOCOL} or later, but protocol is ${protocol}`;
+  return new NodeError("BAD_OPTION", `${subject} requires replicated state, which ${reason}`, { option });
 }
 
 function checkConfig(state: unknown): Partial<StateConfig> {

@@ -221,8 +221,10 @@ test("after a power cut a node starts with the remaining data, and keeps the dam
   const second = await begin(path, 3_600_000, lines);
   expect(second.counters.value("n")).toBe(1n);
   expect(lines).toEqual([
-    expect.stringContaining(`${JSON.stringify(path)} begins with NUL bytes, as after a power cut: the shared keys`),
-    expect.stringMatching(/\.log" lacks its end: the last \d+ bytes were not written whole/),
+    expect.stringContaining(
+      `${JSON.stringify(path)} begins with NUL bytes, possibly after a power failure: its shared keys`,
+    ),
+    expect.stringMatching(/\.log" is truncated: discarded an incomplete record of \d+ bytes at the end/),
     expect.stringContaining(`is kept as ${JSON.stringify(`${path}.damaged`)}`),
   ]);
   expect(readFileSync(`${path}.damaged`)).toEqual(Buffer.alloc(4096));
@@ -237,7 +239,7 @@ test("a log of another program is kept under a second name", async () => {
   writeFileSync(`${path}.log`, "10:00 started\n10:01 ready\n");
   const lines: string[] = [];
   const { store } = await begin(path, 3_600_000, lines);
-  expect(lines[0]).toMatch(/\.log" is damaged: 26 bytes of it are no records/);
+  expect(lines[0]).toMatch(/\.log" is damaged: skipped 26 bytes of invalid records/);
   expect(readFileSync(`${path}.log.damaged`, "utf8")).toBe("10:00 started\n10:01 ready\n");
   await store.close();
 });
@@ -282,7 +284,7 @@ test("additions that do not fit in the log when the node closes are saved in the
   counters.add("n", 2);
   await store.close();
   expect((await readStateFile(path, realDisk))!.lives.map(({ to }) => to)).toEqual([2]);
-  expect(lines.join("\n")).toContain("was not brought to the disk");
+  expect(lines.join("\n")).toContain("could not be flushed to disk");
 });
 
 test("a node that is closed during its start sets no timer", async () => {
@@ -332,12 +334,12 @@ test("if two nodes have the same file, the later one keeps it, and the earlier o
   first.counters.add("n", 100);
   const refused = {
     code: "STATE_FILE",
-    message: expect.stringContaining("a node that started later has taken it over"),
+    message: expect.stringContaining("a node that started later is now using this file"),
   };
   await expect(first.store.counted()).rejects.toMatchObject(refused);
   await expect(first.store.save()).rejects.toMatchObject(refused);
   await first.store.close();
-  expect(lines.join("\n")).toContain("has taken it over");
+  expect(lines.join("\n")).toContain("is now using this file");
   second.counters.add("n", 10);
   await second.store.counted();
   // Killed: only the files are left.
@@ -354,7 +356,7 @@ test("saved values over a lowered size limit are an error, not lost silently", a
   const whole = readFileSync(path);
   await expect(begin(path)).rejects.toMatchObject({
     code: "STATE_FILE",
-    message: expect.stringContaining("over state.maxValueBytes (65536)?"),
+    message: expect.stringContaining("larger than state.maxValueBytes (65536)"),
   });
   expect(readFileSync(path)).toEqual(whole);
 });

@@ -105,7 +105,10 @@ export class StateStore {
     };
     if (history.orphanPath) {
       const kept = JSON.stringify(history.orphanPath);
-      warn(history.path, `has no state file, and is set aside as ${kept}; to get its counts back, restore both files`);
+      warn(
+        history.path,
+        `has no matching state file and was moved to ${kept}; to recover its counts, restore both files`,
+      );
     }
     if (saved?.damage !== undefined) {
       warn(path, saved.damage);
@@ -113,8 +116,8 @@ export class StateStore {
     }
     if (log.lostBytes > 0) {
       const what = log.isDamaged
-        ? `is damaged: ${log.lostBytes} bytes of it are no records, and are lost here`
-        : `lacks its end: the last ${log.lostBytes} bytes were not written whole, and are cut off`;
+        ? `is damaged: skipped ${log.lostBytes} bytes of invalid records`
+        : `is truncated: discarded an incomplete record of ${log.lostBytes} bytes at the end`;
       warn(log.path, what, { lostBytes: log.lostBytes });
       if (log.isDamaged) damaged.push(log.path);
     }
@@ -218,7 +221,7 @@ export class StateStore {
       const kept = await keepDamagedFile(path, this.#disk);
       this.#logger?.warn({ file: kept }, `stateFile: the damaged file is kept as ${JSON.stringify(kept)}`);
     } catch (error) {
-      this.#report(stateFileError(path, `cannot be kept under a second name: ${fileProblem(error)}`, error));
+      this.#report(stateFileError(path, `cannot be backed up: ${fileProblem(error)}`, error));
     }
   }
 
@@ -234,7 +237,7 @@ export class StateStore {
       this.#onFailure(stateFileError(this.#logPath, `cannot be written: ${fileProblem(error)}`, error));
       throw stateFileError(
         this.#logPath,
-        `lacks what was counted: ${fileProblem(error)}; it counts all the same, so do not repeat it`,
+        `does not include the counter update: ${fileProblem(error)}; the update was still applied, so do not retry it`,
         error,
       );
     }
@@ -274,7 +277,7 @@ export class StateStore {
         this.#history.fitsStateFile ? this.#do(() => this.#write(true)) : undefined,
       );
       await within(this.#time, DISK_TIMEOUT_MS, saved, () => {
-        throw stateFileError(this.#path, `was not brought to the disk: that took longer than ${DISK_TIMEOUT_MS} ms`);
+        throw stateFileError(this.#path, `could not be flushed to disk within ${DISK_TIMEOUT_MS} ms`);
       });
     } catch (error) {
       this.#report(error instanceof NodeError ? error : stateFileError(this.#path, String(error), error));
@@ -285,7 +288,7 @@ export class StateStore {
     try {
       this.#log?.close();
     } catch (error) {
-      this.#report(stateFileError(this.#logPath, `was not brought to the disk: ${fileProblem(error)}`, error));
+      this.#report(stateFileError(this.#logPath, `could not be flushed to disk: ${fileProblem(error)}`, error));
     }
   }
 
@@ -302,11 +305,11 @@ export class StateStore {
       if (!(error instanceof StateError)) throw error;
       // The checksum is correct, so the file was written with other settings.
       const { maxValueBytes } = machine.state.config;
-      const problem = `cannot be taken over: ${error.message}; does it hold values over state.maxValueBytes (${maxValueBytes})?`;
+      const problem = `cannot be loaded: ${error.message}; check whether it contains values larger than state.maxValueBytes (${maxValueBytes})`;
       throw stateFileError(this.#path, problem, error);
     }
     if (machine.state.counters.drops.has("too-many-keys") || machine.state.counters.drops.has("too-many-bytes")) {
-      const problem = "exceeds state.maxSharedKeys or state.maxSharedBytes: some shared keys in it are lost here";
+      const problem = "exceeds state.maxSharedKeys or state.maxSharedBytes: some shared keys could not be restored";
       this.#warnOfLoss({ file: this.#path }, stateFileError(this.#path, problem).message);
       damaged.push(this.#path);
     }
@@ -317,7 +320,7 @@ export class StateStore {
     if (history.size < historySize || history.isDamaged) {
       const exists = this.#disk.sync.exists(history.path);
       const count = history.size < historySize ? `${historySize - history.size} of ${historySize}` : "some";
-      const problem = `is ${exists ? "damaged" : "missing"}: ${count} counter records in it are lost here; restore it together with the state file`;
+      const problem = `is ${exists ? "damaged" : "missing"}: ${count} counter records could not be loaded; restore this file together with the state file`;
       this.#warnOfLoss({ file: history.path }, stateFileError(history.path, problem).message);
       if (exists) damaged.push(history.path);
     }
@@ -330,7 +333,7 @@ export class StateStore {
     const wallMs = this.#time.wallNow();
     if (!state.doubt.onRestored(this.#savedMs, wallMs, now)) return;
     state.setWallClock(wallMs, now);
-    const problem = `is ${duration(this.#savedMs - wallMs)} ahead of this node's clock; set the clock (NTP) within ten minutes, or older values may replace saved keys`;
+    const problem = `has a timestamp ${duration(this.#savedMs - wallMs)} ahead of this node's clock; synchronize the clock (NTP) within ten minutes, or older values may replace saved keys`;
     const { message } = stateFileError(this.#path, problem);
     this.#logger?.warn({ file: this.#path }, message);
     this.#host?.troubles.report({ code: clockBehindFile, message, cause: "clock", lasts: () => state.doubt.isOpen });
@@ -357,7 +360,7 @@ export class StateStore {
   #requireOwnership(): void {
     const writer = writerOfStateFile(this.#path, this.#disk) ?? 0;
     if (writer > this.#generation())
-      throw new Error("a node that started later has taken it over; give each node its own");
+      throw new Error("a node that started later is now using this file; give each node its own state file");
   }
 
   /** The number of this run in the file. It never decreases, although the generation does when a fast clock is corrected. */
@@ -393,7 +396,7 @@ export class StateStore {
     const { path } = this.#history;
     const { message } = stateFileError(
       path,
-      "holds the counts of former processes from now on; back it up together with the state file",
+      "now stores the counts of earlier processes; back it up together with the state file",
     );
     this.#logger?.warn({ file: path }, message);
     this.#host?.warn("HEARSAY_HISTORY_FILE", message, path);

@@ -14,7 +14,7 @@ const refusal = (value: unknown): string => {
     const { message } = error as Error;
     expect(message).not.toContain("\n");
     expect(message.length).toBeLessThan(200);
-    return message.split("; want")[0]!;
+    return message.split("; only JSON")[0]!;
   }
 };
 
@@ -82,18 +82,18 @@ test("values that JSON cannot hold are refused, with the path of the part", () =
     "value is a bigint",
     "value is a symbol",
     "value is a function",
-    "value is of the class Date, no plain object",
-    "value is of the class Map, no plain object",
-    "value is of the class Point, no plain object",
-    "value is of the class Float64Array, no plain object",
+    "value is an instance of Date, not a plain object",
+    "value is an instance of Map, not a plain object",
+    "value is an instance of Point, not a plain object",
+    "value is an instance of Float64Array, not a plain object",
   ]);
   expect(refusal({ list: [1, { x: Number.NaN }] })).toBe("value.list[1].x is NaN");
   const holed = [1];
   holed[2] = 2;
   expect(refusal(holed)).toBe("value[1] is undefined");
-  expect(refusal(loop)).toBe("value.a[0].back contains itself");
-  expect(refusal(deep)).toMatch(/is nested more than 200 deep$/);
-  expect(refusal({ [Symbol("s")]: 1 })).toBe("value has a symbol for a key");
+  expect(refusal(loop)).toBe("value.a[0].back contains a circular reference");
+  expect(refusal(deep)).toMatch(/is nested more than 200 levels deep$/);
+  expect(refusal({ [Symbol("s")]: 1 })).toBe("value has a symbol key");
   expect(refusal({ toJSON: () => 1 })).toBe("value.toJSON is a function");
 });
 

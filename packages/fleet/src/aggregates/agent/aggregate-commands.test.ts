@@ -74,10 +74,10 @@ describe("aggregates", () => {
   });
 
   test.each<[Record<string, MsgpackInput>, string]>([
-    [{ Name: "x" }, "The value is no finite number"],
-    [{ Name: "x", Value: Number.NaN }, "The value is no finite number"],
-    [{ Name: "x", Value: Number.POSITIVE_INFINITY }, "The value is no finite number"],
-    [{ Name: "", Value: 1 }, `the aggregate's name "" is 0 bytes long; want 1 … 64 bytes of text`],
+    [{ Name: "x" }, "The value must be a finite number"],
+    [{ Name: "x", Value: Number.NaN }, "The value must be a finite number"],
+    [{ Name: "x", Value: Number.POSITIVE_INFINITY }, "The value must be a finite number"],
+    [{ Name: "", Value: 1 }, `the aggregate name must be 1 to 64 bytes long, received "" (0 bytes)`],
     [{ Name: "x", Value: "1" }, "closed"],
   ])("%j is refused", async (body, error) => {
     expect(await refusal("aggregate-set", body)).toBe(error);

@@ -46,13 +46,16 @@ age     2.1s  epoch 3
   test.each([
     [["set"], "NAME and VALUE are missing"],
     [["set", "load"], "VALUE is missing"],
-    [["set", "load", "much"], "much is no number"],
-    [["set", "load", ""], " is no number"],
-    [["set", "load", "1", "-round=5"], "-round=5 is no duration"],
-    [["set", "load", "1", "-round=0s"], "-round=0s is too short"],
-    [["set", "load", "1", "-epoch=0"], "-epoch=0 is no number of rounds"],
-    [["get", "load"], 'Error with "load": No such aggregate; this agent takes no part in it: "hearsay aggregate set'],
-    [["unset", "load"], 'Error with "load": No such aggregate'],
+    [["set", "load", "much"], 'VALUE must be a number, received "much"'],
+    [["set", "load", ""], 'VALUE must be a number, received ""'],
+    [["set", "load", "1", "-round=5"], '-round must be a duration such as 200ms, 1s or 1m, received "5"'],
+    [["set", "load", "1", "-round=0s"], '-round must be at least 1ms, received "0s"'],
+    [["set", "load", "1", "-epoch=0"], '-epoch must be a positive integer, received "0"'],
+    [
+      ["get", "load"],
+      'Error accessing aggregate "load": No such aggregate; this agent does not contribute to it; run "hearsay aggregate set',
+    ],
+    [["unset", "load"], 'Error accessing aggregate "load": No such aggregate'],
   ])("refused: %j", async (words, message) => {
     expect(await stand.fails("aggregate", ...words)).toContain(`1 ${message}`);
     expect(stand.node.aggregates()).toEqual([]);
@@ -100,7 +103,7 @@ age     2.1s         epoch 3
   test("a missing result is an error", async () => {
     await stand.ok("aggregate", "set", "load", "7");
     expect(await stand.fails("aggregate", "get", "load")).toBe(
-      '1 Error with "load": No result yet; an estimate needs several rounds; try again later\n',
+      '1 Error accessing aggregate "load": No result yet; an estimate needs several rounds; try again later\n',
     );
   });
 });

@@ -8,14 +8,14 @@ import { formatDuration, parseDuration } from "@hearsay/agent/duration";
 import type { AggregateReading } from "../node/aggregate-api.ts";
 import { AGGREGATE_OPERATIONS, type AggregateRecord, NO_RESULT, NO_SUCH_AGGREGATE } from "../operations.ts";
 
-const NO_AGGREGATES = "has no statistics";
+const NO_AGGREGATES = "does not support aggregates";
 
 export async function set(call: Call): Promise<number> {
   const [name, text] = call.args as [string, string];
   const value = text.trim() === "" ? Number.NaN : Number(text);
-  if (!Number.isFinite(value)) throw new UsageError(`${text} is no number`);
+  if (!Number.isFinite(value)) throw new UsageError(`VALUE must be a number, received "${text}"`);
   const request = { name, value, ...readRound(call.flags), ...readEpoch(call.flags) };
-  const failing = `Error taking part in ${named(name)}`;
+  const failing = `Error setting aggregate ${named(name)}`;
   await withHearsayAgent(call, failing, NO_AGGREGATES, (client) => client.of(AGGREGATE_OPERATIONS).set(request));
   return 0;
 }
@@ -36,7 +36,7 @@ export async function get(call: Call): Promise<number> {
 
 export async function list(call: Call): Promise<number> {
   const format = parseFormat(call.flags.text("format"));
-  const { aggregates: views } = await withHearsayAgent(call, "Error listing statistics", NO_AGGREGATES, (client) =>
+  const { aggregates: views } = await withHearsayAgent(call, "Error listing aggregates", NO_AGGREGATES, (client) =>
     client.of(AGGREGATE_OPERATIONS).list(),
   );
   call.io.out(format === "json" ? json({ aggregates: views.map(jsonView) }) : table(views.map(row)));
@@ -45,7 +45,7 @@ export async function list(call: Call): Promise<number> {
 
 /** The agent's error messages are short and must not change. This adds advice to them. */
 async function explained<T>(call: Call, name: string, ask: Parameters<typeof withHearsayAgent<T>>[3]): Promise<T> {
-  const failing = `Error with ${named(name)}`;
+  const failing = `Error accessing aggregate ${named(name)}`;
   return withHearsayAgent(call, failing, NO_AGGREGATES, async (client) => {
     try {
       return await ask(client);
@@ -59,7 +59,7 @@ async function explained<T>(call: Call, name: string, ask: Parameters<typeof wit
 }
 
 const HINTS: Readonly<Record<string, string>> = {
-  [NO_SUCH_AGGREGATE]: 'this agent takes no part in it: "hearsay aggregate set NAME VALUE"',
+  [NO_SUCH_AGGREGATE]: 'this agent does not contribute to it; run "hearsay aggregate set NAME VALUE"',
   [NO_RESULT]: "an estimate needs several rounds; try again later",
 };
 
@@ -69,15 +69,16 @@ function readRound(flags: Flags): { readonly roundMs?: number } {
   const text = flags.text("round");
   if (text === undefined) return {};
   const ms = parseDuration(text);
-  if (ms === undefined) throw new UsageError(`-round=${text} is no duration: write 200ms, 1s or 1m`);
-  if (ms < 1) throw new UsageError(`-round=${text} is too short: at least 1ms`);
+  if (ms === undefined) throw new UsageError(`-round must be a duration such as 200ms, 1s or 1m, received "${text}"`);
+  if (ms < 1) throw new UsageError(`-round must be at least 1ms, received "${text}"`);
   return { roundMs: Math.round(ms) };
 }
 
 function readEpoch(flags: Flags): { readonly epochRounds?: number } {
   const text = flags.text("epoch");
   if (text === undefined) return {};
-  if (!/^\d{1,9}$/.test(text) || Number(text) < 1) throw new UsageError(`-epoch=${text} is no number of rounds`);
+  if (!/^\d{1,9}$/.test(text) || Number(text) < 1)
+    throw new UsageError(`-epoch must be a positive integer, received "${text}"`);
   return { epochRounds: Number(text) };
 }
 

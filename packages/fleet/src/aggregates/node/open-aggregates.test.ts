@@ -92,7 +92,7 @@ test("the terms have defaults and ranges", () => {
 test("names, rounds and epochs have limits", () => {
   const { join } = setUp();
   join("é".repeat(32), { roundMs: 1, epochRounds: 1000 });
-  expect(() => join(`${"é".repeat(32)}x`)).toThrow("is 65 bytes long; want 1 … 64 ");
+  expect(() => join(`${"é".repeat(32)}x`)).toThrow(/1 to 64 bytes long, .*\(65 bytes\)/);
   for (const terms of [{ roundMs: 0.9 }, { epochRounds: 9 }, { epochRounds: 1001 }])
     expect(() => join("x", terms)).toThrow(expect.objectContaining({ code: "BAD_OPTION" }));
 });

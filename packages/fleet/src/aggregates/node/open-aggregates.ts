@@ -31,7 +31,7 @@ export class OpenAggregates {
   /** @throws NodeError as `StateApi.aggregate` */
   open(name: unknown, source: unknown, options: AggregateOptions | undefined): Aggregate {
     const checked = checkAggregateName(name);
-    if (typeof source !== "function") throw optionError("source", source, "is no function that gives a number");
+    if (typeof source !== "function") throw optionError("source", source, "must be a function that returns a number");
     const { signal, ...given } = callOptions("aggregate", options, [
       "roundMs",
       "epochRounds",
@@ -44,18 +44,18 @@ export class OpenAggregates {
     if (signal?.aborted) throw abortedError(signal, "the aggregate");
     this.#port.requireOpen();
     if (this.#open.has(checked))
-      throw new NodeError("ALREADY_OPEN", `this node takes part in the aggregate ${show(checked)} already`);
+      throw new NodeError("ALREADY_OPEN", `the aggregate ${show(checked)} is already open on this node`);
     if (this.#open.size >= MAX_AGGREGATES)
       throw new NodeError(
         "TOO_MANY_AGGREGATES",
-        `this node takes part in ${MAX_AGGREGATES} aggregates; close one first`,
+        `this node has reached its limit of ${MAX_AGGREGATES} aggregates; close one first`,
       );
     const { scope } = terms;
     const inScope = [...this.#open.values()].filter((one) => one.scope === scope).length;
     if (isWide(scope) && inScope >= maxWideAggregates)
       throw new NodeError(
         "TOO_MANY_AGGREGATES",
-        `this node takes part in ${maxWideAggregates} aggregates with the scope ${scope}, and its zone reports no more; close one first`,
+        `this node has reached its limit of ${maxWideAggregates} aggregates with scope "${scope}"; close one first`,
       );
     this.#port.openAggregate(checked, safeSource(source as () => unknown), terms);
     const aggregate = new OpenAggregate(checked, scope, this.#port, signal, () => this.#close(checked));
@@ -110,7 +110,7 @@ class OpenAggregate implements Aggregate {
 }
 
 export function checkAggregateName(name: unknown): string {
-  return checkName("the aggregate's name", name, MAX_NAME_BYTES);
+  return checkName("the aggregate name", name, MAX_NAME_BYTES);
 }
 
 /** @throws NodeError BAD_OPTION */
@@ -129,8 +129,8 @@ function checkBounds(
   greatest: unknown = Number.POSITIVE_INFINITY,
 ): Pick<AggregateTerms, "least" | "greatest"> {
   for (const [option, value] of Object.entries({ least, greatest }))
-    if (typeof value !== "number" || Number.isNaN(value)) throw optionError(option, value, "is no number");
+    if (typeof value !== "number" || Number.isNaN(value)) throw optionError(option, value, "must be a number");
   const bounds = { least: Number(least), greatest: Number(greatest) };
   if (bounds.least < bounds.greatest) return bounds;
-  throw optionError("least", least, `is not below greatest, ${show(greatest)}`);
+  throw optionError("least", least, `must be less than the option greatest (${show(greatest)})`);
 }

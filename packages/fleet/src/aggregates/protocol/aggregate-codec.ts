@@ -85,7 +85,7 @@ export function decodeAggregateMessage(bytes: Uint8Array): AggregateMessage | un
 export function checkName(name: string): void {
   const bytes = utf8Length(name);
   if (bytes >= 1 && bytes <= maxAggregateNameBytes) return;
-  throw new RangeError(`aggregate: a name takes ${bytes} bytes, where 1 to ${maxAggregateNameBytes} may`);
+  throw new RangeError(`the aggregate name must be 1 to ${maxAggregateNameBytes} bytes long, received ${bytes} bytes`);
 }
 
 function encodePartialAggregate(partial: PartialAggregateMessage): Uint8Array {

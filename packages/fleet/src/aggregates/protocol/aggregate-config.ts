@@ -55,7 +55,7 @@ export function aggregateSettings(given: Partial<AggregateSettings> = {}): Aggre
   const settings = { ...aggregateDefaults, ...given };
   const within = (key: keyof AggregateSettings, least: number, most: number): void => {
     if (settings[key] >= least && settings[key] <= most) return;
-    throw new RangeError(`aggregate: ${key} is ${settings[key]}, where ${least} to ${most} may be`);
+    throw new RangeError(`aggregate: ${key} must be from ${least} to ${most}, received ${settings[key]}`);
   };
   within("roundMs", 1, 3_600_000);
   within("epochRounds", 10, 1_000);
@@ -64,7 +64,9 @@ export function aggregateSettings(given: Partial<AggregateSettings> = {}): Aggre
   within("maxPending", 1, 64);
   within("readyError", 0, 1);
   if (!(settings.least < settings.greatest))
-    throw new RangeError(`aggregate: least is ${settings.least}, which is not below greatest, ${settings.greatest}`);
+    throw new RangeError(
+      `aggregate: least must be less than greatest (${settings.greatest}), received ${settings.least}`,
+    );
   return settings;
 }
 

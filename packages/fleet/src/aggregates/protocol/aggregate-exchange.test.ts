@@ -298,7 +298,9 @@ describe("the aggregates of a node", () => {
   it("are at most 256, with different names, and can be opened again", () => {
     const aggregates = new Aggregates({ count: () => 1, pick: () => "a" }, new Rng(1));
     for (let i = 0; i < 256; i++) aggregates.open(`${i}`, () => 1, 0);
-    expect(() => aggregates.open("more", () => 1, 0)).toThrow(new RangeError("aggregate: there are 256 already"));
+    expect(() => aggregates.open("more", () => 1, 0)).toThrow(
+      new RangeError("the limit of 256 aggregates has been reached"),
+    );
     expect([aggregates.close("7"), aggregates.close("7"), aggregates.names().length]).toEqual([true, false, 255]);
     aggregates.open("7", () => 1, 0);
     // Without a reader, at most 4096 packets wait.

@@ -212,6 +212,8 @@ describe("a forged partial aggregate", () => {
     net.runTo(2, 1);
     expect(net.estimates().every((x) => Math.round(x.count) === 9 && x.mean === 0.5)).toBe(true);
     expect(net.at(3).statsOf("load")!.valueless).toBeGreaterThan(0);
-    expect(() => new AggregateNet({ size: 1, value, settings: { least: 1, greatest: 1 } })).toThrow("not below");
+    expect(() => new AggregateNet({ size: 1, value, settings: { least: 1, greatest: 1 } })).toThrow(
+      "must be less than greatest",
+    );
   });
 });

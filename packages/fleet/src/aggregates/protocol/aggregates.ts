@@ -41,7 +41,8 @@ export class Aggregates {
   open(name: string, source: () => number | undefined, now: number, settings: Partial<AggregateSettings> = {}): void {
     checkName(name);
     if (this.#all.has(name)) throw new RangeError(`aggregate: there is one of the name "${name}" already`);
-    if (this.#all.size >= maxAggregates) throw new RangeError(`aggregate: there are ${maxAggregates} already`);
+    if (this.#all.size >= maxAggregates)
+      throw new RangeError(`the limit of ${maxAggregates} aggregates has been reached`);
     const send = (packet: AggregatePacket): void => this.#push(packet);
     // A reopened aggregate must not repeat the random numbers and exchange numbers of the closed one.
     const rng = this.#rng.fork(`${name} ${this.#opened++}`);

@@ -137,8 +137,8 @@ describe("the messages", () => {
     aggregates.handlePacket("b", encodeAggregateMessage({ type: "ask", ...head, name: "other", share }), 5);
     expect(decodeAggregateMessage(aggregates.pollTransmit()!.bytes)).toMatchObject({ type: "busy", name: "other" });
     expect(() => aggregates.open("load", () => 1, 0)).toThrow("already");
-    expect(() => aggregates.open("", () => 1, 0)).toThrow("0 bytes, where 1 to 64");
-    expect(() => aggregates.open("x", () => 1, 0, { extrema: 3 })).toThrow("extrema is 3, where 8 to 64 may be");
+    expect(() => aggregates.open("", () => 1, 0)).toThrow("1 to 64 bytes long, received 0 bytes");
+    expect(() => aggregates.open("x", () => 1, 0, { extrema: 3 })).toThrow("extrema must be from 8 to 64, received 3");
     expect(aggregates.close("load")).toBe(true);
     expect(aggregates.nextDeadline()).toBe(Number.POSITIVE_INFINITY);
   });

@@ -27,7 +27,7 @@ describe("a sketch", () => {
     expect(sketch.relativeError).toBeCloseTo(0.01, 12);
     expect(Math.abs(sketch.quantile(0.99)! - 595) / 595).toBeLessThan(0.01);
     expect(new Sketch().quantile(0.5)).toBeUndefined();
-    expect(() => sketch.add(Number.NaN)).toThrow("NaN is no value");
+    expect(() => sketch.add(Number.NaN)).toThrow("must be a finite number, received NaN");
   });
 
   it("merges to the same result in any order and grouping", () => {

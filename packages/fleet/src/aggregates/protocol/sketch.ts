@@ -42,13 +42,13 @@ export class Sketch implements Buckets {
    */
   constructor(maxBuckets = 96) {
     if (!(maxBuckets >= 8 && maxBuckets <= 255))
-      throw new RangeError(`sketch: ${maxBuckets} buckets, where 8 to 255 may be`);
+      throw new RangeError(`sketch: maxBuckets must be from 8 to 255, received ${maxBuckets}`);
     this.maxBuckets = maxBuckets;
   }
 
   /** @param value any finite number */
   add(value: number, weight = 1): void {
-    if (!Number.isFinite(value)) throw new RangeError(`sketch: ${value} is no value`);
+    if (!Number.isFinite(value)) throw new RangeError(`sketch: the value must be a finite number, received ${value}`);
     this.merge({ level: 0, keys: [keyOf(value)], weights: [weight] });
   }
 

@@ -28,8 +28,8 @@ export function deviceSettings(options: BaseDeviceOptions): DeviceSettings {
   const { files, awakeMs = 60_000, periodMs = 600_000, power = "mains", ...others } = options;
   const pool = poolSettings({ bind: "0.0.0.0:0", ...others }, []);
   if (pool.seeds.some((seed) => seed === seedFunction || "lastPort" in parseTarget(seed)))
-    throw optionError("seeds", options.seeds, "is a function or has a range of ports; want a list of gateways");
-  if (pool.seeds.length === 0) throw optionError("seeds", options.seeds, "names no gateway; want one address at least");
+    throw optionError("seeds", options.seeds, "must be an array of gateway addresses without port ranges");
+  if (pool.seeds.length === 0) throw optionError("seeds", options.seeds, "must contain at least one gateway address");
   return {
     ...pool,
     isNamed: options.name !== undefined,
@@ -42,5 +42,5 @@ export function deviceSettings(options: BaseDeviceOptions): DeviceSettings {
 
 export function checkPower(power: unknown): DevicePower {
   if (power === "mains" || power === "battery") return power;
-  throw optionError("power", power, "is neither mains nor battery");
+  throw optionError("power", power, "must be mains or battery");
 }

@@ -65,7 +65,7 @@ test("options", () => {
     {"awakeMs":604800000,"periodMs":604800000,"files":{"maxRequests":5,"maxUploads":0}}
       ["unnamed",0,5,0,604800000,604800000,"mains",[]]
     {"seeds":[]}
-      BAD_OPTION seeds | seeds names no gateway; want one address at least, received []
+      BAD_OPTION seeds | seeds must contain at least one gateway address, received []
     {"awakeMs":99}
       BAD_OPTION awakeMs | awakeMs must be an integer from 100 to 604800000, received 99
     {"awakeMs":604800001}
@@ -77,25 +77,25 @@ test("options", () => {
     {"periodMs":604800001}
       BAD_OPTION periodMs | periodMs must be an integer from 0 to 604800000, received 604800001
     {"power":"solar"}
-      BAD_OPTION power | power is neither mains nor battery, received "solar"
+      BAD_OPTION power | power must be mains or battery, received "solar"
     {"tags":{}}
       BAD_OPTION tags | unknown option tags
     {"files":{"folders":"x"}}
       BAD_OPTION files.folders | unknown option files.folders; did you mean files.folder?
     {"rollouts":null}
-      BAD_OPTION rollouts | rollouts is no object, received null
+      BAD_OPTION rollouts | rollouts must be an object, received null
     {"rollouts":{"a b":{"version":"1","apply":"function"}}}
-      BAD_OPTION rollouts | rollouts is no name of a roll-out; want 1 to 64 letters, digits, ".", "_" and "-", received "a b"
+      BAD_OPTION rollouts | rollouts must have keys of 1 to 64 letters, digits, ".", "_" or "-", received "a b"
     {"rollouts":{"app":{"version":"1","apply":"function","isHealthy":"function"}}}
       ["unnamed",0,2,"undefined",60000,600000,"mains",["app"]]
     {"rollouts":{"app":{"version":"","apply":"function"}}}
-      BAD_OPTION rollouts.app.version | rollouts.app.version is no text of 1 to 80 bytes, received ""
+      BAD_OPTION rollouts.app.version | rollouts.app.version must be a string of 1 to 80 bytes, received ""
     {"rollouts":{"app":{"version":1,"apply":"function"}}}
-      BAD_OPTION rollouts.app.version | rollouts.app.version is no text of 1 to 80 bytes, received 1
+      BAD_OPTION rollouts.app.version | rollouts.app.version must be a string of 1 to 80 bytes, received 1
     {"rollouts":{"app":{"version":"1"}}}
-      BAD_OPTION rollouts.app.apply | rollouts.app.apply is no function, received undefined
+      BAD_OPTION rollouts.app.apply | rollouts.app.apply must be a function, received undefined
     {"rollouts":{"app":{"version":"1","apply":"function","isHealthy":1}}}
-      BAD_OPTION rollouts.app.isHealthy | rollouts.app.isHealthy is no function, received 1
+      BAD_OPTION rollouts.app.isHealthy | rollouts.app.isHealthy must be a function, received 1
     {"rollouts":{"app":{"version":"1","apply":"function","healthy":"function"}}}
       BAD_OPTION rollouts.app.healthy | unknown option rollouts.app.healthy; did you mean rollouts.app.isHealthy?
     "

@@ -1,6 +1,6 @@
 /** What devices add to the tables of a node. */
 
-import { optionError } from "@hearsay/node/api/errors";
+import { NodeError, optionError } from "@hearsay/node/api/errors";
 import type { NodeSettings } from "@hearsay/node/api/settings";
 import type { FeatureTables } from "@hearsay/node/options/feature-tables";
 import { checkBoolean } from "@hearsay/node/options/option-checks";
@@ -18,9 +18,11 @@ export const deviceTables: FeatureTables = {
     checkBoolean(options, "devices");
     const { devices = false } = options;
     if (devices && !isExtended)
-      throw optionError("devices", true, "needs replicated state, and Serf protocol 3 or more");
+      throw new NodeError("BAD_OPTION", "devices requires replicated state and Serf protocol 3 or later", {
+        option: "devices",
+      });
     if (devices && files.maxUploads === 0)
-      throw optionError("files.maxUploads", 0, "lets this node send nothing, so it cannot answer devices");
+      throw optionError("files.maxUploads", 0, "must be at least 1 to serve devices");
     return { devices };
   },
 };

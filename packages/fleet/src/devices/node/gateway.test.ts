@@ -146,7 +146,7 @@ test("a name that several devices have is reported", async () => {
   expect(lines).toEqual([]);
   await greetFrom("copy", 1, 2, 3, 4, 5);
   const text =
-    "several devices have the name copy, at 10.9.0.1, 10.9.0.2, 10.9.0.3, and count as one: delete device.json in the folder of each, or give each its own -name";
+    "several devices have the name copy, at 10.9.0.1, 10.9.0.2, 10.9.0.3, and are counted as one; delete device.json in each device's folder, or give each its own -name";
   expect(lines).toMatchObject([{ level: "warn", message: text, fields: { condition: "device-name-shared" } }]);
   time.advance(60_000);
   await greetFrom("copy", 1, 2, 3);
@@ -188,7 +188,7 @@ test("an error leaves devices without an answer, and is reported once a minute",
   for (let i = 0; i < 3; i++) expect(await send("x", 0, { kind: "files", name: "", version: "" })).toBeUndefined();
   expect([answers.size, lines.map(({ level, message }) => `${level} ${message}`)]).toEqual([
     3,
-    ["warn devices get no answer: the folder is full"],
+    ["warn cannot respond to devices: the folder is full"],
   ]);
 });
 

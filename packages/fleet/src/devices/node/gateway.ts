@@ -83,7 +83,7 @@ export class DeviceGateway {
     this.#answer(id, sender, place, request, key).catch((error: unknown) => {
       if (commands.closed) return;
       const problem = error instanceof Error ? error.message : String(error);
-      this.#conditions.warn("device-unanswered", problem, { err: error }, `devices get no answer: ${problem}`);
+      this.#conditions.warn("device-unanswered", problem, { err: error }, `cannot respond to devices: ${problem}`);
       void this.#send(id, undefined, emptyBytes);
     });
   }
@@ -162,7 +162,7 @@ export class DeviceGateway {
   #checkName(name: string, address: string): void {
     const addresses = this.#names.note(name, address, this.#now);
     if (addresses === undefined) return;
-    const text = `several devices have the name ${name}, at ${addresses.join(", ")}, and count as one: delete device.json in the folder of each, or give each its own -name`;
+    const text = `several devices have the name ${name}, at ${addresses.join(", ")}, and are counted as one; delete device.json in each device's folder, or give each its own -name`;
     this.#conditions.warn("device-name-shared", name, { device: name, addresses }, text);
   }
 

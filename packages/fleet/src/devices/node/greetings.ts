@@ -135,7 +135,8 @@ export class Greetings {
       }
     }
     if (await greetFirst(this.#shuffled(seeds))) return true;
-    const hint = "gateways are agents with -devices, and the device needs the key and the label of their pool";
+    const hint =
+      "a gateway is an agent started with -devices, and the device must use the same encryption key and label";
     if (!closed.aborted) logger?.warn({}, `no gateway answers; tried ${[...tried].join(", ")} (${hint})`);
     return false;
   }

@@ -236,7 +236,8 @@ export class RunningDevice extends SafeEmitter<DeviceEventMap> implements Device
     this.#cycle
       .stayAwakeFor(async () => this.#duty?.onOrders(orders, context))
       .catch((error: unknown) => {
-        if (!this.#isClosed) this.#context.logger?.error({ err: error }, `orders of the gateway: ${String(error)}`);
+        if (!this.#isClosed)
+          this.#context.logger?.error({ err: error }, `failed to process the gateway's instructions: ${String(error)}`);
       });
   }
 
@@ -259,7 +260,7 @@ export class RunningDevice extends SafeEmitter<DeviceEventMap> implements Device
         platform.disk,
       );
     } catch (error) {
-      const text = `${folder}: the name of this device and the gateways are not saved: ${String(error)}`;
+      const text = `${folder}: cannot save the device name and gateway list: ${String(error)}`;
       logger?.warn({ err: error }, text);
     }
   }

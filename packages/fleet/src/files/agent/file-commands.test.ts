@@ -82,7 +82,7 @@ test("an upload that its client does not finish is removed", async () => {
   const part = (Offset: number, Data: string) => ({ Name: "f", Version: "", Offset, Data: Buffer.from(Data) });
   peer.send(request("file-upload", 1), part(0, "abc"), request("file-upload", 2), part(2, "cd"));
   expect(await peer.header()).toEqual({ seq: 1, error: "" });
-  expect(await peer.header()).toEqual({ seq: 2, error: "The parts of the file are not in order" });
+  expect(await peer.header()).toEqual({ seq: 2, error: "The file's chunks arrived out of order" });
   expect(readdirSync(folder)).toHaveLength(1);
   // The same client begins again.
   peer.send(request("file-upload", 3), part(0, "x"));

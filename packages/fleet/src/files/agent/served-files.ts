@@ -76,18 +76,18 @@ export async function contentOf(
   signal: AbortSignal,
 ): Promise<FileContent> {
   const file = latest(await node.files({ signal }), name, version);
-  if (file === undefined) throw new Refusal(404, "UNKNOWN_FILE", `no file "${name}" is published`);
+  if (file === undefined) throw new Refusal(404, "UNKNOWN_FILE", `no file named "${name}" has been published`);
   const { path, size, root, state } = file;
   if (path !== undefined) {
     const served = servedFile(node, name, version);
     const modified = served.modified(file);
     if (await served.isSound(file, path)) return { path, size, name, tag: root, modified };
     fetchFor(node, { name, version: file.version, pin: false }, 0).catch(() => {});
-    const problem = `this agent's copy of "${name}" is damaged, and is fetched again; try again later`;
+    const problem = `this agent's copy of "${name}" is damaged and is being fetched again; try again later`;
     throw new Refusal(409, "INCOMPLETE_FILE", problem);
   }
   const remedy = state === "fetching" ? "try again later" : `run: hearsay fetch ${name}`;
-  throw new Refusal(409, "INCOMPLETE_FILE", `this agent does not have all of "${name}"; ${remedy}`);
+  throw new Refusal(409, "INCOMPLETE_FILE", `this agent does not have a complete copy of "${name}"; ${remedy}`);
 }
 
 /** The client checks the content. */

@@ -63,9 +63,9 @@ test("a file without space is refused, and only the log names the folder", async
   const { top, put, uploads, running } = await start();
   await expect(put("a", new Uint8Array(4_000_000))).rejects.toMatchObject({ status: 413, code: "BODY_TOO_LARGE" });
   await put("b", new Uint8Array(2_000_000));
-  const message = "the agent cannot store the file; its log says why";
+  const message = "the agent cannot store the file; see its log for details";
   await expect(put("c", new Uint8Array(2_000_001))).rejects.toMatchObject({ status: 507, message });
-  await expect.poll(() => running.out).toContain(`has failed: ${top}`);
+  await expect.poll(() => running.out).toContain(`" failed: ${top}`);
   expect(uploads()).toEqual([]);
 });
 

@@ -78,7 +78,7 @@ export async function receivePart(
     if (signal.aborted) await end();
   }
   const upload = uploads.get(signal);
-  if (upload?.bytes !== offset) throw new Refusal(400, "BAD_REQUEST", "The parts of the file are not in order");
+  if (upload?.bytes !== offset) throw new Refusal(400, "BAD_REQUEST", "The file's chunks arrived out of order");
   try {
     if (data !== undefined) await upload.append(data);
     if (!done) return [];
@@ -104,14 +104,15 @@ export async function receiveWhole(
 ): Promise<PoolFile> {
   const { filesDir, filesMaxBytes = MAX_BYTES } = config as FilesConfig;
   const open = bodies.get(node) ?? 0;
-  if (open >= MAX_BODIES) throw new Refusal(503, "BUSY", `${MAX_BODIES} files are being uploaded; try again later`);
+  if (open >= MAX_BODIES)
+    throw new Refusal(503, "BUSY", `${MAX_BODIES} files are already being uploaded; try again later`);
   bodies.set(node, open + 1);
   let upload: Upload | undefined;
   try {
     upload = await Upload.begin(node, filesDir);
     for await (const part of content) {
       if (upload.bytes + part.length > filesMaxBytes) {
-        throw new Refusal(413, "BODY_TOO_LARGE", `the file is larger than files_max_bytes, ${filesMaxBytes} bytes`);
+        throw new Refusal(413, "BODY_TOO_LARGE", `the file is larger than files_max_bytes (${filesMaxBytes} bytes)`);
       }
       await upload.append(part);
     }
@@ -119,8 +120,8 @@ export async function receiveWhole(
   } catch (error) {
     const { code, path, syscall, message } = error as NodeJS.ErrnoException;
     if (code !== "FILE_STORAGE" && code !== "IDENTITY_FILE" && (path ?? syscall) === undefined) throw error;
-    log.warn({}, `the upload of "${target.name}" has failed: ${message}`);
-    throw new Refusal(507, "FILE_STORAGE", "the agent cannot store the file; its log says why");
+    log.warn({}, `the upload of "${target.name}" failed: ${message}`);
+    throw new Refusal(507, "FILE_STORAGE", "the agent cannot store the file; see its log for details");
   } finally {
     bodies.set(node, bodies.get(node)! - 1);
     await upload?.remove();

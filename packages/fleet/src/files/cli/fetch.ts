@@ -35,7 +35,7 @@ export async function run(call: Call): Promise<number> {
       return 0;
     } catch (error) {
       if (!signal.aborted) throw error;
-      io.err(`The agent continues to fetch ${printable(name)}; "hearsay files" shows how far it is.\n`);
+      io.err(`The agent continues to fetch ${printable(name)}; "hearsay files" shows the progress.\n`);
       return Interruption.exitCode;
     }
   });
@@ -45,9 +45,10 @@ export async function run(call: Call): Promise<number> {
 async function targetOf(path: string | undefined, name: string): Promise<string | undefined> {
   if (path === undefined || path === "-") return path;
   const isFolder = (await stat(path).catch(() => undefined))?.isDirectory();
-  if (!isFolder && path.endsWith("/")) throw new CommandError(`-o: ${printable(path)} is no folder; create it first`);
+  if (!isFolder && path.endsWith("/"))
+    throw new CommandError(`-o: ${printable(path)} is not a directory; create it first`);
   if (isFolder && /^\.{0,2}$/.test(basename(name)))
-    throw new CommandError(`-o: a file in a folder cannot have the name ${printable(name)}; give the path of a file`);
+    throw new CommandError(`-o must be a file path, because ${printable(name)} cannot be used as a file name`);
   return isFolder ? join(path, basename(name)) : path;
 }
 

@@ -42,7 +42,7 @@ test("a file that changes while it is sent is not published, and leaves no uploa
     fs.appendFileSync(path("app"), "new");
     return run(...call);
   });
-  expect(await failure("publish", at, path("app"))).toContain("app was changed while it was read; publish it again");
+  expect(await failure("publish", at, path("app"))).toContain("app changed while it was being read; publish it again");
   expect(await ok("files", at)).toBe("No files\n");
   await expect.poll(() => fs.readdirSync(path("files")).sort()).toEqual(["lock", "publisher.json"]);
 });
@@ -73,8 +73,8 @@ test("fetch -o takes a folder, keeps owner and permissions, and syncs before it 
   // The new file, then the folder.
   expect([synced, fs.readdirSync(path("out"))]).toEqual([["old", "new"], ["app"]]);
   expect(fs.statSync(path("out/app"))).toMatchObject({ uid, gid, mode });
-  expect(await failure("fetch", at, `-o=${path("out")}`, "..")).toContain("cannot have the name ..");
-  expect(await failure("fetch", at, `-o=${path("none")}/`, "../etc/app")).toContain("is no folder");
+  expect(await failure("fetch", at, `-o=${path("out")}`, "..")).toContain(".. cannot be used as a file name");
+  expect(await failure("fetch", at, `-o=${path("none")}/`, "../etc/app")).toContain("is not a directory");
   expect(await failure("fetch", at, `-o=${path("none/app")}`, "../etc/app")).toContain(
     "none/app cannot be written: no such file",
   );
@@ -93,7 +93,7 @@ test.each(["nex", "n"])(
       return run(...call);
     });
     fs.writeFileSync(path("copy"), "old");
-    expect(await failure("fetch", at, `-o=${path("copy")}`, "app")).toContain("is not what was published");
+    expect(await failure("fetch", at, `-o=${path("copy")}`, "app")).toContain("does not match the published content");
     expect([text("copy"), fs.readdirSync(folder).sort()]).toEqual(["old", ["app", "copy"]]);
   },
 );

@@ -81,7 +81,7 @@ test("a file goes from one agent to another, and over HTTP", async () => {
   await expect.poll(() => ok("files", atB)).toBe("No files\n");
   expect(await failure("publish", atA, path("missing"))).toMatch(/missing cannot be read: /);
   expect(await failure("publish", atA, "-scope=all", path("copy"))).toContain("this node is not part of a federation");
-  expect(await failure("files", atA, "-remove=image.bin")).toMatch(/no file image\.bin is published/);
+  expect(await failure("files", atA, "-remove=image.bin")).toMatch(/the file image\.bin has not been published/);
 });
 
 test("the commands and the program of the page work", async () => {

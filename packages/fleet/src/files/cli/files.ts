@@ -18,7 +18,7 @@ export async function run(call: Call): Promise<number> {
   const removed = flags.text("remove");
   const withdrawn = flags.text("withdraw");
   if (removed !== undefined && withdrawn !== undefined)
-    throw new UsageError("-remove and -withdraw exclude each other");
+    throw new UsageError("-remove cannot be combined with -withdraw");
   const name = removed ?? withdrawn;
   if (name !== undefined) {
     const failing = `Error removing ${printable(name)}`;
@@ -27,7 +27,7 @@ export async function run(call: Call): Promise<number> {
     );
     return 0;
   }
-  if (version !== undefined) throw new UsageError("-version needs -remove or -withdraw");
+  if (version !== undefined) throw new UsageError("-version requires -remove or -withdraw");
   const { files } = await withHearsayAgent(call, "Error listing files", NO_FILES, (client) =>
     client.of(FILE_OPERATIONS).list(),
   );

@@ -12,15 +12,15 @@ import { type Call, CommandError, UsageError } from "@hearsay/agent/cli/spec";
 import { requireUnchanged } from "../node/true-content.ts";
 import { sendFile } from "./transfer.ts";
 
-export const NO_FILES = "does not distribute files";
+export const NO_FILES = "does not support file distribution";
 
 export async function run(call: Call): Promise<number> {
   const { flags, args, io } = call;
   const [path] = args as [string];
   const name = flags.text("name") ?? (path === "-" ? undefined : basename(path));
-  if (name === undefined) throw new UsageError("-name is missing: standard input has no name");
+  if (name === undefined) throw new UsageError("-name is required when reading from standard input");
   const scope = scopeOf(flags.text("scope"));
-  if (scope === "region") throw new UsageError("-scope=region is not possible for files; write zone or all");
+  if (scope === "region") throw new UsageError('-scope must be zone or all for files, received "region"');
   const size = path === "-" ? undefined : await sizeOf(path);
   const file = await withHearsayAgent(call, `Error publishing ${printable(name)}`, NO_FILES, async (client) => {
     using progress = new ProgressLine(io);
@@ -52,7 +52,7 @@ async function* contentOf(path: string): AsyncGenerator<Uint8Array> {
 async function sizeOf(path: string): Promise<number> {
   try {
     const stats = await stat(path);
-    if (stats.isDirectory()) throw new Error("it is a folder; publish an archive of it");
+    if (stats.isDirectory()) throw new Error("it is a directory; publish an archive instead");
     return stats.size;
   } catch (error) {
     throw new CommandError(`${printable(path)} cannot be read: ${fileProblem(error as Error)}`, { cause: error });

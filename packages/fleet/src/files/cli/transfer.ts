@@ -36,7 +36,7 @@ export async function sendFile(
     }
   }
   const [file] = (await uploadPart({ ...choice, offset, done: true })).files;
-  if (file === undefined) throw new RpcError("BAD_ANSWER", "an answer that cannot be read (an answer without a file)");
+  if (file === undefined) throw new RpcError("BAD_ANSWER", "malformed response (the file record is missing)");
   return file;
 }
 

@@ -130,7 +130,7 @@ test.each<[string, Member, Options]>([
   expect(lines[0]).toMatchObject({
     level: "warn",
     fields: { file: "image", peer: "liar" },
-    message: "refused wrong data for image from liar; fetching it from other members",
+    message: "rejected corrupt data for image from liar; fetching it from other members",
   });
 });
 
@@ -280,13 +280,13 @@ test("a download for others ends when no member has the missing parts; one for a
   const empty = { a: () => ({ have: new Uint8Array(1) }) };
   const forOthers = stand(empty, { hooks: { isAwaited: () => false } });
   await forOthers.run(30 * second);
-  expect(forOthers.notes).not.toContain("failed: no member has the missing parts");
+  expect(forOthers.notes).not.toContain("failed: no member has the missing chunks");
   await forOthers.run(3 * second);
-  expect(forOthers.notes.at(-1)).toBe("failed: no member has the missing parts");
+  expect(forOthers.notes.at(-1)).toBe("failed: no member has the missing chunks");
   expect([forOthers.time.timers, forOthers.lines]).toEqual([[], []]);
   const { lines, run } = stand(empty);
   await run(100 * second);
-  const text = "fetching image: no member with the missing parts has answered; trying on";
+  const text = "fetching image: no member with the missing chunks has answered; retrying";
   expect(lines.map(({ level, message }) => `${level} ${message}`)).toEqual([0, 1, 2].map(() => `warn ${text}`));
 });
 

@@ -97,7 +97,7 @@ test("files of an earlier run are served again, with attempts after 1, 2, 4 … 
   const opened = [0, 1, 3, 7, 15, 31, 63, 123, 183, 243].map((seconds) => `${seconds} opens`);
   expect(failing.notes).toEqual([...opened, "243 serves members", "243 resumes"]);
   expect(failing.lines.map(({ level, message }) => `${level}: ${message.replace(failing.folder, "FOLDER")}`)).toEqual([
-    "error: files of the last run are not served: in use; trying on",
+    "error: cannot serve the files from the previous run: in use; retrying",
     "info: files in FOLDER are served now",
   ]);
 });
@@ -135,7 +135,7 @@ test("a node without uploads fetches files, but neither publishes nor offers any
     await calls.publishFile("path", "app", "1", false, undefined).catch(errorText),
     await calls.fetchFile("app", undefined, false, undefined),
   ]).toEqual([
-    "BAD_OPTION files.maxUploads | files.maxUploads: 0 lets this node send nothing, so it cannot publish a file",
+    "BAD_OPTION files.maxUploads | files.maxUploads must be at least 1 to publish a file, received 0",
     "fetched",
   ]);
   expect(notes).toEqual(["0 opens", "0 resumes"]);
@@ -152,7 +152,7 @@ test("a bridge offers the files of all zones as soon as one is published", async
   state.error = new Error("full");
   calls.reviewBridge();
   await until(() => lines.length === 1);
-  expect(lines[0]).toMatchObject({ level: "warn", message: "files of all zones are not served: Error: full" });
+  expect(lines[0]).toMatchObject({ level: "warn", message: "cannot serve cross-zone files: Error: full" });
   state.error = undefined;
   // Nothing is loaded for a request before the service runs.
   calls.onEvent({ type: "file-request", id: 1, from: "b", body: new Uint8Array() });

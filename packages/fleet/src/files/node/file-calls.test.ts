@@ -21,7 +21,7 @@ test("one error says that the files of the last run are not served, and a line s
   await first.publishFile(path, { version: "1" });
   const { logger, lines } = recordingLogger();
   const second = await nodes.start("second", { files, logger });
-  const about = () => lines.filter(({ message }) => message.includes("served"));
+  const about = () => lines.filter(({ message }) => message.includes("serve"));
   await until(() => about().length > 0, "the error");
   expect(about()).toMatchObject([{ level: "error", message: expect.stringContaining("is in use by another node") }]);
   await first.close();

@@ -93,7 +93,10 @@ export class FileCalls implements Service {
       } catch (error) {
         if (this.#closed) return;
         if (waitMs === FIRST_RETRY_MS)
-          logger?.error({ err: error }, `files of the last run are not served: ${(error as Error).message}; trying on`);
+          logger?.error(
+            { err: error },
+            `cannot serve the files from the previous run: ${(error as Error).message}; retrying`,
+          );
       }
       // The last process may still be ending.
       await pause(platform.scheduler.time, waitMs, this.#lifetime.signal);
@@ -109,7 +112,7 @@ export class FileCalls implements Service {
     signal: AbortSignal | undefined,
   ): Promise<PoolFile> {
     if (this.#options.settings.maxUploads === 0)
-      throw optionError("files.maxUploads", 0, "lets this node send nothing, so it cannot publish a file");
+      throw optionError("files.maxUploads", 0, "must be at least 1 to publish a file");
     return (await this.serve()).publish(path, name, version, isWide, signal);
   }
 
@@ -160,7 +163,7 @@ export class FileCalls implements Service {
     const isOffered = [...(this.#options.wide?.sharedEntries() ?? [])].some(({ key }) => key.startsWith(filePrefix));
     if (!isOffered || this.#options.bridges() === undefined || this.#closed) return;
     this.serve().catch((error: unknown) => {
-      if (!this.#closed) this.#options.logger?.warn({ err: error }, `files of all zones are not served: ${error}`);
+      if (!this.#closed) this.#options.logger?.warn({ err: error }, `cannot serve cross-zone files: ${error}`);
     });
   }
 
@@ -218,7 +221,7 @@ export class FileCalls implements Service {
   async #load(): Promise<FileService> {
     const { state, settings, onProgress } = this.#options;
     if (state === undefined)
-      throw new NodeError("UNSUPPORTED", "files need replicated state, which this node does not have");
+      throw new NodeError("UNSUPPORTED", "file distribution requires replicated state, which is disabled on this node");
     this.#network ??= new MemberNetwork({ ...this.#options, state, isNeeded: this.isNeeded });
     const service = await FileService.open(this.#network, settings, onProgress);
     if (this.#closed) {

@@ -13,7 +13,7 @@ const maxVersionBytes = 64;
 export function checkPublish(path: unknown, options: PublishOptions | undefined) {
   const { name, version, scope, signal } = callOptions("publishFile", options, ["name", "version", "scope", "signal"]);
   const checked = checkPath("path", path);
-  if (checked === undefined) throw optionError("path", path, "is not a path; want the name of a file");
+  if (checked === undefined) throw optionError("path", path, "must be a file path");
   return {
     path: resolve(checked),
     name: checkText("name", name ?? basename(checked), maxNameBytes),
@@ -26,7 +26,7 @@ export function checkPublish(path: unknown, options: PublishOptions | undefined)
 export function checkFetch(name: unknown, options: FetchOptions | undefined) {
   const { version, pin = false, signal } = callOptions("fetchFile", options, ["version", "pin", "signal"]);
   checkText("name", name, maxNameBytes);
-  if (typeof pin !== "boolean") throw optionError("pin", pin, "is neither true nor false");
+  if (typeof pin !== "boolean") throw optionError("pin", pin, "must be a boolean");
   return { version: checkVersion(version), pin, signal };
 }
 
@@ -37,7 +37,7 @@ export function checkRemove(name: unknown, options: RemoveOptions | undefined) {
     signal,
   } = callOptions("removeFile", options, ["version", "everywhere", "signal"]);
   checkText("name", name, maxNameBytes);
-  if (typeof everywhere !== "boolean") throw optionError("everywhere", everywhere, "is neither true nor false");
+  if (typeof everywhere !== "boolean") throw optionError("everywhere", everywhere, "must be a boolean");
   return { version: checkVersion(version), everywhere, signal };
 }
 
@@ -51,9 +51,5 @@ function checkText(option: string, text: unknown, maxBytes: number): string {
     Buffer.byteLength(text) <= maxBytes &&
     !/[\p{Cc}\p{Surrogate}]/u.test(text);
   if (isFine) return text;
-  throw optionError(
-    option,
-    text,
-    `is not a valid ${option} of a file; want 1 to ${maxBytes} bytes of text without control characters`,
-  );
+  throw optionError(option, text, `must be a string of 1 to ${maxBytes} bytes without control characters`);
 }

@@ -34,7 +34,7 @@ export function fileSettings(options: unknown = {}): FileSettings {
   const folder = checkPath("files.folder", given.folder);
   const { publishers } = given;
   if (publishers !== undefined && !(Array.isArray(publishers) && publishers.every(isPublicKey)))
-    throw optionError("files.publishers", publishers, "is not a list of public keys; want 43 characters each");
+    throw optionError("files.publishers", publishers, "must be an array of 43-character public keys");
   const number = (name: "maxBytes" | "uploadRate" | "downloadRate", fallback: number) =>
     given[name] === undefined
       ? fallback

@@ -181,7 +181,7 @@ function flip(path: string): void {
   utimesSync(path, atime, mtime);
 }
 
-const damagedLine = "app 1 is damaged on the disk, and is fetched again; if no other member has it, publish it again";
+const damagedLine = "app 1 is damaged on disk and is being fetched again; if no other member has it, publish it again";
 const chunksAsked = () =>
   [...new Set(pool.asked.filter(({ wants }) => wants === "chunk").map(({ chunk }) => chunk))].sort();
 
@@ -338,11 +338,13 @@ test("removing a file here and everywhere", async () => {
   const latest = b.service.fetch("app", undefined, false, undefined).catch(errorText);
   await pool.until(() => b.service.isFetching);
   expect(await b.service.publish(join(pool.folder, "source"), "app", "3", false, undefined).catch(errorText)).toBe(
-    "FILE_EXISTS | app 3 was published with another content; choose another version",
+    "FILE_EXISTS | app 3 was already published with different content; choose another version",
   );
   expect(await states(b.service)).toEqual(["a-tool 1 none", "app 1 complete", "app 2 none", "app 3 fetching"]);
   await b.service.remove("app", "3", false);
-  expect(await latest).toBe("UNKNOWN_FILE | no file app 3 is published, or its publisher is not in files.publishers");
+  expect(await latest).toBe(
+    "UNKNOWN_FILE | the file app 3 has not been published, or its publisher is not in files.publishers",
+  );
   expect(await states(b.service)).toEqual(["a-tool 1 none", "app 1 complete", "app 2 none", "app 3 none"]);
   expect(await b.service.remove("app", "3", false).catch(errorText)).toContain("UNKNOWN_FILE | no file app 3 is");
   await b.service.remove("app", "2", true);

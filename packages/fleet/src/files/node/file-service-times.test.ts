@@ -80,7 +80,9 @@ test("a fetch waits ten seconds for a file that is not published yet", async () 
   await run(4900);
   expect(outcomes).toEqual(["ABORTED | fetching was aborted"]);
   await run(200);
-  expect(outcomes[1]).toBe("UNKNOWN_FILE | no file app is published, or its publisher is not in files.publishers");
+  expect(outcomes[1]).toBe(
+    "UNKNOWN_FILE | the file app has not been published, or its publisher is not in files.publishers",
+  );
   await service.close();
 });
 
@@ -148,7 +150,7 @@ test("a version that is published twice keeps its content, and its name can be d
     derived,
     "1",
     "1",
-    "FILE_EXISTS | app 1 was published with another content; choose another version",
+    "FILE_EXISTS | app 1 was already published with different content; choose another version",
   ]);
   expect(await service.publish(path, "app", "9", false, AbortSignal.abort()).catch(errorText)).toBe(
     "ABORTED | publishing was aborted",

@@ -133,9 +133,9 @@ test("wrong data is refused, and fetched from another member", async () => {
   };
   const fetched = await c.fetch("image", "1", false, undefined);
   expect(isSame(fetched.path!, path)).toBe(true);
-  expect(pool.lines.filter((line) => line.startsWith("c: refused wrong data for image from b")).length).toBeGreaterThan(
-    0,
-  );
+  expect(
+    pool.lines.filter((line) => line.startsWith("c: rejected corrupt data for image from b")).length,
+  ).toBeGreaterThan(0);
 });
 
 test("a member does not send a chunk that was damaged on its disk", async () => {
@@ -148,7 +148,7 @@ test("a member does not send a chunk that was damaged on its disk", async () => 
   writeFileSync(stored!, bytes);
   const c = await pool.start("c");
   expect(isSame((await c.fetch("image", "1", false, undefined)).path!, path)).toBe(true);
-  expect(pool.lines.filter((line) => line.includes("wrong data"))).toEqual([]);
+  expect(pool.lines.filter((line) => line.includes("corrupt data"))).toEqual([]);
 });
 
 test("a copy that was damaged on the disk is not given to the program, but fetched again", async () => {
@@ -363,7 +363,9 @@ test("a chunk that cannot be read at present is not lost", async () => {
   renameSync(stored!, `${stored}.kept`);
   mkdirSync(stored!);
   const fetching = b.fetch("image", "1", false, undefined);
-  await vi.waitFor(() => expect(pool.lines.join()).toContain("sending a part of a file to b: "), { timeout: 60_000 });
+  await vi.waitFor(() => expect(pool.lines.join()).toContain("failed to send a file chunk to b: "), {
+    timeout: 60_000,
+  });
   rmdirSync(stored!);
   renameSync(`${stored}.kept`, stored!);
   expect(isSame((await fetching).path!, path)).toBe(true);

@@ -296,7 +296,7 @@ export class FileService {
       throw this.#failed(file.manifest, error);
     });
     const { name, version } = file.manifest;
-    const text = `${name} ${version} is damaged on the disk, and is fetched again; if no other member has it, publish it again`;
+    const text = `${name} ${version} is damaged on disk and is being fetched again; if no other member has it, publish it again`;
     if (isFirst && !file.isComplete) this.#network.logger?.warn({ file: name }, text);
     return isSound;
   }
@@ -400,7 +400,7 @@ export class FileService {
       return;
     }
     const { name, version } = file.manifest;
-    this.#network.logger?.warn({ file: name }, `${file.path} (${name} ${version}) is damaged on the disk`);
+    this.#network.logger?.warn({ file: name }, `${file.path} (${name} ${version}) is damaged on disk`);
     const active = this.#active.get(file.id);
     if (active) active.download.onLost(chunk);
     else deleteChunk(file.have, chunk);
@@ -474,5 +474,8 @@ function hex(bytes: Uint8Array): string {
 
 export function unknownFile(name: string, version: string | undefined): NodeError {
   const which = version === undefined ? name : `${name} ${version}`;
-  return new NodeError("UNKNOWN_FILE", `no file ${which} is published, or its publisher is not in files.publishers`);
+  return new NodeError(
+    "UNKNOWN_FILE",
+    `the file ${which} has not been published, or its publisher is not in files.publishers`,
+  );
 }

@@ -107,7 +107,7 @@ export class Publications {
     if (Buffer.compare(known.root, root) !== 0)
       throw new NodeError(
         "FILE_EXISTS",
-        `${name} ${version} was published with another content; choose another version`,
+        `${name} ${version} was already published with different content; choose another version`,
       );
     const isOwn = Buffer.from(known.publicKey).toString("base64url") === this.signer.publicKey;
     if (!isOwn && all.every((one) => one === known || one.publishedAt < known.publishedAt)) return known;
@@ -118,7 +118,7 @@ export class Publications {
   #requireListed(what: string, remedy: string): void {
     if (this.#publishers?.includes(this.signer.publicKey) !== false) return;
     const problem = `this node's key is not in files.publishers, so other members would ignore the ${what}`;
-    throw new NodeError("NOT_PUBLISHER", `${problem}; ${remedy} the file on the member that has published it`);
+    throw new NodeError("NOT_PUBLISHER", `${problem}; ${remedy} the file on the member that published it`);
   }
 
   async publish(manifest: Manifest, isWide = false): Promise<void> {
@@ -163,7 +163,7 @@ export class Publications {
     const bytes = encodeManifest(manifest);
     const isThere = this.#network.published().some((one) => one.key === key && Buffer.compare(one.value, bytes) === 0);
     if (!isCurrent || isThere) return;
-    const text = `${name} ${version} was withdrawn without a signature of files.publishers, and is published again`;
+    const text = `${name} ${version} was withdrawn without a signature from a key in files.publishers, so it is being republished`;
     this.#network.logger?.warn({ file: name }, text);
     // The node may have left.
     await this.publish(manifest, isWide).catch(() => {});

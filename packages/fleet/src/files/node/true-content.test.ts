@@ -24,7 +24,7 @@ test("content passes in parts of any size if it is what was published, and only 
     const pass = (...parts: Buffer[]) => buffer(checkedContent(Readable.from(parts), file));
     expect((await pass(content.subarray(0, 7), content.subarray(7))).equals(content)).toBe(true);
     const wrong = [[content, Buffer.of(0)], ...(size > 0 ? [[content.subarray(0, -1)], [Buffer.alloc(size)]] : [])];
-    for (const parts of wrong) await expect(pass(...parts)).rejects.toThrow("is not what was published");
+    for (const parts of wrong) await expect(pass(...parts)).rejects.toThrow("does not match the published content");
   }
 });
 
@@ -71,7 +71,7 @@ test.each<[string, () => void, boolean]>([
   onTestFinished(() => write.mockRestore());
   const outcome = await node.publishFile(path).then(({ size }) => size, errorText);
   expect(outcome).toBe(
-    isPublished ? 2 * chunkBytes : `FILE_STORAGE | ${path} was changed while it was read; publish it again`,
+    isPublished ? 2 * chunkBytes : `FILE_STORAGE | ${path} changed while it was being read; publish it again`,
   );
   expect(await node.files()).toHaveLength(Number(isPublished));
 });

@@ -18,7 +18,7 @@ export function requireUnchanged(path: string, before: FileStats, after: FileSta
 }
 
 export const changedError = (path: string): NodeError =>
-  new NodeError("FILE_STORAGE", `${path} was changed while it was read; publish it again`);
+  new NodeError("FILE_STORAGE", `${path} changed while it was being read; publish it again`);
 
 /**
  * Passes content on, and compares it with the Merkle root of a published file at its end.
@@ -43,5 +43,8 @@ export async function* checkedContent(
   }
   if (filled > 0 || hashes.length === 0) hashes.push(leafHash(chunk.subarray(0, filled), sha256));
   if (Buffer.from(merkleRoot(Buffer.concat(hashes), sha256)).toString("hex") !== root)
-    throw new NodeError("FILE_STORAGE", `the copy of ${name} ${version} is not what was published; fetch it again`);
+    throw new NodeError(
+      "FILE_STORAGE",
+      `the copy of ${name} ${version} does not match the published content; fetch it again`,
+    );
 }

@@ -145,7 +145,7 @@ test("with a limited rate a reply waits up to half a second, and a longer wait i
 test("an error of the disk is logged, and the member gets no reply", async () => {
   const { answer, lines } = stand({}, { chunk: () => Promise.reject(new Error("EIO")) });
   expect(await answer({ chunk: 1 })).toBe("no reply");
-  expect(lines.map(({ message }) => message)).toEqual(["sending a part of a file to web-1: Error: EIO"]);
+  expect(lines.map(({ message }) => message)).toEqual(["failed to send a file chunk to web-1: Error: EIO"]);
 });
 
 test("a publisher offers the chunks that it has sent least often", () => {

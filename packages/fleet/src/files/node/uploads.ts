@@ -71,7 +71,7 @@ export class Uploads {
       await undefined;
       reply = await this.#replyTo(from, body, files);
     } catch (error) {
-      this.#network.logger?.warn({ err: error }, `sending a part of a file to ${from}: ${String(error)}`);
+      this.#network.logger?.warn({ err: error }, `failed to send a file chunk to ${from}: ${String(error)}`);
     }
     // A chunk counts until the member has it. Otherwise a slow link would collect more chunks in memory than it can send in time.
     const isFree = await send(reply && encodeReplyHead(reply), reply?.data ?? nothing).catch(() => false);

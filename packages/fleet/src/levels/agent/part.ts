@@ -43,13 +43,13 @@ export const part: AgentPart<LevelsConfig> = {
     !state &&
       retryJoinWan.length > 0 && [
         "retryJoinWan",
-        "Bridges to other zones need replicated state: leave -state=false out",
+        "Bridges to other zones require replicated state; remove -state=false",
       ],
   ],
   warnings: ({ retryJoinWan, bindWan, advertiseWan, region }) => [
     retryJoinWan.length === 0 &&
       (bindWan ?? advertiseWan ?? region) !== undefined &&
-      "there are no other zones to join, so -bind-wan, -advertise-wan and -region have no effect: give -retry-join-wan as well",
+      "-bind-wan, -advertise-wan and -region have no effect without -retry-join-wan",
   ],
   omittedOptions: ({ retryJoinWan }) => [retryJoinWan.length === 0 && "levels"],
 };

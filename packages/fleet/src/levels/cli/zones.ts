@@ -9,7 +9,7 @@ import { LEVELS_OPERATIONS } from "../operations.ts";
 
 export async function run(call: Call): Promise<number> {
   const format = parseFormat(call.flags.text("format"));
-  const overview = await withHearsayAgent(call, "Error", "has no other zones", (client) =>
+  const overview = await withHearsayAgent(call, "Error", "does not support multiple zones", (client) =>
     client.of(LEVELS_OPERATIONS).zones(),
   );
   const { zone, isBridge, zoneCount, memberCount, ...lists } = overview;

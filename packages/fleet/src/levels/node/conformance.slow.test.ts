@@ -72,7 +72,9 @@ describe.each(variants)("$where", (variant) => {
     const log = (_: object, message: string) => void lines.push(message);
     const logger = { trace: log, debug: log, info: log, warn: log, error: log };
     await nodes.start("a", { ...(await admitted("lab", "a", "a")), ...levels(2), logger });
-    await until(() => lines.some((line) => line.includes("cannot be a bridge: admissionTicket: does not admit")));
+    await until(() =>
+      lines.some((line) => line.includes("cannot be a bridge: admissionTicket has expired or is not valid")),
+    );
   });
 
   here("bridges follow a change of the keys", async () => {
@@ -109,6 +111,6 @@ describe.each(variants)("$where", (variant) => {
     expect((await a.zones()).isBridge).toBe(false);
     taken.close();
     await nodes.start("c", { tags: { zone: "us" }, levels: { bind: `${loopback}:0` }, seeds: [at(a)] });
-    await until(() => lines.some((line) => line.includes("c of the zone us is in the pool of the zone eu")));
+    await until(() => lines.some((line) => line.includes("c from zone us has joined the pool of zone eu")));
   });
 });

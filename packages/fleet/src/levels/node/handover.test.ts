@@ -42,7 +42,7 @@ function stand(handover: (ms: number) => Outcome, progressMs = 0) {
 }
 
 const lost =
-  "left; shared keys and counters of several zones that only this node has may be lost, unless its state file has them: no other member confirmed that it holds them";
+  "this node left the pool, and its cross-zone shared keys and counters may be lost unless they are in its state file: no other member confirmed receiving them";
 
 test("a node that leaves hands over its data, looks every 50 ms, and gives up after five seconds", async () => {
   const quick = stand((ms) => (ms < 120 ? "running" : "done"));

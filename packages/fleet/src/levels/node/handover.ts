@@ -44,7 +44,7 @@ export async function handOver(levels: Levels, scope: WideScope, context: HandOv
     await nextCheck(time);
   }
   const text =
-    "left; shared keys and counters of several zones that only this node has may be lost, unless its state file has them: no other member confirmed that it holds them";
+    "this node left the pool, and its cross-zone shared keys and counters may be lost unless they are in its state file: no other member confirmed receiving them";
   logger?.warn({ event: "not-handed-off" }, text);
 }
 

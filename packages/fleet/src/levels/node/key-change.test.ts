@@ -89,7 +89,7 @@ test("a zone repeats an operation if members have not answered, three times in a
 test("a bridge that does not know all zones is not believed", async () => {
   await expect(setUp({}, 5).run("remove")).rejects.toMatchObject({
     code: "ZONES_NOT_READY",
-    message: "no key was changed: the bridge knows only 4 of 5 zones; try again in some seconds",
+    message: "no key was changed: the bridge knows only 4 of 5 zones; try again in a few seconds",
   });
 });
 
@@ -104,7 +104,7 @@ test("the error names ten zones at most", async () => {
 test("the count of devices is incomplete behind an older bridge, and in a zone that has not answered", async () => {
   const counted = { ...result(), devices: { keys: { [name]: 5 }, incomplete: [] } };
   const { devices } = await setUp({ as: { type: "result", result: counted }, us: undefined }).run("remove");
-  const incomplete = ["sa: a bridge of version 0.6.0 or older reports no gateways", "us: no answer"];
+  const incomplete = ["sa: a bridge running version 0.6.0 or older cannot report gateways", "us: no answer"];
   expect(devices).toEqual({ keys: { [name]: 5 }, incomplete });
 });
 

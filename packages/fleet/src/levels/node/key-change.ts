@@ -84,13 +84,13 @@ export async function changeKeysOfAll(
 async function findOthers({ known, ask }: ZonesToChange): Promise<readonly ReachableZone[]> {
   const reply = await ask(listOf(""));
   if (reply?.type !== "zones") {
-    const reason = "no bridge of this zone can change keys: it is being replaced, or has an older version";
+    const reason = "no bridge in this zone can change keys: the bridges are being replaced or run an older version";
     throw notReady(reply?.type === "refusal" ? reply.reason : reason);
   }
   // A bridge that has lost its links, or has just started, must not pass for a pool of few zones.
   if (reply.zones.length === 0) throw notReady("the bridges of this zone have not found another zone yet");
   if (reply.zones.length + 1 < known)
-    throw notReady(`the bridge knows only ${reply.zones.length + 1} of ${known} zones; try again in some seconds`);
+    throw notReady(`the bridge knows only ${reply.zones.length + 1} of ${known} zones; try again in a few seconds`);
   return reply.zones;
 }
 
@@ -150,7 +150,7 @@ function obstacleIn({ zone, result, problem }: Outcome, operation: KeyOperation,
   }
   const using = result.primaryKeys[key] ?? 0;
   if (operation === "remove" && using > 0)
-    return `${zone}: ${using} of ${result.nodes} members encrypt with the key; use another one first`;
+    return `${zone}: ${using} of ${result.nodes} members still encrypt with the key; switch to another key first`;
   return undefined;
 }
 
@@ -206,7 +206,7 @@ function devicesOfAll(outcomes: readonly Outcome[]): DeviceKeyCount | undefined 
     if (result?.devices === null) continue;
     add(keys, result?.devices?.keys ?? {});
     const reasons = result?.devices?.incomplete ?? [
-      result ? "a bridge of version 0.6.0 or older reports no gateways" : problem,
+      result ? "a bridge running version 0.6.0 or older cannot report gateways" : problem,
     ];
     incomplete.push(...reasons.map((reason) => `${zone}: ${reason}`));
   }

@@ -44,23 +44,30 @@ export function levelsSettings(option: unknown, own: NodeSettings): LevelsSettin
   };
   const zone = Object.hasOwn(own.tags, "zone") ? own.tags.zone : undefined;
   if (!zone) {
-    const problem = "tags.zone: missing; a pool that is joined to others needs the name of its zone in this tag";
+    const problem = "tags.zone is required to connect this pool to other zones";
     throw new NodeError("BAD_OPTION", problem, { option: "tags.zone" });
   }
   inOptionWords("tags.zone", zone, () => checkPlaceName("zone", zone));
   if (region !== undefined) {
-    if (typeof region !== "string") throw optionError("levels.region", region, "is no text");
+    if (typeof region !== "string") throw optionError("levels.region", region, "must be a string");
     inOptionWords("levels.region", region, () => checkPlaceName("region", region));
   }
-  if (!own.isExtended) throw optionError("levels", option, "needs replicated state, and Serf protocol 3 or more");
+  if (!own.isExtended)
+    throw new NodeError("BAD_OPTION", "levels requires replicated state and Serf protocol 3 or later", {
+      option: "levels",
+    });
   const bytes = Buffer.byteLength(`${own.name}.${zone}`);
   if (bytes > 255)
-    throw optionError("name", own.name, `and the zone are ${bytes} bytes long together; want at most 255`);
+    throw new NodeError(
+      "BAD_OPTION",
+      `name and zone must be at most 255 bytes long together, received ${bytes} bytes`,
+      { option: "name" },
+    );
   if (Buffer.byteLength(bridgeLabel(own.label)) > 255)
     throw optionError(
       "label",
       own.label,
-      `is too long for a pool that is joined to others; want at most ${255 - labelEnd.length} bytes`,
+      `must be at most ${255 - labelEnd.length} bytes long in a pool that is connected to other zones`,
     );
   return { zone, region, ...checked };
 }

@@ -94,14 +94,15 @@ export const levelsTables: FeatureTables = {
   ],
   metricsAfter: "hearsay_members_by_zone",
   dropTexts: {
-    "levels: queue-full": { cause: "more events or queries for other zones wait than a bridge keeps; send fewer" },
-    "levels: too-long": {
-      cause: "an event for all zones is longer than a bridge may send; set the same userEventSizeLimit everywhere",
+    "levels: queue-full": {
+      cause: "the bridge's queue of events and queries for other zones is full; reduce the send rate",
     },
-    "levels: malformed": newer("this message of a bridge cannot be read"),
+    "levels: too-long": {
+      cause: "a cross-zone event exceeds the bridge's size limit; set the same userEventSizeLimit on all members",
+    },
+    "levels: malformed": newer("this bridge message cannot be decoded"),
     "levels: aggregates-full": {
-      cause:
-        "the reports of a bridge have no space for all aggregates over several zones; close some, or shorten their names",
+      cause: "the cross-zone aggregates do not all fit in a bridge's report; close some, or shorten their names",
     },
     "levels: no-bridge": normal("a report about other zones came from a member that is not known as a bridge"),
   },

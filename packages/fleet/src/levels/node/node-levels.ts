@@ -139,7 +139,7 @@ export class NodeLevels implements Service, OtherZones, WideScopes {
   #checkZone({ name, tags }: SerfMember): void {
     const { zone } = this.machine;
     if (!Object.hasOwn(tags, "zone") || tags.zone === zone) return;
-    const text = `${name} of the zone ${tags.zone} is in the pool of the zone ${zone}: one of its seeds, or of this node's, belongs to the other zone; each zone needs a pool of its own`;
+    const text = `${name} from zone ${tags.zone} has joined the pool of zone ${zone}; each zone needs its own pool, so check the seeds of both nodes for addresses in the other zone`;
     this.#conditions.warn("mixed-zones", name, { member: name }, text);
   }
 
@@ -226,7 +226,7 @@ export class NodeLevels implements Service, OtherZones, WideScopes {
       hasDeadline: () => Number.isFinite(this.#host.machine.serf.leaveLimit.announceAt),
       isLate: () => this.#isLate,
       onTimeout: () => {
-        this.leftBehind = "replicated data of several zones";
+        this.leftBehind = "cross-zone replicated data";
       },
     };
     this.#handedOver ??= Promise.all(this.#scopes.map((scope) => handOver(this.machine, scope, context)));
@@ -304,7 +304,7 @@ export class NodeLevels implements Service, OtherZones, WideScopes {
     const { emit } = this.#host;
     switch (event.type) {
       case "bridge":
-        this.logger?.info({}, event.isBridge ? "this node is a bridge now" : "this node is no bridge any more");
+        this.logger?.info({}, event.isBridge ? "this node is a bridge now" : "this node is no longer a bridge");
         break;
       case "remote-failed": {
         const { zone, name } = event;
@@ -322,7 +322,7 @@ export class NodeLevels implements Service, OtherZones, WideScopes {
         const { zone } = event;
         this.logger?.warn(
           { zone },
-          `the zone ${zone} cannot be reached: all its bridges have failed, or the link to them`,
+          `the zone ${zone} cannot be reached: all its bridges have failed, or the link to them is down`,
         );
         emit("zone-lost", { zone });
         break;
@@ -336,7 +336,7 @@ export class NodeLevels implements Service, OtherZones, WideScopes {
       case "other-region": {
         const { bridge, region = "none" } = event;
         const own = this.machine.region ?? "none";
-        const text = `the region of this node (${own}) differs from that of the bridge ${bridge} (${region}): all members of a zone need the same region`;
+        const text = `this node's region (${own}) differs from the region of the bridge ${bridge} (${region}); all members of a zone must use the same region`;
         this.#conditions.warn("mixed-regions", bridge, { member: bridge }, text);
         break;
       }

@@ -158,6 +158,6 @@ function checkTicket({ name, signedClaims }: LevelsNodeSettings, { identity, hos
   if (!signer || !ticket || mode !== "enforce" || trust?.authority === undefined || trust.keys[name]) return;
   if (isAdmitted(signer, ticket, trust.authority, name, signer.publicKey, host.platform.scheduler.time.wallNow()))
     return;
-  const problem = `admissionTicket: does not admit this node as ${name}, or has expired; issue one for this name`;
+  const problem = `admissionTicket has expired or is not valid for the name ${name}; issue a ticket for this name`;
   throw new NodeError("BAD_OPTION", problem, { option: "admissionTicket" });
 }

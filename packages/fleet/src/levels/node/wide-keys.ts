@@ -93,7 +93,7 @@ export class WideKeys {
     requireOpen();
     if (!isEncrypted) {
       const problem =
-        "keys cross zones only if all messages are encrypted: this node has no keys, or also sends or accepts plain messages";
+        "cross-zone key operations require full encryption, but this node has no keys or also sends or accepts unencrypted messages";
       throw new NodeError("UNSUPPORTED", problem);
     }
     const what = operation === "list" ? "listing the keys" : `the operation to ${operation} a key`;
@@ -151,7 +151,9 @@ export class WideKeys {
     if (request.zone === "") {
       const problemOf = (bridges: readonly string[]) => {
         if (bridges.length === 0) return UNREACHABLE;
-        return bridges.some((name) => able.has(name)) ? "" : "its bridges have an older version, or no encryption";
+        return bridges.some((name) => able.has(name))
+          ? ""
+          : "its bridges run an older version or do not use encryption";
       };
       return { type: "zones", zones: zones.map(({ zone, bridges }) => ({ zone, problem: problemOf(bridges) })) };
     }
@@ -207,7 +209,7 @@ export class WideKeys {
     const { scope, name } = pool.machine;
     const keyGuard = scope.find(Identity)?.keyGuard;
     if (request && keyGuard?.judge(from, signedPart(request, name), request.signature) === "refused")
-      reply = { type: "refusal", reason: `${name} obeys key requests only with the signature of a living member` };
+      reply = { type: "refusal", reason: `${name} only accepts key requests signed by a live member` };
     else if (request && this.#requests <= MAX_REQUESTS)
       reply = await (pool === lower ? this.#pass(request) : this.#carryOut(request, from));
     this.#requests--;

@@ -137,7 +137,7 @@ function bridge(options: Partial<LevelsOptions> = {}): Levels {
 
 test("the settings have limits", () => {
   for (const bridges of [-1, 17, 1.5])
-    expect(() => levelsOf({ bridges })).toThrow(`bridges: ${bridges} is not a whole number from 0 to 16`);
+    expect(() => levelsOf({ bridges })).toThrow(`bridges must be an integer from 0 to 16, received ${bridges}`);
   expect(() => levelsOf({ zone: "a.b" })).toThrow(RangeError);
   expect(() => levelsOf({ region: "a b" })).toThrow(RangeError);
   expect([levelsOf({ bridges: 0 }).upperName, levelsOf({ bridges: 16 }).region]).toEqual(["web.eu", "west"]);

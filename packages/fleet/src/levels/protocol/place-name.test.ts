@@ -8,6 +8,10 @@ test.each(["zone", "region"] as const)("the name of a %s must be well-formed and
 });
 
 test("the error says what is wrong with a name", () => {
-  expect(() => checkPlaceName("zone", "a b")).toThrow('zone name "a b": use 1 to 63 letters, digits, "-" and "_"');
-  expect(() => checkPlaceName("region", "auto")).toThrow('region name "auto": levels need a name that does not change');
+  expect(() => checkPlaceName("zone", "a b")).toThrow(
+    'the zone name must be 1 to 63 letters, digits, "-" or "_", received "a b"',
+  );
+  expect(() => checkPlaceName("region", "auto")).toThrow(
+    'the region name must be a fixed name when zones are connected, received "auto"',
+  );
 });

@@ -11,10 +11,10 @@ const folder = mkdtempSync(join(tmpdir(), "hearsay-device-command-"));
 afterAll(() => rmSync(folder, { recursive: true, force: true }));
 
 test.each([
-  [[], "-join is missing: the address of an agent with -devices"],
-  [["-join=a", "-once"], "-once needs -folder: the device keeps its name and unfinished files there"],
-  [["-join=a", "-power=sun"], "-power must be mains or battery, not sun"],
-  [["-join=a", "-period=soon"], "-period must be a duration such as 30s, not soon"],
+  [[], "-join is required; specify the address of an agent started with -devices"],
+  [["-join=a", "-once"], "-once requires -folder, where the device keeps its name and partial downloads"],
+  [["-join=a", "-power=sun"], '-power must be mains or battery, received "sun"'],
+  [["-join=a", "-period=soon"], '-period must be a duration such as 30s, received "soon"'],
   [["-join=a", "-rollout=firmware"], "-rollout must be a name and a command, such as"],
   [["-join=a", "-encrypt=short"], "-encrypt: Invalid encryption key"],
   [["-join=a", "-log-level=loud"], "-log-level: Invalid log level: loud"],

@@ -85,14 +85,15 @@ async function wakeOnce(device: Device, installing: ReadonlySet<Promise<unknown>
 /** @throws UsageError */
 function deviceOptions(flags: Flags, env: Readonly<Record<string, string | undefined>>): DeviceOptions {
   const seeds = flags.texts("join");
-  if (seeds.length === 0) throw new UsageError("-join is missing: the address of an agent with -devices");
+  if (seeds.length === 0)
+    throw new UsageError("-join is required; specify the address of an agent started with -devices");
   const folder = flags.text("folder");
   if (flags.on("once") && folder === undefined)
-    throw new UsageError("-once needs -folder: the device keeps its name and unfinished files there");
+    throw new UsageError("-once requires -folder, where the device keeps its name and partial downloads");
   const keys = encryptionKeys(flags, env.HEARSAY_ENCRYPT_KEY);
   const [name, bind, label, power] = ["name", "bind", "label", "power"].map((flag) => flags.text(flag));
   if (power !== undefined && power !== "mains" && power !== "battery")
-    throw new UsageError(`-power must be mains or battery, not ${power}`);
+    throw new UsageError(`-power must be mains or battery, received "${power}"`);
   const publishers = flags.texts("publisher");
   const rolloutOperators = flags.texts("rollout-operator");
   const periodMs = duration(flags, "period") ?? 600_000;
@@ -126,7 +127,7 @@ function rolloutCommands(flags: Flags): readonly (readonly [name: string, comman
     const [, name, command] = /^([\w.-]{1,64})=(.+)$/s.exec(text) ?? [];
     if (name !== undefined && command !== undefined) return [name, command];
     throw new UsageError(
-      `-rollout must be a name and a command, such as firmware=/usr/bin/install-firmware, not ${text}`,
+      `-rollout must be a name and a command, such as firmware=/usr/bin/install-firmware, received "${text}"`,
     );
   });
 }
@@ -134,7 +135,7 @@ function rolloutCommands(flags: Flags): readonly (readonly [name: string, comman
 function duration(flags: Flags, name: string): number | undefined {
   const text = flags.text(name);
   const ms = text === undefined ? undefined : parseDuration(text);
-  if (text !== undefined && !ms) throw new UsageError(`-${name} must be a duration such as 30s, not ${text}`);
+  if (text !== undefined && !ms) throw new UsageError(`-${name} must be a duration such as 30s, received "${text}"`);
   return ms;
 }
 

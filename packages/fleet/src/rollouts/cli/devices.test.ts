@@ -17,7 +17,9 @@ const versions = [
 const problems = [{ device: "meter-17", problem: "2.0: exit status 1: no radio" }];
 
 test("counts", async () => {
-  expect(await stand.ok("devices")).toBe("No gateway has seen a device. Members are gateways with agent -devices.\n");
+  expect(await stand.ok("devices")).toBe(
+    "No gateway has seen a device. To make an agent a gateway, start it with -devices.\n",
+  );
   stand.node.devices = async () => ({ gateways: 2, devices: 0, away: 0, rollouts: [] });
   expect(await stand.ok("devices")).toMatch(/^devices {3}0, .*\ngateways {2}2\n$/);
   const rollouts = [{ name: "firmware", versions, problems }];

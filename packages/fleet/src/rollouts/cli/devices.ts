@@ -8,7 +8,7 @@ import { ROLLOUT_OPERATIONS } from "../operations.ts";
 
 export async function run(call: Call): Promise<number> {
   const format = parseFormat(call.flags.text("format"));
-  const overview = await withHearsayAgent(call, "Error counting devices", "has no devices", (client) =>
+  const overview = await withHearsayAgent(call, "Error counting devices", "does not support devices", (client) =>
     client.of(ROLLOUT_OPERATIONS).devices(),
   );
   call.io.out(format === "json" ? json(overview) : text(overview));
@@ -16,7 +16,7 @@ export async function run(call: Call): Promise<number> {
 }
 
 function text({ gateways, devices, away, rollouts }: DeviceOverview): string {
-  if (gateways === 0) return "No gateway has seen a device. Members are gateways with agent -devices.\n";
+  if (gateways === 0) return "No gateway has seen a device. To make an agent a gateway, start it with -devices.\n";
   const facts = [
     ["devices", `${devices}, and ${away} that have missed more than three wake-ups`],
     ["gateways", String(gateways)],

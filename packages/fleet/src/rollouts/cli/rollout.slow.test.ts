@@ -202,7 +202,7 @@ test("start prints its warnings, and key says if the key is not kept", async () 
   const key = {
     code: 0,
     out: `${(await stand.node.rollouts.key()).publicKey}\n`,
-    err: expect.stringContaining("give it -files-dir"),
+    err: expect.stringContaining("start it with -files-dir"),
   };
   expect(await stand.run(["rollout", "key"])).toMatchObject(key);
 });
@@ -234,13 +234,13 @@ test.each<[Partial<RolloutStatus>, number]>([
 });
 
 test.each([
-  [["start", "-stages=10", "app", "2"], '-stages: "10" is no share; write a percentage such as 10%'],
-  [["start", "-healthy=0%", "app", "2"], '-healthy: "0%" is no share'],
-  [["start", "-for=soon", "app", "2"], "-for must be a duration such as 5m, not soon"],
-  [["start", "-at-least=0", "app", "2"], "-at-least must be a whole number from 1, not 0"],
+  [["start", "-stages=10", "app", "2"], '-stages must be a percentage such as 10%, received "10"'],
+  [["start", "-healthy=0%", "app", "2"], '-healthy must be a percentage such as 10%, received "0%"'],
+  [["start", "-for=soon", "app", "2"], '-for must be a duration such as 5m, received "soon"'],
+  [["start", "-at-least=0", "app", "2"], '-at-least must be a positive integer, received "0"'],
   [
     ["start", "-most=errors", "app", "2"],
-    "-most must be an aggregate and a number, such as error-rate=0.01, not errors",
+    '-most must be an aggregate and a number, such as error-rate=0.01, received "errors"',
   ],
   [["start", "app"], "VERSION is missing"],
 ])("refused: %j", async (words, message) => {

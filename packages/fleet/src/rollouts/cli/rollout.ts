@@ -18,7 +18,8 @@ const ask = <T>(
   call: Call,
   failing: string,
   use: (rollouts: CallsOf<typeof ROLLOUT_OPERATIONS>) => Promise<T>,
-): Promise<T> => withHearsayAgent(call, failing, "has no roll-outs", (client) => use(client.of(ROLLOUT_OPERATIONS)));
+): Promise<T> =>
+  withHearsayAgent(call, failing, "does not support roll-outs", (client) => use(client.of(ROLLOUT_OPERATIONS)));
 
 export async function start(call: Call): Promise<number> {
   const [name, version] = call.args as [string, string];
@@ -68,13 +69,16 @@ export function wait(call: Call): Promise<number> {
 }
 
 export async function key(call: Call): Promise<number> {
-  const { publicKey, isKept } = await withHearsayAgent(call, "Error reading the key", "signs no roll-outs", (client) =>
-    client.of(ROLLOUT_OPERATIONS).key(),
+  const { publicKey, isKept } = await withHearsayAgent(
+    call,
+    "Error reading the key",
+    "cannot sign roll-outs",
+    (client) => client.of(ROLLOUT_OPERATIONS).key(),
   );
   call.io.out(`${publicKey}\n`);
   if (!isKept)
     call.io.err(
-      "Warning: the agent gets another key at its next start; give it -files-dir, or -identity-file if it signs claims\n",
+      "Warning: the agent will get a new key when it restarts; start it with -files-dir, or -identity-file if it signs claims\n",
     );
   return 0;
 }
@@ -108,7 +112,7 @@ function startOptions({ flags }: Call): RolloutStartOptions {
   const forMs = readTime("for", flags.text("for"));
   const applyTimeoutMs = readTime("apply-timeout", flags.text("apply-timeout"));
   if (atLeast !== undefined && !/^[1-9]\d*$/.test(atLeast))
-    throw new UsageError(`-at-least must be a whole number from 1, not ${atLeast}`);
+    throw new UsageError(`-at-least must be a positive integer, received "${atLeast}"`);
   return {
     ...(stages === undefined ? {} : { stages: stages.split(",").map((one) => readShare("stages", one)) }),
     ...(healthy === undefined ? {} : { healthy: readShare("healthy", healthy) }),
@@ -123,7 +127,7 @@ function startOptions({ flags }: Call): RolloutStartOptions {
 function readTime(flag: string, word: string | undefined): number | undefined {
   const ms = word === undefined ? undefined : parseDuration(word);
   if (word !== undefined && ms === undefined)
-    throw new UsageError(`-${flag} must be a duration such as 5m, not ${word}`);
+    throw new UsageError(`-${flag} must be a duration such as 5m, received "${word}"`);
   return ms;
 }
 
@@ -132,14 +136,14 @@ function readShare(flag: string, word: string): number {
   const [, percent] = /^\s*(\d+(?:\.\d+)?)%\s*$/.exec(word) ?? [];
   const share = Number(percent) / 100;
   if (share > 0 && share <= 1) return share;
-  throw new UsageError(`-${flag}: "${word}" is no share; write a percentage such as 10%`);
+  throw new UsageError(`-${flag} must be a percentage such as 10%, received "${word}"`);
 }
 
 /** Reads `error-rate=0.01`. */
 function readLimit(word: string): { name: string; most: number } {
   const [, name, number] = /^(.+)=(-?\d+(?:\.\d+)?)$/.exec(word) ?? [];
   if (name !== undefined) return { name, most: Number(number) };
-  throw new UsageError(`-most must be an aggregate and a number, such as error-rate=0.01, not ${word}`);
+  throw new UsageError(`-most must be an aggregate and a number, such as error-rate=0.01, received "${word}"`);
 }
 
 const shareText = (share: number): string => `${Number((share * 100).toPrecision(3))} %`;

@@ -82,7 +82,7 @@ test.each([0.5, 1])("a stage of %d with more installations at once than the reco
   await fleet.run(1.5 * minute);
   expect(stored().map(({ open }) => open.length)).toEqual([capacity]);
   expect([reached().length, status().warnings]).toEqual(
-    share < 1 ? [capacity, [expect.stringMatching(/limit of open installations: a$/)]] : [600, []],
+    share < 1 ? [capacity, [expect.stringMatching(/limit of concurrent installations: a$/)]] : [600, []],
   );
   for (let minutes = 0; minutes < 10 && status().phase === "running"; minutes++) {
     for (const device of reached()) if (device.isBroken) await fleet.start(Object.assign(device, { isBroken: false }));
@@ -118,7 +118,7 @@ test.each([
     install,
   );
   await fleet.until(() => status().phase !== "running", 15 * minute);
-  expect(status()).toMatchObject({ phase: "back", stage: 1, reason: expect.stringContaining("cannot begin") });
+  expect(status()).toMatchObject({ phase: "back", stage: 1, reason: expect.stringContaining("cannot start") });
   expect(reached().length).toBe(capacityOf(records.maxValueBytes));
 });
 

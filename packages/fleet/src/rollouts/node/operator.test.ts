@@ -67,21 +67,21 @@ test("the plan that each option gives, or its error", async () => {
     {"aggregate":{"name":"load","most":0.8}}
       {"version":"2","stages":[0.01,0.1,1],"gate":{"healthy":0.99,"forMs":300000,"atLeast":1,"aggregate":{"name":"load","most":0.8}},"from":"1","revoked":[],"applyTimeoutMs":1800000}
     {"aggregate":{"name":"load","most":"NaN"}}
-      BAD_OPTION aggregate.most | aggregate.most is no finite number, received NaN
+      BAD_OPTION aggregate.most | aggregate.most must be a finite number, received NaN
     {"aggregate":{"most":1}}
-      BAD_KEY_NAME | the aggregate's name undefined is no text; want 1 … 64 bytes of text
+      BAD_KEY_NAME | the aggregate name must be a string, received undefined
     {"aggregate":5}
-      BAD_OPTION aggregate.most | aggregate.most is no finite number, received undefined
+      BAD_OPTION aggregate.most | aggregate.most must be a finite number, received undefined
     {"stages":[]}
-      BAD_OPTION stages | stages is no list of up to 20 rising shares above 0, at most 1, received []
+      BAD_OPTION stages | stages must be an array of up to 20 increasing fractions, each greater than 0 and at most 1, received []
     {"stages":[0.5,0.5]}
-      BAD_OPTION stages | stages is no list of up to 20 rising shares above 0, at most 1, received [0.5,0.5]
+      BAD_OPTION stages | stages must be an array of up to 20 increasing fractions, each greater than 0 and at most 1, received [0.5,0.5]
     {"stages":[0,1]}
-      BAD_OPTION stages | stages is no list of up to 20 rising shares above 0, at most 1, received [0,1]
+      BAD_OPTION stages | stages must be an array of up to 20 increasing fractions, each greater than 0 and at most 1, received [0,1]
     {"stages":[1.1]}
-      BAD_OPTION stages | stages is no list of up to 20 rising shares above 0, at most 1, received [1.1]
+      BAD_OPTION stages | stages must be an array of up to 20 increasing fractions, each greater than 0 and at most 1, received [1.1]
     {"stages":[0.047619047619047616,0.09523809523809523,0.14285714285714285,0.19047619047619047,0.23809523809523808,0.2857142857142857,0.3333333333333333,0.38095238095238093,0.42857142857142855,0.47619047619047616,0.5238095238095238,0.5714285714285714,0.6190476190476191,0.6666666666666666,0.7142857142857143,0.7619047619047619,0.8095238095238095,0.8571428571428571,0.9047619047619048,0.9523809523809523,1]}
-      BAD_OPTION stages | stages is no list of up to 20 rising shares above 0, at most 1, received [0.047619047619047616,0.09523809523809523,0.1428571428571…
+      BAD_OPTION stages | stages must be an array of up to 20 increasing fractions, each greater than 0 and at most 1, received [0.047619047619047616,0.09523809523809523,0.1428571428571…
     {"healthy":0}
       BAD_OPTION healthy | healthy must be a number from 0.01 to 1, received 0
     {"healthy":1.01}
@@ -130,7 +130,7 @@ test("the version to go back to is the most frequent other one, and versions tha
 
 test("without members that take part", async () => {
   const { start } = await poolOf({});
-  expect(await start("2")).toBe("ROLLOUT | the roll-out of app has no member that takes part, and no device");
+  expect(await start("2")).toBe("ROLLOUT | the roll-out of app has no participating members or devices");
 });
 
 test("a published file is part of the plan, and marks of older roll-outs are removed", async () => {

@@ -59,7 +59,9 @@ describe("real nodes", () => {
     await desk.rollouts.start("app", "2", { stages: [1] });
     const finding = async () =>
       (await desk.rollouts.status("app"))?.findings?.first.find(({ name }) => name === "slow");
-    await expect.poll(async () => (await finding())?.text).toMatch(/has not begun to apply 2: .* set its clock/);
+    await expect
+      .poll(async () => (await finding())?.text)
+      .toMatch(/has not begun to apply 2: .* synchronize its clock/);
   });
 
   test("an abort ends the calls that wait for the key of the node", async () => {

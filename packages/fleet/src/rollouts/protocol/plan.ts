@@ -126,9 +126,9 @@ export function readSignature(value: unknown): Signature | undefined {
 
 /** Why no member applies this version: commands use it in paths and arguments. Undefined: the version is harmless. */
 export function versionProblem(version: string): string | undefined {
-  if (/\p{Cc}/u.test(version)) return "has a control character";
+  if (/\p{Cc}/u.test(version)) return "contains a control character";
   if (/^[-/]/.test(version)) return `begins with "${version[0]}"`;
-  return version.split(/[/\\]/).includes("..") ? 'has the path segment ".."' : undefined;
+  return version.split(/[/\\]/).includes("..") ? 'contains the path segment ".."' : undefined;
 }
 
 export function isVersion(value: unknown): value is string {

@@ -103,7 +103,7 @@ export class MessageTransfer implements Transfer {
     const count = this.#omitted + (this.#isDone ? 0 : this.#messages - confirmed);
     if (count === 0 || this.#host.isLast()) return undefined;
     const advice = this.#omitted > 0 ? ` (raise channels.maxTotalBytes to keep ${this.#omitted} of them)` : "";
-    return `${count} retained messages of channels${advice}`;
+    return `${count} retained channel messages${advice}`;
   }
 
   get #isDone(): boolean {

@@ -107,7 +107,7 @@ export class ZoneLink implements Zones {
     this.#remote = new RemoteBridges(context, others?.bridges() ?? [], isNew, now);
   }
 
-  /** This node is no bridge any more. */
+  /** This node is no longer a bridge. */
   close(): void {
     this.#remote = undefined;
   }

@@ -81,11 +81,11 @@ export function phiSettings(given: Partial<PhiSettings> = {}): PhiSettings {
     const value = settings[key];
     if (value >= least && value <= most && (!whole || Number.isInteger(value))) return;
     throw new RangeError(
-      `phi: ${key} is ${value}, where ${whole ? "a whole number" : "a number"} from ${least} to ${most} belongs`,
+      `${key} must be ${whole ? "an integer" : "a number"} from ${least} to ${most}, received ${value}`,
     );
   };
   if (settings.model !== "normal" && settings.model !== "exponential")
-    throw new RangeError(`phi: model is "${String(settings.model)}", where "normal" or "exponential" belongs`);
+    throw new RangeError(`model must be "normal" or "exponential", received "${String(settings.model)}"`);
   within("expectedIntervalMs", 0.125, 524_287);
   within("windowSamples", 2, 512, true);
   within("suspectPhi", 0.5, 1_000);

@@ -333,16 +333,16 @@ describe("the detector", () => {
   });
 
   it.each([
-    [{ windowSamples: 1 }, "windowSamples is 1, where a whole number from 2 to 512 belongs"],
-    [{ trustPhi: 9 }, "trustPhi is 9, where a number from 0.31 to 8 belongs"],
-    [{ minDeviationMs: Number.NaN }, "minDeviationMs is NaN"],
+    [{ windowSamples: 1 }, "windowSamples must be an integer from 2 to 512, received 1"],
+    [{ trustPhi: 9 }, "trustPhi must be a number from 0.31 to 8, received 9"],
+    [{ minDeviationMs: Number.NaN }, /minDeviationMs must be .*, received NaN/],
   ])("refuses settings out of range: %o", (settings, message) => {
     expect(() => new PhiDetector(settings)).toThrow(message);
   });
 
   it.each(Object.keys(phiDefaults))("checks the range of %s", (key) => {
     for (const value of [-1, Number.NaN, 1e12])
-      expect(() => new PhiDetector({ [key]: value })).toThrow(`phi: ${key} is `);
+      expect(() => new PhiDetector({ [key]: value })).toThrow(`${key} must be `);
   });
 });
 

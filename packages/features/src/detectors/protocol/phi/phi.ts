@@ -174,7 +174,7 @@ export class PhiDetector {
    */
   expect(intervalMs: number, pauseMs: number): void {
     if (!(intervalMs >= 0.125) || !(pauseMs >= 0))
-      throw new RangeError(`phi: a rhythm of ${intervalMs} ms with a pause of ${pauseMs} ms`);
+      throw new RangeError(`phi: invalid heartbeat interval (${intervalMs} ms) or pause (${pauseMs} ms)`);
     this.#expectedMs = Math.min(intervalMs, maxExpectedMs);
     this.#acceptablePauseMs = pauseMs;
     if (this.#expectedMs > this.#seededMs * (1 + growthShare)) {

@@ -45,7 +45,7 @@ export function flowSettings(given: Partial<FlowSettings>): FlowSettings {
   const within = (name: keyof FlowSettings, low: number, high: number) => {
     const value: unknown = settings[name];
     if (typeof value !== "number" || !(value >= low && value <= high))
-      throw new RangeError(`flow.${name}: ${JSON.stringify(value)} is not within ${low} … ${high}`);
+      throw new RangeError(`flow.${name} must be a number from ${low} to ${high}, received ${JSON.stringify(value)}`);
   };
   within("minRate", lowestRate, highestRate);
   within("maxRate", settings.minRate, highestRate);

@@ -338,10 +338,10 @@ describe("at rest, with heartbeats", () => {
 
 describe("settings of heartbeats", () => {
   it.each([
-    [{ heartbeatBudgetPerSecond: 0 }, "heartbeatBudgetPerSecond: 0 is not 0.001 or more"],
-    [{ heartbeatMult: 0 }, "heartbeatMult: 0 is not 1 or more"],
-    [{ heartbeatsPerPacket: 0 }, "heartbeatsPerPacket: 0 is not 1 or more"],
-    [{ heartbeatSpread: "all" as "gossip" }, 'heartbeatSpread: all is not "rounds" or "gossip"'],
+    [{ heartbeatBudgetPerSecond: 0 }, "heartbeatBudgetPerSecond must be at least 0.001, received 0"],
+    [{ heartbeatMult: 0 }, "heartbeatMult must be at least 1, received 0"],
+    [{ heartbeatsPerPacket: 0 }, "heartbeatsPerPacket must be at least 1, received 0"],
+    [{ heartbeatSpread: "all" as "gossip" }, 'heartbeatSpread must be "rounds" or "gossip", received all'],
   ])("out of range are refused: %o", (settings, message) => {
     expect(() => checkedConfig({ ...stateDefaults, ...settings })).toThrow(message);
   });

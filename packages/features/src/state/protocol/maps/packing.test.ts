@@ -169,8 +169,8 @@ describe("a pool whose packets are too small for its writes", () => {
 describe("settings of packets", () => {
   it("are refused with the name of an invalid one", () => {
     const make = (config: object) => new ReplicatedState({ name: "n", generation: 1, rng: new Rng(1), config });
-    expect(() => make({ order: "widest" })).toThrow('order: "widest" is neither "depth" nor "breadth"');
-    expect(() => make({ maxPacketWrites: 0 })).toThrow("maxPacketWrites: 0 is not 1 or more");
+    expect(() => make({ order: "widest" })).toThrow('order must be "depth" or "breadth", received "widest"');
+    expect(() => make({ maxPacketWrites: 0 })).toThrow("maxPacketWrites must be at least 1, received 0");
     expect(make({}).config).toMatchObject({ order: "depth", maxPacketWrites: stateDefaults.maxPacketWrites });
   });
 });

@@ -141,8 +141,10 @@ describe("two nodes that redistribute their rates", () => {
 
 describe("settings of flow control", () => {
   it("are refused with the name of an invalid one", () => {
-    expect(() => flowSettings({ minRate: 0 })).toThrow("flow.minRate: 0 is not within 0.001 …");
-    expect(() => flowSettings({ startRate: 2, maxRate: 1 })).toThrow("flow.startRate: 2 is not within 0.1 … 1");
+    expect(() => flowSettings({ minRate: 0 })).toThrow(/flow.minRate must be a number from 0.001 to .*, received 0/);
+    expect(() => flowSettings({ startRate: 2, maxRate: 1 })).toThrow(
+      "flow.startRate must be a number from 0.1 to 1, received 2",
+    );
     expect(() => flowSettings({ decrease: 1 })).toThrow("flow.decrease");
     expect(() => flowSettings({ increase: Number.NaN })).toThrow("flow.increase");
     expect(() => flowSettings({ easyExchanges: 0 })).toThrow("flow.easyExchanges");

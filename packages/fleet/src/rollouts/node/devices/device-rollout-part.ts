@@ -171,7 +171,7 @@ export class DeviceRolloutPart {
     if (proven || version === undefined || version === report.version) return proven ?? rest;
     const problem =
       order.proof === undefined
-        ? "refused: the gateway runs a version before 0.3.0, which passes on no signatures; upgrade the gateways"
+        ? "refused: the gateway runs a version before 0.3.0, which does not forward signatures; upgrade the gateways"
         : "refused: none of the device's operators has signed the order";
     if (last?.target !== version)
       logger?.warn({ rollout: this.#name, version }, `roll-out of ${this.#name}: ${version} is ${problem}`);
@@ -287,7 +287,7 @@ export class DeviceRolloutPart {
     const watch = async () => {
       do await pause(time, Math.max(Math.ceil(limitMs - (awakeMs() - startMs)), LIMIT_LOOK_MS), end.signal);
       while (!end.signal.aborted && awakeMs() - startMs < limitMs);
-      throw new Error(`${missingFile(limitMs)} awake`);
+      throw new Error(`${missingFile(limitMs)} of awake time`);
     };
     try {
       signal.throwIfAborted();
@@ -303,7 +303,7 @@ export class DeviceRolloutPart {
     const { before, timeoutMs } = terms;
     this.#limit = this.#context.time.setTimer(() => {
       this.#isLate = true;
-      this.#fail(version, `it has not ended after ${timeoutMs / 1000} s`, true);
+      this.#fail(version, `timed out after ${timeoutMs / 1000} s`, true);
       abort.abort();
     }, timeoutMs);
     let failure: { readonly error: unknown; readonly isTorn: boolean } | undefined;

@@ -78,11 +78,11 @@ export class DeviceRollouts implements DeviceDuty {
 }
 
 function checkRollouts(rollouts: unknown): Readonly<Record<string, PartOptions>> {
-  if (typeof rollouts !== "object" || rollouts === null) throw optionError("rollouts", rollouts, "is no object");
+  if (typeof rollouts !== "object" || rollouts === null) throw optionError("rollouts", rollouts, "must be an object");
   for (const [name, given] of Object.entries(rollouts)) {
     const option = `rollouts.${name}`;
     if (!isRolloutName(name))
-      throw optionError("rollouts", name, 'is no name of a roll-out; want 1 to 64 letters, digits, ".", "_" and "-"');
+      throw optionError("rollouts", name, 'must have keys of 1 to 64 letters, digits, ".", "_" or "-"');
     const part = checkNames(option, given, [
       "version",
       "apply",
@@ -91,7 +91,7 @@ function checkRollouts(rollouts: unknown): Readonly<Record<string, PartOptions>>
     ]) as Partial<RolloutOptions>;
     const { version } = part;
     if (typeof version !== "function" && (typeof version !== "string" || !isDeviceVersion(version)))
-      throw optionError(`${option}.version`, version, `is no text of 1 to ${maxDeviceVersionBytes} bytes`);
+      throw optionError(`${option}.version`, version, `must be a string of 1 to ${maxDeviceVersionBytes} bytes`);
     checkProgram(part, `${option}.`);
   }
   return rollouts as Readonly<Record<string, PartOptions>>;

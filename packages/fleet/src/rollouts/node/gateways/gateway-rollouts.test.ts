@@ -110,7 +110,7 @@ test("a version that is too long for devices is refused with one line", async ()
     expect(orderFor("d1").version).toBeUndefined();
   }
   expect(lines.map(({ level, message }) => `${level}: ${message.replace(/x+/, "LONG")}`)).toEqual([
-    "warn: roll-out of app LONG: devices do not get it, because it is longer than 80 bytes",
+    "warn: roll-out of app LONG: devices will not receive this version, because the version string is longer than 80 bytes",
   ]);
 });
 

@@ -185,7 +185,7 @@ export class GatewayRollouts {
     const known = this.#settling.get(name);
     if (known?.text !== text) this.#settling.set(name, { text, at: this.#now });
     if (known === undefined && !isDeviceVersion(plan.version)) {
-      const problem = `devices do not get it, because it is longer than ${maxDeviceVersionBytes} bytes`;
+      const problem = `devices will not receive this version, because the version string is longer than ${maxDeviceVersionBytes} bytes`;
       this.#context.logger?.warn({ rollout: name }, `roll-out of ${name} ${plan.version}: ${problem}`);
     }
     return rollout;

@@ -256,7 +256,7 @@ export class RolloutParticipant implements RolloutPart {
       // Otherwise, another version was installed by hand since.
       this.#report = { ...own, target: version, rollout: plan.id, before };
       this.#retryMs = Math.min(FIRST_RETRY_MS * 2 ** (failures - 1), LONGEST_RETRY_MS);
-      this.#onFailure(version, new Error(`the program has restarted, and has ${own.version} instead`));
+      this.#onFailure(version, new Error(`the program restarted with version ${own.version} instead`));
     } else return;
     void this.#publish();
   }
@@ -299,7 +299,7 @@ export class RolloutParticipant implements RolloutPart {
   /** `apply` has not ended in time. It may still do so; until then, it is not called again. */
   #onTimeout(version: string, timeoutMs: number): void {
     if (this.#isClosed) return;
-    const error = new Error(`not ended after ${timeoutMs / 1000} s`);
+    const error = new Error(`timed out after ${timeoutMs / 1000} s`);
     this.#fail(error);
     this.#logFailure(version, error);
     this.#applying?.abort.abort(error);

@@ -309,7 +309,7 @@ describe("in a pool that is too large for the attempts of all members", () => {
   test("a member with a state file remembers a failed attempt on its disk", async () => {
     const [count, story] = await attempts({ stateFile });
     expect(count).toBe(1);
-    expect(story.lines.at(-1)).toMatch(/applying 2 has failed: the program has restarted, and has 1 instead$/);
+    expect(story.lines.at(-1)).toMatch(/applying 2 has failed: the program restarted with version 1 instead$/);
     story.end();
   });
 

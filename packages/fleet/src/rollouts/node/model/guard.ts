@@ -74,7 +74,7 @@ export class Guard {
    */
   pathOf({ path, publicKey, publisher }: PoolFile, publishers: readonly string[] | undefined): string {
     if (publishers !== undefined || (this.operators?.includes(publicKey) ?? true)) return path!;
-    throw new Error(`its file was published by ${publisher}, which is no operator and no listed publisher`);
+    throw new Error(`its file was published by ${publisher}, which is neither an operator nor a listed publisher`);
   }
 
   #save(): void {
@@ -90,7 +90,7 @@ export class Guard {
 
   #logProblem(what: string, error: unknown): void {
     const { logger, path } = this.#context;
-    const effect = "a restart forgets the signed roll-outs that the pool has lost";
+    const effect = "after a restart, this node cannot restore signed roll-outs that the pool has lost";
     logger?.warn({ err: error }, `${path} cannot be ${what}: ${fileProblem(error)}; ${effect}`);
   }
 }

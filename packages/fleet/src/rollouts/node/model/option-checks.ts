@@ -14,9 +14,9 @@ export const isRolloutName = (name: unknown): name is string => typeof name === 
 
 /** Checks all options but a version that is a text. @param prefix goes before the names in errors */
 export function checkProgram({ apply, isHealthy, checkTimeoutMs }: Partial<RolloutOptions>, prefix = ""): void {
-  if (typeof apply !== "function") throw optionError(`${prefix}apply`, apply, "is no function");
+  if (typeof apply !== "function") throw optionError(`${prefix}apply`, apply, "must be a function");
   if (isHealthy !== undefined && typeof isHealthy !== "function")
-    throw optionError(`${prefix}isHealthy`, isHealthy, "is no function");
+    throw optionError(`${prefix}isHealthy`, isHealthy, "must be a function");
   if (checkTimeoutMs !== undefined) checkSetting(`${prefix}checkTimeoutMs`, checkTimeoutMs, [1, 2 ** 31 - 1, true]);
 }
 
@@ -26,7 +26,7 @@ export function checkOperators(keys: unknown): readonly string[] | undefined {
   throw optionError(
     "rolloutOperators",
     keys,
-    `is not a list of up to ${MAX_OPERATORS} public keys; want 43 characters each`,
+    `must be an array of up to ${MAX_OPERATORS} public keys of 43 characters each`,
   );
 }
 

@@ -46,7 +46,9 @@ export class Program {
       const found: unknown = await this.#ask(() => version.call(this.#options), signal);
       if (typeof found === "string" && this.#isVersion(found)) return found;
       throw new Error(
-        typeof found === "string" && found !== "" ? "the answer is too long" : "the answer is empty, or no text",
+        typeof found === "string" && found !== ""
+          ? "the reported version is too long"
+          : "the reported version is empty or not a string",
       );
     } catch (error) {
       throw new Error(`the installed version cannot be read: ${textOf(error)}`, { cause: error });
@@ -62,7 +64,7 @@ export class Program {
 
   #ask<T>(call: () => T | Promise<T>, signal: AbortSignal | undefined): Promise<T> {
     const { checkTimeoutMs: ms = DEFAULT_CHECK_TIMEOUT_MS } = this.#options;
-    return limited(this.#time, ms, `the check has not ended after ${ms / 1000} s`, signal, call);
+    return limited(this.#time, ms, `the check timed out after ${ms / 1000} s`, signal, call);
   }
 }
 
@@ -105,8 +107,8 @@ export function requireHarmless(version: string): void {
 export const timeLeft = (limitMs: number, fetchMs: number): number =>
   Math.max(Math.ceil(limitMs / 10), limitMs - 1000 * Math.floor(fetchMs / 1000));
 
-export const missingFile = (limitMs: number): string => `its file has not arrived within ${limitMs / 1000} s`;
+export const missingFile = (limitMs: number): string => `its file did not arrive within ${limitMs / 1000} s`;
 
-export const otherVersion = (found: string): string => `apply has succeeded, but the installed version is ${found}`;
+export const otherVersion = (found: string): string => `apply succeeded, but the installed version is ${found}`;
 
 export const textOf = (error: unknown): string => (error instanceof Error ? error.message : String(error));

@@ -55,11 +55,11 @@ function majorityCause(records: Records, name: string, plan: Plan, marks: Marks)
     ...(silent > 0 ? [`repair the silent devices (${silent}) or their network`] : []),
   ];
   if (remedies.length === 0) return undefined;
-  return `at least half of the members and devices that take part do not answer: ${remedies.join("; ")}`;
+  return `at least half of the participating members and devices are not responding: ${remedies.join("; ")}`;
 }
 
 function remedyFor({ isForceLeaveLocal }: Records, failed: readonly string[]): string {
   const command = `hearsay force-leave ${failed.length === 1 ? failed[0] : "NAME"}`;
-  const where = isForceLeaveLocal ? " on each living member (in a program: node.forceLeave)" : "";
-  return `restart or reconnect ${listed(failed.toSorted())}, or remove each member that is lost for good with "${command}"${where}`;
+  const where = isForceLeaveLocal ? " on each live member (in a program: node.forceLeave)" : "";
+  return `restart or reconnect ${listed(failed.toSorted())}, or remove each member that is permanently gone with "${command}"${where}`;
 }

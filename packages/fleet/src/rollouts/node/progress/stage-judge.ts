@@ -115,7 +115,9 @@ export class StageJudge {
     const failed = count.unhealthy + count.lost;
     const subjects = devices.length === 0 ? "members" : participants.length === 0 ? "devices" : "members and devices";
     const andBlocked =
-      blocked > 0 ? `, and ${blocked} cannot begin: the failures fill their gateway's limit of open installations` : "";
+      blocked > 0
+        ? `, and ${blocked} cannot start, because failed devices occupy all of their gateway's installation slots`
+        : "";
     const silence = hasVanished
       ? "have not reported since they began to install it"
       : "have not woken again since they installed it";
