@@ -36,6 +36,24 @@ describe.each([false, true])("isolate: %s", (isolate) => {
     expect(await warningsOf({ ...options, keys: keys(1) }, `await node.ready(); ${end}`)).toEqual([]);
   });
 
+  test("an aggregate's callback that returns a promise or a bigint warns once", async () => {
+    const work = `
+      const values = { promise: Promise.resolve(1), thenable: { then() {} }, big: 1n, fine: 1, none: undefined, nil: null, nan: NaN };
+      await Promise.all(Object.entries(values).map(([name, value]) => new Promise((resolve) => {
+        let calls = 0;
+        const source = () => {
+          if (++calls === 4) resolve();
+          return calls === 1 ? undefined : value;
+        };
+        node.aggregate(name, source, { roundMs: 1, epochRounds: 10 });
+      })))`;
+    expect((await warningsOf({ isolate }, work)).sort()).toEqual([
+      expect.stringMatching(/HEARSAY_AGGREGATE_VALUE.*"big" returned a bigint/),
+      expect.stringMatching(/HEARSAY_AGGREGATE_VALUE.*"promise" returned a promise/),
+      expect.stringMatching(/HEARSAY_AGGREGATE_VALUE.*"thenable" returned a promise/),
+    ]);
+  });
+
   test("a damaged file and a failure of the last save give one warning each", async () => {
     const folder = mkdtempSync(join(tmpdir(), "hearsay-"));
     onTestFinished(() => rmSync(folder, { recursive: true }));

@@ -3,6 +3,7 @@
  * source function.
  */
 
+import { warnOnce } from "@hearsay/node/log/process-warning";
 import type { AggregateSummary } from "../../levels/protocol/messages.ts";
 import type { AggregateEstimate } from "../protocol/aggregate-config.ts";
 import type { AggregateReading } from "./aggregate-api.ts";
@@ -59,10 +60,13 @@ export function wideReading(
  * Wraps a source so that it returns a finite number or undefined, and never throws. An exception of the application's function
  * is thrown in a microtask: it must not interrupt the protocol machine.
  */
-export function safeSource(source: () => unknown): () => number | undefined {
+export function safeSource(name: string, source: () => unknown): () => number | undefined {
   return () => {
     try {
       const value = source();
+      const mistake = mistakeIn(value);
+      if (mistake !== undefined)
+        warnOnce("HEARSAY_AGGREGATE_VALUE", `the callback of the aggregate ${JSON.stringify(name)} ${mistake}`);
       return typeof value === "number" && Number.isFinite(value) ? value : undefined;
     } catch (error) {
       queueMicrotask(() => {
@@ -71,4 +75,12 @@ export function safeSource(source: () => unknown): () => number | undefined {
       return undefined;
     }
   };
+}
+
+/** Describes a result that was meant as a value, but cannot be used. Results such as undefined and NaN mean "no value". */
+function mistakeIn(value: unknown): string | undefined {
+  if (typeof value === "bigint") return "returned a bigint, which is ignored; convert it with Number()";
+  if (typeof (value as PromiseLike<unknown> | undefined)?.then === "function")
+    return "returned a promise, which is ignored; return a number synchronously";
+  return undefined;
 }

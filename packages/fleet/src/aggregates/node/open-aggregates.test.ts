@@ -134,5 +134,5 @@ test("a reading has all numbers of the estimate", () => {
 
 test("only a finite number of the program's function counts", () => {
   const values = [0, -1.5, Number.NaN, Number.POSITIVE_INFINITY, "1", undefined, null];
-  expect(values.map((value) => safeSource(() => value)())).toEqual([0, -1.5, ...Array(5).fill(undefined)]);
+  expect(values.map((value) => safeSource("x", () => value)())).toEqual([0, -1.5, ...Array(5).fill(undefined)]);
 });

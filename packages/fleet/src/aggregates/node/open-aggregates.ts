@@ -57,7 +57,7 @@ export class OpenAggregates {
         "TOO_MANY_AGGREGATES",
         `this node has reached its limit of ${maxWideAggregates} aggregates with scope "${scope}"; close one first`,
       );
-    this.#port.openAggregate(checked, safeSource(source as () => unknown), terms);
+    this.#port.openAggregate(checked, safeSource(checked, source as () => unknown), terms);
     const aggregate = new OpenAggregate(checked, scope, this.#port, signal, () => this.#close(checked));
     this.#open.set(checked, aggregate);
     return aggregate;
