@@ -40,6 +40,10 @@ export async function startSimulatedAgent({ members, failed }) {
       connections: { open: 0, lost: 0, sentBytes: 0, receivedBytes: 0, queuedBytes: 0 },
       features: {},
     }),
+    "/v1/survey": () => {
+      const outcome = { latenessMs: 0, warnings: [], omitted: 0 };
+      return { findings: pool.slice(1).map(({ name }) => ({ member: name, ageMs: 0, outcome })) };
+    },
     "/v1/stats/history": () => ({
       samples: Array.from({ length: 91 }, (_, i) => statsAt(2 * (Math.floor(Date.now() / 2000) - 90 + i))),
     }),

@@ -51,6 +51,9 @@ const answers: Readonly<Record<string, unknown>> = {
   "GET v1/members": { members },
   "GET v1/self": { name: "web-1" },
   "GET v1/activity": activity,
+  "GET v1/survey": {
+    findings: [{ member: "web-20", ageMs: 0, outcome: { latenessMs: 1, warnings: [], omitted: 0 } }],
+  },
   "GET v1/coordinates": {
     coordinates: [
       { member: "web-1", vec: [0, 0, 0] },

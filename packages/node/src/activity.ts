@@ -13,9 +13,18 @@ export interface Activity {
   readonly features: Readonly<Record<string, object>>;
 }
 
+/** Requests between the dashboards of members, and the node's monotonic clock. */
+export interface Peers {
+  ask(member: string, question: unknown, timeoutMs: number): Promise<unknown>;
+  /** Sets the function that answers the questions of other members. */
+  answerWith(answer: (question: unknown) => unknown): void;
+  now(): number;
+}
+
 export interface ActivitySource {
   /** Aborts when the node closes. */
   readonly ended: AbortSignal;
+  readonly peers: Peers;
   read(): Activity;
 }
 

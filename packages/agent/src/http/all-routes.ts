@@ -4,7 +4,7 @@ import type { OperationTable } from "../operations/operation.ts";
 import { jsonRoute, type Route } from "./base/route.ts";
 import { openApi } from "./openapi.ts";
 import { operationRoutes } from "./operation-routes.ts";
-import { ACTIVITY_ROUTE } from "./routes/activity.ts";
+import { ACTIVITY_ROUTE, SURVEY_ROUTE } from "./routes/activity.ts";
 import { CONFIG_ROUTE } from "./routes/config.ts";
 import { COORDINATE_ROUTES } from "./routes/coordinates.ts";
 import { eventRoutes } from "./routes/events.ts";
@@ -30,6 +30,7 @@ export function allRoutes(tables: readonly OperationTable[]): readonly Route[] {
     ...KEY_ROUTES,
     ...STATS_ROUTES,
     ACTIVITY_ROUTE,
+    SURVEY_ROUTE,
     ...tables.flatMap(operationRoutes),
     jsonRoute({
       method: "GET",

@@ -36,6 +36,7 @@ const requests: readonly (readonly [route: string, body?: unknown])[] = [
   ["GET /v1/stats"],
   ["GET /v1/stats/history"],
   ["GET /v1/activity"],
+  ["GET /v1/survey"],
   ["GET /v1/health"],
   ["GET /livez"],
   ["GET /readyz"],

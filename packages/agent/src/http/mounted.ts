@@ -3,10 +3,10 @@
  * keep the server from closing, and middleware for compression would hold it back.
  */
 import type { IncomingMessage, ServerResponse } from "node:http";
+import type { Peers } from "@hearsay/node/activity";
 import type { BaseNode } from "@hearsay/node/api/api";
 import { onAbort } from "@hearsay/node/api/on-abort";
 import type { RpcHost } from "../operations/host.ts";
-import type { Peers } from "./activity/survey.ts";
 import { EventFeed } from "./base/event-feed.ts";
 import { HttpProblem, problemOf } from "./base/problem.ts";
 import type { Route, RouteRequest } from "./base/route.ts";

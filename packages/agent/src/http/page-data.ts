@@ -2,17 +2,21 @@
  * `GET /v1/page` of a mounted dashboard: all data of a page in one answer. A balancer may send each poll to another member, so the
  * receiver forwards the poll to the member that the page names.
  */
+import type { Peers } from "@hearsay/node/activity";
 import * as v from "valibot";
-import { type Activity, activitySchema } from "./activity/schema.ts";
-import { findingSchema, type Peers, reportOf, Survey } from "./activity/survey.ts";
+import { reportOf } from "./activity/report.ts";
+import { activitySchema } from "./activity/schema.ts";
+import { findingSchema, Survey } from "./activity/survey.ts";
 import { MEMBER_EVENTS } from "./base/event-feed.ts";
 import { memberJson, memberSchema } from "./base/json.ts";
 import { problemOf } from "./base/problem.ts";
 import type { RouteRequest } from "./base/route.ts";
 import { readQuery } from "./request.ts";
 import type { Router } from "./router.ts";
-import { ACTIVITY_ROUTE, readActivity } from "./routes/activity.ts";
+import { ACTIVITY_ROUTE } from "./routes/activity.ts";
 
+/** Time limit of a report: ms. */
+const ANSWER_MS = 1500;
 /** Time limit of a forwarded poll, which includes a round of the survey: ms. */
 const FORWARD_MS = 3000;
 const MAX_READS = 8;
@@ -51,7 +55,7 @@ export class PageData {
     this.#sources = sources;
     this.#router = router;
     this.#peers = peers;
-    this.#survey = new Survey(sources.host.node, peers);
+    this.#survey = new Survey(sources.host.node, peers, ANSWER_MS);
   }
 
   /** Answers with this member's data if the named member gives no valid answer. */
@@ -63,7 +67,7 @@ export class PageData {
 
   /** Never forwards. */
   answerPeer(question: unknown): unknown {
-    if (question === "report") return reportOf(readActivity(this.#sources.host) as Activity);
+    if (question === "report") return reportOf(this.#sources.host);
     return this.#own(v.parse(pollSchema, question, { abortEarly: true }));
   }
 

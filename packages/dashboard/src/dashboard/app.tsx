@@ -4,7 +4,7 @@ import type { Activity } from "@hearsay/agent/http/activity/schema";
 import type { JSX } from "preact";
 import { ActionsView } from "./actions/actions-view.tsx";
 import { ActivityView } from "./activity/activity-view.tsx";
-import { healthOf, type MemberHealth } from "./activity/health.ts";
+import { type MemberHealth, useHealth } from "./activity/health.ts";
 import { Warnings } from "./activity/health-view.tsx";
 import type { Polled } from "./api/poll.ts";
 import { useDashboard } from "./common/dashboard.ts";
@@ -45,7 +45,7 @@ export function App(): JSX.Element {
   const wanted = useRoute();
   const route: Route = views.includes(wanted.view) ? wanted : { view: "map" };
   const activity = usePolled<Activity>(dashboard, "v1/activity", 2000);
-  const health = healthOf(dashboard, activity);
+  const health = useHealth(dashboard, activity);
   return (
     <>
       <header class="bar">
@@ -70,7 +70,7 @@ export function App(): JSX.Element {
           {link.state.type === "live" && <Warnings health={health} />}
           {route.view !== "versions" && <RolloutAlerts />}
           <main class={link.state.type === "live" ? undefined : "outdated"}>
-            <View route={route} activity={activity} />
+            <View route={route} activity={activity} health={health} />
           </main>
           <footer>
             How does gossip work? <a href="lab.html">Try it in the lab</a>
@@ -81,14 +81,20 @@ export function App(): JSX.Element {
   );
 }
 
-function View({ route, activity }: { readonly route: Route; readonly activity: Polled<Activity> }): JSX.Element {
+interface ViewProps {
+  readonly route: Route;
+  readonly activity: Polled<Activity>;
+  readonly health: readonly MemberHealth[];
+}
+
+function View({ route, activity, health }: ViewProps): JSX.Element {
   switch (route.view) {
     case "map":
       return <MapView />;
     case "members":
       return route.name === undefined ? <MembersView /> : <MemberPage key={route.name} name={route.name} />;
     case "activity":
-      return <ActivityView name={route.name} activity={activity} />;
+      return <ActivityView name={route.name} activity={activity} health={health} />;
     case "data":
       return <PoolDataView />;
     case "versions":
@@ -117,7 +123,7 @@ function Verdict({ health }: { readonly health: readonly MemberHealth[] }): JSX.
   const dashboard = useDashboard();
   const { pool, link } = dashboard;
   const verdict = verdictOf(pool, link.state, dashboard.now(), dashboard.isOfProgram);
-  const { look, headline, detail } = dashboard.isOfProgram ? withHealth(verdict, health) : verdict;
+  const { look, headline, detail } = withHealth(verdict, health);
   const counts = pool.count();
   return (
     <section class={`verdict ${look}`} aria-label="State of the pool">

@@ -15,6 +15,7 @@ import type { ExtensionClass, ExtensionEvent, ExtensionFactory } from "@hearsay/
 import { upperName, type WideScope } from "@hearsay/mesh/peers/scope-names";
 import type { KeyOperation, SerfMember } from "@hearsay/serf";
 import type { Keyring } from "@hearsay/wire";
+import type { Peers } from "../activity.ts";
 import type { HealthReason, Logger, Member } from "../api/api.ts";
 import type { NodeError } from "../api/errors.ts";
 import type { MetricFamily } from "../api/metric-api.ts";
@@ -189,6 +190,8 @@ export interface ApiPart<Members extends object = object> extends StopPart {
   reasons?(): readonly HealthReason[];
   /** Its present work as JSON, for the dashboards: names and numbers, but no content of messages. */
   activity?(): object | undefined;
+  /** The transport of the dashboards. One feature supplies it. */
+  readonly peers?: Peers;
   /** Adds fields to a new object of a member. */
   complete?(member: Member): void;
   /** Called when a member may have changed, also if no event reports it. */

@@ -1,14 +1,11 @@
-/** The route of the dashboard's view Activity. */
+/** The routes of the dashboard's warnings and of its view Activity. */
 import { activityOf } from "@hearsay/node/activity";
+import type { BaseNode } from "@hearsay/node/api/api";
 import * as v from "valibot";
-import type { RpcHost } from "../../operations/host.ts";
+import { readActivity } from "../activity/report.ts";
+import { Survey } from "../activity/survey.ts";
 import { described, integer, valuesByName, whole } from "../base/describe.ts";
 import { jsonRoute, type Route } from "../base/route.ts";
-
-/** Health and work are read at the same moment, so that their figures agree. */
-export function readActivity(host: RpcHost) {
-  return { ...activityOf(host.node)!.read(), reasons: host.health().reasons.map(({ message }) => message) };
-}
 
 export const ACTIVITY_ROUTE: Route = jsonRoute({
   method: "GET",
@@ -22,4 +19,24 @@ export const ACTIVITY_ROUTE: Route = jsonRoute({
     features: described("Figures by feature. Their form may change in any release.", valuesByName(v.unknown())),
   }),
   run: ({ host }) => readActivity(host),
+});
+
+/** Time limit of a report: ms. A first request takes four round trips, and agents may be far apart. */
+const ANSWER_MS = 4000;
+
+class AgentSurvey extends Survey {
+  constructor(node: BaseNode) {
+    super(node, activityOf(node)!.peers, ANSWER_MS);
+  }
+}
+
+/** Not marked `asksMembers`: all clients share the rounds, so a read-only client cannot raise their rate. */
+export const SURVEY_ROUTE: Route = jsonRoute({
+  method: "GET",
+  path: "/v1/survey",
+  summary: "The health reports of the other members, for the dashboard.",
+  answer: v.object({
+    findings: described("One entry per surveyed member. Its form may change in any release.", v.array(v.unknown())),
+  }),
+  run: async ({ host }) => ({ findings: await host.service(AgentSurvey).read() }),
 });

@@ -10,7 +10,7 @@ import { Pairs } from "../common/pairs.tsx";
 import { Table, troubleFirst } from "../common/table.tsx";
 import { bytesText, countText, millisecondsText, perSecond, short } from "../common/text.ts";
 import { quantile } from "../flow/samples.ts";
-import { healthOf } from "./health.ts";
+import type { MemberHealth } from "./health.ts";
 import { HealthTable } from "./health-view.tsx";
 import { Jobs, troubleOfJob } from "./jobs-view.tsx";
 
@@ -42,18 +42,22 @@ function totalText(counts: Readonly<Record<string, number>>): string {
 export function ActivityView({
   name,
   activity,
+  health,
 }: {
   name: string | undefined;
   activity: Polled<Activity>;
+  health: readonly MemberHealth[];
 }): JSX.Element {
   const dashboard = useDashboard();
   const { self } = dashboard.pool;
   useEffect(() => dashboard.api.poll?.choose(name), [dashboard, name]);
   const member = name ?? self;
   const answer = member === self && activity.answer;
-  const caption = answer ? "is counted since its start, with the present rates" : "is not known: no answer so far";
+  const canAsk = dashboard.isOfProgram || member === self;
+  const missing = canAsk ? "is not known: no answer so far" : "is shown only on that member’s own dashboard";
+  const caption = answer ? "is counted since its start, with the present rates" : missing;
   const sections: Section[] = [
-    [<HealthTable key="health" health={healthOf(dashboard, activity)} />],
+    [<HealthTable key="health" health={health} />],
     ...(answer ? sectionsOf(answer, activity.before ?? answer) : []),
   ];
   return (

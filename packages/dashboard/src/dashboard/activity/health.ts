@@ -5,6 +5,7 @@ import { type Warning, warningsOf } from "@hearsay/agent/http/activity/warnings"
 import type { Polled } from "../api/poll.ts";
 import type { Dashboard } from "../common/dashboard.ts";
 import { countText, millisecondsText, plural, short } from "../common/text.ts";
+import { usePolled } from "../common/use-polled.ts";
 
 export interface MemberHealth {
   readonly member: string;
@@ -28,25 +29,32 @@ const SENTENCES: Readonly<Record<Warning[0], (subject: string, figure: number) =
 
 const UNREPORTED = {
   unasked: { status: "not known yet", warnings: [] },
-  absent: { status: "not known: no dashboard, or an older version", warnings: [] },
+  absent: { status: "not known: Serf, an older version, or no dashboard", warnings: [] },
   silent: { status: "no answer", warnings: ["No answer in time: the member is slow, frozen or unreachable."] },
   invalid: { status: "invalid answer", warnings: ["The member's report is not valid."] },
 };
 
+/** The health reason `late` has the figure of the warning `late`, and a remedy. Reports carry no codes of reasons. */
+const isLateReason = ([kind, message]: Warning) => kind === "health" && message.includes("event loop is busy");
+
 function describe(outcome: Finding["outcome"] | "unasked"): Omit<MemberHealth, "member"> {
   if (typeof outcome === "string") return UNREPORTED[outcome];
-  const warnings = outcome.warnings.map(([kind, subject, figure]) => SENTENCES[kind](subject, figure));
+  const distinct = outcome.warnings.filter(([kind]) => kind !== "late" || !outcome.warnings.some(isLateReason));
+  const warnings = distinct.map(([kind, subject, figure]) => SENTENCES[kind](subject, figure));
   const status = warnings.length > 0 ? plural(warnings.length + outcome.omitted, "warning") : "well";
   const onlyWaits = outcome.warnings.every(([kind]) => kind === "reply" || kind === "server");
   return { status, warnings, onlyWaits, latenessMs: outcome.latenessMs };
 }
 
-/** Members with warnings come first, a slow member before its callers. An agent's page knows only the agent. */
-export function healthOf({ pool, api: { poll } }: Dashboard, { answer, problem }: Polled<Activity>): MemberHealth[] {
-  const findings = new Map(poll?.latest?.findings.map((finding) => [finding.member, finding]));
+/** Members with warnings come first, a slow member before its callers. */
+export function useHealth(dashboard: Dashboard, { answer, problem }: Polled<Activity>): MemberHealth[] {
+  const { pool, api } = dashboard;
+  // A program's poll includes the survey.
+  const survey = usePolled<{ findings: Finding[] }>(dashboard, api.poll ? undefined : "v1/survey", 2500);
+  const findings = new Map((api.poll?.latest ?? survey.answer)?.findings.map((finding) => [finding.member, finding]));
   const own = answer && { latenessMs: answer.latenessMs, warnings: warningsOf(answer), omitted: 0 };
   if (own) findings.set(pool.self, { member: pool.self, ageMs: 0, outcome: own });
-  const members = pool.members.filter(({ name, status }) => name === pool.self || (poll && status === "alive"));
+  const members = pool.members.filter(({ name, status }) => name === pool.self || status === "alive");
   const all = members.map(({ name: member }) => {
     if (member === pool.self && problem !== undefined)
       return { member, status: "not known", warnings: [`Health and activity are not known: ${problem}`] };

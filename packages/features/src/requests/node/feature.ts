@@ -32,6 +32,8 @@ export const requestMetricSpecs: readonly MetricSpec<ReturnType<NodeRequests["nu
   },
 ];
 
+const DASHBOARD_HANDLER = "hearsay:dashboard";
+
 const byHost = new WeakMap<ApiHost, NodeRequests>();
 
 /** The requests of a node, for the features after this one. */
@@ -47,6 +49,7 @@ export const requestsFeature: Feature<RequestService | undefined, RequestPort | 
     byHost.set(host, requests);
     const node = host.settings.name;
     requests.isStillServed = (caller) => caller === node && host.stop.awaitsLeave;
+    requests.uncounted.add(DASHBOARD_HANDLER);
     return {
       members: {
         handle: (name, handler) =>
@@ -59,6 +62,11 @@ export const requestsFeature: Feature<RequestService | undefined, RequestPort | 
       },
       metrics: () => (requests.isUsed ? readMetrics(requestMetricSpecs, requests.numbers()) : []),
       activity: () => (requests.isUsed ? requests.activity() : undefined),
+      peers: {
+        ask: (member, question, timeoutMs) => requests.request(member, DASHBOARD_HANDLER, question, { timeoutMs }),
+        answerWith: (answer) => requests.handlers.set(DASHBOARD_HANDLER, answer),
+        now: () => host.node.scheduler.time.now(),
+      },
       finish: (phase) => requests.finish(phase),
       handOver: (phase) => requests.awaitCalls(phase, host.stop),
       leftBehind: () => requests.leftBehind(),
