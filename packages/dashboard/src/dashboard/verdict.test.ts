@@ -10,6 +10,9 @@ const states: Readonly<Record<string, Partial<Member>>> = {
   s: { state: "suspect" },
   f: { status: "failed", state: "dead" },
   r: { status: "failed", state: "dead", replaced: true },
+  d: { damped: true },
+  D: { status: "failed", state: "dead", damped: true },
+  R: { status: "failed", state: "dead", damped: true, replaced: true },
   g: { status: "leaving" },
   l: { status: "left", state: "left" },
 };
@@ -36,6 +39,8 @@ function verdict(letters: string) {
   return `${look}: ${headline}. ${detail}`.replaceAll(/[\u2066-\u2069]/g, "");
 }
 
+const advice = "A flapping member keeps failing and rejoining. Check it for a crash loop or an unstable link.";
+
 test.each([
   ["", "unknown: Connecting to the agent …. "],
   ["a", "alive: m0 is alone in its pool. Add a member with: hearsay agent -retry-join=10.0.0.1:7946"],
@@ -49,6 +54,10 @@ test.each([
   ["aasf", "failed: 1 of 4 members has failed. m3; 47 min ago"],
   ["aar", "alive: All 2 members are alive. None is missing, none is suspected."],
   ["aafr", "failed: 1 of 3 members has failed. m2; 48 min ago"],
+  ["aad", `flapping: m2 is flapping. ${advice}`],
+  ["adDg", `flapping: m2, m1 are flapping. ${advice}`],
+  ["aadf", "failed: 1 of 4 members has failed; m2 is flapping. m3; 47 min ago"],
+  ["aaR", "alive: All 2 members are alive. None is missing, none is suspected."],
   ["affl", "failed: 2 of 3 members have failed. m2, m1; the latest 48 min ago"],
 ])("%j: %s", (letters, expected) => {
   expect(verdict(letters)).toBe(expected);

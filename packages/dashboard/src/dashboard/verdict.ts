@@ -17,6 +17,20 @@ export function verdictOf(pool: Pool, link: LinkState, now: number, isOfProgram 
   if (link.type === "lost") return lost(link, isOfProgram ? "the program" : pool.self);
   if (link.type !== "live" || pool.members.length === 0)
     return { look: "unknown", headline: `Connecting to the ${isOfProgram ? "program" : "agent"} …`, detail: "" };
+  return withFlapping(ofMembers(pool, now, isOfProgram), pool);
+}
+
+/** The headline names flapping members, also beside a failure or a suspicion. */
+function withFlapping(verdict: Verdict, pool: Pool): Verdict {
+  const { flapping, failed, suspect } = pool.count();
+  if (flapping === 0) return verdict;
+  const headline = `${namesOf(pool.members, "flapping").text} ${flapping === 1 ? "is" : "are"} flapping`;
+  if (failed + suspect > 0) return { ...verdict, headline: `${verdict.headline}; ${headline}` };
+  const detail = "A flapping member keeps failing and rejoining. Check it for a crash loop or an unstable link.";
+  return { look: "flapping", headline, detail };
+}
+
+function ofMembers(pool: Pool, now: number, isOfProgram: boolean): Verdict {
   const { alive, failed, suspect, leaving, gone } = pool.count();
   const all = pool.size;
   if (failed > 0) {

@@ -7,6 +7,7 @@ import { short } from "./text.ts";
 const SHAPES: Readonly<Record<Look, JSX.Element>> = {
   alive: <circle cx="8" cy="8" r="5" fill="currentColor" />,
   suspect: <path d="M8 1 15 8 8 15 1 8Z" fill="currentColor" />,
+  flapping: <path d="M8 2 15 14H1Z" fill="currentColor" />,
   failed: <path d="M3 3 13 13M13 3 3 13" stroke="currentColor" stroke-width="2.6" stroke-linecap="round" />,
   gone: <path d="M4 4 12 12M12 4 4 12" stroke="currentColor" stroke-width="1.2" />,
   leaving: <circle cx="8" cy="8" r="4.5" fill="none" stroke="currentColor" stroke-width="1.8" />,

@@ -22,7 +22,7 @@ test.each<[Partial<Member>, health: string, colour: string]>([
   [{ state: "suspect" }, "suspected", "suspect"],
   [{ status: "failed", cause: "connection refused" }, "process has ended", "failed"],
   [{ status: "failed", cause: "timeout" }, "does not answer", "#aa4499"],
-  [{ status: "failed", damped: true, stopping: true }, "fails and returns repeatedly", "#cc79a7"],
+  [{ status: "failed", damped: true, stopping: true }, "flapping", "flapping"],
   [{ status: "alive", stopping: true }, "stopping", "leaving"],
   [{ status: "leaving" }, "leaving", "leaving"],
   [{ status: "left" }, "left", "left"],

@@ -91,7 +91,7 @@ function byNumber(
 /** The failure detector's verdict, which says nothing about the member's program: whether the process or only the way to it has failed. */
 export function healthOf(member: Member): string {
   if (member.replaced) return "replaced, or a shell";
-  if (member.damped) return "fails and returns repeatedly";
+  if (member.damped) return "flapping";
   if (member.stopping) return "stopping";
   const look = lookOf(member);
   if (look === "failed") return member.cause === "connection refused" ? "process has ended" : "does not answer";
@@ -103,7 +103,7 @@ const healthColours = (tokens: Tokens): Readonly<Record<string, string>> => ({
   suspected: tokens.suspect,
   "process has ended": tokens.failed,
   "does not answer": "#aa4499",
-  "fails and returns repeatedly": "#cc79a7",
+  flapping: tokens.flapping,
   stopping: tokens.leaving,
   leaving: tokens.leaving,
   left: tokens.left,

@@ -8,7 +8,7 @@ export function drawMembers(context: CanvasRenderingContext2D, scene: Scene): vo
   const { members, layout, size, tokens } = scene;
   clear(context, size);
   drawRing(context, scene);
-  // Failed and suspected members lie on top.
+  // Members in trouble lie on top.
   for (const isOnTop of [false, true])
     for (let i = 0; i < members.length; i++)
       if (isTrouble(lookOf(members[i]!)) === isOnTop) drawMember(context, scene, i);

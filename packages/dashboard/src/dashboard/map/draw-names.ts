@@ -5,7 +5,7 @@ import { type Look, lookOf } from "../pool/look.ts";
 import type { Box } from "./layout.ts";
 import type { Scene } from "./scene.ts";
 
-const IMPORTANCE: readonly Look[] = ["failed", "suspect", "leaving", "alive", "left", "gone"];
+const IMPORTANCE: readonly Look[] = ["failed", "flapping", "suspect", "leaving", "alive", "left", "gone"];
 /** Height of a name, and its distance from its point: px. */
 const HEIGHT = 14;
 const GAP = 3;

@@ -20,7 +20,7 @@ export function GroupLabels({ groups, members }: GroupLabelsProps): JSX.Element 
       {groups.map(({ title, items, left, top, width, height }, i) => (
         <li key={i} style={{ left: px(left), top: px(top), width: px(width), height: px(height) }}>
           <strong>{short(title)}</strong> {countText(items.length - countOf(items, "left") - countOf(items, "gone"))}
-          {(["suspect", "failed"] as const).map((look) => {
+          {(["suspect", "flapping", "failed"] as const).map((look) => {
             const count = countOf(items, look);
             return (
               count > 0 && (

@@ -1,10 +1,10 @@
 /** Shapes of the member statuses on a canvas. Each status has its own shape: colour is never the only difference. */
 import type { Look } from "../pool/look.ts";
 
-/** Below this radius all points are squares, and those of failed or suspected members are larger. */
+/** Below this radius all points are squares, and those of members in trouble are larger. */
 export const isTiny = (radius: number): boolean => radius < 3;
 
-export const isTrouble = (look: Look): boolean => look === "failed" || look === "suspect";
+export const isTrouble = (look: Look): boolean => look === "failed" || look === "flapping" || look === "suspect";
 
 export function drawMark(context: CanvasRenderingContext2D, look: Look, x: number, y: number, usual: number): void {
   const radius = isTrouble(look) ? Math.max(7, usual) : usual;
@@ -24,6 +24,12 @@ export function drawMark(context: CanvasRenderingContext2D, look: Look, x: numbe
       context.fill();
       return;
     }
+    case "flapping":
+      context.moveTo(x, y - radius * 1.25);
+      context.lineTo(x + radius * 1.25, y + radius);
+      context.lineTo(x - radius * 1.25, y + radius);
+      context.fill();
+      return;
     case "failed":
     case "gone":
       context.lineWidth = look === "gone" ? 1 : Math.max(1.5, radius * 0.42);

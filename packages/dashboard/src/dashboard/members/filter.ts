@@ -45,7 +45,7 @@ function keyOf(column: Column, rtts: ReadonlyMap<string, number>): (member: Memb
       return ({ name }) => name;
     // Members that need attention first.
     case "status":
-      return (member) => ["failed", "suspect", ...LOOKS].indexOf(lookOf(member));
+      return (member) => ["failed", "flapping", "suspect", ...LOOKS].indexOf(lookOf(member));
     case "address":
       return ({ address, port }) =>
         `${address

@@ -33,7 +33,7 @@ test.each([
 ])("%s", (type, changed, names, isNewShape) => {
   const { pool, changes } = poolOf("c", "a", "b");
   const { shape } = pool;
-  expect(pool.count()).toEqual({ alive: 3, suspect: 0, failed: 0, leaving: 0, left: 0, gone: 0 });
+  expect(pool.count()).toEqual({ alive: 3, suspect: 0, flapping: 0, failed: 0, leaving: 0, left: 0, gone: 0 });
   pool.memberEvent(type, { time, member: changed }, false);
   expect(pool.members.map(({ name }) => name)).toEqual(names);
   // Each name leads to its member, and an unknown one to none.
