@@ -277,7 +277,7 @@ esac
       await page.getByRole("button", { name: "Connect" }).click();
     };
     await connect("wrong");
-    await page.getByText("The agent refused this token.").waitFor();
+    await page.getByText("The agent rejected this token.").waitFor();
     expect(await visit.findings()).toEqual([]);
     await connect(TOKEN);
     await headline(visit, "All 5 members are alive");

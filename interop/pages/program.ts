@@ -60,7 +60,7 @@ export async function findFaults(story: Story): Promise<Record<string, number>> 
   const sources = new Set<string | undefined>();
   const show = async (member: string) => {
     await page.getByRole("region", { name: "Health" }).getByRole("link", { name: member }).click();
-    await page.getByText(`The work of ${member} is counted`).waitFor();
+    await page.getByText(`The activity of ${member} is counted`).waitFor();
   };
   page.on("response", (response) => {
     if (response.status() === 200 && response.url().includes("/v1/")) sources.add(response.headers()["hearsay-member"]);
@@ -111,7 +111,7 @@ export async function findFaults(story: Story): Promise<Record<string, number>> 
 
   if (isFull && workers > 1) {
     await Promise.all([page.waitForResponse(/member=web-3/), page.goto(`${origin}/admin/pool/#activity/${last}`)]);
-    await page.getByText(`The work of ${last} is not known`).waitFor();
+    await page.getByText(`The activity of ${last} is not known`).waitFor();
     await check("unreachable");
   }
   expect(visit.problems).toEqual([]);

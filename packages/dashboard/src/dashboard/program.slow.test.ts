@@ -58,7 +58,7 @@ test("only a member that reports no warning is well", async () => {
   const program = fakeProgram();
   const well = { latenessMs: 120, warnings: [], omitted: 0 };
   const cases: [Finding["outcome"] | undefined, RegExp][] = [
-    [well, /None has failed.*web-20well120 ms/],
+    [well, /None has failed.*web-20healthy120 ms/],
     [undefined, /health of 1 member is not known.*web-20not known yet/],
     ["absent", /health of 1 member is not known.*older version/],
     ["silent", /1 of 2 members needs attention.*web-20: No answer/],
@@ -77,7 +77,7 @@ test("only a member that reports no warning is well", async () => {
       expect(browser.page.textContent).toMatch(/Published: [\d,]+ \(20\/s\).*Recoveries: 0 of 3\./);
       expect(browser.page.textContent).toMatch(/mail failedweb-20(\d+ \w+ [\d:]{8})\1: no database\1/);
       await browser.visit("#activity/web-20");
-      expect(browser.page.textContent).toContain("The work of web-20 is not known");
+      expect(browser.page.textContent).toContain("The activity of web-20 is not known");
       expect(browser.page.textContent).not.toContain("Recoveries");
     },
     new Poll(),

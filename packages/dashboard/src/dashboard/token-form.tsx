@@ -19,7 +19,7 @@ export function TokenForm({ isOfProgram, isWrong, onToken }: TokenFormProps): JS
   return (
     <main class="token">
       <form class="panel" onSubmit={submit}>
-        <h1>{`This ${server} needs its token`}</h1>
+        <h1>{`This ${server} requires a token`}</h1>
         <p id="token-help">
           It is the value of <code>{isOfProgram ? "token" : "-http-token"}</code>{" "}
           {isOfProgram ? "in the options of createDashboard" : "with which the agent was started"}. Your browser forgets
@@ -39,7 +39,7 @@ export function TokenForm({ isOfProgram, isWrong, onToken }: TokenFormProps): JS
         </label>
         {isWrong && (
           <p id="token-wrong" class="problem" role="alert">
-            {`The ${server} refused this token.`}
+            {`The ${server} rejected this token.`}
           </p>
         )}
         <button type="submit" class="primary">

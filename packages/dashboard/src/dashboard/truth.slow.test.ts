@@ -122,7 +122,7 @@ test("the search applies to all data, and rows lead to their panels", async () =
     ]);
     await browser.press("Listen", "Channels at");
     expect(browser.section("Listen to a channel").textContent).toContain(
-      "Not listening: the connection has endeddb-1 [1]",
+      "Not listening: the connection was closeddb-1 [1]",
     );
     await browser.enter("Search", "DB-1");
     expect(all(browser.page, "tbody th").map(({ textContent }) => textContent)).toEqual(["a/b", "blob"]);

@@ -46,10 +46,10 @@ test.each([
   ["a", "alive: m0 is alone in its pool. Add a member with: hearsay agent -retry-join=10.0.0.1:7946"],
   ["aal", "alive: All 2 members are alive. None has failed, none is suspected."],
   ["aag", "leaving: 2 of 3 members are alive. Leaving: m2."],
-  ["aaas", "suspect: 1 member may have failed. m3. A suspected member has some seconds to refute."],
+  ["aaas", "suspect: 1 member may have failed. m3. A suspected member has a few seconds to refute the suspicion."],
   [
     "assss",
-    "suspect: 4 members may have failed. m4, m3, m2 and 1 more. A suspected member has some seconds to refute.",
+    "suspect: 4 members may have failed. m4, m3, m2 and 1 more. A suspected member has a few seconds to refute the suspicion.",
   ],
   ["aasf", "failed: 1 of 4 members has failed. m3; 47 min ago"],
   ["aar", "alive: All 2 members are alive. None is missing, none is suspected."],

@@ -42,7 +42,7 @@ function ofMembers(pool: Pool, now: number, isOfProgram: boolean): Verdict {
     };
   }
   if (suspect > 0) {
-    const detail = `${namesOf(pool.members, "suspect").text}. A suspected member has some seconds to refute.`;
+    const detail = `${namesOf(pool.members, "suspect").text}. A suspected member has a few seconds to refute the suspicion.`;
     return { look: "suspect", headline: `${plural(suspect, "member")} may have failed`, detail };
   }
   if (leaving > 0) {
@@ -74,7 +74,7 @@ function lost({ since, problem }: Extract<LinkState, { type: "lost" }>, self: st
   return {
     look: "unknown",
     headline: `No connection to ${short(self) || "the agent"}`,
-    detail: `For ${age}: ${problem}. This page connects again by itself; until then it shows the last known members.`,
+    detail: `Disconnected for ${age}: ${problem}. This page reconnects automatically; until then it shows the last known members.`,
   };
 }
 

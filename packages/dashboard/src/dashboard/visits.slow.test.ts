@@ -112,13 +112,13 @@ test("without a token, the page only reads", async () => {
   agent.token = "";
   await visiting(agent, async (browser) => {
     await browser.press("Actions");
-    expect(textOf(browser, "This page can only read")).toContain("without -http-token");
+    expect(textOf(browser, "This page is read-only")).toContain("without -http-token");
     const fields = all(browser.page, "fieldset");
     expect(fields).toHaveLength(6);
     for (const field of fields) expect(field).toMatchObject({ disabled: true });
     for (const view of ["#data", "#versions/app"]) {
       await browser.visit(view);
-      expect(browser.page.textContent).toContain("This page can only read");
+      expect(browser.page.textContent).toContain("This page is read-only");
       expect(
         all(browser.page, "button").filter(
           (button) => !button.closest("fieldset[disabled]") && !button.closest("dialog"),

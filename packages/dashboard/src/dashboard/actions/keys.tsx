@@ -35,9 +35,11 @@ const STEPS: Readonly<Record<Step, string>> = {
 };
 
 const CONSEQUENCES: Readonly<Record<Step, (key: string) => string>> = {
-  install: () => "All members will be able to decrypt with the new key. They continue to encrypt with the present one.",
-  use: (key) => `All members will encrypt with the key ${key}. A member that does not have it can no longer read them.`,
-  remove: (key) => `All members will forget the key ${key}. A member that still encrypts with it is cut off.`,
+  install: () => "All members will be able to decrypt with the new key. They continue to encrypt with the current key.",
+  use: (key) =>
+    `All members will encrypt with the key ${key}. A member without this key will be unable to read their messages.`,
+  remove: (key) =>
+    `All members will forget the key ${key}. A member that still encrypts with this key will be cut off.`,
 };
 
 function devicesText(devices: KeyList["devices"], fingerprint: string): string {
@@ -65,14 +67,16 @@ export function RotateKeys({ obstacle }: ActionProps): JSX.Element {
   return (
     <ActionForm
       title="Encryption keys"
-      about="A new key replaces the old one in three steps. Check after each that all members have carried it out."
+      about="A new key replaces the old one in three steps. After each step, check that all members have completed it."
       verb="Change keys"
       obstacle={obstacle ?? (keys.length === 0 ? "This pool is not encrypted." : undefined)}
       consequence={() => CONSEQUENCES[step](key)}
       run={async () => {
         const { ok, error, fingerprint, warning } = await requests[step]();
         await load();
-        const outcome = ok ? `Done on all members: ${fingerprint}.` : `Not on all members: ${error}. Repeat this step.`;
+        const outcome = ok
+          ? `Done on all members: ${fingerprint}.`
+          : `Not completed on all members: ${error}. Repeat this step.`;
         return warning === undefined ? outcome : `${outcome} Warning: ${warning}.`;
       }}
     >

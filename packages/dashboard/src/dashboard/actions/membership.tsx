@@ -20,8 +20,8 @@ export function ChangeTags({ obstacle }: ActionProps): JSX.Element {
       obstacle={obstacle}
       consequence={() =>
         value === ""
-          ? `${pool.self} will lose the tag "${tag}". Programs that choose members by this tag no longer find it.`
-          : `${pool.self} will have the tag ${tag}=${value}. Programs that choose members by tags may begin or stop to use it.`
+          ? `${pool.self} will lose the tag "${tag}". Programs that choose members by this tag will no longer find it.`
+          : `${pool.self} will have the tag ${tag}=${value}. Programs that choose members by tags may start or stop using it.`
       }
       run={async () => {
         await api.json("v1/tags", { method: "PATCH", body: { [tag]: value === "" ? null : value } });
@@ -47,7 +47,7 @@ export function ForceLeave({ obstacle }: ActionProps): JSX.Element {
       verb="Force leave"
       obstacle={obstacle ?? (failed.length === 0 ? "No member has failed." : undefined)}
       consequence={() =>
-        `${isPruned ? `All members will remove ${short(name)} from their lists` : `All members will list ${short(name)} as left`} and stop trying to reach it. If its process still runs, it refutes this and is listed as alive again.`
+        `${isPruned ? `All members will remove ${short(name)} from their lists` : `All members will list ${short(name)} as left`} and stop trying to reach it. If the member is still running, it will refute this and be listed as alive again.`
       }
       run={async () => {
         await api.json(`v1/members/${encodeURIComponent(name)}/force-leave?prune=${isPruned}`, { method: "POST" });

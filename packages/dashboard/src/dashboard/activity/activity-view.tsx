@@ -1,4 +1,4 @@
-/** The work of one member: its channels, requests, Socket.IO servers, rate limits, caches, jobs and connections. */
+/** The activity of one member: its channels, requests, Socket.IO servers, rate limits, caches, jobs and connections. */
 import type { Activity } from "@hearsay/agent/http/activity/schema";
 import { isLate, isSilent, isSlowReader, slowMsOf } from "@hearsay/agent/http/activity/warnings";
 import type { JSX } from "preact";
@@ -55,14 +55,14 @@ export function ActivityView({
   const answer = member === self && activity.answer;
   const canAsk = dashboard.isOfProgram || member === self;
   const missing = canAsk ? "is not known: no answer so far" : "is shown only on that member’s own dashboard";
-  const caption = answer ? "is counted since its start, with the present rates" : missing;
+  const caption = answer ? "is counted since its start, with current rates" : missing;
   const sections: Section[] = [
     [<HealthTable key="health" health={health} />],
     ...(answer ? sectionsOf(answer, activity.before ?? answer) : []),
   ];
   return (
     <>
-      <p class="muted">{`The work of ${short(member)} ${caption}.`}</p>
+      <p class="muted">{`The activity of ${short(member)} ${caption}.`}</p>
       {troubleFirst(sections, ([, hasTrouble]) => hasTrouble).map(([view]) => view)}
     </>
   );

@@ -31,7 +31,7 @@ const UNREPORTED = {
   unasked: { status: "not known yet", warnings: [] },
   absent: { status: "not known: Serf, an older version, or no dashboard", warnings: [] },
   silent: { status: "no answer", warnings: ["No answer in time: the member is slow, frozen or unreachable."] },
-  invalid: { status: "invalid answer", warnings: ["The member's report is not valid."] },
+  invalid: { status: "invalid answer", warnings: ["The member sent an invalid health report."] },
 };
 
 /** The health reason `late` has the figure of the warning `late`, and a remedy. Reports carry no codes of reasons. */
@@ -41,7 +41,7 @@ function describe(outcome: Finding["outcome"] | "unasked"): Omit<MemberHealth, "
   if (typeof outcome === "string") return UNREPORTED[outcome];
   const distinct = outcome.warnings.filter(([kind]) => kind !== "late" || !outcome.warnings.some(isLateReason));
   const warnings = distinct.map(([kind, subject, figure]) => SENTENCES[kind](subject, figure));
-  const status = warnings.length > 0 ? plural(warnings.length + outcome.omitted, "warning") : "well";
+  const status = warnings.length > 0 ? plural(warnings.length + outcome.omitted, "warning") : "healthy";
   const onlyWaits = outcome.warnings.every(([kind]) => kind === "reply" || kind === "server");
   return { status, warnings, onlyWaits, latenessMs: outcome.latenessMs };
 }

@@ -46,14 +46,14 @@ test("the browser keeps the token until it is set to none", () => {
   expect(storage.size).toBe(0);
 });
 
-const noAgent = "the answer does not come from a Hearsay agent";
+const noAgent = "the response is not from a Hearsay agent";
 test.each<[string, () => Response, object]>([
-  ["no connection", () => Response.error(), { status: 0, code: "", message: "the agent answered 0" }],
+  ["no connection", () => Response.error(), { status: 0, code: "", message: "the agent responded with status 0" }],
   ["a login page", () => new Response("<html>"), { status: 200, code: "NO_JSON", message: noAgent }],
   [
     "a proxy's error",
     () => new Response("<html>", { status: 502 }),
-    { status: 502, code: "", message: "the agent answered 502" },
+    { status: 502, code: "", message: "the agent responded with status 502" },
   ],
   [
     "a refusal",
@@ -66,7 +66,7 @@ test.each<[string, () => Response, object]>([
 });
 
 test("an agent that does not answer, or breaks off, is unreachable", async () => {
-  const unreachable = { status: 0, code: "UNREACHABLE", message: "the agent does not answer" };
+  const unreachable = { status: 0, code: "UNREACHABLE", message: "the agent is not responding" };
   vi.stubGlobal("fetch", () => Promise.reject(new TypeError("fetch failed")));
   await expect(new Api().json("v1/x")).rejects.toMatchObject(unreachable);
   const broken = () => new ReadableStream({ start: (controller) => controller.error(new TypeError("terminated")) });

@@ -62,14 +62,14 @@ export class Api {
       return JSON.parse(text) as T;
     } catch {
       // For example the login page of a proxy.
-      throw new ApiError(response.status, "NO_JSON", "the answer does not come from a Hearsay agent");
+      throw new ApiError(response.status, "NO_JSON", "the response is not from a Hearsay agent");
     }
   }
 
   /** Resolves when the agent has accepted the request. */
   async stream(path: string, request: ApiRequest = {}): Promise<AsyncGenerator<ServerEvent>> {
     const { body } = await this.#fetch(path, request);
-    if (body === null) throw new ApiError(0, "NO_BODY", "the agent sent an empty answer");
+    if (body === null) throw new ApiError(0, "NO_BODY", "the agent sent an empty response");
     return serverEvents(body);
   }
 
@@ -89,7 +89,11 @@ export class Api {
     if (!Number.isNaN(date)) this.clockOffsetMs = date - Date.now();
     if (response.ok) return response;
     const problem = (await response.json().catch(() => ({}))) as { code?: string; message?: string };
-    throw new ApiError(response.status, problem.code ?? "", problem.message ?? `the agent answered ${response.status}`);
+    throw new ApiError(
+      response.status,
+      problem.code ?? "",
+      problem.message ?? `the agent responded with status ${response.status}`,
+    );
   }
 }
 
@@ -105,5 +109,5 @@ async function* serverEvents(body: ReadableStream<Uint8Array>): AsyncGenerator<S
 }
 
 function unreachable(): never {
-  throw new ApiError(0, "UNREACHABLE", "the agent does not answer");
+  throw new ApiError(0, "UNREACHABLE", "the agent is not responding");
 }

@@ -21,7 +21,7 @@ interface EventWords {
 export function eventWords({ type, detail }: PoolEvent): EventWords {
   if (type === "notice") return { text: detail, look: undefined };
   if (type === "user-event") return { text: detail === "" ? "user event" : `user event: ${detail}`, look: undefined };
-  if (type === "query") return { text: `query of ${short(detail)}`, look: undefined };
+  if (type === "query") return { text: `query from ${short(detail)}`, look: undefined };
   if (type === "member-update" && detail !== "") return { text: `has ${detail}`, look: undefined };
   const [text, look] = WORDS[type] ?? [type];
   return { text: type === "member-suspect" && detail !== "" ? `${text} by ${short(detail)}` : text, look };

@@ -14,7 +14,7 @@ import { type Draft, type SharedKey, WriteKey } from "./write-key.tsx";
 
 const EVERY_MS = 2000;
 const KEY_LETTERS = 64;
-const PARTIAL = "The page shows and searches only the first 1 MiB. “hearsay state list” has all keys.";
+const PARTIAL = "The page shows and searches only the first 1 MiB. “hearsay state list” shows all keys.";
 
 export function PoolDataView(): JSX.Element {
   const dashboard = useDashboard();

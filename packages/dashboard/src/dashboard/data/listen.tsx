@@ -41,7 +41,7 @@ export function Listen({ channel, scope, onChannel }: ListenProps): JSX.Element 
         else if (event.type === "missed") add("Missed", data.reason);
         else if (event.type === "problem") return data.message;
       }
-      return "the connection has ended";
+      return "the connection was closed";
     };
     void listen()
       .catch((error: Error) => error.message)

@@ -29,7 +29,7 @@ test("connects again after an answer that is no JSON, and leaves no stream open"
   const link = new Link(new Api(), new Pool());
   void link.run();
   await vi.advanceTimersByTimeAsync(100);
-  expect(link.state).toMatchObject({ type: "lost", problem: "the answer does not come from a Hearsay agent" });
+  expect(link.state).toMatchObject({ type: "lost", problem: "the response is not from a Hearsay agent" });
   expect(signals.map(({ aborted }) => aborted)).toEqual([true]);
   isLoginPage = false;
   await vi.advanceTimersByTimeAsync(1000);
@@ -59,7 +59,7 @@ test("tries again more and more rarely, and from the start after a connection", 
   await vi.advanceTimersByTimeAsync(20_000);
   expect(attempts).toEqual(["0: 0", "0.5: 0", "1.5: 0", "3.5: 0", "7.5: 0", "12.5: 0", "17.5: 0"]);
   // The first moment without a connection, not that of the latest attempt.
-  expect(link.state).toMatchObject({ type: "lost", since: noon, problem: "the agent does not answer" });
+  expect(link.state).toMatchObject({ type: "lost", since: noon, problem: "the agent is not responding" });
   agent.isDown = false;
   await vi.advanceTimersByTimeAsync(3000);
   expect(link.state.type).toBe("live");

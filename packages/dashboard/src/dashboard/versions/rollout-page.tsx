@@ -27,12 +27,17 @@ import {
 const CHANGES = [
   ["pause", "Pause", /running/, "No further member gets the version until the roll-out is resumed."],
   ["resume", "Resume", /paused/, "The roll-out continues in the stage that it has reached."],
-  ["stop", "Stop", /running|paused|complete/, "The roll-out ends for good. Members keep the version that they have."],
+  [
+    "stop",
+    "Stop",
+    /running|paused|complete/,
+    "The roll-out ends permanently. Members keep the version that they have.",
+  ],
   [
     "back",
     "Roll back",
     /running|paused|complete|stopped/,
-    "The roll-out ends for good. All members return to their old version.",
+    "The roll-out ends permanently. All members return to their old version.",
   ],
 ] as const;
 
@@ -127,14 +132,14 @@ function Details({ rollout }: { readonly rollout: Rollout }): JSX.Element {
           title="By version"
           head={["Version", "#Number", "#Healthy"]}
           rows={versionCounts(rollout)}
-          none="No member takes part."
+          none="No members are taking part."
           cells={(row) => [
             `${short(row.version)}${row.kind === "devices" ? " (devices)" : ""}`,
             countText(row.count),
             countText(row.healthy),
           ]}
         >
-          {rollout.members.failed > 0 && <p class="muted small">A failed member counts with its last report.</p>}
+          {rollout.members.failed > 0 && <p class="muted small">Failed members are counted by their last report.</p>}
         </Table>
       </div>
     </>
@@ -168,7 +173,7 @@ function FindingsTable({
       title={title}
       head={["Name", "State", "Reason"]}
       rows={findings?.first}
-      none="No member and no device."
+      none="No members or devices."
       cells={({ name, isDevice, state, text }) => [
         isDevice ? `${short(name)} (device)` : <MemberLink key="name" name={name} />,
         <span key="state" class="status">
