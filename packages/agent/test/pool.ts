@@ -2,6 +2,7 @@
  * A pool of `createTestPool` around the node of an agent. Clients of the agent use real sockets and cannot move the pool's time, so
  * time passes by itself while a call of a node waits, and stands still otherwise.
  */
+import { activityMethod } from "@hearsay/node/activity";
 import type { ChannelSubscription, HearsayNode, QueryCall, StateValue } from "hearsay";
 import { createTestPool, type TestNodeOptions, type TestPool } from "../../hearsay/src/test-pool/index.ts";
 import type { MemoryPool } from "../../hearsay/src/test-pool/test-pool.ts";
@@ -155,6 +156,7 @@ export class AgentPool implements AsyncDisposable {
           if (isAgents && Object.hasOwn(NOTED, name)) this.calls.push([name, ...NOTED[name]!(...args)]);
           const result = Reflect.apply(value, part, args);
           if (result instanceof Promise) this.#waitFor(result);
+          if (key === activityMethod) return { ...result, peers: this.#paced(result.peers, false) };
           // A node that is alone emits its own event a moment after the call.
           if (name === "userEvent") return result.then(() => this.world.advance(1));
           if (name === "query") this.#onQuery(result, isAgents);

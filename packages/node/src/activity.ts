@@ -1,6 +1,7 @@
 /** The present work of a node and its features, for the dashboards. Not part of the public API. */
 
 import { keyOfCopies } from "./api/version.ts";
+import type { Peers } from "./port/feature.ts";
 
 export const activityMethod = keyOfCopies("activity");
 
@@ -11,14 +12,6 @@ export interface Activity {
   readonly connections: Readonly<Record<"open" | "lost" | "sentBytes" | "receivedBytes" | "queuedBytes", number>>;
   /** The results of `ApiPart.activity`, by feature. */
   readonly features: Readonly<Record<string, object>>;
-}
-
-/** Requests between the dashboards of members, and the node's monotonic clock. */
-export interface Peers {
-  ask(member: string, question: unknown, timeoutMs: number): Promise<unknown>;
-  /** Sets the function that answers the questions of other members. */
-  answerWith(answer: (question: unknown) => unknown): void;
-  now(): number;
 }
 
 export interface ActivitySource {

@@ -3,9 +3,9 @@
  * keep the server from closing, and middleware for compression would hold it back.
  */
 import type { IncomingMessage, ServerResponse } from "node:http";
-import type { Peers } from "@hearsay/node/activity";
 import type { BaseNode } from "@hearsay/node/api/api";
 import { onAbort } from "@hearsay/node/api/on-abort";
+import type { Peers } from "@hearsay/node/port/feature";
 import type { RpcHost } from "../operations/host.ts";
 import { EventFeed } from "./base/event-feed.ts";
 import { HttpProblem, problemOf } from "./base/problem.ts";

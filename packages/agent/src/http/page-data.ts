@@ -2,7 +2,7 @@
  * `GET /v1/page` of a mounted dashboard: all data of a page in one answer. A balancer may send each poll to another member, so the
  * receiver forwards the poll to the member that the page names.
  */
-import type { Peers } from "@hearsay/node/activity";
+import type { Peers } from "@hearsay/node/port/feature";
 import * as v from "valibot";
 import { reportOf } from "./activity/report.ts";
 import { activitySchema } from "./activity/schema.ts";

@@ -15,7 +15,6 @@ import type { ExtensionClass, ExtensionEvent, ExtensionFactory } from "@hearsay/
 import { upperName, type WideScope } from "@hearsay/mesh/peers/scope-names";
 import type { KeyOperation, SerfMember } from "@hearsay/serf";
 import type { Keyring } from "@hearsay/wire";
-import type { Peers } from "../activity.ts";
 import type { HealthReason, Logger, Member } from "../api/api.ts";
 import type { NodeError } from "../api/errors.ts";
 import type { MetricFamily } from "../api/metric-api.ts";
@@ -253,4 +252,12 @@ export interface Link<Settings = unknown> extends MainHost<Settings> {
   calls<S>(): Calls<S>;
   /** Sends a message to `Collector.onMessage`. */
   tell(message: unknown): void;
+}
+
+/** Requests between the dashboards of members, and the node's monotonic clock. */
+export interface Peers {
+  ask(member: string, question: unknown, timeoutMs: number): Promise<unknown>;
+  /** Sets the function that answers the questions of other members. */
+  answerWith(answer: (question: unknown) => unknown): void;
+  now(): number;
 }

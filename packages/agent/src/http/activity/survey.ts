@@ -1,6 +1,7 @@
 /** The health reports of the other members. A survey has no timer: a page's poll starts a round, and all pages share that round. */
-import type { Peers } from "@hearsay/node/activity";
+
 import type { BaseNode } from "@hearsay/node/api/api";
+import type { Peers } from "@hearsay/node/port/feature";
 import * as v from "valibot";
 import { MAX_LETTERS, MAX_WARNINGS } from "./report.ts";
 import { WARNING_KINDS } from "./warnings.ts";
@@ -41,13 +42,13 @@ export class Survey {
     this.#answerMs = answerMs;
   }
 
-  /** Omits the members that no recent round has asked. */
+  /** In name order. Omits the members that no recent round has asked. */
   async read(): Promise<Finding[]> {
     const now = this.#peers.now();
     if (!this.#round || now - this.#round.at >= ROUND_MS) this.#round = { at: now, ended: this.#askNext(now) };
     await this.#round.ended;
     const findings = Array.from(this.#latest, ([member, { at, outcome }]) => ({ member, ageMs: now - at, outcome }));
-    return findings.filter(({ ageMs }) => ageMs < KEPT_MS);
+    return findings.filter(({ ageMs }) => ageMs < KEPT_MS).sort((a, b) => (a.member < b.member ? -1 : 1));
   }
 
   /** Asks the members with the oldest outcomes. */
