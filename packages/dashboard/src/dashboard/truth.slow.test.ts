@@ -1,5 +1,6 @@
 /** The page is never greener than the truth, and shows the texts of users as text. */
 import { expect, test } from "vitest";
+import { judge } from "../../../node/src/health/health.ts";
 import { all, type Browser, fire } from "../../test/browser.ts";
 import { activity, FakeAgent, members } from "../../test/fake-agent.ts";
 import { visiting } from "../../test/visiting.ts";
@@ -81,7 +82,7 @@ test("the headline and the ring count the same members", async () => {
   await visiting(new FakeAgent(), async (browser) => {
     await browser.enter("Place by", "ring");
     expect([textOf(browser, "h1"), textOf(browser, ".map-count")]).toEqual([
-      "2 of 6 members have failed",
+      "1 of 6 members has failed; queue-100 is flapping",
       "2of 6 alive",
     ]);
   });
@@ -188,6 +189,25 @@ test("unknown health is not shown as good health", async () => {
     agent.refused.add("v1/activity");
     await browser.wait(5500);
     expect(textOf(browser, '[aria-label="Warnings"]')).toBe("web-1: Health and activity are not known: this is off");
+  });
+});
+
+test("an agent's page shows a peer's busy event loop in one line, and no warning for a Serf agent", async () => {
+  const agent = new FakeAgent();
+  const report = (outcome: unknown) =>
+    agent.own.set("v1/survey", { findings: [{ member: "web-20", ageMs: 0, outcome }] });
+  agent.members = members.slice(0, 2);
+  agent.own.set("v1/activity", { ...activity, reasons: [] });
+  report("absent");
+  await visiting(agent, async (browser) => {
+    expect(textOf(browser, ".verdict")).toContain("All 2 members are aliveThe health of 1 member is not known.");
+    expect(textOf(browser, '[aria-label="Warnings"]')).toBeUndefined();
+    const { message } = judge({ others: { alive: 1, failed: 0 }, queues: {}, latenessMs: 1200 }).reasons[0]!;
+    const late = ["late", "", 1200];
+    report({ latenessMs: 1200, warnings: [["health", message, 0], late], omitted: 0 });
+    await browser.wait(5000);
+    expect(textOf(browser, "h1")).toBe("1 of 2 members needs attention");
+    expect(textOf(browser, '[aria-label="Warnings"]')).toBe(`web-20: ${message}`);
   });
 });
 

@@ -39,10 +39,10 @@ test("the mouse shows a member, a click selects it, and a second click opens its
       "mousemove db-1: db-1 suspected, 10.0.0.4:7946",
       "mousemove centre: Choose a point to see its member.",
       "click db-1: db-1 suspected, 10.0.0.4:7946 Why? All details",
-      "mousemove queue-100: queue-100 failed, 10.0.0.9:7946",
+      "mousemove queue-100: queue-100 flapping, 10.0.0.9:7946",
       "mouseleave centre: db-1 suspected, 10.0.0.4:7946 Why? All details",
       "click centre: Choose a point to see its member.",
-      "click queue-100: queue-100 failed, 10.0.0.9:7946 Why? All details",
+      "click queue-100: queue-100 flapping, 10.0.0.9:7946 Why? All details",
     ]);
     fire(map, "click", { clientX: 407, clientY: 521 });
     expect(browser.location.hash).toBe("#members/queue-100");
@@ -175,11 +175,16 @@ test("the list of events shows one kind, and stands still when it is stopped", a
     await browser.wait();
     const events = () =>
       all(browser.page, "li").flatMap(({ textContent: text }) => /^\d\d:\d\d:\d\d(.*)/.exec(text)?.[1] ?? []);
-    expect(events()).toEqual(["load query of db-1", "restart user event", "deploy user event: AAEC", "web-20 failed"]);
+    expect(events()).toEqual([
+      "load query from db-1",
+      "restart user event",
+      "deploy user event: AAEC",
+      "web-20 failed",
+    ]);
     for (const [kind, shown] of [
       ["member changes", ["web-20 failed"]],
       ["user events", ["restart user event", "deploy user event: AAEC"]],
-      ["queries", ["load query of db-1"]],
+      ["queries", ["load query from db-1"]],
     ] as const) {
       await browser.enter("Show", kind);
       expect(events()).toEqual(shown);
@@ -187,15 +192,15 @@ test("the list of events shows one kind, and stands still when it is stopped", a
     await browser.press("Pause the list");
     agent.send("query", { name: "uptime", from: "db-1" });
     await browser.wait();
-    expect(events()).toEqual(["load query of db-1"]);
+    expect(events()).toEqual(["load query from db-1"]);
     await browser.press("Continue");
-    expect(events()).toEqual(["uptime query of db-1", "load query of db-1"]);
+    expect(events()).toEqual(["uptime query from db-1", "load query from db-1"]);
   });
 });
 
 test("each view asks the agent only for what it shows", async () => {
   const agent = new FakeAgent();
-  const always = { "v1/self": 10, "v1/rollouts": 4, "v1/activity": 10 };
+  const always = { "v1/self": 10, "v1/rollouts": 4, "v1/activity": 10, "v1/survey": 8 };
   await visiting(agent, async (browser) => {
     for (const [view, own] of [
       ["members/cache", { "v1/coordinates": 2, "v1/state?member=cache": 7, "v1/rollouts": 11 }],
