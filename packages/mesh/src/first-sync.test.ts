@@ -13,6 +13,7 @@ function endOfWait(before: JoinProgress, awaitsProof: (now: number) => boolean) 
   const sync = new FirstSync({
     isRunning: true,
     lateness: new Lateness(),
+    noteStall() {},
     rng: new Rng(1),
     extensions: [identity],
     list: { data: [], holders: () => [] },

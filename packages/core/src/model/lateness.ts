@@ -66,6 +66,16 @@ export class Lateness {
     return Math.max(0, ...this.#between(at, Number.POSITIVE_INFINITY));
   }
 
+  /**
+   * The time since `at` that a wait for progress does not count: the longest stall, or the sum of the stalls that are too long for
+   * `usualMs` to see them repeat. Only a minute of stalls is kept, so the wait of a process that always blocks still ends.
+   */
+  pausedSince(at: number): number {
+    const lengths = this.#stalls.map(({ endedAt, ms }) => Math.min(ms, endedAt - at));
+    const longMs = lengths.filter((ms) => ms >= windowMs / 2).reduce((sum, ms) => sum + ms, 0);
+    return Math.max(longMs, ...lengths);
+  }
+
   /** The longest stall of the last minute. A crowd of joiners causes long stalls before any member list shows it. */
   longestMs(now: number): number {
     return this.longestSince(now - keptMs);

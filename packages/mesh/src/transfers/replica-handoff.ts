@@ -7,7 +7,7 @@
 import type { Lateness } from "@hearsay/core";
 import type { HeldData } from "../model/extension.ts";
 import type { CapablePeer } from "../peers/capable-peers.ts";
-import { busyAllowanceMs, stalledMs, TransferProgress } from "./transfer-progress.ts";
+import { ownDelayMs, stalledMs, TransferProgress } from "./transfer-progress.ts";
 
 /** Interval between two requests: ms. */
 const askEveryMs = 50;
@@ -74,10 +74,10 @@ export class ReplicaHandoff {
     return this.#peer === undefined || this.isDone;
   }
 
-  /** The time from which the leave's time limit counts: the latest progress, or later in a busy process. */
+  /** The time from which the leave's time limit counts: the latest progress, or later in a busy or paused process. */
   progressAt(now: number): number {
-    const allowanceMs = this.#peer && !this.isDone ? busyAllowanceMs(this.#lateness, now) : 0;
-    return Math.max(this.#startedAt, this.#progress.latestAt(now)) + allowanceMs;
+    const at = Math.max(this.#startedAt, this.#progress.latestAt(now));
+    return this.#peer && !this.isDone ? at + ownDelayMs(this.#lateness, at, now) : at;
   }
 
   /** @param preferred the receiver of an earlier handoff in this leave, which holds most of the data */

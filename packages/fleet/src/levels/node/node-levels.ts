@@ -3,6 +3,7 @@
  * bridges when `Levels` demands it.
  */
 
+import { Swim } from "@hearsay/core";
 import { identityFeature } from "@hearsay/features/identity/node/feature";
 import { Identity } from "@hearsay/features/identity/protocol/extension";
 import type { TrustSettings } from "@hearsay/features/identity/protocol/trust";
@@ -222,7 +223,11 @@ export class NodeLevels implements Service, OtherZones, WideScopes {
       time: platform.scheduler.time,
       logger: this.logger,
       commands,
-      onCalled: () => this.#onCalled(),
+      onCalled: () => {
+        // After a pause, the handover's timer can fire before the timer of the zone's machine.
+        if (!commands.closed) commands.run((now) => Swim.noteTime(this.#host.machine.swim, now));
+        this.#onCalled();
+      },
       hasDeadline: () => Number.isFinite(this.#host.machine.serf.leaveLimit.announceAt),
       isLate: () => this.#isLate,
       onTimeout: () => {
