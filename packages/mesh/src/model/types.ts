@@ -59,8 +59,11 @@ export type MeshEvent =
   | { readonly type: "not-handed-off"; readonly hadPeer: boolean }
   /** This node has left before all its user events were sent. */
   | { readonly type: "events-unsent" }
-  /** The wait of `FirstSync.begin` is over. Not complete: it has made no progress, and a second event follows when the data has arrived. */
-  | { readonly type: "first-sync"; readonly isComplete: boolean }
+  /**
+   * The wait of `FirstSync.begin` is over. Not complete: it has made no progress, or its last source has left. A second event follows when
+   * the data has arrived.
+   */
+  | { readonly type: "first-sync"; readonly isComplete: boolean; readonly departedSource?: string | undefined }
   /** The wait of `MemberWait` has timed out, so this node may list only a part of its pool. */
   | { readonly type: "members-missing" }
   /** A peer says that it refuses this node. `by` is not authenticated. */

@@ -18,7 +18,7 @@ import type { Engine } from "../engine/engine.ts";
 import { SnapshotRecorder } from "../engine/snapshot-recorder.ts";
 import { HeldEvents } from "../events/held-events.ts";
 import { hasCrashed } from "../health/explain.ts";
-import { notSynced } from "../health/health.ts";
+import { notSynced, sourceLeft } from "../health/health.ts";
 import { readKeyringFile } from "../keys/keyring-file.ts";
 import { areOutdated, outdatedKeysWarning } from "../keys/outdated-keys.ts";
 import { DataTroubles } from "../log/data-troubles.ts";
@@ -221,9 +221,10 @@ export class LocalPort implements NodePort {
 
   get reasons(): NodePort["reasons"] {
     const { seedReason } = this.#engine;
+    const sync = this.#machine.scope.find(FirstSync);
     return [
       ...(seedReason ? [seedReason] : []),
-      ...(this.#machine.scope.find(FirstSync)?.isOverdue ? [notSynced] : []),
+      ...(sync?.isOverdue ? [sync.departedSource ? sourceLeft(sync.departedSource) : notSynced] : []),
       ...this.#services.all.flatMap(({ reasons = [] }) => reasons),
       ...this.#troubles.reasons,
     ];
