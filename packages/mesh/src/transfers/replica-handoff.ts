@@ -7,7 +7,7 @@
 import type { Lateness } from "@hearsay/core";
 import type { HeldData } from "../model/extension.ts";
 import type { CapablePeer } from "../peers/capable-peers.ts";
-import { ownDelayMs, stalledMs, TransferProgress } from "./transfer-progress.ts";
+import { ownDelayMs, slowSpeedOf, stalledMs, TransferProgress } from "./transfer-progress.ts";
 
 /** Interval between two requests: ms. */
 const askEveryMs = 50;
@@ -137,7 +137,7 @@ export class ReplicaHandoff {
 
   /** Tries the next member after a slow transfer, and returns to the first member if that one was twice as fast. */
   #seekFasterPeer(now: number): void {
-    const bytesPerMs = this.#data.find(({ slowBytesPerMs }) => slowBytesPerMs !== undefined)?.slowBytesPerMs;
+    const bytesPerMs = slowSpeedOf(this.#data);
     if (bytesPerMs === undefined || this.#hasComparedSpeeds || this.#candidates().length < 2) return;
     if (this.#slow === undefined) {
       this.#slow = { name: this.#peer!.name, bytesPerMs };

@@ -1,5 +1,6 @@
 /** Warns a program that misses a shared key before the pool's keys have arrived, and then writes a default over the pool's value. */
 
+import type { Scope } from "@hearsay/node/api/serf-api";
 import { warnOnce } from "@hearsay/node/log/process-warning";
 import type { ApiHost } from "@hearsay/node/port/feature";
 
@@ -8,11 +9,13 @@ const MAX_MISSES = 1024;
 
 export class EarlyDefaults {
   readonly #host: ApiHost;
-  /** The keys whose latest read has missed. Undefined after the node's only warning. */
+  readonly #scope: Scope;
+  /** The keys whose latest read has missed. Undefined after the scope's only warning. */
   #missed: Set<string> | undefined = new Set();
 
-  constructor(host: ApiHost) {
+  constructor(host: ApiHost, scope: Scope) {
     this.#host = host;
+    this.#scope = scope;
   }
 
   onRead(key: string, isFound: boolean): void {
@@ -24,7 +27,8 @@ export class EarlyDefaults {
     const { node, logger } = this.#host;
     if (!this.#missed?.has(key) || !node.isSyncing) return;
     this.#missed = undefined;
-    const text = `the shared key ${JSON.stringify(key)} was read and then written before the pool's keys had arrived, which replaces any value that the pool has; await node.ready() first`;
+    const ofScope = this.#scope === "zone" ? "" : ` of the scope "${this.#scope}"`;
+    const text = `the shared key ${JSON.stringify(key)}${ofScope} was read and then written before the pool's keys had arrived, which replaces any value that the pool has; await node.ready() first`;
     if (logger) logger.warn({ key }, text);
     else warnOnce("HEARSAY_DATA", text);
   }

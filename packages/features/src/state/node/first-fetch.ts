@@ -16,7 +16,7 @@ export const firstFetchMethod = Symbol.for("hearsay.firstFetch");
 /** The data that a client needs. */
 export interface Needed {
   readonly kind: DataKind;
-  /** The first fetch covers only the zone, which is the default. */
+  /** Default: the zone. */
   readonly scope?: Scope | undefined;
   /** The arrival of this shared key also ends the wait. */
   readonly sharedKey?: string | undefined;
@@ -29,18 +29,20 @@ export interface FetchWait {
   readonly [firstFetchMethod]: FirstFetch;
 }
 
-/** The node's side of `fetch-wait.ts`. @param port undefined: the node has no replicated state */
-export function firstFetchOf(host: ApiHost, port: StatePort | undefined): FirstFetch {
-  if (!port) return () => undefined;
-  const isOnItsWay = ({ scope = "zone", sharedKey }: Needed) =>
-    scope === "zone" && host.awaitsData() && (sharedKey === undefined || !port.getShared(sharedKey));
-  const wait = async (needed: Needed, signal: AbortSignal) => {
+/** The node's side of `fetch-wait.ts`. @param portOf undefined: the node has no replicated state in this scope */
+export function firstFetchOf(host: ApiHost, portOf: (scope: Scope) => StatePort | undefined): FirstFetch {
+  const isOnItsWay = (port: StatePort, { sharedKey }: Needed) =>
+    host.awaitsData() && (sharedKey === undefined || !port.getShared(sharedKey));
+  const wait = async (port: StatePort, needed: Needed, signal: AbortSignal) => {
     if (await port.hasRestored(needed.kind)) return;
-    while (isOnItsWay(needed)) {
+    while (isOnItsWay(port, needed)) {
       await pause(host.node.scheduler.time, POLL_MS, signal);
       throwIfAborted(signal, "waiting for the pool's data");
       host.node.requireOpen();
     }
   };
-  return (needed, signal) => (isOnItsWay(needed) ? wait(needed, signal) : undefined);
+  return (needed, signal) => {
+    const port = portOf(needed.scope ?? "zone");
+    return port && isOnItsWay(port, needed) ? wait(port, needed, signal) : undefined;
+  };
 }

@@ -54,4 +54,14 @@ describe.each(variants)("$where", (variant) => {
 
     for (const node of await startAll()) expect(isComplete(node, 7n)).toBe(true);
   });
+
+  here("a joiner has them when it is ready", async () => {
+    const place = { tags: { zone: "eu" }, levels: { bind: `${loopback}:${await freePort()}`, seeds: [], bridges: 0 } };
+    const first = await nodes.start("web-1", place);
+    await first.shared.set("version", 2, all);
+    await first.counter("jobs", all).add(3);
+    const joiner = await nodes.start("web-2", { ...place, seeds: [`${first.address}:${first.port}`] });
+    await joiner.ready();
+    expect([joiner.shared.get("version", all), joiner.counter("jobs", all).value()]).toEqual([2, 3n]);
+  });
 });

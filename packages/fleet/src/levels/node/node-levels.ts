@@ -8,6 +8,7 @@ import { identityFeature } from "@hearsay/features/identity/node/feature";
 import { Identity } from "@hearsay/features/identity/protocol/extension";
 import type { TrustSettings } from "@hearsay/features/identity/protocol/trust";
 import type { ExtendedSerf } from "@hearsay/mesh/extended-serf";
+import { FirstSync } from "@hearsay/mesh/first-sync";
 import type { ExtensionClass, ExtensionEvent } from "@hearsay/mesh/model/extension";
 import type { WideScope } from "@hearsay/mesh/peers/scope-names";
 import type { Logger } from "@hearsay/node/api/api";
@@ -29,6 +30,7 @@ import type { ZoneOverview } from "./levels-api.ts";
 import type { LevelsMeasures } from "./levels-tables.ts";
 import { OwnSeed } from "./own-seed.ts";
 import { type LevelsNodeSettings, UpperPool } from "./upper-pool.ts";
+import { WideFetch } from "./wide-fetch.ts";
 import { type KeyPool, WideKeys } from "./wide-keys.ts";
 import { identityAbove, signerAbove } from "./zone-identity.ts";
 import { knownZones, zoneOverview } from "./zone-overview.ts";
@@ -52,6 +54,7 @@ export class NodeLevels implements Service, OtherZones, WideScopes {
   readonly logger: Logger | undefined;
   readonly #host: Host<LevelsNodeSettings>;
   readonly #scopes: readonly WideScope[];
+  readonly #fetches: readonly WideFetch[];
   /** Changes the encryption keys of all zones. */
   readonly #keys: WideKeys;
   readonly #lower: KeyPool;
@@ -107,6 +110,9 @@ export class NodeLevels implements Service, OtherZones, WideScopes {
       platform.newRng(),
     );
     this.#scopes = region === undefined ? ["all"] : ["all", "region"];
+    const rng = machine.scope.rng.fork("wide-fetch");
+    this.#fetches = this.#scopes.map((scope) => new WideFetch(this.machine, scope, rng));
+    machine.scope.find(FirstSync)?.include(this.#fetches);
     this.#lower = { machine, run };
     this.#keys = new WideKeys({
       levels: this.machine,
@@ -134,6 +140,18 @@ export class NodeLevels implements Service, OtherZones, WideScopes {
     if (event.type === "member-join" || event.type === "member-update") this.#checkZone(event.member);
     if (this.#isStarted && !this.#keys.onEvent(event, this.#lower))
       this.#enter((now) => this.machine.onLowerEvent(event, now));
+  }
+
+  drained(): void {
+    const { machine, commands } = this.#host;
+    for (const fetch of this.#fetches) {
+      if (!fetch.isDue || commands.closed) continue;
+      this.#enter((now) => {
+        fetch.run(now);
+        // Lets `FirstSync` see the end of the fetch at once.
+        if (fetch.isFetched() !== undefined && !commands.closed) commands.run((at) => machine.run(at, () => {}));
+      });
+    }
   }
 
   /** Warns of a member that has joined the pool of another zone. */
