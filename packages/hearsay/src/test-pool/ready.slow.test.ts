@@ -172,3 +172,28 @@ test("ready() ends with its signal, and with its node", async () => {
   await node.close();
   expect(await calls).toMatchObject([{ reason: { code: "ABORTED" } }, { reason: { code: "CLOSED" } }]);
 });
+
+test.each(["off", "enforce"] as const)("a source's leave ends the wait (signed claims: %s)", async (signedClaims) => {
+  const { warnings, logger } = logged();
+  await using pool = await createTestPool({ nodes: [{ signedClaims }] });
+  const old = pool.nodes[0]!;
+  await old.shared.set("kept", true);
+  await pool.advance("5s");
+  pool.setLink(0, { delayMs: 20 });
+  const node = await pool.add({ signedClaims, logger });
+  await pool.until(() => old.alive().length > 0 && node.alive().length > 0);
+  await pool.until(old.leave({ timeoutMs: 8500 }));
+  await pool.until(node.ready(), "1s");
+  expect(node.shared.get("kept")).toBe(true);
+  expect(warnings).toEqual([expect.stringContaining(`"node-0" left before this node's fetch`)]);
+  expect(node.health().reasons).toContainEqual({ code: "not-synced", severity: "warning", message: warnings[0] });
+});
+
+test("a source's leave does not end the wait for a silent member", async () => {
+  await using pool = await createTestPool(2);
+  const node = await pool.add();
+  pool.partition([1]);
+  await pool.until(pool.nodes[0]!.leave({ timeoutMs: 1000 }));
+  await pool.advance("8s");
+  expect(codes(node)).toContain("syncing");
+});
