@@ -113,3 +113,13 @@ test.each(scopes)("a default that is written to the scope %s before ready() gets
   await node.shared.set("colour", node.shared.get("colour", { scope }) ?? "red", { scope });
   expect(warnings).toEqual([expect.stringContaining(`"colour" of the scope "${scope}" was read and then written`)]);
 });
+
+test("members without a region ignore the fetch of the first member that has one", async () => {
+  const warnings: string[] = [];
+  const logger = { ...silent, warn: (_: unknown, text: string) => void warnings.push(text) };
+  await using pool = await createTestPool({ nodes: [{ ...west, levels: {}, logger }] });
+  const node = await pool.add(west);
+  expect(await msUntilReady(pool, node)).toBeLessThan(200);
+  await pool.advance("15s");
+  expect(warnings.filter((text) => text.includes("malformed"))).toEqual([]);
+});
