@@ -1,4 +1,4 @@
-/** docs/agent/troubleshooting.md explains every condition that the log can report, and quotes log lines as the code writes them. */
+/** docs/reference/warnings.md explains every condition and process warning. It and docs/agent/troubleshooting.md quote texts as the code writes them. */
 import { readdirSync, readFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { expect, test } from "vitest";
@@ -8,29 +8,41 @@ const page = readFileSync(`${root}docs/agent/troubleshooting.md`, "utf8");
 const source = ["core", "mesh", "node", "agent", "features", "fleet"]
   .flatMap((name) => sourcesOf(`${root}packages/${name}/src/`))
   .join("\n");
-const [, joinErrors, logLines] = page.split(/^## (?:Join errors|By log line)$/m).map(rowsOf);
+const joinErrors = firstCellsOf(page.split(/^## Join errors$/m)[1]!);
+const signs = firstCellsOf(readFileSync(`${root}docs/reference/warnings.md`, "utf8")).flatMap((cell) =>
+  cell.split("<br>"),
+);
+const logLines = signs
+  .filter((sign) => sign.startsWith("Log"))
+  .map((sign) => {
+    const [, condition, texts] = /^Log(?: `([a-z-]+)`)?: (`.+`)$/.exec(sign)!;
+    return { condition, texts: texts! };
+  });
 
 test("conditions", () => {
   const inCode = [...source.matchAll(/[.#](?:warn|error)\(\s*(?:\{ condition: )?"([a-z-]+)"(?:,| \})/g)].map(
     ([, condition]) => condition!,
   );
   expect(inCode.length).toBeGreaterThan(20);
-  const onPage = logLines!.filter((cells) => cells.length === 4).map(([, condition]) => condition!.replaceAll("`", ""));
+  const onPage = logLines.flatMap(({ condition }) => condition ?? []);
   expect([...onPage].sort()).toEqual([...new Set(inCode)].sort());
 });
 
 test("log lines and errors", () => {
-  const quoted = [...joinErrors!, ...logLines!].flatMap(([lines]) =>
-    [...lines!.matchAll(/`([^`]+)`/g)].map(([, line]) => line!),
+  const quoted = [...joinErrors, ...logLines.map(({ texts }) => texts)].flatMap((lines) =>
+    [...lines.matchAll(/`([^`]+)`/g)].map(([, line]) => line!),
   );
   expect(quoted.length).toBeGreaterThan(30);
   expect(quoted.flatMap((line) => line.split(/…| \(|\)/)).filter((part) => !source.includes(part))).toEqual([]);
 });
 
-/** Quoted texts at the start of table rows. */
-function rowsOf(text: string): string[][] {
-  const rows = text.split("\n").filter((line) => line.startsWith("| `"));
-  return rows.map((row) => row.split(" | "));
+test("process warnings", () => {
+  const codesOf = (text: string) => text.match(/HEARSAY_\w+/g)!.sort();
+  expect(codesOf(signs.join())).toEqual(codesOf(/export type WarningCode =(.*?);/s.exec(source)![1]!));
+});
+
+function firstCellsOf(text: string): string[] {
+  return [...text.matchAll(/^\| (.*?) \|/gm)].map(([, cell]) => cell!);
 }
 
 function sourcesOf(folder: string): string[] {

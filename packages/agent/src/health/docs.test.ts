@@ -1,4 +1,4 @@
-/** docs/production/health-checks.md explains all reasons and exit codes, and docs/agent/troubleshooting.md the conditions among the reasons. */
+/** docs/reference/warnings.md explains all reasons and the conditions among them, and docs/production/health-checks.md all exit codes. */
 import { readFileSync } from "node:fs";
 import { judge } from "@hearsay/node/health/health";
 import { expect, test } from "vitest";
@@ -7,12 +7,15 @@ import { RecentConditions } from "./recent-conditions.ts";
 
 const read = (path: string) => readFileSync(new URL(path, import.meta.url), "utf8");
 const page = read("../../../../docs/production/health-checks.md");
+const catalogue = read("../../../../docs/reference/warnings.md");
+const signs = catalogue.split(/ ?\| |<br>/);
 
 test("each reason, and the output of the example", () => {
   const sources = read("../../../node/src/health/health.ts") + read("./clock-jumps.ts");
   const reasons = [...sources.matchAll(/code: "([\w-]+)",\s*severity: "([\w-]+)"/g)];
   expect(reasons.length).toBeGreaterThan(5);
-  for (const [, code, severity] of reasons) expect(page).toContain(`| \`${code}\` | \`${severity}\` |`);
+  for (const [, code, severity] of reasons)
+    expect(signs).toContain(`Reason \`${code}\`${severity === "warning" ? "" : ` (${severity})`}`);
   const [isolated] = judge({ others: { alive: 0, failed: 2 }, queues: {} }).reasons;
   expect(page).toContain(`ready\n  isolated: ${isolated!.message}\n`);
 });
@@ -20,7 +23,7 @@ test("each reason, and the output of the example", () => {
 test("each condition", () => {
   const conditions = [...new RecentConditions().own, ...parts.flatMap(({ conditions = [] }) => conditions)];
   expect(conditions.length).toBeGreaterThan(5);
-  for (const name of conditions) expect(read("../../../../docs/agent/troubleshooting.md")).toContain(`| \`${name}\` |`);
+  for (const name of conditions) expect(catalogue).toContain(`Log \`${name}\`: `);
 });
 
 test("each exit code", () => {
