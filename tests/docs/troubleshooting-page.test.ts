@@ -34,6 +34,10 @@ test("log lines and errors", () => {
   );
   expect(quoted.length).toBeGreaterThan(30);
   expect(quoted.flatMap((line) => line.split(/…| \(|\)/)).filter((part) => !source.includes(part))).toEqual([]);
+  // The parts around an ellipsis must belong to one message.
+  const lines = source.split("\n");
+  const isInOneLine = (text: string) => lines.some((line) => text.split("…").every((part) => line.includes(part)));
+  expect(quoted.filter((text) => text.includes("…") && !isInOneLine(text))).toEqual([]);
 });
 
 test("process warnings", () => {
