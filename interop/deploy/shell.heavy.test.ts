@@ -128,7 +128,7 @@ describe("beside the application", needs("Linux", process.platform === "linux"),
       [`await Promise.reject(new Error("rejected"))\n${add}`, "rejected"],
       [`${add}\nnode.members(`, "The input ends within a statement"],
       [`${add}\nconst = 1\n`, "Line 2: SyntaxError"],
-      ['cache("typo")', "No member has the cache"],
+      ['cache("typo")', "No member has a cache named"],
     ] as const) {
       const failing = start(SHELL);
       failing.child.stdin.end(input);

@@ -36,7 +36,7 @@ describe.skipIf(!hasSerf).concurrent("the end of a member", () => {
       expect(ours.some((agent) => story.includes(`${agent.name} suspects it`))).toBe(true);
     }
     // Only Hearsay agents are left. One of them was the first to suspect the member, because of its own failed probe.
-    expect(stories.some((story) => /ping #\d+ had no answer within \d+ ms/.test(story))).toBe(true);
+    expect(stories.some((story) => /ping #\d+ got no response within \d+ ms/.test(story))).toBe(true);
     expect(stories.some((story) => /probe #\d+ failed on every path after \d+ ms/.test(story))).toBe(true);
   });
 

@@ -30,7 +30,7 @@ const rows: Record<string, Row> = {
   "two workers have no seeds, in a worker thread": {
     node: { seeds: [], options: { isolate: true } },
     siblings: 1,
-    warning: ["HEARSAY_SEEDS_MISSING", /another process uses port 7946 of its range.*set seeds/],
+    warning: ["HEARSAY_SEEDS_MISSING", /another process is using port 7946 in its port range.*set seeds/],
     health: [],
   },
   "the seeds drop all packets": {
@@ -46,7 +46,10 @@ const rows: Record<string, Row> = {
   },
   "the seed has another key": {
     node: { key: otherKey },
-    warning: ["HEARSAY_SEED_MISMATCH", /a key that this node does not have.*; give all members the same keys$/],
+    warning: [
+      "HEARSAY_SEED_MISMATCH",
+      /a key that this node does not have.*; configure all members with the same keys$/,
+    ],
     health: joining,
   },
   "the other host has another key, and the workers have met each other": {
@@ -57,13 +60,13 @@ const rows: Record<string, Row> = {
   },
   "only the seed has a key": {
     node: { key: null },
-    warning: ["HEARSAY_SEED_MISMATCH", /the seed has keys and this node has none/],
+    warning: ["HEARSAY_SEED_MISMATCH", /encryption is enabled on the seed but not on this node/],
     health: joining,
   },
   "only this node has a key, in a worker thread": {
     first: { key: null },
     node: { options: { isolate: true } },
-    warning: ["HEARSAY_SEED_MISMATCH", /this node has keys and the seed has none/],
+    warning: ["HEARSAY_SEED_MISMATCH", /encryption is enabled on this node but not on the seed/],
     health: joining,
   },
   "the seed has another label": {

@@ -147,7 +147,7 @@ describe("versions of Node.js", () => {
   });
 
   test.each(tooOld)("%s gets one line that names the versions needed", async (version) => {
-    const line = `Hearsay needs Node.js 20.19 or 22.12 or newer; this is ${version}`;
+    const line = `Hearsay requires Node.js 20.19 or 22.12 or newer; the current version is ${version}`;
     const command = join("node_modules/hearsay/dist/bin.js");
     await expect(run(join(folder, version), binary(version), command, "version")).rejects.toThrow(`1: ${line}\n`);
     await expect(run(join(folder, version), binary(version), "program.mjs")).rejects.toThrow(line);

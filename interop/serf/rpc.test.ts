@@ -97,7 +97,7 @@ describe.skipIf(!hasSerf)("our command line against Serf's agents", () => {
       "Error retrieving members: the agent closed the connection; is one of the patterns invalid?",
     );
     const { error: why } = await run("hearsay", "why", at, b.name);
-    expect(why).toContain("this agent cannot explain a member's status: it runs Serf");
+    expect(why).toContain("this agent cannot explain a member's status: it is running Serf");
     const { error: token } = await run("hearsay", "members", at, "-rpc-auth=x");
     expect(token).toContain("Invalid authentication token; check -rpc-auth");
     const { error: join } = await run("hearsay", "join", at, await closedAddress(), await closedAddress());

@@ -101,7 +101,7 @@ test.each([
 test.each([2, 3, 8])("blocked UDP is logged in a pool of %i", async (size) => {
   const { pool, portAdvice } = await slowPool(size, 0);
   pool.setLink(0, { blocksUdp: true });
-  await pool.until(() => portAdvice().some((line) => line.includes("answers over TCP but not over UDP")), "15s");
+  await pool.until(() => portAdvice().some((line) => line.includes("is reachable over TCP but not over UDP")), "15s");
 });
 
 test("lasting lateness is a warning and a metric, which end with it", async () => {

@@ -74,7 +74,9 @@ test("a node warns once, at the step that outdates its configured keys; the othe
   const warned: string[] = [];
   const [newFirst, ...nodes] = ["NEW,OLD", "file", "OLD,NEW", "OLD"].map((source) => ({
     ...(source === "file" ? withFile : { keys: keysOf(source) }),
-    logger: loggerFor((_, text) => text.includes("would lock it out") && warned.push(`${source} at ${step}`)),
+    logger: loggerFor(
+      (_, text) => text.includes("unable to rejoin with its configured keys") && warned.push(`${source} at ${step}`),
+    ),
   }));
   await using pool = await createTestPool({ disk: "memory", nodes });
   for (const [operation, key] of STEPS) {

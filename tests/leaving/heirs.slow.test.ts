@@ -120,7 +120,7 @@ describe.each([1, 2])("beside a healthy member, heir %i", (heir) => {
     expect(await pool.until(leave())).toBeLessThan(1200);
     await pool.advance("15s");
     expect(await lostAt(3 - heir)).toEqual({ ...nothing, entries });
-    expect(warnings).toEqual([expect.stringContaining(`"pages"; find out why "s${heir}" did not answer, or pass`)]);
+    expect(warnings).toEqual([expect.stringContaining(`"pages"; find out why "s${heir}" did not respond, or pass`)]);
   });
 
   test("is frozen: the wait for it takes no time from the other transfers", async () => {

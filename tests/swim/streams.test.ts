@@ -42,7 +42,7 @@ describe("a join that fails says why:", () => {
   it.each<[StreamFailure | undefined, string]>([
     [
       "closed",
-      "closed the connection without an answer: the peer may use another label, block this node's address or be overloaded, or the port may belong to an RPC server or a service mesh's sidecar",
+      "closed the connection without responding (possible causes: a different label, a blocked source address, an overloaded peer, or an RPC server or service mesh sidecar on that port)",
     ],
     ["refused", "cannot be reached (connection refused)"],
     ["connect", "cannot be reached"],
@@ -65,7 +65,7 @@ describe("a join that fails says why:", () => {
     [
       "another message",
       { type: MessageType.ack, seqNo: 1, payload: null },
-      "127.0.0.2:7946 answered with message type 2 instead of its state",
+      "127.0.0.2:7946 responded with message type 2 instead of its state",
     ],
     [
       "members of a later protocol",

@@ -69,11 +69,11 @@ test("system errors of sockets and files", () => {
       EPIPE
     EMFILE
       BIND_FAILED 10.0.0.1:7946 (UDP) failed: too many open files (EMFILE); raise the open file limit (ulimit -n)
-      no file descriptor left
+      out of file descriptors
       too many open files (EMFILE); raise the open file limit (ulimit -n)
     ENFILE
       BIND_FAILED 10.0.0.1:7946 (UDP) failed: too many open files (ENFILE); raise the open file limit (ulimit -n)
-      no file descriptor left
+      out of file descriptors
       too many open files (ENFILE); raise the open file limit (ulimit -n)
     ECONNREFUSED
       BIND_FAILED 10.0.0.1:7946 (UDP) failed (ECONNREFUSED); check the address and port

@@ -12,7 +12,7 @@ export function unsupportedNode(version: string = process.versions.node): string
   const last = oldest[oldest.length - 1]!;
   const isSupported = major > last[0] || oldest.some((range) => major === range[0] && minor >= range[1]);
   if (isSupported) return undefined;
-  return `Hearsay needs Node.js ${oldest.map((range) => range.join(".")).join(" or ")} or newer; this is ${version}`;
+  return `Hearsay requires Node.js ${oldest.map((range) => range.join(".")).join(" or ")} or newer; the current version is ${version}`;
 }
 
 /** Throws UNSUPPORTED on such a version, where a node would fail later with a less clear error. */

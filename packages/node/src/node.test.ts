@@ -184,7 +184,7 @@ describe("joining", () => {
     const { port } = other.address() as AddressInfo;
     const [failure] = (await a.join([`127.0.0.1:${port}`])).failures;
     other.close();
-    expect(failure!.error).toMatch(/another program uses this port .* \(unknown-type\)$/);
+    expect(failure!.error).toMatch(/another program is sending to this port .* \(unknown-type\)$/);
   });
 
   test("signals: fired before, during; and closed in between", async () => {

@@ -50,7 +50,7 @@ describe("messages that a peer would refuse throw before they are sent:", () => 
   test("an encrypted message of more than 20 MiB", () => {
     const large: StreamMessage = { type: 8, payload: message, bulk: new Uint8Array(20 * 1024 * 1024) };
     expect(() => encrypting(new Keyring([key(1)])).encodeStream(large, true)).toThrow(
-      /^an encrypted message of 209\d+ bytes/,
+      /^encrypted message is too large to send \(209\d+ bytes/,
     );
   });
 
@@ -58,6 +58,6 @@ describe("messages that a peer would refuse throw before they are sent:", () => 
     const codec = createCodec({ maxPacketBytes: 200_000, compression: false });
     const seal = (bytes: number) => sealAll(codec, [message, new Uint8Array(bytes).fill(8)]).length;
     expect(seal(65_535)).toBe(65_535 + 3 + 6);
-    expect(() => seal(65_536)).toThrow("a part of 65536 bytes is too large");
+    expect(() => seal(65_536)).toThrow("compound message part is too large (65536 bytes)");
   });
 });

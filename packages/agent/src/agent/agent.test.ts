@@ -37,7 +37,7 @@ test("-retry-join with its own address in the list continues until another membe
   const [a, log] = await start({ nodeName: "a", bind: list[0]!, retryJoin: list, retryIntervalMs: 50 });
   // Two exchanges for each attempt. The log repeats its line only once a minute.
   await expect.poll(() => a.node.stats().streamsSent).toBeGreaterThan(4);
-  expect(log()).toContain("only this agent itself answered");
+  expect(log()).toContain("only this agent itself responded");
   expect(log()).not.toContain("Join completed");
   // The second agent joins no address, so the first has to retry.
   await start({ nodeName: "b", bind: list[1]! });
@@ -50,7 +50,7 @@ test("-retry-join with only its own address ends after -retry-max", async () => 
   const [agent] = await start({ bind: address, retryJoin: [address], retryIntervalMs: 10, retryMaxAttempts: 1 });
   expect(await agent.ended).toEqual({
     type: "failed",
-    message: "gave up joining after 2 attempts: only this agent itself answered",
+    message: "gave up joining after 2 attempts: only this agent itself responded",
   });
 });
 

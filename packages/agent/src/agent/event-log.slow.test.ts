@@ -104,7 +104,7 @@ test("the result of a vote on a name: only a majority for this agent is no warni
   expect(lines).toEqual([
     "INFO serf: majority in name conflict resolution [2 / 3]",
     "WARN serf: minority in name conflict resolution [1 / 3]: most members list this name at another address",
-    "WARN serf: no member answered the vote on the name conflict; both agents keep the name",
+    "WARN serf: no member responded to the name conflict vote; both agents keep the name",
   ]);
 });
 

@@ -33,7 +33,7 @@ export function watchName(node: BaseNode, config: AgentConfig, stop: (message: s
   };
   const onVote = ({ responses, matching, keep }: NameVote) => {
     if (keep) return;
-    const asked = `only ${matching} of ${responses} responding members list it at this agent's address`;
+    const asked = `only ${matching} of ${responses} responding members map that name to this agent's address`;
     stop(`node name "${node.name}" belongs to another member: ${asked}; choose another with -node`);
   };
   node.on("member-join", onJoin).on("conflict", onConflict).on("name-vote", onVote);

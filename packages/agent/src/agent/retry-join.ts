@@ -74,7 +74,7 @@ async function waitForPeer(host: RetryJoinHost, limitMs: number, signal: AbortSi
 function problemText({ contacted, failures }: JoinResult, mayRefuseMembers: boolean): string {
   const problems: string[] = [];
   if (contacted > 0) {
-    problems.push(`only this agent itself${mayRefuseMembers ? " or rejected members" : ""} answered`);
+    problems.push(`only this agent itself${mayRefuseMembers ? " or rejected members" : ""} responded`);
   }
   if (failures.length > 0) problems.push(oneLine(joinErrorText(failures)));
   return problems.join("; ");

@@ -42,7 +42,7 @@ test("the archive has what a bug report needs, and no secret", async () => {
   await expect.poll(() => a.out).toContain("configuration not reloaded");
 
   const path = join(folder, "report.tar.gz");
-  expect(await ok("debug", `-out=${path}`, ...access)).toMatch(/^Wrote \S+report\.tar\.gz\. It has /);
+  expect(await ok("debug", `-out=${path}`, ...access)).toMatch(/^Wrote \S+report\.tar\.gz\. It contains /);
   expect(statSync(path).mode & 0o777).toBe(0o600);
   expect(await failure("debug", `-out=${path}`, ...access)).toContain("the file already exists");
 

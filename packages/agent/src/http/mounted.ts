@@ -47,7 +47,7 @@ export class MountedDashboard {
     this.#options = options;
     // `encodeURIComponent` throws on a lone surrogate, which the way through UTF-8 replaces.
     this.#member = encodeURIComponent(Buffer.from(node.name).toString());
-    this.#router = new Router(options.routes, "this dashboard serves only the routes that its page uses");
+    this.#router = new Router(options.routes, "this route is not available on an embedded dashboard");
     const events = new EventFeed(node, "members");
     const history = new StatsHistory(node);
     this.#sources = { host: { node, health: () => node.health() } as RpcHost, events, history, signal: options.ended };

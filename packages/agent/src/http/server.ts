@@ -91,7 +91,8 @@ export class HttpServer implements AsyncDisposable {
 
   private constructor(server: Server, host: RpcHost, token: string) {
     const bound = server.address();
-    if (bound === null || typeof bound === "string") throw new TypeError("the HTTP server listens on TCP");
+    if (bound === null || typeof bound === "string")
+      throw new TypeError("the HTTP server is not listening on a TCP port");
     this.address = bound.address;
     this.port = bound.port;
     this.#server = server;

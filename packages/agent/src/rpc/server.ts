@@ -44,7 +44,8 @@ export class RpcServer implements AsyncDisposable {
     this.#operations = operationCommands(host.operations);
     this.#conditions = new ConditionLog(host.log);
     const bound = server.address();
-    if (bound === null || typeof bound === "string") throw new TypeError("the RPC server listens on TCP");
+    if (bound === null || typeof bound === "string")
+      throw new TypeError("the RPC server is not listening on a TCP port");
     this.address = bound.address;
     this.port = bound.port;
     this.#unfollow = host.follow((event) => this.#notify(event));
@@ -113,7 +114,7 @@ export class RpcServer implements AsyncDisposable {
     // Encoded only once for all clients, and only if at least one of them needs it.
     let encoded: EncodedBody | undefined;
     const body = () => {
-      if (event.kind === "query") throw new TypeError("a query has a body for each stream");
+      if (event.kind === "query") throw new TypeError("query records must be encoded separately for each stream");
       encoded ??= eventBody(event);
       return encoded;
     };

@@ -23,7 +23,7 @@ test("a client waits 10 s for an agent that does not answer", async () => {
     await vi.advanceTimersByTimeAsync(9999);
     expect(errors).toEqual([]);
     await vi.advanceTimersByTimeAsync(1);
-    expect(errors).toEqual(["no answer to members within 10 s"]);
+    expect(errors).toEqual(["no response to members within 10 s"]);
     await client.close();
   } finally {
     server.close();

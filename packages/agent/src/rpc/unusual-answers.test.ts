@@ -78,9 +78,9 @@ test("records of a query without a sender, or of an unknown type, are skipped", 
 });
 
 test.each<[string, (bytes: Uint8Array) => unknown, MsgpackInput, string]>([
-  ["a coordinate of 65 dimensions", decodeCoordinate, { Coord: { Vec: Array(65).fill(0.5) } }, "a malformed value"],
+  ["a coordinate of 65 dimensions", decodeCoordinate, { Coord: { Vec: Array(65).fill(0.5) } }, "malformed RPC value"],
   ["a file in an unknown state", decodeFiles, { Files: [{ Name: "f", State: "lost" }] }, 'received "lost"'],
-  ["an explanation that is a text", decodeExplanation, "because", "a malformed explanation"],
+  ["an explanation that is a text", decodeExplanation, "because", "malformed member status explanation"],
 ])("refused: %s", (_, decode, body, message) => {
   expect(() => decode(encode(body))).toThrow(message);
 });

@@ -186,7 +186,7 @@ export class Exchanges {
         const text =
           message.type === MessageType.err
             ? `${formatEndpoint(exchange.to)} refused: ${printable(message.error)}`
-            : `${formatEndpoint(exchange.to)} answered with message type ${message.type} instead of its state`;
+            : `${formatEndpoint(exchange.to)} responded with message type ${message.type} instead of its state`;
         this.#finishPushPull(exchange, text, undefined);
       }
     } else if (exchange.kind === "ping") {
@@ -315,7 +315,7 @@ function explain(to: Endpoint, reason: StreamFailure | undefined): string {
   switch (reason) {
     case undefined:
     case "closed":
-      return `${where} closed the connection without an answer: the peer may use another label, block this node's address or be overloaded, or the port may belong to an RPC server or a service mesh's sidecar`;
+      return `${where} closed the connection without responding (possible causes: a different label, a blocked source address, an overloaded peer, or an RPC server or service mesh sidecar on that port)`;
     case "refused":
       return `${where} cannot be reached (connection refused)`;
     case "connect":

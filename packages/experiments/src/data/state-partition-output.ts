@@ -93,7 +93,7 @@ export class StatePartitionOutput {
     if (equalMs === undefined) failures.push(`${run}: the members had not converged by the deadline`);
     else if (equalMs > this.#withinMs)
       failures.push(`${run}: convergence took ${equalMs / 1000} s, but the limit is ${within} s`);
-    if (!differed) failures.push(`${run}: the sides never differed, so nothing was tested`);
+    if (!differed) failures.push(`${run}: the two sides of the partition never diverged, so nothing was tested`);
     const times = [
       ["after healing", found],
       ["later", later],

@@ -104,7 +104,9 @@ function* run(report: Report, settings: Settings): Generator<Progress, void, voi
     const { fleet } = rollout;
     if (2 * fleet.chunkMs > awakeMs) {
       const seconds = Math.ceil((2 * fleet.chunkMs) / 1000);
-      throw new SettingError(`awake must be at least ${seconds} s, twice the time that a chunk takes on this link`);
+      throw new SettingError(
+        `awake must be at least ${seconds} s, twice the time needed to transfer one chunk over this link`,
+      );
     }
     if (i === 0) {
       // The image has to pass the link of each device once, and only the publisher and devices on mains power send.

@@ -6,12 +6,16 @@ import { experiments } from "../registry.ts";
 const find = (name: string) => experiments.find((one) => one.name === name)!;
 
 test.each<[string, Settings, string]>([
-  ["levels", { members: 8, agents: 8 }, "agents must leave each zone at least one member that is not a Serf agent"],
+  [
+    "levels",
+    { members: 8, agents: 8 },
+    "agents is too high: each zone needs at least one member that is not a Serf agent",
+  ],
   ["detect", { nodes: "16,8", slow: "5" }, "slow must be at most half of the nodes, received 5 of 8"],
   ["firmware", { periodMs: 60_000, awakeMs: 61_000 }, "awake must not exceed the period"],
   ["firmware", { stages: "0.5,0.1,1" }, "stages must be increasing fractions that end with 1"],
   ["firmware", { stages: "0.1,0.5" }, "stages must be increasing fractions that end with 1"],
-  ["firmware", { awakeMs: 10_000, linkBytes: 20_000 }, "twice the time that a chunk takes on this link"],
+  ["firmware", { awakeMs: 10_000, linkBytes: 20_000 }, "twice the time needed to transfer one chunk over this link"],
 ])("%s refuses %j before its first measurement", (name, settings, message) => {
   const experiment = find(name);
   const run = experiment.run(new Report(name, 1, {}), settingsOf(experiment, settings));

@@ -8,7 +8,7 @@ import { LabServer } from "./lab-server.ts";
 export async function run({ flags, io }: Call): Promise<number> {
   const port = portOf(flags.text("port"));
   using lab = await LabServer.open(port).catch(({ code, message }: NodeJS.ErrnoException) => {
-    if (code !== "EADDRINUSE") throw new CommandError(`The lab cannot be served on port ${port}: ${message}`);
+    if (code !== "EADDRINUSE") throw new CommandError(`Failed to serve the lab on port ${port}: ${message}`);
     throw new CommandError(`Port ${port} is in use; choose another one with -port, or a free one with -port=0`);
   });
   using signals = new Signals();

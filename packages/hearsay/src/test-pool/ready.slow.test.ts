@@ -185,7 +185,7 @@ test.each(["off", "enforce"] as const)("a source's leave ends the wait (signed c
   await pool.until(old.leave({ timeoutMs: 8500 }));
   await pool.until(node.ready(), "1s");
   expect(node.shared.get("kept")).toBe(true);
-  expect(warnings).toEqual([expect.stringContaining(`"node-0" left before this node's fetch`)]);
+  expect(warnings).toEqual([expect.stringContaining(`"node-0" left before this node could confirm`)]);
   expect(node.health().reasons).toContainEqual({ code: "not-synced", severity: "warning", message: warnings[0] });
 });
 

@@ -208,7 +208,7 @@ test("pools that cannot work are refused", async () => {
   for (const count of [0, 1.5, "3", undefined])
     await expect(createTestPool(count as number)).rejects.toMatchObject({ code: "BAD_OPTION" });
   const nodes = [{}, { label: "other" }];
-  await expect(createTestPool({ nodes })).rejects.toThrow("the nodes did not find each other");
+  await expect(createTestPool({ nodes })).rejects.toThrow("the nodes failed to discover each other");
   const pool = await createTestPool(1);
   expect(() => pool.crash(1)).toThrow("must be an index from 0 to 0");
   await expect(pool.advance("soon")).rejects.toMatchObject({ code: "BAD_OPTION" });

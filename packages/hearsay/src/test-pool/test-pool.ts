@@ -126,7 +126,7 @@ export class MemoryPool implements TestPool {
     if (!(await this.#time.advance(START_MS, isReady)))
       throw new NodeError(
         "TIMED_OUT",
-        "the nodes did not find each other; use the same label, keys and profile on all nodes",
+        "the nodes failed to discover each other; use the same label, keys and profile on all nodes",
       );
   }
 

@@ -103,7 +103,7 @@ test("wrong options of a pool and its nodes", async () => {
     BAD_OPTION: nodes[1].seeds is not supported in a test pool
     BAD_OPTION: nodes[1].name must be unique in the pool, received "a"
     BAD_OPTION: nodes[1].name must be unique in the pool, received "node-0"
-    TIMED_OUT: the nodes did not find each other; use the same label, keys and profile on all nodes"
+    TIMED_OUT: the nodes failed to discover each other; use the same label, keys and profile on all nodes"
   `);
   const pool = await createTestPool(2);
   expect(await outcome(() => pool.crash(2))).toBe("BAD_OPTION: node must be an index from 0 to 1, received 2");
@@ -165,7 +165,7 @@ test("why addresses could not be joined", async () => {
   expect([contacted, ...lines].join("\n")).toMatchInlineSnapshot(`
     "0
     10.0.0.1:0: "10.0.0.1:0": the join target must have a port from 1 to 65535
-    10.0.0.2:7946: 10.0.0.2:7946 closed the connection without an answer: the peer may use another label, block this node's address or be overloaded, or the port may belong to an RPC server or a service mesh's sidecar
+    10.0.0.2:7946: 10.0.0.2:7946 closed the connection without responding (possible causes: a different label, a blocked source address, an overloaded peer, or an RPC server or service mesh sidecar on that port)
     10.77.0.1:7946: 10.77.0.1:7946 did not answer in time
     [::1: "[::1": the join target must have a closing bracket after the IPv6 address
     a b: "a b": the join target must be an IP address or a host name

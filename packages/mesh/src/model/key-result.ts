@@ -59,5 +59,5 @@ export function lockOutWarning({ devices, errors, responses }: KeyResult): strin
   if (count === 0 && reason === undefined) return undefined;
   const counted = `${count} ${count === 1 ? "device" : "devices"} last used the removed key`;
   const doubt = reason === undefined ? "" : `, but the count is incomplete: ${reason}`;
-  return `${counted}${doubt}. A device without another installed key is locked out until the key is installed again`;
+  return `${counted}${doubt}. Devices that have no other valid key are locked out until this key is reinstalled`;
 }

@@ -51,7 +51,7 @@ test("blocked UDP: reported only if neither loss nor lateness explains the probe
   conditions.onEvent(streamOnly("b", false));
   conditions.onEvent(streamOnly("a", true));
   expect(warnings()).toEqual([
-    "a (10.0.0.1:7946) answers over TCP but not over UDP: open UDP port 7946 in both directions; if either host is on several networks, set advertise (-advertise) there",
+    "a (10.0.0.1:7946) is reachable over TCP but not over UDP: open UDP port 7946 in both directions; if either host is on multiple networks, set its advertise option",
   ]);
 });
 
@@ -81,12 +81,12 @@ test.each([
   [
     false,
     12_000,
-    /^b suspected this node of having failed, .* has refuted: this process was paused for 12\.0 s \(.*\)$/,
+    /^b suspected this node of having failed \(now refuted\): this process was paused for 12\.0 s \(.*\)$/,
   ],
-  [true, 12_000, /^b declared this node failed, .* has refuted: this process was paused for 12\.0 s/],
+  [true, 12_000, /^b declared this node failed \(now refuted\): this process was paused for 12\.0 s/],
   // Too short to delay an ack beyond its timeout.
-  [false, 400, /pings got no answer in time; check the load on both machines.* "wan" .* 40 s$/],
-  [false, undefined, /pings got no answer in time; check the load on both machines.* "wan" .* 40 s$/],
+  [false, 400, /pings timed out; check the load on both machines.* "wan" .* 40 s$/],
+  [false, undefined, /pings timed out; check the load on both machines.* "wan" .* 40 s$/],
 ])("this node was suspected (dead: %s) after a pause of %s ms", (dead, pausedMs, expected) => {
   now = 100_000;
   if (pausedMs !== undefined) pause(pausedMs);
@@ -108,7 +108,7 @@ test("an old pause does not explain a suspicion", () => {
   pause(12_000);
   now = 61_000;
   accuse("b");
-  expect(warnings()).toEqual([expect.stringContaining("no answer in time")]);
+  expect(warnings()).toEqual([expect.stringContaining("pings timed out")]);
 });
 
 test("a new node does not report suspicions of an earlier process", () => {
@@ -127,9 +127,7 @@ test("packets that cannot be sent", () => {
   const unanswered = { type: "ping-unanswered", seqNo: 1, elapsedMs: 1 };
   conditions.onEvent(evidence("a", unanswered as never));
   conditions.onEvent(evidence("a", { ...unanswered, sendError: "no route to host" } as never));
-  expect(warnings()).toEqual([
-    "no packet can be sent to a: no route to host; check this machine's routes and firewall",
-  ]);
+  expect(warnings()).toEqual(["cannot send packets to a: no route to host; check this machine's routes and firewall"]);
 });
 
 test("a clock that is ahead", () => {

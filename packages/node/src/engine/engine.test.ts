@@ -358,7 +358,7 @@ test.each([
   ["refuses connections, beside a silent seed", refused],
   [
     "closes connections, as a proxy before a starting seed does",
-    "127.0.0.2:7946 closed the connection without an answer",
+    "127.0.0.2:7946 closed the connection without responding",
   ],
 ])("a seed that %s is joined soon after its start", async (_, error) => {
   const answers = { "127.0.0.2": error };

@@ -13,7 +13,7 @@ export const readyAloneReason: HealthReason = {
   code: "ready-alone",
   severity: "warning",
   message:
-    `this node is ready without a pool (readyAlone): no other seed has answered for ${WAIT_MS / 1000} s; ` +
+    `this node is ready without a pool (readyAlone): no other seed has responded for ${WAIT_MS / 1000} s; ` +
     "if other members are running, open the gossip port for TCP and UDP before they stop, or their shared data will be lost",
 };
 

@@ -190,7 +190,7 @@ export class Rejoiner {
     if (!member) return;
     try {
       const error = await exchange(member);
-      if (error !== undefined) logger?.debug({}, `state exchange after the return: ${error}`);
+      if (error !== undefined) logger?.debug({}, `state exchange failed after rejoining: ${error}`);
     } catch {
       // The node is leaving or closed.
     }

@@ -62,8 +62,8 @@ export class SetupWarnings {
     this.#hasWarnedOfKey = true;
     const address = formatEndpoint(open);
     const message =
-      `this node listens on the public address ${address} without an encryption key: any program that reaches the port can ` +
-      "join the pool and read its messages; set keys (-encrypt) to the output of `npx hearsay keygen`, or bind a private address";
+      `this node is listening on the public address ${address} without an encryption key: any program that can reach the port can ` +
+      "join the pool and read its messages; set keys (-encrypt) to the output of `npx hearsay keygen`, or bind to a private address";
     host.conditions.warn("no-key", "", { address }, message);
     host.warn("HEARSAY_NO_KEY", message);
   }
@@ -74,7 +74,7 @@ export class SetupWarnings {
   }
 
   onNoDescriptor(code: string): void {
-    const message = `this process has ${NO_DESCRIPTOR} (${code}), so new TCP connections to and from members fail; ${DESCRIPTOR_REMEDY}`;
+    const message = `this process is ${NO_DESCRIPTOR} (${code}), so new TCP connections to and from members are failing; ${DESCRIPTOR_REMEDY}`;
     this.#host.conditions.warn("no-descriptors", "", { code }, message);
     this.#host.warn("HEARSAY_NO_DESCRIPTORS", message);
   }
@@ -83,8 +83,8 @@ export class SetupWarnings {
     const port = this.#host.unmetPort();
     if (port === undefined) return;
     const message =
-      `this node has no seeds and is alone, but another process uses port ${port} of its range: the processes on this host share ` +
-      "neither data nor rate limits; set seeds to the addresses of all hosts, including this host";
+      `this node has no seeds and is alone, but another process is using port ${port} in its port range: the processes on this host are not sharing ` +
+      "data or rate limits; set seeds to the addresses of all hosts, including this host";
     this.#host.conditions.warn("seeds-missing", "", { port }, message);
     this.#host.warn("HEARSAY_SEEDS_MISSING", message);
   }
@@ -111,12 +111,13 @@ export class SetupWarnings {
     if (cause === "unresolved") return "correct the name in seeds, or its DNS record";
     if (cause === "silent") return "check the seed address, start a member there, or open its port for TCP and UDP";
     if (error.endsWith("(not-encrypted)"))
-      return "this node has keys and the seed has none: give all members the same keys";
+      return "encryption is enabled on this node but not on the seed: configure all members with the same keys";
     if (error.includes("closed the connection"))
-      return "give all members the same label and keys, check cidrsAllowed, and exclude the gossip port from sidecars";
-    if (!error.endsWith("(decrypt-failed)")) return "give all members the same label and keys, and check cidrsAllowed";
+      return "configure all members with the same label and keys, check cidrsAllowed, and exclude the gossip port from sidecars";
+    if (!error.endsWith("(decrypt-failed)"))
+      return "configure all members with the same label and keys, and check cidrsAllowed";
     return this.#host.hasKey()
-      ? "give all members the same keys"
-      : "the seed has keys and this node has none: give all members the same keys";
+      ? "configure all members with the same keys"
+      : "encryption is enabled on the seed but not on this node: configure all members with the same keys";
   }
 }

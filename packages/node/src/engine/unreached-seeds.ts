@@ -86,6 +86,6 @@ function reasonFor(hosts: readonly string[]): HealthReason {
   const named = hosts.slice(0, MAX_NAMED).join(", ") + (hosts.length > MAX_NAMED ? ", …" : "");
   const message =
     `this node has never reached a member at the seed hosts ${named}, so a second pool may be running there; ` +
-    "open the port for TCP and UDP, and give all members the same label and keys, or remove retired hosts from the seeds";
+    "open the port for TCP and UDP, and configure all members with the same label and keys, or remove retired hosts from the seeds";
   return { code: "seeds-unreached", severity: "warning", message };
 }

@@ -46,7 +46,7 @@ describe("live, ready and the reasons", () => {
         "not-ready leaving: the node is leaving or has left the pool",
         "not-ready unhealthy: the program has taken the node out of the pool",
         "not-ready joining: the node has not joined its pool yet: connection refused",
-        "warning isolated: no other member can be reached (2 failed): the node keeps trying; check its network, and call forceLeave for members that are permanently gone",
+        "warning isolated: no other member can be reached (2 failed): still retrying; check this node's network, and call forceLeave for members that are permanently gone",
         "warning minority: 3 of 5 members have failed: a partition may have cut this node off; check the network, and call forceLeave for members that are permanently gone",
         "warning queue: 900 messages are waiting in the member queue: the pool cannot spread them as fast as they are sent; send fewer events, queries and tag updates",
         "warning queue: 9999 messages are waiting in the event queue: the pool cannot spread them as fast as they are sent; send fewer events, queries and tag updates",

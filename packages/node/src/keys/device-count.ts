@@ -28,7 +28,7 @@ export function countDevices(
       const seconds = Math.ceil((learningPeriods * periodMs - counted.countedMs) / 1000);
       return seconds > 0 ? [`gateway ${name} needs another ${seconds} s to discover its devices`] : [];
     }
-    if (silent.includes(name)) return [`gateway ${name} has not answered`];
+    if (silent.includes(name)) return [`gateway ${name} did not respond`];
     // The other gateways learn the devices of a gateway that has gone.
     if (status === "failed" || status === "left") return [];
     return [`gateway ${name} did not report a device count (version 0.6.0 or older, or too many keys)`];

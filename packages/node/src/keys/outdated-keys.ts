@@ -3,7 +3,7 @@
 import type { Keyring } from "@hearsay/wire";
 
 export const outdatedKeysWarning =
-  "the pool's keys have changed, and this node has no keyring file: after a restart, its configured keys would lock it out; " +
+  "the pool's keys have changed, and this node has no keyring file: it will be unable to rejoin with its configured keys after a restart; " +
   "before the next restart, list the pool's installed keys (primary key first) in HEARSAY_ENCRYPT_KEY, the keys option or a keyring file";
 
 /**

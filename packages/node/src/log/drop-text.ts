@@ -20,7 +20,7 @@ export const newer = (what: string): DropText => ({ cause: `${what}; the sender 
 
 export const dropTexts: Readonly<Record<DropReason | SerfDropReason | ExtensionDropReason, DropText>> = {
   // framing
-  empty: normal("it has no content; health checks and port scans look like this"),
+  empty: normal("it is empty, which is typical of health checks and port scans"),
   "label-malformed": damaged("its label header cannot be read"),
   "label-mismatch": {
     cause: "its label differs: it belongs to another pool, or the `label` setting is wrong on one side",
@@ -31,7 +31,7 @@ export const dropTexts: Readonly<Record<DropReason | SerfDropReason | ExtensionD
   "crc-mismatch": { cause: "its checksum is wrong: it was corrupted in transit; check the network hardware" },
   "unknown-type": {
     cause:
-      "its message type is unknown: another program uses this port (an RPC client?), or the sender is running a newer version",
+      "its message type is unknown: another program is sending to this port (an RPC client?), or the sender is running a newer version",
   },
   "compound-truncated": {
     cause: "it is truncated; check the network's MTU and the maxPacketBytes setting",
@@ -44,20 +44,22 @@ export const dropTexts: Readonly<Record<DropReason | SerfDropReason | ExtensionD
   "stream-truncated": normal("the TCP connection ended in the middle of a message"),
   // fields
   "msgpack-invalid": damaged("its fields cannot be read"),
-  "msgpack-truncated": { cause: "it ends in the middle of a field; check the MTU of the network" },
+  "msgpack-truncated": { cause: "it ends in the middle of a field; check the network's MTU" },
   "msgpack-too-deep": damaged("its fields are nested too deeply"),
-  "field-range": damaged("a number in it is out of range"),
-  "name-invalid": { cause: "a member name in it is empty or not UTF-8; rename that member" },
-  "name-too-long": { cause: "a member name in it is longer than 255 bytes; shorten it" },
+  "field-range": damaged("it contains an out-of-range number"),
+  "name-invalid": { cause: "it contains a member name that is empty or not UTF-8; rename that member" },
+  "name-too-long": { cause: "it contains a member name that is longer than 255 bytes; shorten the name" },
   "meta-too-long": { cause: "a member's tags exceed 512 bytes; shorten them" },
   "address-length": damaged("a member's address is not 4 or 16 bytes long"),
   "version-vector": { cause: "a member's protocol versions are missing or inconsistent" },
-  "count-too-large": damaged("it announces more entries than it can contain"),
+  "count-too-large": damaged("its declared entry count is too large for its length"),
   // the failure detector
   "address-not-allowed": {
-    cause: "it is from a host, or about a member, outside the address ranges that cidrsAllowed permits",
+    cause: "its sender or the member it describes is outside the address ranges in cidrsAllowed",
   },
-  "incarnation-zero": { cause: "it announces an unknown member with incarnation 0, which no running member has" },
+  "incarnation-zero": {
+    cause: "it announces an unknown member with incarnation 0, which is not valid for a running member",
+  },
   "incarnation-wrap": { cause: "its incarnation number is close to the maximum; the message may be forged" },
   "member-limit": { cause: "the member list is full; raise the maxMembers setting" },
   "version-mismatch": { cause: "its protocol versions are incompatible with this node's; upgrade the older member" },
@@ -68,7 +70,7 @@ export const dropTexts: Readonly<Record<DropReason | SerfDropReason | ExtensionD
   "queue-full": { cause: "the receive queue is full; this node is overloaded" },
   "broadcast-queue-full": {
     cause:
-      "more than 4096 broadcasts are queued, so the most often transmitted ones were discarded; send fewer at once",
+      "more than 4096 broadcasts are queued, so the most frequently transmitted ones were discarded; send fewer at once",
   },
   "send-queue-full": {
     cause: "16384 reliable messages or 100 MiB are queued for one member; await send() before sending more",
@@ -91,11 +93,10 @@ export const dropTexts: Readonly<Record<DropReason | SerfDropReason | ExtensionD
   "serf-query-address": { cause: "the query's reply address does not belong to a member" },
   "serf-query-limit": { cause: "more than 512 new queries arrived in one second; send fewer queries" },
   "serf-filter-limit": {
-    cause: "the tag filters of this query are too costly, so this node does not answer; use simpler patterns",
+    cause: "the query's tag filters are too expensive to evaluate, so this node did not respond; use simpler patterns",
   },
   "serf-key-unsigned": {
-    cause:
-      "this key query is not signed by a live member; if a member that has just joined sent it, repeat the operation",
+    cause: "this key query is not signed by a live member; if the sender has only just joined, retry the operation",
   },
   "serf-internal-query": newer("this internal query is unknown"),
   "serf-unasked": normal("the response arrived after the query had ended"),

@@ -14,10 +14,10 @@ export function leaveAdvice({ serf, silences, now }: ZoneScope, wasCut: boolean)
   const silent = [...silences.names()].filter((name) => silences.isSilent(name, now)).slice(0, MAX_NAMES);
   const check =
     silent.length > 0
-      ? `find out why ${silent.map((name) => JSON.stringify(name)).join(", ")} did not answer`
+      ? `find out why ${silent.map((name) => JSON.stringify(name)).join(", ")} did not respond`
       : "keep the other members running and reachable during a deploy";
   const { announceAt } = serf.leaveLimit;
-  if (!Number.isFinite(announceAt)) return `${check}, or pass timeoutMs to leave(), which then waits longer`;
+  if (!Number.isFinite(announceAt)) return `${check}, or pass timeoutMs to leave() to wait longer`;
   return wasCut || now >= announceAt ? `the leave timed out: raise timeoutMs in leave() or run(), or ${check}` : check;
 }
 

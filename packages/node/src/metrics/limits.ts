@@ -40,6 +40,6 @@ export function limitReasons(features: readonly FeatureLimits[], measures: objec
     .map(([limit, advice]) => ({
       code: "near-limit",
       severity: "warning",
-      message: `${Math.floor(100 * usageIn(measures, limit))} % of the limit ${limit} is used: ${advice}`,
+      message: `${Math.floor(100 * usageIn(measures, limit))} % of the ${limit} limit is in use: ${advice}`,
     }));
 }

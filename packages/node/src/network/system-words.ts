@@ -1,6 +1,6 @@
 /** Texts for the system's network error codes. */
 
-export const NO_DESCRIPTOR = "no file descriptor left";
+export const NO_DESCRIPTOR = "out of file descriptors";
 
 const words: Readonly<Record<string, string>> = {
   EHOSTUNREACH: "no route to host",

@@ -62,7 +62,7 @@ export function seededPlatform(seed: number): Omit<Platform, "bind" | "scheduler
   const names = new NameTable();
   let nodes = 0;
   const refuse = () =>
-    Promise.reject(Object.assign(new Error("a simulated machine has no DNS"), { code: "ENOTFOUND" }));
+    Promise.reject(Object.assign(new Error("DNS is not available on a simulated machine"), { code: "ENOTFOUND" }));
   return {
     isSimulated: true,
     hardware: async () => ({ serial: "", cards: [] }),

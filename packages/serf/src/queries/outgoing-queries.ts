@@ -143,7 +143,10 @@ export class OutgoingQueries {
   #ask(request: QueryRequest, now: number, sink: Asker): QueryTicket {
     const { protocol, queries, swim, config, gossipIntervalMs, rng, name } = this.#parts;
     if (protocol < queryProtocol) {
-      throw new SerfError("unsupported", `Feature not supported: queries need Serf protocol ${queryProtocol} or later`);
+      throw new SerfError(
+        "unsupported",
+        `Feature not supported: queries require Serf protocol ${queryProtocol} or later`,
+      );
     }
     const lTime = queries.clock.time;
     this.#asked.requireCapacity(lTime);

@@ -349,7 +349,8 @@ export class LevelsPool {
       if (member.levels!.nextDeadline() <= this.world.now) {
         member.levels!.handleTimeout(this.world.now);
         // A real node would call it again and again.
-        if (member.levels!.nextDeadline() <= this.world.now) throw new Error("the deadline has not moved");
+        if (member.levels!.nextDeadline() <= this.world.now)
+          throw new Error("the node's timer deadline did not advance");
       }
       this.#schedule(member);
     });

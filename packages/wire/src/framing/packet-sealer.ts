@@ -53,7 +53,7 @@ export class PacketSealer {
     if (messages === 0) throw new RangeError("a packet must contain at least one message");
     const plainBytes = messages === 1 ? soleBytes(headLength, parts) : compoundBytes(headLength, parts, partCount);
     const bound = sealing === undefined ? body + plainBytes : outer + sealing.sealedBytes(body - inner + plainBytes);
-    if (messages > 255 || bound > buffer.length) throw new RangeError(`a packet of ${bound} bytes is too large`);
+    if (messages > 255 || bound > buffer.length) throw new RangeError(`packet is too large (${bound} bytes)`);
 
     let end = body + plainBytes;
     if (messages > 1) writeCompound(buffer, body, head, headLength, parts, partCount);
@@ -120,7 +120,7 @@ function writeCompound(
 }
 
 function putLength(length: number, target: Uint8Array, offset: number): number {
-  if (length > maxPartBytes) throw new RangeError(`a part of ${length} bytes is too large`);
+  if (length > maxPartBytes) throw new RangeError(`compound message part is too large (${length} bytes)`);
   target[offset] = length >>> 8;
   target[offset + 1] = length;
   return offset + 2;

@@ -60,7 +60,7 @@ export class StreamWriter {
     if (sealing !== undefined) {
       const length = sealing.sealedBytes(end - body);
       if (length > maxSealedStreamBytes)
-        throw new RangeError(`an encrypted message of ${length} bytes is too large to send`);
+        throw new RangeError(`encrypted message is too large to send (${length} bytes)`);
       bytes[start] = 10;
       bytes[start + 1] = length >>> 24;
       bytes[start + 2] = length >>> 16;

@@ -10,6 +10,6 @@ export function withHearsayAgent<T>(
   lacks: string,
   use: (client: RpcClient) => Promise<T>,
 ): Promise<T> {
-  const reason = `this agent ${lacks}: it runs Serf or an earlier version of Hearsay`;
-  return withAgent(call, failing, use, `${reason}; ask an up-to-date agent of the same pool`);
+  const reason = `this agent ${lacks}: it is running Serf or an earlier version of Hearsay`;
+  return withAgent(call, failing, use, `${reason}; use an up-to-date agent in the same pool`);
 }

@@ -36,7 +36,7 @@ test("a new file in the current folder, which only this user can read", needsFil
     const out = await stand.ok("debug");
     const [name] = readdirSync(".") as [string];
     expect(name).toMatch(/^hearsay-debug-\d{8}T\d{6}Z\.tar\.gz$/);
-    expect(out).toMatch(new RegExp(`^Wrote ${name}\\. It has the configuration, .* Look through it before`, "s"));
+    expect(out).toMatch(new RegExp(`^Wrote ${name}\\. It contains the configuration, .* Review it before`, "s"));
     expect(statSync(name).mode & 0o777).toBe(0o600);
     expect(gunzipSync(readFileSync(name)).toString()).toContain("some log");
     await stand.ok("debug", "-out=report");

@@ -88,7 +88,7 @@ describe("reachability", () => {
     addRecords(() => [{ type: "ack", from: "n2" }]);
     const { code, out } = await stand.run(["reachability"]);
     expect(code).toBe(1);
-    expect(out).toContain("Duplicate response from 'n2'\nSome members answered twice: ");
+    expect(out).toContain("Duplicate response from 'n2'\nSome members responded twice: ");
   });
 
   test("the right number of answers from the wrong members is an error", async () => {

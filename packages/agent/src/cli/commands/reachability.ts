@@ -55,7 +55,7 @@ function judge(io: Io, live: ReadonlySet<string>, acked: ReadonlySet<string>, ac
   const surplus = [...acked].filter((name) => !live.has(name)).sort();
   const duplicates = acks > acked.size;
   if (missing.length === 0 && surplus.length === 0) {
-    if (duplicates) io.out("Some members answered twice: make sure that every member has its own name.\n");
+    if (duplicates) io.out("Some members responded twice: make sure that every member has a unique name.\n");
     io.out("Successfully contacted all live nodes\n");
     return duplicates ? 1 : 0;
   }
@@ -76,7 +76,7 @@ const list = (names: readonly string[]): string => names.map((name) => `\t${prin
 const HINTS = `
 What to check:
 * whether every member can be reached by all others at the address that "hearsay members" shows for it
-* whether firewalls let gossip pass, UDP and TCP, in both directions
-* whether a member sits behind a NAT, or advertises an address that does not lead to it (-advertise)
+* whether firewalls allow gossip traffic (UDP and TCP) in both directions
+* whether a member sits behind a NAT, or advertises an unreachable address (-advertise)
 * what the agent observed about the listed members: "hearsay why NODE"
 `;

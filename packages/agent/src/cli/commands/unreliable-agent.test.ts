@@ -80,7 +80,7 @@ test("the agent answers with an error, answers with invalid bytes, or closes the
   await expect(record).toMatchFileSnapshot("unreliable-agent.txt");
 });
 
-const NO_AGENT = "the program at this address is not a Serf or Hearsay agent (an invalid MessagePack type byte 0xc1)";
+const NO_AGENT = "the program at this address is not a Serf or Hearsay agent (invalid MessagePack type byte 0xc1)";
 const ENDED = "it has left its pool, was stopped, or crashed";
 
 test.each([

@@ -25,7 +25,7 @@ export function reportOf(host: RpcHost) {
 /** An agent gives peers only its report. A program's dashboard that forwards a poll to the agent falls back to its own data. */
 export function answerSurveys(host: RpcHost): void {
   activityOf(host.node)!.peers.answerWith((question) => {
-    if (question !== "report") throw new Error("an agent answers only requests for its health report");
+    if (question !== "report") throw new Error("agents support only health report requests");
     return reportOf(host);
   });
 }

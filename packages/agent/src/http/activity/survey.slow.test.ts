@@ -37,7 +37,7 @@ test("an agent reports its own warnings within the limits of a report, and no ot
   const warnings = Array(4).fill(["health", `${"x".repeat(299)}…`, 0]);
   expect(await survey()).toMatchObject({ "web-2": { warnings, omitted: 1 } });
   const poll = pool.nodes[2]!.request("web-2", "hearsay:dashboard", { read: ["v1/state"] });
-  await expect(pool.until(poll)).rejects.toThrow("only requests for its health report");
+  await expect(pool.until(poll)).rejects.toThrow("only health report requests");
 });
 
 test("only a page starts a round, and all pages share it", async () => {

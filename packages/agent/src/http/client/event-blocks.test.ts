@@ -43,7 +43,7 @@ test("each piece restarts the 40 s limit for silence, which cancels the stream",
   vi.advanceTimersByTime(39_999);
   expect(isCancelled).toBe(false);
   vi.advanceTimersByTime(1);
-  await expect(next).rejects.toThrow("the agent has sent nothing for 40 s");
+  await expect(next).rejects.toThrow("no data received from the agent for 40 s");
   expect([isCancelled, vi.getTimerCount()]).toEqual([true, 0]);
 });
 

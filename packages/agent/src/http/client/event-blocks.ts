@@ -30,7 +30,7 @@ export async function* eventBlocks(body: ReadableStream<Uint8Array>): AsyncGener
         cancel();
       }, SILENCE_MS);
       const { done, value } = await reader.read().finally(() => clearTimeout(silence));
-      if (isSilent) throw new Error(`the agent has sent nothing for ${SILENCE_MS / 1000} s`);
+      if (isSilent) throw new Error(`no data received from the agent for ${SILENCE_MS / 1000} s`);
       if (done) return;
       text += decoder.decode(value, { stream: true });
       const blocks = text.split("\n\n");

@@ -81,7 +81,7 @@ test("a query is not sent again, whether its answers have ended or were cut off"
   while (requests.length < 2) await new Promise(setImmediate);
   await new Promise(setImmediate);
   onSilence!();
-  await expect(cut).rejects.toThrow("has sent nothing for 40 s");
+  await expect(cut).rejects.toThrow("no data received from the agent for 40 s");
   expect(requests).toHaveLength(2);
 });
 

@@ -78,7 +78,7 @@ const routesFor = (types: Readonly<Record<string, v.GenericSchema>>): readonly R
       while (!signal.aborted) {
         const missed = (events.after(last)?.number ?? last + 1) - last - 1;
         if (missed > 0) {
-          gap ??= `${missed} events: the client reads too slowly`;
+          gap ??= `${missed} events: the client is reading too slowly`;
           last += missed;
         }
         if (gap !== undefined) {

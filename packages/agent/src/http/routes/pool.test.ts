@@ -39,7 +39,7 @@ test("the evidence for a member's status", async () => {
     summary: "failed at …",
     evidence: [ping],
   });
-  const { at: _, ...fields } = { ...ping, text: "ping #7 had no answer within 500 ms" };
+  const { at: _, ...fields } = { ...ping, text: "ping #7 got no response within 500 ms" };
   expect(await agent.ask("GET /v1/members/c")).toEqual({
     status: 200,
     body: { summary: "failed at …", evidence: [{ ...fields, time: "1970-01-01T00:00:00.000Z" }] },

@@ -168,7 +168,7 @@ export class RpcConnection {
         expectBody,
         begin: () => {
           timer = setTimeout(() => {
-            give(new RpcError("TIMED_OUT", `no answer to ${command} within ${limitMs / 1000} s`));
+            give(new RpcError("TIMED_OUT", `no response to ${command} within ${limitMs / 1000} s`));
           }, limitMs);
         },
         resolve: (reply) => {
@@ -216,7 +216,7 @@ export class RpcConnection {
       if (header.error !== "") throw new Error(`unexpected error in stream ${header.seq}: ${header.error}`);
       this.#header = header;
     } else if (pending === undefined) throw new Error("received a response with no pending request");
-    else throw new Error(`expected a response to request ${pending.seq}, received one to request ${header.seq}`);
+    else throw new Error(`expected a response to request ${pending.seq}, received a response to request ${header.seq}`);
   }
 
   #answered(reply: Reply): void {

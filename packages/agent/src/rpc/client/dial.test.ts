@@ -26,7 +26,7 @@ test("an address that does not answer in time", async () => {
   vi.advanceTimersByTime(2499);
   expect(socket.destroyed).toBe(false);
   vi.advanceTimersByTime(1);
-  await expect(dialling).rejects.toMatchObject({ code: "UNREACHABLE", message: "no answer within 2.5 s" });
+  await expect(dialling).rejects.toMatchObject({ code: "UNREACHABLE", message: "no response within 2.5 s" });
   expect(socket.destroyed).toBe(true);
   // A late error must not end the program.
   socket.emit("error", new Error("late"));

@@ -21,7 +21,7 @@ export function dial(options: DialOptions, timeoutMs: number): Promise<Socket> {
     const { host, port } = options;
     const socket = connect({ host, port, noDelay: true, keepAlive: true, keepAliveInitialDelay: PROBE_MS });
     const timer = setTimeout(
-      () => fail(new RpcError("UNREACHABLE", `no answer within ${timeoutMs / 1000} s`)),
+      () => fail(new RpcError("UNREACHABLE", `no response within ${timeoutMs / 1000} s`)),
       timeoutMs,
     );
     const end = () => {

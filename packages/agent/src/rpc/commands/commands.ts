@@ -149,7 +149,7 @@ export const COMMANDS: ReadonlyMap<string, Command> = new Map<string, Command>([
         if (filter === undefined) return { error: RPC_ERRORS.invalidFilter };
         if (session.streams.has(seq) || session.watches.has(seq)) return { error: RPC_ERRORS.streamExists };
         if (session.streams.size >= MAX_STREAMS) {
-          return { error: `too many streams at once: ${MAX_STREAMS} are open on this connection` };
+          return { error: `too many concurrent streams: ${MAX_STREAMS} are open on this connection` };
         }
         return { after: () => session.streams.open(seq, filter) };
       },

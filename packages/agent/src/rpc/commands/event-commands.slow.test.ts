@@ -201,7 +201,7 @@ describe("queries", () => {
     for (let i = 0; i < MAX_QUERIES; i++) expect(await peer.header()).toEqual({ seq: i, error: "" });
     expect(await peer.header()).toEqual({
       seq: MAX_QUERIES,
-      error: `too many queries at once: ${MAX_QUERIES} are open on this connection`,
+      error: `too many concurrent queries: ${MAX_QUERIES} are open on this connection`,
     });
     peer.send(request("stop", 900), { Stop: 0 }, ...query(901));
     expect(await peer.header()).toEqual({ seq: 900, error: "" });
@@ -278,7 +278,7 @@ describe("answering", () => {
     for (let i = 1; i <= MAX_STREAMS + 1; i++) peer.send(request("stream", i), { Type: "user" });
     for (let i = 1; i <= MAX_STREAMS; i++) expect(await peer.header()).toEqual({ seq: i, error: "" });
     expect(await peer.header()).toMatchObject({
-      error: `too many streams at once: ${MAX_STREAMS} are open on this connection`,
+      error: `too many concurrent streams: ${MAX_STREAMS} are open on this connection`,
     });
     peer.send(request("stream", 1), { Type: "user" });
     expect(await peer.header()).toEqual({ seq: 1, error: "Stream with given sequence exists" });

@@ -12,7 +12,9 @@ test("a filter has patterns for up to 256 tags; a missing tag counts as empty", 
   });
   const members = [memberRecord("a"), memberRecord("b", { tags: { t0: "x" } })];
   expect((await filterMembers(members, filter(256, ""))).map(({ name }) => name)).toEqual(["a"]);
-  await expect(filterMembers(members, filter(257, ""))).rejects.toThrow("patterns for more than 256 tags");
+  await expect(filterMembers(members, filter(257, ""))).rejects.toThrow(
+    "member filter exceeds the maximum of 256 tags",
+  );
 });
 
 test("patterns for many members let other tasks run every 10 ms, and are refused after 2 s", async () => {
@@ -34,5 +36,5 @@ test("patterns for many members let other tasks run every 10 ms, and are refused
   expect(await filterMembers(members.slice(0, 1100), filter)).toHaveLength(1100);
   isDone = true;
   expect(turns).toBeGreaterThanOrEqual(100);
-  await expect(filterMembers(members, filter)).rejects.toThrow("patterns that take too long to match");
+  await expect(filterMembers(members, filter)).rejects.toThrow("member filter took too long to evaluate");
 });

@@ -23,7 +23,7 @@ export async function filterMembers(members: readonly Member[], filter: FilterBo
   const name = filter.name === "" ? undefined : anchored(filter.name);
   const status = filter.status === "" ? undefined : anchored(filter.status);
   const patterns = Object.entries(filter.tags);
-  if (patterns.length > MAX_TAGS) throw new RefusedRequest(`patterns for more than ${MAX_TAGS} tags`);
+  if (patterns.length > MAX_TAGS) throw new RefusedRequest(`member filter exceeds the maximum of ${MAX_TAGS} tags`);
   const tags: (readonly [string, Pattern])[] = [];
   for (const [key, pattern] of patterns) {
     if (work.due) await work.pause();
@@ -48,7 +48,7 @@ class Slices {
   }
   async pause(): Promise<void> {
     this.#worked += performance.now() - this.#began;
-    if (this.#worked > LIMIT_MS) throw new RefusedRequest("patterns that take too long to match");
+    if (this.#worked > LIMIT_MS) throw new RefusedRequest("member filter took too long to evaluate");
     await nextTurn();
     this.#began = performance.now();
   }
@@ -61,6 +61,7 @@ function ownTag(member: Member, key: string): string {
 
 function anchored(pattern: string): Pattern {
   const compiled = Pattern.compile(`^${pattern}$`);
-  if (compiled === undefined) throw new RefusedRequest(`an invalid pattern: ${pattern.slice(0, SHOWN_LENGTH)}`);
+  if (compiled === undefined)
+    throw new RefusedRequest(`member filter contains an invalid pattern: ${pattern.slice(0, SHOWN_LENGTH)}`);
   return compiled;
 }

@@ -19,11 +19,12 @@ const WORDS: Readonly<Record<EvidenceType, Wording>> = {
   "ping-sent": (d) => `ping sent (#${d.seqNo})`,
   "ping-unanswered": (d) =>
     d.sendError === undefined
-      ? `ping #${d.seqNo} had no answer within ${ms(d.elapsedMs)}`
+      ? `ping #${d.seqNo} got no response within ${ms(d.elapsedMs)}`
       : `ping #${d.seqNo} could not be sent: ${d.sendError}`,
   ack: (d) => `it answered ping #${d.seqNo} after ${ms(d.elapsedMs)}`,
   "indirect-ping-sent": (d) => `asked ${d.via || "another member"} to ping it (#${d.seqNo})`,
-  "indirect-nack": (d) => `${d.via || "a relay"} had no answer from it either (#${d.seqNo}, after ${ms(d.elapsedMs)})`,
+  "indirect-nack": (d) =>
+    `${d.via || "a relay"} got no response from it either (#${d.seqNo}, after ${ms(d.elapsedMs)})`,
   "indirect-ack": (d) => `it answered${via(d)} (#${d.seqNo}, after ${ms(d.elapsedMs)})`,
   "stream-ping-failed": (d) => `ping over TCP failed after ${ms(d.elapsedMs)}: ${streamFailure(d.reason)}`,
   "stream-ping-ack": (d) => `it answered the ping over TCP after ${ms(d.elapsedMs)}: UDP may be blocked`,
@@ -58,7 +59,7 @@ const WORDS: Readonly<Record<EvidenceType, Wording>> = {
 const STREAM_FAILURES: Readonly<Record<string, string>> = {
   refused: "the connection was refused",
   connect: "no connection",
-  timeout: "no answer in time",
+  timeout: "timed out",
   closed: "the connection was closed",
   aborted: "given up",
 };

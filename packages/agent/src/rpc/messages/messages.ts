@@ -78,7 +78,7 @@ export function decoder<T>(read: field.Field<T>): (bytes: Uint8Array) => T {
   return (bytes) => {
     const reader = new Reader(bytes);
     const value = read(reader);
-    if (!reader.ok) throw new RefusedRequest(`a malformed value (${reader.failure})`);
+    if (!reader.ok) throw new RefusedRequest(`malformed RPC value (${reader.failure})`);
     return value;
   };
 }
@@ -90,13 +90,13 @@ const responseHeader = decoder(field.struct({ error: field.lossyText, seq: seqFi
 /** Both fields are required. Throws RefusedRequest. */
 export function decodeRequestHeader(bytes: Uint8Array): RequestHeader {
   const { command, seq } = requestHeader(bytes);
-  if (command === undefined || seq === undefined) throw new RefusedRequest("a header without Command or Seq");
+  if (command === undefined || seq === undefined) throw new RefusedRequest("RPC header is missing Command or Seq");
   return { command, seq };
 }
 
 export function decodeResponseHeader(bytes: Uint8Array): ResponseHeader {
   const { error, seq } = responseHeader(bytes);
-  if (seq === undefined) throw new RefusedRequest("a header without Seq");
+  if (seq === undefined) throw new RefusedRequest("RPC header is missing Seq");
   return { error, seq };
 }
 

@@ -18,7 +18,7 @@ export function requestOf({ input = {} }: Operation | RecordStream): Shape | und
 export function answerOf({ output, rpc }: Operation): Shape | undefined {
   if (output === undefined || rpc?.field === undefined) return output;
   const missing = () => {
-    throw new RefusedRequest(`a response without the field ${rpc.field}`);
+    throw new RefusedRequest(`RPC response is missing the field ${rpc.field}`);
   };
   const body = struct({ output: { ...output, rpcName: rpc.field, ...(!output.isOptional && { missing }) } });
   return { ...body, read: (reader) => body.read(reader).output, write: (value) => body.write({ output: value }) };
@@ -34,5 +34,5 @@ export function decodeShape<T>(shape: Pick<Shape<T>, "read">, bytes: Uint8Array)
     // A reader that has failed returns empty values, which a shape may refuse.
     if (reader.ok) throw error;
   }
-  throw new RefusedRequest(`a malformed value (${reader.failure})`);
+  throw new RefusedRequest(`malformed RPC value (${reader.failure})`);
 }

@@ -82,12 +82,12 @@ describe("limits", () => {
   test("an announced count too", () => {
     const splitter = new ValueSplitter(1000);
     splitter.push(bytes(0xdd, 0x7f, 0xff, 0xff, 0xff));
-    expect(() => splitter.next()).toThrow(/more than 1000 bytes/);
+    expect(() => splitter.next()).toThrow(/maximum size of 1000 bytes/);
   });
   test("depth", () => {
     const splitter = new ValueSplitter(1000);
     splitter.push(new Uint8Array(100).fill(0x91));
-    expect(() => splitter.next()).toThrow(/deeper/);
+    expect(() => splitter.next()).toThrow(/nesting depth/);
   });
   test("a byte that begins no value", () => {
     const splitter = new ValueSplitter(1000);

@@ -88,7 +88,7 @@ export class ValueSplitter {
     if (result === "invalid") {
       throw new SplitError(
         "bad-marker",
-        `an invalid MessagePack type byte 0x${this.#buffer[this.#scanned]!.toString(16)}`,
+        `invalid MessagePack type byte 0x${this.#buffer[this.#scanned]!.toString(16)}`,
       );
     }
     const size = scanner.offset - this.#scanned;
@@ -103,7 +103,7 @@ export class ValueSplitter {
       // Each child takes at least one byte.
       this.#checkSize(children);
       if (this.#wanted.length >= MAX_DEPTH)
-        throw new SplitError("value-too-deep", `a value nested deeper than ${MAX_DEPTH} levels`);
+        throw new SplitError("value-too-deep", `RPC value exceeds the maximum nesting depth of ${MAX_DEPTH}`);
       this.#wanted.push(children);
     }
     return true;
@@ -111,7 +111,7 @@ export class ValueSplitter {
 
   #checkSize(more: number): false {
     if (this.#scanned - this.#start + more > this.#maxBytes) {
-      throw new SplitError("value-too-large", `a value of more than ${this.#maxBytes} bytes`);
+      throw new SplitError("value-too-large", `RPC value exceeds the maximum size of ${this.#maxBytes} bytes`);
     }
     return false;
   }

@@ -58,7 +58,7 @@ function plain(value: string | number | Date): string | number {
 export function decodeExplanation(bytes: Uint8Array): ExplanationRecord {
   const reader = new Reader(bytes);
   const value = readValue(reader, { maxItems: 1_000_000 });
-  if (!(value instanceof Map)) throw new RefusedRequest("a malformed explanation");
+  if (!(value instanceof Map)) throw new RefusedRequest("malformed member status explanation");
   const evidence = value.get("Evidence");
   const member = value.get("Member");
   return {

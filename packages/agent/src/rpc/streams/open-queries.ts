@@ -52,10 +52,10 @@ export class OpenQueries {
   /** Resolves when the query has been sent, or with an error. */
   async open(node: BaseNode, seq: bigint, body: QueryBody, scope: Scope = "zone"): Promise<Answer> {
     if (this.#queries.size >= MAX_QUERIES) {
-      return { error: `too many queries at once: ${MAX_QUERIES} are open on this connection` };
+      return { error: `too many concurrent queries: ${MAX_QUERIES} are open on this connection` };
     }
     if (this.#count.open >= MAX_QUERIES_OF_ALL) {
-      return { error: `too many queries at once: ${MAX_QUERIES_OF_ALL} are open on this agent` };
+      return { error: `too many concurrent queries: ${MAX_QUERIES_OF_ALL} are open on this agent` };
     }
     let query: OpenQuery | undefined;
     try {

@@ -50,10 +50,10 @@ export class OpenWatches {
     record: Shape<unknown, T>,
   ): Promise<Answer> {
     if (this.#watches.size >= MAX_WATCHES) {
-      return { error: `too many watches at once: ${MAX_WATCHES} are open on this connection` };
+      return { error: `too many concurrent watches: ${MAX_WATCHES} are open on this connection` };
     }
     if (this.#count.open >= MAX_WATCHES_OF_ALL) {
-      return { error: `too many watches at once: ${MAX_WATCHES_OF_ALL} are open on this agent` };
+      return { error: `too many concurrent watches: ${MAX_WATCHES_OF_ALL} are open on this agent` };
     }
     const controller = new AbortController();
     this.#watches.set(seq, controller);

@@ -142,7 +142,7 @@ describe("the end of a subscription", () => {
   test("a subscription beyond the limit is refused, and leaves nothing", async () => {
     await using client = await dial();
     for (let i = 0; i < 16; i++) await client.channels.listen("x");
-    const message = "too many watches at once: 16 are open on this connection";
+    const message = "too many concurrent watches: 16 are open on this connection";
     await expect(client.channels.listen("y")).rejects.toMatchObject({ message });
     expect(pool.subscribed).toEqual(["x"]);
   });

@@ -73,7 +73,7 @@ describe("counters", () => {
     const body = { Counter: { Name: "n", Value: "-184467440737095516160", Own: "0" } };
     const { get } = COUNTER_OPERATIONS.operations;
     expect(decodeAnswer(get, body)).toEqual({ name: "n", value: -184467440737095516160n, own: 0n });
-    expect(() => decodeAnswer(get, { Counter: { Name: "n", Value: "1e9" } })).toThrow("a malformed value");
+    expect(() => decodeAnswer(get, { Counter: { Name: "n", Value: "1e9" } })).toThrow("malformed RPC value");
   });
 
   test.each<[Record<string, MsgpackInput>, string]>([

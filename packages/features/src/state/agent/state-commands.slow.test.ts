@@ -144,7 +144,7 @@ describe("keys", () => {
     }
     // Each cause is logged once, see server.slow.test.ts.
     const causes = host.logged
-      .filter((line) => line.includes("a malformed value"))
+      .filter((line) => line.includes("malformed RPC value"))
       .map((line) => line.replace(/^.*sent /, ""));
     expect(causes).toHaveLength(3);
     expect(new Set(causes).size).toBe(3);
@@ -155,7 +155,7 @@ describe("keys", () => {
     const { get, watch } = STATE_OPERATIONS.operations;
     expect(() => decodeAnswer(get, { Entry: broken })).toThrow("field-range");
     expect(() => decodeShape(watch.record, encode(broken))).toThrow("field-range");
-    expect(() => decodeAnswer(get, { Entry: { ...broken, Time: "x" } })).toThrow("a malformed value");
+    expect(() => decodeAnswer(get, { Entry: { ...broken, Time: "x" } })).toThrow("malformed RPC value");
   });
 
   test("the client refuses a value that is too large for a request, and stays usable", async () => {
@@ -283,7 +283,7 @@ describe("watches", () => {
       expect(await peer.send(request("state-watch", i), {}).header()).toEqual({ seq: i, error: "" });
     }
     const tooMany = await peer.send(request("state-watch", 99), {}).header();
-    expect(tooMany).toEqual({ seq: 99, error: "too many watches at once: 16 are open on this connection" });
+    expect(tooMany).toEqual({ seq: 99, error: "too many concurrent watches: 16 are open on this connection" });
     const stream = await peer.send(request("stream", 1), { Type: "*" }).header();
     expect(stream).toEqual({ seq: 1, error: "Stream with given sequence exists" });
     expect(await peer.send(request("stop", 50), { Stop: 1 }).header()).toEqual({ seq: 50, error: "" });
@@ -298,7 +298,7 @@ describe("watches", () => {
       }
     }
     const full = await (await connected()).send(request("state-watch", 1), {}).header();
-    expect(full).toEqual({ seq: 1, error: "too many watches at once: 256 are open on this agent" });
+    expect(full).toEqual({ seq: 1, error: "too many concurrent watches: 256 are open on this agent" });
     for (const each of peers) each.socket.destroy();
     await expect.poll(() => pool.watchers).toBe(0);
     expect(await (await connected()).send(request("state-watch", 1), {}).header()).toEqual({ seq: 1, error: "" });

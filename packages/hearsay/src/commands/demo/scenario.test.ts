@@ -87,7 +87,7 @@ test("an agent that does not start ends the demo with its last output", async ()
   Object.assign(pool.agents[1]!, { running: false });
   const run = runScenario({ pool, view, signal: new AbortController().signal }, true);
   const ended = expect(run).rejects.toThrow(
-    "five agents did not find each other:\nbob ended: port taken (waited 30.0 s)",
+    "the five agents failed to discover each other:\nbob ended: port taken (waited 30.0 s)",
   );
   await new Promise(setImmediate);
   vi.setSystemTime(Date.now() + 30_001);

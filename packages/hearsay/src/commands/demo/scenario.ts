@@ -38,7 +38,7 @@ export async function runScenario(demo: Demo, once: boolean): Promise<void> {
   const joined = await until(() => agents.every((viewer) => seesAllAlive(viewer, agents)), {
     limitMs: 30_000,
     signal,
-    problem: () => `five agents did not find each other:\n${lastOutput(agents)}`,
+    problem: () => `the five agents failed to discover each other:\n${lastOutput(agents)}`,
   });
   view.say(`After ${seconds(joined)} all five see all five. From now on each pings one other member every second.`);
   await sleep(4000, undefined, { signal });
@@ -76,7 +76,8 @@ async function crash({ pool, view, signal }: Demo, victim: DemoAgent): Promise<v
       `its connections closed, and its port refuses new ones. Ask ${first.name} why:`,
   );
   const { command, lines } = await pool.why(first, name);
-  if (!lines.some((line) => line.includes("failed at"))) throw new DemoError(`no evidence:\n${lines.join("\n")}`);
+  if (!lines.some((line) => line.includes("failed at")))
+    throw new DemoError(`the agent reported no evidence of the failure:\n${lines.join("\n")}`);
   view.explain(command, lines);
 }
 
@@ -87,7 +88,7 @@ async function restart({ pool, view, signal }: Demo, victim: DemoAgent): Promise
   const ms = await until(() => agents.every((viewer) => seesAllAlive(viewer, agents)), {
     limitMs: 20_000,
     signal,
-    problem: () => `not every member sees ${victim.name} alive again:\n${lastOutput(agents)}`,
+    problem: () => `not every member saw ${victim.name} alive again:\n${lastOutput(agents)}`,
   });
   view.say(`${victim.name}: failed → alive at every member, ${seconds(ms)} after its start.`);
 }

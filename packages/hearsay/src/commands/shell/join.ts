@@ -59,7 +59,7 @@ export async function untilJoined(node: ShellNode, seeds: readonly string[], tim
     if (timeout.aborted && !(hasMet && obstacle?.code === "syncing")) {
       const cause =
         obstacle?.message.replace("the node has not joined its pool yet: ", "") ??
-        `no application process answered at ${seeds.join(", ")}`;
+        `no application process responded at ${seeds.join(", ")}`;
       const remedy =
         "run the shell in the application's folder, with the same HEARSAY_ variables (including the key) and -label";
       throw new Error(`Could not join a pool within ${JOIN_MS / 1000} s: ${cause}; ${remedy}`);
