@@ -163,7 +163,7 @@ describe.each(settings)("%s", (name, options) => {
       };
       const length = codec.packetBytes(1, part.length, crc);
       expect(seal(length)).toBe(length);
-      expect(() => seal(length - 1)).toThrow(`a packet of ${length} bytes does not fit`);
+      expect(() => seal(length - 1)).toThrow(`packet is too large (${length} bytes)`);
     }
   });
 
