@@ -82,7 +82,7 @@ test("the headline and the ring count the same members", async () => {
   await visiting(new FakeAgent(), async (browser) => {
     await browser.enter("Place by", "ring");
     expect([textOf(browser, "h1"), textOf(browser, ".map-count")]).toEqual([
-      "1 of 6 members has failed; queue-100 is flapping",
+      "1 of 6 members has failed; queue-100 is flapping (currently down)",
       "2of 6 alive",
     ]);
   });

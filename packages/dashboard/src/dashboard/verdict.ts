@@ -24,7 +24,10 @@ export function verdictOf(pool: Pool, link: LinkState, now: number, isOfProgram 
 function withFlapping(verdict: Verdict, pool: Pool): Verdict {
   const { flapping, failed, suspect } = pool.count();
   if (flapping === 0) return verdict;
-  const headline = `${namesOf(pool.members, "flapping").text} ${flapping === 1 ? "is" : "are"} flapping`;
+  // The count of failed members omits these, and a crash loop may have ended with the process down.
+  const down = pool.members.filter((member) => lookOf(member) === "flapping" && member.status === "failed").length;
+  const outage = down === 0 ? "" : ` (${down === flapping ? "" : `${countText(down)} `}currently down)`;
+  const headline = `${namesOf(pool.members, "flapping").text} ${flapping === 1 ? "is" : "are"} flapping${outage}`;
   if (failed + suspect > 0) return { ...verdict, headline: `${verdict.headline}; ${headline}` };
   const detail = "A flapping member keeps failing and rejoining. Check it for a crash loop or an unstable link.";
   return { look: "flapping", headline, detail };
