@@ -100,7 +100,7 @@ function explanationOf(member, self) {
     member,
     summary: `connection refused (observed by ${observers}) and no answer to a ping; dead (incarnation 1)`,
     evidence: [
-      { type: "refused", time: at(-268), text: `its host refused the connections of ${observers}` },
+      { type: "refused", time: at(-268), text: `its host refused connections from ${observers}` },
       { type: "suspected", time: at(-268), text: "worker-061 suspects it; 250 ms to refute" },
       { type: "ping-sent", time: at(-266), text: "we pinged it (#4711)" },
       { type: "confirmed", time: at(-263), text: "cache-139 suspects it too (1 of 3); 245 ms left to refute" },

@@ -126,7 +126,7 @@ describe("beside the application", needs("Linux", process.platform === "linux"),
     const add = 'await node.counter("n").add(1)';
     for (const [input, message] of [
       [`await Promise.reject(new Error("rejected"))\n${add}`, "rejected"],
-      [`${add}\nnode.members(`, "The input ends within a statement"],
+      [`${add}\nnode.members(`, "The input ends in the middle of a statement"],
       [`${add}\nconst = 1\n`, "Line 2: SyntaxError"],
       ['cache("typo")', "No member has a cache named"],
     ] as const) {
@@ -142,7 +142,7 @@ describe("beside the application", needs("Linux", process.platform === "linux"),
     expect(values).toEqual({
       code: 0,
       out: "[7,[1],null]\n",
-      err: expect.stringMatching(/^(.*finds no other container.*\n)?$/),
+      err: expect.stringMatching(/^(.*cannot find other containers.*\n)?$/),
     });
     const thrown = await evaluate("new Promise(() => setTimeout(() => missing))").ended;
     expect(thrown).toEqual({ code: 1, out: "", err: expect.stringMatching(/missing is not defined\n$/) });
@@ -181,7 +181,11 @@ describe("beside the application", needs("Linux", process.platform === "linux"),
     const script = await start(["script.mjs"], { HEARSAY_BIND: `${address}:7200-7203` }).ended;
     expect(script).toMatchObject({ code: 1, err: expect.stringContaining("is not running") });
     for (const [{ ended, output }, cause] of mistakes) {
-      expect(await ended).toEqual({ code: 1, out: "", err: expect.stringMatching(/^No pool within 5 s: .*\n$/) });
+      expect(await ended).toEqual({
+        code: 1,
+        out: "",
+        err: expect.stringMatching(/^Could not join a pool within 5 s: .*\n$/),
+      });
       expect(output.err).toMatch(cause);
     }
   });

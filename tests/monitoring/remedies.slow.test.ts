@@ -54,7 +54,7 @@ test.each(["forceLeave", "restarts"])("cache-minority ends after %s", async (rem
       await pool.until(pool.nodes[index]!.ready());
     }
   }
-  const call = `on each living member: Promise.all(${JSON.stringify(lost)}.map((name) => node.forceLeave(name)))`;
+  const call = `on each live member: Promise.all(${JSON.stringify(lost)}.map((name) => node.forceLeave(name)))`;
   if (remedy === "forceLeave") await expectRemedy(pool, "cache-minority", call, () => forceLeaveOnEach(pool));
   else await expectRemedy(pool, "cache-minority", "restart all live members one at a time", restartEach);
   for (const key of "abcdefgh") {

@@ -137,7 +137,11 @@ test("a stopping agent handles its own leave while another handler is busy", asy
 
 test.each([
   { prune: true, listed: ["agent", "seed", "web-new"], warned: [] },
-  { prune: false, listed: ["agent", "seed"], warned: [expect.stringMatching(/leave of web .* web-new.*-prune/)] },
+  {
+    prune: false,
+    listed: ["agent", "seed"],
+    warned: [expect.stringMatching(/leave event for web .* web-new.*-prune/)],
+  },
 ])(
   "a force-leave of a predecessor with prune: $prune leaves $listed in a list by address",
   async ({ prune, listed, warned }) => {

@@ -144,7 +144,7 @@ test("a node that was renamed does not count itself as another member", async ()
   await nodes.start("new", { snapshotPath: path, bind, logger });
   const verdict = () => lines.find((line) => /rejoined the pool|none of the/.test(line));
   await until(() => verdict() !== undefined, "the line");
-  expect(verdict()).toBe("warn none of the 1 members of the snapshot can be reached");
+  expect(verdict()).toBe("warn none of the 1 members in the snapshot can be reached");
 });
 
 test("a file from a Serf agent: its times are not seen again, its members are tried until one answers", async () => {

@@ -33,7 +33,7 @@ test.each<[string, number, Action]>([
   const { pool, lines, run } = setup;
   pool.cut(0, 1);
   expect(await run(29)).toEqual([]);
-  const message = expect.stringMatching(/^node-0 and node-1 .* both reach node-\d/);
+  const message = expect.stringMatching(/^node-0 and node-1 .* both can reach node-\d/);
   expect(await run(12)).toEqual([{ code: "cut-pair", severity: "warning", message }]);
   expect(lines).toContainEqual(message);
   await end(pool);
