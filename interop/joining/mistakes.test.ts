@@ -76,30 +76,33 @@ const rows: Record<string, Row> = {
   },
   "the advertised address is unreachable": {
     node: { options: { advertise: "10.0.0.99" } },
-    warning: ["HEARSAY_UNREACHABLE", /web-1:7946 cannot reach .* 10\.0\.0\.99:7946, by UDP or by TCP; set advertise/],
+    warning: [
+      "HEARSAY_UNREACHABLE",
+      /web-1:7946 cannot reach .* 10\.0\.0\.99:7946 over either UDP or TCP; set the advertise option/,
+    ],
     health: ["unreachable not-ready"],
   },
   "both members advertise unreachable addresses": {
     first: { options: { advertise: "10.0.0.98" } },
     node: { options: { advertise: "10.0.0.99" } },
-    warning: ["HEARSAY_UNREACHABLE", /10\.0\.0\.99:7946, by UDP or by TCP/],
+    warning: ["HEARSAY_UNREACHABLE", /10\.0\.0\.99:7946 over either UDP or TCP/],
     health: ["not-synced warning", "unreachable not-ready", "isolated warning"],
   },
   "UDP is blocked": {
     blocked: "udp dport 7946",
-    warning: ["HEARSAY_PORT_BLOCKED", /by UDP; open UDP port 7946/],
+    warning: ["HEARSAY_PORT_BLOCKED", /over UDP; open UDP port 7946/],
     health: ["udp-unreachable warning"],
   },
   "TCP is blocked, in a worker thread": {
     node: { options: { isolate: true } },
     blocked: "tcp dport 7946",
-    warning: ["HEARSAY_PORT_BLOCKED", /by TCP; open TCP port 7946/],
+    warning: ["HEARSAY_PORT_BLOCKED", /over TCP; open TCP port 7946/],
     health: ["tcp-unreachable warning"],
   },
   "the firewall opens only the first port of the range": {
     siblings: 1,
     blocked: "ct state new th dport 7947-7961",
-    warning: ["HEARSAY_PORT_BLOCKED", /by TCP; open TCP port 7947/],
+    warning: ["HEARSAY_PORT_BLOCKED", /over TCP; open TCP port 7947/],
     health: ["tcp-unreachable warning"],
   },
   "the node has a public address and no key": {

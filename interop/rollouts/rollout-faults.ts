@@ -55,5 +55,5 @@ export async function rollOutWithFaults(agentCount: number, deviceCount: number)
   await waitFor(async () => /^app +4 /m.test(await site.hearsay("files")), mendedMs);
   await publisher.kill();
   await start("4", "-apply-timeout=2s");
-  expect((await end("back", "2")).causes?.first[0]?.text).toMatch(/^4: its file did not arrive within 2 s/);
+  expect((await end("back", "2")).causes?.first[0]?.text).toMatch(/^4: the file did not arrive within 2 s/);
 }

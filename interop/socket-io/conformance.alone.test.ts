@@ -177,7 +177,7 @@ test("a server that has not joined its pool serves its clients, and does not tak
   const a = await serve({ name: "a", seeds: [await closedAddress()] });
   a.io.emit("here");
   await expect.poll(() => a.heard).toEqual([["here"]]);
-  await expect(a.io.timeout(50).fetchSockets()).rejects.toThrow("the node has not joined its pool");
+  await expect(a.io.timeout(50).fetchSockets()).rejects.toThrow("the node did not join its pool");
   const asking = a.io.timeout(60_000).fetchSockets();
   const b = await serve({ name: "b" });
   await a.node.join([`${loopback}:${b.node.port}`]);

@@ -106,7 +106,9 @@ describe.each(["unsigned", "signed"])("with %s claims", (claims) => {
     await pool.stop(current, "leave");
     expect(counts(again), pool.warnings.join("\n")).toEqual([processes + 2]);
     expect(again.counter(oldCounter(0)).contribution("current")).toBe(1n);
-    expect(pool.warnings.filter((text) => /^current: .*(may be lost|stopped waiting)/.test(text))).toEqual([]);
+    expect(
+      pool.warnings.filter((text) => /^current: .*(may be lost|initial sync timed out|timed out waiting)/.test(text)),
+    ).toEqual([]);
   });
 
   test("all versions agree on counts, and on deleted, expired and rewritten keys", async () => {
@@ -135,7 +137,9 @@ describe.each(["unsigned", "signed"])("with %s claims", (claims) => {
     expect([sharedKeys(late), counts(late)]).toEqual([keysOf("kept"), [100 + nodes.length]]);
     for (const [i, node] of nodes.entries()) await setAll(node, [`deleted/${i}`, `token/${i}`]);
     await pool.agreesOn(sharedKeys, keysOf("deleted", "kept", "token"));
-    expect(pool.warnings.filter((text) => text.includes("stopped waiting"))).toEqual([]);
+    expect(
+      pool.warnings.filter((text) => /stopped waiting|initial sync timed out|timed out waiting/.test(text)),
+    ).toEqual([]);
   });
 
   test.concurrent.each(releases)(

@@ -98,7 +98,11 @@ describe.concurrent("with gateways of 0.6.0", () => {
       await startGateway(site, after, first);
       expect(await site.until(({ phase }) => phase !== "running")).toMatchObject({
         phase: "back",
-        reason: "the devices in stage 1 have not reported since they began to install it",
+        // The gateway writes the reason, in the wording of its release.
+        reason:
+          change === "upgrade"
+            ? "the devices in stage 1 have not checked in since they started installing the update"
+            : "the devices in stage 1 have not reported since they began to install it",
       });
       expect(site.names.map((name) => site.read(name, "applied")).sort()).toEqual(["", "2"]);
     },

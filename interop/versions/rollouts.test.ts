@@ -25,7 +25,7 @@ describe.concurrent("with a release", () => {
     const { warnings } = await site.until(() => true);
     rmSync(site.path(guarded.name, "hold"));
     expect(warnings).toEqual(
-      checksSignatures ? [] : [expect.stringMatching(new RegExp(`version before 0.3.0.*: ${old.name}$`))],
+      checksSignatures ? [] : [expect.stringMatching(new RegExp(`version older than 0.3.0.*: ${old.name}$`))],
     );
     expect(reported(await site.until(({ phase }) => phase === "complete"))).toEqual(["2", "2", "2", "2"]);
 
@@ -35,7 +35,7 @@ describe.concurrent("with a release", () => {
     await site.hearsay("rollout rollback", ["app"]);
     await site.until((status) => reported(status).join() === "1,1,1,1");
     expect(site.names.map((name) => site.read(name, "applied"))).toEqual(site.names.map(() => "2\n1"));
-    expect(upgraded.output).not.toMatch(/cannot be read|damaged/);
+    expect(upgraded.output).not.toMatch(/cannot be read|damaged|corrupt/);
   });
 
   it("a device with operators applies nothing behind a gateway of 0.2.0, and says why", async () => {
@@ -49,7 +49,9 @@ describe.concurrent("with a release", () => {
     await site.untilCounted([], 1);
     await site.publish("2");
     await site.hearsay("rollout start", ["-for=1h", "app", "2"]);
-    await site.until(({ findings }) => findings?.first[0]?.text.includes("the gateway runs a version before 0.3.0"));
+    await site.until(({ findings }) =>
+      findings?.first[0]?.text.includes("the gateway runs a version older than 0.3.0"),
+    );
     await waitFor(() => site.output.includes("upgrade the gateways"), mendedMs);
     expect(site.read("device", "applied")).toBe("");
   });

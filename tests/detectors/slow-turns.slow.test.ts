@@ -72,7 +72,7 @@ test("turns of 0.8 s: closed TCP is reported", async () => {
   world.resetStreams(world.nodes[0]!, "into");
   await pool.until(() => codes(0).includes("tcp-unreachable"), "7m");
   const reason = pool.nodes[0]!.health().reasons.find(({ code }) => code === "tcp-unreachable");
-  expect(reason?.message).toMatch(/open TCP port 7946.*free file descriptors/);
+  expect(reason?.message).toMatch(/open TCP port 7946.*run out of file descriptors/);
 });
 
 test("turns of 0.8 s: a closed port is reported", async () => {

@@ -19,7 +19,7 @@ test.each<[string, (pool: TestPool) => unknown]>([
   // The newcomer has never seen the lost key.
   await pool.add(signed);
   await pool.advance("40s");
-  const message = expect.stringMatching(/^"node-0" refuses this node: .*identity forget/);
+  const message = expect.stringMatching(/^"node-0" is rejecting this node: .*identity forget/);
   expect(refusals()).toEqual([{ code: "refused", severity: "warning", message }]);
   expect(node.health().ready).toBe(true);
 

@@ -52,7 +52,7 @@ test.each([
   await pool.advance("50s");
   expect(await statusAt(pool, 0)).toMatchObject({
     devices: { healthy: 1, pending: 1 },
-    warnings: ["devices that began to install 3, and are not accounted for: 1"],
+    warnings: ["devices unaccounted for since they started installing 3: 1"],
   });
   await pool.advance("70s");
   expect(await statusAt(pool, 0)).toMatchObject({ phase: "back", reason: "1 of 2 devices in stage 1 are unhealthy" });
@@ -93,7 +93,7 @@ test("a lost image delays a roll-out only briefly, and the status names the imag
   await pool.until(pool.nodes[1]!.leave());
   await start(pool, 2);
   await pool.advance("2m");
-  const warning = expect.stringContaining("no live gateway holds the file firmware 1, which a rollback needs");
+  const warning = expect.stringContaining("no live gateway holds the file firmware 1, which is required for rollback");
   expect(await statusAt(pool, 2)).toMatchObject({ phase: "complete", warnings: [warning] });
   await publish(pool, 2, "1");
   await pool.advance("80s");

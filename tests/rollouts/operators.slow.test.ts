@@ -139,7 +139,7 @@ describe.each(kinds)("%s", (kind) => {
     await fleet.start("2");
     const { causes } = await fleet.until(({ phase }) => phase === "back");
     expect(causes?.first[0]?.text).toBe(
-      "2: its file was published by other, which is neither an operator nor a listed publisher",
+      "2: the file was published by other, which is neither an operator nor a listed publisher",
     );
     expect(calls(fleet)).toEqual(["", ""]);
   });
@@ -177,7 +177,7 @@ test("a gateway with operators protects devices without a list", async () => {
   await fleet.forge(planKey, { id: "x", version: "evil", stages: [1], gate: { healthy: 1, forMs: 0, atLeast: 1 } });
   await fleet.forge(`${planKey}/x/stage-0`, 1);
   await fleet.run(30);
-  expect((await fleet.status()).warnings).toEqual([expect.stringMatching(/ignore the roll-out.*: gateway$/)]);
+  expect((await fleet.status()).warnings).toEqual([expect.stringMatching(/are ignoring the roll-out.*: gateway$/)]);
   await fleet.desk.rollouts.stop("app");
   await complete(fleet, "2");
   expect(calls(fleet)).toEqual(["2", "2"]);

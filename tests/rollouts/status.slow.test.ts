@@ -102,13 +102,13 @@ describe.each(kinds)("%s", (kind) => {
     fleet.pool.crash(1);
     await fleet.start("2", { applyTimeoutMs: 10_000 });
     const { causes } = await fleet.until(isBack);
-    expect(causes?.first[0]?.text).toMatch(/^2: its file did not arrive within 10 s/);
+    expect(causes?.first[0]?.text).toMatch(/^2: the file did not arrive within 10 s/);
     expect(fleet.machines.flatMap(({ applied }) => applied)).toEqual([]);
   });
 
   test.each([
     [false, ["2+file", "1"], "warning", /has applied 1 without its file/],
-    [true, ["2+file"], "unhealthy", /^1: its file did not arrive/],
+    [true, ["2+file"], "unhealthy", /^1: the file did not arrive/],
   ])("a rollback whose file does not come, with requireFiles %s", async (requireFiles, applied, state, text) => {
     await using fleet = await Fleet.open(kind, { size: 1 });
     await fleet.publish("1", fleet.other);
@@ -126,12 +126,12 @@ describe.each(kinds)("%s", (kind) => {
     await fleet.publish("2");
     const refusal = fleet.start("2.0", { requireFiles: true });
     await expect(refusal).rejects.toThrow(
-      /requires files, but version 2.0 of the file app has not been published, and version 1 of the file app, which a rollback needs, has not been published/,
+      /requires files, but version 2.0 of the file app has not been published, and version 1 of the file app, which is required for rollback, has not been published/,
     );
     expect(await fleet.status()).toBeUndefined();
     await fleet.start("2", { forMs: 600_000 });
     expect((await fleet.status()).warnings).toEqual([
-      "version 1 of the file app, which a rollback needs, has not been published: apply will be called without a file",
+      "version 1 of the file app, which is required for rollback, has not been published: apply will be called without a file",
     ]);
     await fleet.publish("1");
     expect((await fleet.status()).warnings).toEqual([]);
@@ -197,7 +197,7 @@ test("the status lists twenty members, and counts all", async () => {
   const { findings } = await fleet.until((status) => status.members.failed === 1);
   expect([findings?.count, findings?.first.length]).toEqual([22, 20]);
   expect(findings?.first.slice(0, 2)).toEqual([
-    { name: "m21", state: "failed", text: "does not answer; its last report: 1, applying 2" },
+    { name: "m21", state: "failed", text: "is not responding; last report: 1, applying 2" },
     { name: "m0", state: "pending", text: "applying 2" },
   ]);
 });
@@ -209,7 +209,7 @@ test("a member that never begins holds its stage only for the time limit", async
   await fleet.run(75);
   expect((await fleet.status()).phase).toBe("running");
   const { causes } = await fleet.until(({ phase }) => phase === "back", 30);
-  expect(causes?.first).toEqual([{ name: "other", state: "stuck", text: "has 1, and has not begun to apply 2" }]);
+  expect(causes?.first).toEqual([{ name: "other", state: "stuck", text: "is on 1 and has not begun to apply 2" }]);
 });
 
 test("a device that ends at each sleep keeps the time that it has waited for a file", async () => {
@@ -221,7 +221,7 @@ test("a device that ends at each sleep keeps the time that it has waited for a f
     await fleet.run(4);
     await fleet.machines[0]!.restart();
   }
-  expect((await fleet.status()).causes?.first[0]?.text).toBe("2: its file did not arrive within 20 s of awake time");
+  expect((await fleet.status()).causes?.first[0]?.text).toBe("2: the file did not arrive within 20 s of awake time");
 });
 
 test("members that come and go during a roll-out do not fill the shared map", async () => {

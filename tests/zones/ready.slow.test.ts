@@ -111,7 +111,7 @@ test.each(scopes)("a default that is written to the scope %s before ready() gets
   const warnings: string[] = [];
   const node = await pool.add({ ...west, logger: { ...silent, warn: (_, text) => void warnings.push(text) } });
   await node.shared.set("colour", node.shared.get("colour", { scope }) ?? "red", { scope });
-  expect(warnings).toEqual([expect.stringContaining(`"colour" of the scope "${scope}" was read and then written`)]);
+  expect(warnings).toEqual([expect.stringContaining(`"colour" in scope "${scope}" was read and then written`)]);
 });
 
 test("members without a region ignore the fetch of the first member that has one", async () => {

@@ -171,7 +171,7 @@ export class SharedDataChecker implements Checker {
       return atStart?.get(mate) ?? (isLater || (ready && !mate.ending) ? ready.holding : []);
     });
     this.#atReady.set(process, { at: run.pool.now(), holding });
-    if (!atStart || hasWarned(process.machine, "stopped waiting for the data")) return;
+    if (!atStart || hasWarned(process.machine, "initial sync timed out")) return;
     // A seed that is leaving answers, and is not listed.
     if (mates.length > 0 && process.api.members().length === 1 && !mates.some(({ ending }) => ending === "leave"))
       run.report("ready: alone", `${process.name} is ready, and no seed has answered`);

@@ -57,7 +57,7 @@ test.each<[ConfigLayer, string?]>([
   [{ advertiseWan: "a" }, "-bind-wan, -advertise-wan and -region have no effect"],
   [{ region: "eu" }, "-bind-wan, -advertise-wan and -region have no effect"],
   [{ region: "eu", retryJoinWan: ["b"] }],
-  [{ signedClaims: "observe" }, "this agent gets a new key at each start"],
+  [{ signedClaims: "observe" }, "this agent gets a new key every time it starts"],
   [{ signedClaims: "observe", identityFile: "f" }],
   [{ encryptKey: "k", encryptVerifyIncoming: false }, "unencrypted messages are accepted"],
   [{ keyringFile: "f", encryptVerifyIncoming: false }, "unencrypted messages are accepted"],

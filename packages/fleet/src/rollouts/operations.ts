@@ -135,7 +135,7 @@ export const ROLLOUT_OPERATIONS = {
         route: "GET /v1/rollouts/{name}",
         summary: "The latest roll-out with this name.",
         refuse: (found, { name }) =>
-          found ? undefined : new Refusal(404, "UNKNOWN_ROLLOUT", `there is no roll-out of "${name}"`),
+          found ? undefined : new Refusal(404, "UNKNOWN_ROLLOUT", `no roll-out found for "${name}"`),
       },
       run: ({ node }: Call, { name }) => node.rollouts.status(name),
     }),

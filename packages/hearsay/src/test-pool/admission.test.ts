@@ -38,8 +38,10 @@ test("a process that has lost its key is not ready, its predecessor fails, and i
   const next = await pool.restart(2);
   await pool.until(() => others.every((node) => node.member("c")?.status === "failed"), "30s");
   expect(next.health().ready).toBe(false);
-  expect(reasonsOf(next)).toMatch(/refused: no member accepts this node: its name belongs to another key/);
-  expect(lines.join("\n")).toMatch(/no member accepts this node: its name belongs to another key/);
+  expect(reasonsOf(next)).toMatch(
+    /refused: no member has accepted this node: the node name is registered to a different key/,
+  );
+  expect(lines.join("\n")).toMatch(/no member has accepted this node: the node name is registered to a different key/);
   for (const node of others) await node.identity.forget("c");
   await pool.until(() => next.health().ready && others.every((node) => node.member("c")?.status === "alive"), "60s");
 });

@@ -65,7 +65,7 @@ test.each([
   pool.crash(2);
   await pool.until(() => times.length > 0);
   expect(Math.abs(times[0]! - ms)).toBeLessThan(10);
-  await expect(pool.until(node.rollouts.start("app", "2"))).rejects.toThrow(`the clock of node-0 is ${text}`);
+  await expect(pool.until(node.rollouts.start("app", "2"))).rejects.toThrow(`the clock on node-0 is ${text}`);
   pool.setClock(0, 0);
   await pool.advance("2s");
   await pool.until(node.rollouts.start("app", "2"));

@@ -107,7 +107,9 @@ test("without an answer a member is ready after 10 s, with a warning", async () 
   pool.partition([0, 1], [2]);
   expect(codes(node)).toEqual(["syncing"]);
   expect(await untilReady(pool, node)).toBeCloseTo(10_000, -3);
-  expect(warnings).toEqual([expect.stringContaining("no ready member has sent all shared keys and counters")]);
+  expect(warnings).toEqual([
+    expect.stringContaining("no ready member has sent a full copy of the shared keys and counters"),
+  ]);
 });
 
 test.each(["15s", "5m"])("a member that has stopped waiting says so until it has the data, %s later", async (cut) => {

@@ -84,7 +84,7 @@ test("without a gateway a device tries again while it is awake", async () => {
   expect(warnings.length).toBeGreaterThanOrEqual(1 + Math.floor(45 / 18));
   expect(warnings.length).toBeLessThanOrEqual(1 + Math.floor(45 / 12));
   expect(new Set(warnings)).toEqual(
-    new Set([expect.stringMatching(/^no gateway answers; tried .*:7946 \(a gateway is an agent/)]),
+    new Set([expect.stringMatching(/^no gateway responded; tried .*:7946 \(a gateway is an agent/)]),
   );
   await pool.close();
 });

@@ -31,9 +31,9 @@ test("a member that is no bridge changes the keys of all zones, and repeats each
   const [pool, node] = await startZones([...nodesOf("eu", 3), ...nodesOf("us", 2), ...nodesOf("as", 2)]);
   const complete = { ok: true, error: "", nodes: 7, responses: 7 };
   const refusal = (problem: string) => ({ code: "ZONES_NOT_READY", message: `no key was changed: ${problem}` });
-  const lacking = "2 of 2 members do not list the key; install it first";
+  const lacking = "2 of 2 members did not report the key; install it first";
   await expect(pool.until(node.keys.use(next, all))).rejects.toMatchObject(
-    refusal(`eu: 3 of 3 members do not list the key; install it first; as: ${lacking}; us: ${lacking}`),
+    refusal(`eu: 3 of 3 members did not report the key; install it first; as: ${lacking}; us: ${lacking}`),
   );
   for (const operation of ["install", "install", "use", "use"] as const)
     expect(await pool.until(node.keys[operation](next, all))).toMatchObject(complete);
@@ -42,7 +42,7 @@ test("a member that is no bridge changes the keys of all zones, and repeats each
   const us = pool.nodes.find(({ name }) => name === "us-1")!;
   await pool.until(us.keys.use(old));
   await expect(pool.until(node.keys.remove(old, all))).rejects.toMatchObject(
-    refusal("us: 2 of 2 members still encrypt with the key; switch to another key first"),
+    refusal("us: 2 of 2 members are still encrypting with the key; switch to another key first"),
   );
   expect((await pool.until(us.keys.list(all))).primaryKeys).toEqual({ [nextName]: 5, [oldName]: 2 });
   // Calls of one node run one after another.
@@ -113,7 +113,7 @@ test("a zone that knows no other one, and a node without zones, refuse", async (
   const [pool, node] = await startZones(nodesOf("eu", 2));
   await expect(pool.until(node.keys.install(next, all))).rejects.toMatchObject({
     code: "ZONES_NOT_READY",
-    message: expect.stringContaining("have not found another zone yet"),
+    message: expect.stringContaining("have not discovered another zone yet"),
   });
   await expect(node.keys.install(next, { scope: "region" as "all" })).rejects.toMatchObject({ code: "BAD_OPTION" });
   const [alone] = (await createTestPool({ nodes: [{ keys: [old] }] })).nodes as [HearsayNode];

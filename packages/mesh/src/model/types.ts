@@ -36,7 +36,7 @@ export type RefusalReason =
   | "ticket-expired"
   | "ticket-invalid";
 
-/** Why no member accepts this node. `name-taken`: the members know another process by its name. */
+/** Why no member has accepted this node. `name-taken`: the members know another process by its name. */
 export type RefusalCause = RefusalReason | "name-taken";
 
 /** With `damping`, the application does not get the event: the member keeps failing and returning. "begun": from this event on. */

@@ -135,8 +135,8 @@ test("a clock that is ahead", () => {
   const { endpoint } = member("b");
   conditions.onEvent({ type: "clock-refused", name: "b", endpoint, aheadMs: 90_000 } as never);
   expect(warnings()).toEqual([
-    "shared keys written by a are refused here: its clock is 10 min ahead of this node's; synchronize both clocks (NTP)",
-    "b refuses the shared keys that this node writes: this node's clock is 90.0 s ahead of its clock; synchronize both clocks (NTP)",
+    "shared keys written by a are being rejected: that member's clock is 10 min ahead of this node's; synchronize both clocks (NTP)",
+    "b is rejecting this node's writes to shared keys: the local clock is 90.0 s ahead of that member's; synchronize both clocks (NTP)",
   ]);
   expect(reports).toEqual([{ reason: "state: clock-refused", peer: "10.0.0.1:7946", count: 1 }]);
 });

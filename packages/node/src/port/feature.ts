@@ -75,7 +75,7 @@ interface MachineContext {
 export interface Service {
   /** Set by the feature that connects the node with other zones. */
   readonly otherZones?: OtherZones & WideScopes;
-  /** Why no member accepts this node. */
+  /** Why no member has accepted this node. */
   readonly refusal?: string | undefined;
   /** Its present reasons for `health()`. After a change, call `Host.onChanged` with this node's name. */
   readonly reasons?: readonly HealthReason[];

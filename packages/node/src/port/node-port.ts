@@ -59,7 +59,7 @@ export interface NodePort extends NodeCalls, MemberSource<Member> {
   readonly unmetPool?: string | undefined;
   /** Whether this node waits for the replicated data of its pool. */
   readonly isSyncing: boolean;
-  /** Why no member accepts this node. */
+  /** Why no member has accepted this node. */
   readonly refusal?: string | undefined;
   /** The reasons that the services have for `health()`. */
   readonly reasons: readonly HealthReason[];

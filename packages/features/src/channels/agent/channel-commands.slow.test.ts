@@ -169,7 +169,7 @@ test("an agent without replicated state", async () => {
   const host = await TestHost.start({ name: "a", state: false });
   await using plain = await RpcServer.listen(host, { host: "127.0.0.1", port: 0 });
   await using client = await connectClient({ host: "127.0.0.1", port: plain.port });
-  const off = { message: "Replicated state is off on this agent" };
+  const off = { message: "Replicated state is disabled on this agent" };
   await expect(client.channels.publish("x", 1)).rejects.toMatchObject(off);
   await expect(client.channels.listen("x")).rejects.toMatchObject(off);
 });

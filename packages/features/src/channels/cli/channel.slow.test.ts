@@ -98,7 +98,7 @@ describe("listen", () => {
     expect(await running).toEqual({
       code: 0,
       out: 'n1  a\\u001b\\u000ab\nn1  {"a":1}\nn2  (1 byte)\n',
-      err: "n2 has restarted\n2 earlier messages from n2 were missed: no member retains them any longer\n",
+      err: "n2 has restarted\n2 earlier messages from n2 were missed: no longer retained by any member\n",
     });
     await expect.poll(() => stand.pool.subscribed.length).toBe(0);
   });
@@ -120,7 +120,7 @@ describe("listen", () => {
     await stand.pool.of("n2").channel("x").publish("a");
     await expect.poll(() => stand.printed).toBe("n2  a\n");
     process.emit("SIGINT");
-    expect((await running).err).toBe("1 earlier message from n2 was missed: no member retains them any longer\n");
+    expect((await running).err).toBe("1 earlier message from n2 was missed: no longer retained by any member\n");
   });
 
   test("JSON, an object a line", async () => {

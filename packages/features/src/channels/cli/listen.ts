@@ -49,7 +49,7 @@ function show(io: Io, { from, value, missed, restarted }: ChannelRecord): void {
   if (restarted) io.err(`${printable(from)} has restarted\n`);
   if (missed > 0) {
     const [messages, were] = missed === 1 ? ["message", "was"] : ["messages", "were"];
-    io.err(`${missed} earlier ${messages} from ${printable(from)} ${were} missed: no member retains them any longer\n`);
+    io.err(`${missed} earlier ${messages} from ${printable(from)} ${were} missed: no longer retained by any member\n`);
   }
   io.out(`${cut(`${printable(from)}  ${valueText(value)}`, io.columns)}\n`);
 }

@@ -31,7 +31,7 @@ export const channelTables: FeatureTables = {
   },
   dropTexts: {
     "channels: full": {
-      cause: "this zone uses more than 1023 cross-zone channels, which is the limit of its bridges; use fewer channels",
+      cause: "this zone has exceeded its bridges' limit of 1023 cross-zone channels; use fewer channels",
     },
     "channels: malformed": newer("this channel message cannot be decoded"),
     "channels: unsent": normal("the send queue is full; the next anti-entropy round will deliver the data"),

@@ -11,8 +11,9 @@ const RECENT_MS = 180_000;
 
 const explanations = {
   "slow-reader": "a subscriber is reading too slowly; speed up its loop, or publish fewer messages",
-  "not-kept": "no member kept the messages long enough; look for a partition, a pause, a crash or an old position",
-  "sender-ended": "the sender exited before its messages arrived; look for a crash, or an exit without `io.close()`",
+  "not-kept":
+    "no member kept the messages long enough; check for a network partition, a paused or crashed process, or a stale resume position",
+  "sender-ended": "the sender exited before its messages arrived; check for a crash or an exit without `io.close()`",
 } as const;
 export type LossCause = keyof typeof explanations;
 
@@ -84,7 +85,7 @@ export class Losses {
     // The process warning is not repeated, so a count would understate the loss.
     warnOnce(
       "HEARSAY_MESSAGES_LOST",
-      `messages were lost, starting with one ${describe(loss)}. node.health() reports further losses`,
+      `messages were lost, starting with one ${describe(loss)}. See node.health() for further losses`,
     );
   };
 

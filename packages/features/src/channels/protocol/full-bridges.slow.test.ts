@@ -23,7 +23,7 @@ test("a message is refused within a moment, later ones at once, until the zone u
   pool.run(100);
   expect([other.refused, other.published.size]).toEqual([[first], 0]);
   expect(() => publish("second")).toThrow(RangeError);
-  expect(() => other.machine.subscribe("x", pool.now)).toThrow("have reached their limit of cross-zone channels");
+  expect(() => other.machine.subscribe("x", pool.now)).toThrow("have reached their cross-zone channel limit");
   expect([bridge.machine.stats.full, other.machine.stats.full]).toEqual([1, 1]);
   bridge.machine.unsubscribe("full-7");
   pool.run(1000);

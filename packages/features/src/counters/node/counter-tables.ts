@@ -5,9 +5,9 @@ import type { FeatureTables } from "@hearsay/node/options/feature-tables";
 
 export const counterTables: FeatureTables = {
   limits: {
-    counters: "new counters will be refused; delete some, or give short-lived counters a ttl",
+    counters: "new counters will be rejected; delete some, or give short-lived counters a ttl",
     "counter-processes":
-      "counter updates from new processes will be refused; upgrade older members, or delete old counters",
+      "counter updates from new processes will be rejected; upgrade older members, or delete old counters",
   },
   dropTexts: {
     "counters: gap": normal("an earlier update of this counter was lost and will be resent"),

@@ -28,7 +28,7 @@ export function decodeGenerations(bytes: Uint8Array): GenerationDelta[] {
     throw invalid("the data is not a counter snapshot");
   if (bytes[4] !== format) throw invalid(`expected format ${format}, found format ${bytes[4]}`);
   const body = bytes.subarray(0, end);
-  if (new FixedReader(bytes, end).u32() !== crc32(body)) throw invalid("the data is damaged");
+  if (new FixedReader(bytes, end).u32() !== crc32(body)) throw invalid("the data is corrupt");
   const reader = new Reader(body, headBytes);
   const generations = field.list(readGeneration)(reader);
   if (!reader.ok || reader.remaining > 0) throw invalid("the data is malformed");

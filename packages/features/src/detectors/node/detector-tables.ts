@@ -66,7 +66,7 @@ export const detectorTables: FeatureTables = {
           "damped",
           name,
           { member: name },
-          `${name} keeps failing and returning: its events are not reported until it is stable; check its network and its log`,
+          `${name} is flapping (repeatedly failing and rejoining), so its events are suppressed until it is stable; check its network and logs`,
         );
         break;
       }

@@ -62,7 +62,7 @@ export const part: AgentPart<IdentityConfig> = {
   warnings: ({ signedClaims, identityFile }) => [
     signedClaims !== "off" &&
       identityFile === undefined &&
-      "signed claims are enabled without -identity-file: this agent gets a new key at each start, so members that know its previous key will refuse it",
+      "signed claims are enabled without -identity-file: this agent gets a new key every time it starts, so members that know its previous key will reject it",
   ],
   // Only with signed claims, when this agent has a public key.
   stats: (node) =>

@@ -64,7 +64,9 @@ async function spread({ io }: Call, client: RpcClient, revocation: string): Prom
   });
   if (others.length === 0) return;
   const names = others.map(({ name }) => printable(name)).join(", ");
-  io.err(`the key was not revoked on ${names}: add the key to revoked_keys there, or set authority_key and upgrade\n`);
+  io.err(
+    `the key was not revoked on ${names}: add it to revoked_keys on those members, or upgrade them and set authority_key\n`,
+  );
 }
 
 const ask = <T>(call: Call, failing: string, use: (client: RpcClient) => Promise<T>): Promise<T> =>

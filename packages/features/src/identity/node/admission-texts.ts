@@ -2,20 +2,20 @@
 
 import type { RefusalCause } from "@hearsay/mesh/model/types";
 
-const renew = "issue a new one with hearsay identity issue, and restart the node with it";
+const renew = "issue a new ticket with hearsay identity issue, then restart the node with that ticket";
 
 /** The problem and its remedy, by cause. */
 export const refusalTexts: Readonly<Record<RefusalCause, string>> = {
   "no-key":
-    "its claims are not signed; set signedClaims on this node, or add its name to unsignedMembers on the other members",
+    "this node's claims are not signed; set signedClaims on this node, or add its name to unsignedMembers on the other members",
   "other-key":
-    "its name belongs to another key; choose another name, or, if its identity file was lost, run hearsay identity forget on the other members",
-  revoked: "its key is revoked; restart it with a new identity file and a new ticket",
-  "not-listed": "its name is not listed; add its public key to memberKeys on the other members",
-  "no-ticket": "it has no admission ticket; issue one with hearsay identity issue, and set admissionTicket",
-  "ticket-expired": `its admission ticket has expired; ${renew}`,
-  "ticket-invalid": `its admission ticket is for another name or key, or from another authority; ${renew}`,
-  "name-taken": "another process has its name; give each node a unique name",
+    "the node name is registered to a different key; choose another name or, if this node's identity file was lost, run hearsay identity forget on the other members",
+  revoked: "the identity key has been revoked; restart this node with a new identity file and a new ticket",
+  "not-listed": "the node name is not listed; add this node's public key to memberKeys on the other members",
+  "no-ticket": "no admission ticket is configured; issue one with hearsay identity issue, and set admissionTicket",
+  "ticket-expired": `the admission ticket has expired; ${renew}`,
+  "ticket-invalid": `the admission ticket was issued for a different name or key, or by a different authority; ${renew}`,
+  "name-taken": "another process is using the same name; give each node a unique name",
 };
 
 const DAY_MS = 86_400_000;
@@ -28,5 +28,5 @@ export function ticketWarning(leftMs: number): string | undefined {
   if (leftMs > 7 * DAY_MS) return undefined;
   const hours = Math.floor(leftMs / 3_600_000);
   const when = leftMs < 0 ? "has expired" : hours < 1 ? "expires within an hour" : `expires in ${hours} h`;
-  return `the admission ticket of this node ${when}: members that start or first see this node after the expiry will refuse it; ${renew}`;
+  return `this node's admission ticket ${when}: after expiry, the node will be rejected by members that restart or have not seen it before; ${renew}`;
 }

@@ -89,13 +89,13 @@ test("each answer of the protocol machine has its error", async () => {
     revoke, full: TOO_MANY_KEYS | the limit of 1024 revoked keys has been reached; list additional keys in revokedKeys, saved 0
     revoke, known: undefined, saved 1
     revoke, new: undefined, saved 1
-    forget, undefined: UNSUPPORTED | signed claims are off on this node; set signedClaims
+    forget, undefined: UNSUPPORTED | signed claims are disabled on this node; set signedClaims
     forget, unknown: UNKNOWN_MEMBER | this node has no key on record for "web-1"
     forget, listed: BAD_OPTION name | the key of member "web-1" is configured in memberKeys; change it there
     forget, alive: BAD_OPTION name | member "web-1" is still alive and using its key; stop that process, and wait until the member is marked as failed
     forget, released: undefined
-    off: UNSUPPORTED | signed claims are off on this node; set signedClaims
-    off: UNSUPPORTED | signed claims are off on this node; set signedClaims"
+    off: UNSUPPORTED | signed claims are disabled on this node; set signedClaims
+    off: UNSUPPORTED | signed claims are disabled on this node; set signedClaims"
   `);
 });
 

@@ -29,17 +29,21 @@ export type IdentityMeasures = { readonly ticketLeftMs: number };
 
 /** Claims about a member that lack a proof, by reason: the problem, and the remedy if there is one. */
 const unprovenTexts: Readonly<Record<UnprovenReason, string>> = {
-  "no-key": "a claim about this member has no signature; set signedClaims there, or list the name in unsignedMembers",
+  "no-key":
+    "a claim about this member has no signature; set signedClaims on that member, or add its name to unsignedMembers",
   "other-key":
-    "a process with another key uses this name; if the member has lost its identity file, release the name with hearsay identity forget",
-  revoked: "its key is revoked; stop that process, or give it a new identity file and a new ticket",
-  "not-listed": "its name is not listed, and listedMembersOnly is set; add its public key to memberKeys",
-  "no-ticket": "it has no admission ticket; issue one with hearsay identity issue, and set admissionTicket there",
+    "a process with a different key is using this name; if the member has lost its identity file, release the name with hearsay identity forget",
+  revoked: "the member's key has been revoked; stop that process, or give it a new identity file and a new ticket",
+  "not-listed": "the member's name is not listed, and listedMembersOnly is set; add its public key to memberKeys",
+  "no-ticket":
+    "the member has no admission ticket; issue one with hearsay identity issue, and set admissionTicket on that member",
   "ticket-expired":
-    "its admission ticket has expired by this node's clock; issue a new one with hearsay identity issue",
-  "ticket-invalid": "its admission ticket is for another name or key, or from another authority; issue a new one",
-  "no-answer": "it did not prove a claim about itself within 5 s; it is gone, cannot be reached, or the claim is false",
-  denied: "it denies a claim about itself: another member has made a false one",
+    "the member's admission ticket has expired according to this node's clock; issue a new one with hearsay identity issue",
+  "ticket-invalid":
+    "the member's admission ticket was issued for a different name or key, or by a different authority; issue a new one",
+  "no-answer":
+    "the member did not confirm a claim about itself within 5 s; either it is down or unreachable, or the claim is false",
+  denied: "the member denied a false claim that another member made about it",
 };
 
 export const identityTables: FeatureTables = {
@@ -77,20 +81,22 @@ export const identityTables: FeatureTables = {
   },
   dropTexts: {
     // The log has a line of its own for each of the first nine.
-    "claims: no-key": normal("a claim about a member without a key"),
-    "claims: other-key": normal("a process uses a member's name with another key"),
-    "claims: revoked": normal("a process uses a revoked key"),
-    "claims: not-listed": normal("a process uses a name that is not listed"),
+    "claims: no-key": normal("the claim is about a member that has no key"),
+    "claims: other-key": normal("a process is using a member's name with a different key"),
+    "claims: revoked": normal("a process is using a revoked key"),
+    "claims: not-listed": normal("a process is using a name that is not listed"),
     "claims: no-ticket": normal("a process has no admission ticket"),
     "claims: ticket-expired": normal("a process has an expired admission ticket"),
-    "claims: ticket-invalid": normal("a process has a ticket for another name or key, or from another authority"),
-    "claims: no-answer": normal("a member did not prove a claim about itself"),
-    "claims: denied": normal("a member denies a claim about itself"),
+    "claims: ticket-invalid": normal(
+      "a process presented a ticket issued for a different name or key, or by a different authority",
+    ),
+    "claims: no-answer": normal("a member did not confirm a claim about itself"),
+    "claims: denied": normal("a member denied a claim about itself"),
     "claims: invalid": { cause: "a claim has an invalid signature and may be forged" },
-    "claims: surplus": { cause: "signed claims are arriving faster than this node's verification limit" },
+    "claims: surplus": { cause: "incoming signed claims exceed this node's verification rate limit" },
     "claims: data-unsigned": normal("a member's keys or counts arrived unsigned; signed copies will follow"),
     "claims: data-invalid": { cause: "a member's keys or counts have an invalid signature and may be forged" },
-    "claims: data-surplus": { cause: "signed keys and counts are arriving faster than this node's verification limit" },
+    "claims: data-surplus": { cause: "incoming signed keys and counts exceed this node's verification rate limit" },
   },
   log(event: MeshEvent | IdentityEvent, { logger, conditions }) {
     switch (event.type) {
@@ -100,7 +106,7 @@ export const identityTables: FeatureTables = {
           "refused",
           reason,
           { member: by, reason },
-          `${JSON.stringify(by)} refuses this node: ${refusalTexts[reason]}`,
+          `${JSON.stringify(by)} is rejecting this node: ${refusalTexts[reason]}`,
         );
         break;
       }
@@ -109,7 +115,7 @@ export const identityTables: FeatureTables = {
           "members-missing",
           "",
           {},
-          "stopped waiting for the members of the pool: the member list or their identity proofs have not arrived, so this node may pick the wrong key owners; check UDP and TCP connectivity to the other members",
+          "timed out waiting for the member list or members' identity proofs, so this node may route keys to the wrong owners; check UDP and TCP connectivity to the other members",
         );
         break;
       case "claim-unproven": {
@@ -119,7 +125,8 @@ export const identityTables: FeatureTables = {
       }
       case "acceptance": {
         const { cause } = event;
-        if (cause) logger?.error({ event: "acceptance", cause }, `no member accepts this node: ${refusalTexts[cause]}`);
+        if (cause)
+          logger?.error({ event: "acceptance", cause }, `no member has accepted this node: ${refusalTexts[cause]}`);
         else logger?.info({}, "this node is no longer refused");
         break;
       }
@@ -127,7 +134,7 @@ export const identityTables: FeatureTables = {
         const { key, names, isOwn } = event;
         const users = names.length > 0 ? ` of ${names.join(", ")}` : "";
         const text = isOwn
-          ? "the authority has revoked this node's key, and the other members refuse it; restart it with a new identity file and a new ticket"
+          ? "the authority has revoked this node's key, so the other members are rejecting this node; restart it with a new identity file and a new ticket"
           : `the authority has revoked the key ${key}${users}`;
         logger?.[isOwn ? "error" : "warn"]({ event: "key-revoked", key, members: names }, text);
         break;

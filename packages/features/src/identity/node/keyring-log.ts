@@ -28,7 +28,7 @@ export class KeyringLog {
     this.#logger?.info({}, "keyring: a holder of the old key that can record the pool's traffic reads the new key");
     if (firstUse && authority === undefined) {
       const text =
-        "any holder of the old key can join under a new name and list the new key; set listedMembersOnly or authorityKey";
+        "anyone with the old key can join under a new name and retrieve the new key; set listedMembersOnly or authorityKey";
       this.#logger?.warn({}, `keyring: ${text}`);
     }
     this.#machine.swim.members().some(({ name }) => this.#warnIfExempt(name));
@@ -42,7 +42,7 @@ export class KeyringLog {
     this.#hasWarned = true;
     this.#logger?.warn(
       { member: name },
-      `keyring: ${name} cannot sign key queries; while the pool has such members (unsignedMembers, versions before 0.3.0), any holder of the encryption key can change the keys in their name`,
+      `keyring: ${name} cannot sign key queries; while the pool has such members (unsignedMembers, versions before 0.3.0), anyone with the encryption key can impersonate them to change the keyring`,
     );
     return true;
   }

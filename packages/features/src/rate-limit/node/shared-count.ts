@@ -19,7 +19,7 @@ export function watchSharedCount(ring: object, settings: Settings): (key: string
       latest.hasWarned = true;
       warnOnce(
         "HEARSAY_SHARED_COUNT",
-        `two rate limiters with the limits ${latest.limit} and ${limit} per ${windowMs} ms share one count for each client; ` +
+        `two rate limiters (limits ${latest.limit} and ${limit} per ${windowMs} ms) are sharing the same per-client count; ` +
           'give each store its own prefix: expressStore(node, { prefix: "login" })',
       );
     }

@@ -17,7 +17,7 @@ const failures: Readonly<Record<Exclude<Outcome, "replied">, readonly [NodeError
     "OLD_MEMBER",
     "the member does not accept requests: it runs Serf or a version before 0.3.0, or was started with state: false",
   ],
-  unreachable: ["UNREACHABLE", "the member cannot be reached by TCP on its gossip port"],
+  unreachable: ["UNREACHABLE", "the member cannot be reached over TCP on its gossip port"],
   unsent: ["UNREACHABLE", "the connection closed before the request was sent; try again"],
   crowded: ["OVERLOADED", "this node or the member has too many connections in use; try again later"],
   "no-handler": ["NO_HANDLER", "the member has no handler with this name"],

@@ -104,7 +104,7 @@ export class StepOut {
     try {
       ring.setSteppedOut(true);
     } catch (error) {
-      const problem = `the other owners of ${ring.label} cannot reach this node, and it is unable to give up its keys`;
+      const problem = `the other owners of ${ring.label} cannot reach this node, and this node failed to release its keys`;
       if (!this.#hasLackedSpace) this.#warn(`${problem}: ${(error as Error).message}`);
       this.#hasLackedSpace = true;
       return;
@@ -129,8 +129,8 @@ export class StepOut {
 
   get #message(): string {
     const { name, node } = this.#host;
-    const problem = `${name} has given up its keys and jobs until the other owners can reach it by TCP`;
-    return `${problem}; check its advertised address, its free file descriptors, and the firewalls, sidecars and MTU for port ${node.member(name)?.port}`;
+    const problem = `${name} has released its keys and jobs until the other owners can reach it over TCP`;
+    return `${problem}; check its advertised address, its file descriptor limit, and the firewalls, sidecars and MTU for port ${node.member(name)?.port}`;
   }
 
   /** A leave drains the rings, which a return must not undo. */

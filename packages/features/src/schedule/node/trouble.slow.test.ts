@@ -301,7 +301,7 @@ test("a function that throws after its last tick loses no tick", async () => {
   }
   schedule(pool.nodes[0]!, "job", { next }, ({ time }) => ticks.push(Number(time) - due));
   await pool.advance("12s");
-  expect([ticks, warnings]).toEqual([[0, 2000, 4000], [expect.stringContaining("next tick: out of range")]]);
+  expect([ticks, warnings]).toEqual([[0, 2000, 4000], [expect.stringContaining("next run time: out of range")]]);
 });
 
 test("hand-overs postpone no tick that is relative to the last one", async () => {

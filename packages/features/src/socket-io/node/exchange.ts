@@ -239,7 +239,7 @@ export class Exchange implements PeerEvents {
     );
     if (hasNewCalls && (unaware || (!isConfirmed && this.#host.awaitsJoin()))) {
       const name = unaware?.name ?? "the pool";
-      const cause = new NodeError("CLOSED", `${name} did not confirm them within ${ms} ms of closing`);
+      const cause = new NodeError("CLOSED", `${name} did not confirm receipt within ${ms} ms of this server closing`);
       this.#host.report("the last messages may be lost", cause);
     }
     await peers.until(() => this.questions.size === 0, end - peers.now());
@@ -477,7 +477,7 @@ export class Exchange implements PeerEvents {
         peer.name,
         count,
         "not-kept",
-        `${origin.kept ? count : `up to ${count}`} were no longer kept`,
+        `${origin.kept ? count : `up to ${count}`} had already been discarded`,
       );
     }
     origin.seq = droppedSeq;

@@ -158,7 +158,7 @@ describe.each([undefined, "rooms"] as const)("routing %s", (value) => {
     expect(c.errors).toMatchObject([
       {
         code: "MESSAGES_MISSED",
-        message: expect.stringMatching(/messages from a were lost: (up to )?2 were no longer kept/),
+        message: expect.stringMatching(/messages from a were lost: (up to )?2 had already been discarded/),
       },
     ]);
   });
@@ -189,7 +189,7 @@ describe.each([undefined, "rooms"] as const)("routing %s", (value) => {
     expect(c.notes.slice(-15)).toEqual(b.notes.slice(-15));
     const missed = 70 - c.notes.length;
     expect(c.errors).toMatchObject([
-      { code: "MESSAGES_MISSED", message: expect.stringContaining(`${missed} were no`) },
+      { code: "MESSAGES_MISSED", message: expect.stringContaining(`${missed} had already been discarded`) },
     ]);
     expect([a.errors, b.errors]).toEqual([[], []]);
   });

@@ -219,7 +219,7 @@ export class OldServers {
       if (missed > 0 && this.#members.has(from)) {
         // A lost question must end in a timeout, and not count as one from before this server began.
         this.#firstIds.set(from, 0);
-        this.#host.onMissed(from, missed, "not-kept", `${missed} were no longer kept`);
+        this.#host.onMissed(from, missed, "not-kept", `${missed} had already been discarded`);
       }
       try {
         const message = decodeValue(value) as Message;

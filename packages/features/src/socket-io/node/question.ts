@@ -68,7 +68,7 @@ export class Question {
 
   timeOut(): void {
     const silent = [...this.#awaited].join(", ") || "a member";
-    const problem = this.awaitsJoin ? "the node has not joined its pool" : `${silent} did not answer`;
+    const problem = this.awaitsJoin ? "the node did not join its pool" : `${silent} did not answer`;
     const { timeoutMs } = this.#asking;
     this.end(new NodeError("TIMED_OUT", `Socket.IO namespace ${this.nsp}: ${problem} within ${timeoutMs} ms`));
   }

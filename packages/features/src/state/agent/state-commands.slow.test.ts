@@ -131,10 +131,10 @@ describe("keys", () => {
     await server.close();
     await listen({ name: "a", state: false });
     for (const command of ["state-get", "state-set", "state-delete", "state-list", "state-watch"]) {
-      expect(await refusal(command, { Key: "k", Json: "1" })).toBe("Replicated state is off on this agent");
+      expect(await refusal(command, { Key: "k", Json: "1" })).toBe("Replicated state is disabled on this agent");
     }
-    expect(await refusal("counter-get", { Name: "n" })).toBe("Replicated state is off on this agent");
-    expect(await refusal("aggregate-set", { Name: "n", Value: 1 })).toBe("Replicated state is off on this agent");
+    expect(await refusal("counter-get", { Name: "n" })).toBe("Replicated state is disabled on this agent");
+    expect(await refusal("aggregate-set", { Name: "n", Value: 1 })).toBe("Replicated state is disabled on this agent");
   });
 
   test("an invalid body closes the connection", async () => {

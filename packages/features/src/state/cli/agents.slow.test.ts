@@ -119,7 +119,7 @@ describe("agents of other kinds", () => {
       ["counter", "list"],
       ["aggregate", "set", "x", "1"],
     ]) {
-      expect(await failure(...words, at(b))).toMatch(/: Replicated state is off on this agent$/);
+      expect(await failure(...words, at(b))).toMatch(/: Replicated state is disabled on this agent$/);
     }
     expect(await ok("members", at(b))).toMatch(/^a .* alive {2}hs=\dsca[a-z]*\nb .* alive\n$/);
   });

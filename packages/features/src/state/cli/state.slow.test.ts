@@ -287,7 +287,9 @@ describe("watch", () => {
 
   test("an agent without replicated state", async () => {
     await using stand = await CliStand.open([{ name: "n1", state: false }]);
-    expect(await stand.fails("state", "watch")).toBe("1 Error starting watch: Replicated state is off on this agent\n");
+    expect(await stand.fails("state", "watch")).toBe(
+      "1 Error starting watch: Replicated state is disabled on this agent\n",
+    );
   });
 });
 

@@ -244,7 +244,7 @@ describe.each(variants)("$where", (variant) => {
     writeFileSync(stateFile, whole.subarray(0, -3));
     const third = await start("a", { stateFile, logger });
     expect(third.counter("n").value()).toBe(3n);
-    await until(() => lines.filter((line) => line.includes("is damaged: ")).length === 2, "both lines");
+    await until(() => lines.filter((line) => line.includes("is corrupt: ")).length === 2, "both lines");
     await third.close();
     writeFileSync(stateFile, "hello\n");
     expect(await outcome(() => start("a", { stateFile }))).toBe("STATE_FILE");

@@ -27,8 +27,8 @@ export class EarlyDefaults {
     const { node, logger } = this.#host;
     if (!this.#missed?.has(key) || !node.isSyncing) return;
     this.#missed = undefined;
-    const ofScope = this.#scope === "zone" ? "" : ` of the scope "${this.#scope}"`;
-    const text = `the shared key ${JSON.stringify(key)}${ofScope} was read and then written before the pool's keys had arrived, which replaces any value that the pool has; await node.ready() first`;
+    const ofScope = this.#scope === "zone" ? "" : ` in scope "${this.#scope}"`;
+    const text = `the shared key ${JSON.stringify(key)}${ofScope} was read and then written before the initial sync finished, overwriting any existing value in the pool; await node.ready() first`;
     if (logger) logger.warn({ key }, text);
     else warnOnce("HEARSAY_DATA", text);
   }

@@ -91,6 +91,6 @@ test("changes have no value where a key did not exist or does not any more", () 
 test("beyond the zone, a member with a wrong clock is named", () => {
   const { calls, lines } = setUp("all");
   calls.onEvent({ type: "clock-ahead", writer: "b.us", aheadMs: 90_400 } as never);
-  const message = "refused shared keys from b.us: its clock is 90 s ahead of this node's";
+  const message = "rejected shared keys from b.us: that member's clock is 90 s ahead of this node's";
   expect(lines).toEqual([{ level: "warn", fields: { member: "b.us" }, message }]);
 });

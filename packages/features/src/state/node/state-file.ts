@@ -85,7 +85,7 @@ export async function readStateFile(path: string, disk: Disk): Promise<LoadedSta
   if (header.version !== FORMAT_VERSION)
     throw stateFileError(
       path,
-      `was written by a later release (format ${header.version}); upgrade Hearsay, or remove the file`,
+      `was written by a newer release (format ${header.version}); upgrade Hearsay, or remove the file`,
     );
   const { generation, savedMs } = header;
   const shared = bytes.subarray(lineEnd + 1, lineEnd + 1 + header.sharedBytes);
@@ -112,7 +112,7 @@ function damageOf(isSharedWhole: boolean, written: number, read: number): string
     ...(isSharedWhole ? [] : ["the shared keys"]),
     ...(read === written ? [] : [`${written - read} of ${written} counter records`]),
   ];
-  return lost.length === 0 ? undefined : `is damaged: ${lost.join(" and ")} could not be restored`;
+  return lost.length === 0 ? undefined : `is corrupt: ${lost.join(" and ")} could not be restored`;
 }
 
 /**

@@ -170,7 +170,7 @@ test("the intact parts of a truncated or changed file are read, and the loss is 
   for (let length = body; length < whole.length; length++) {
     writeFileSync(path, whole.subarray(0, length));
     const read = (await readStateFile(path, realDisk))!;
-    expect(read.damage, `${length} bytes`).toContain("is damaged");
+    expect(read.damage, `${length} bytes`).toContain("is corrupt");
     expect(read.shared !== undefined).toBe(length >= firstLine);
     expect(read.lives).toEqual(lives.slice(0, length < secondLine ? 0 : 1));
   }
@@ -179,7 +179,7 @@ test("the intact parts of a truncated or changed file are read, and the loss is 
     changed[i]! ^= 4;
     writeFileSync(path, changed);
     const read = (await readStateFile(path, realDisk))!;
-    expect(read.damage, `byte ${i}`).toContain("is damaged");
+    expect(read.damage, `byte ${i}`).toContain("is corrupt");
     expect((read.shared === undefined ? 0 : 1) + read.lives.length).toBeLessThan(3);
     expect(read.shared === undefined).toBe(i < firstLine);
   }
@@ -202,7 +202,7 @@ test("a file of another program or a later release is refused", async () => {
     await expect(readStateFile(path, realDisk)).rejects.toMatchObject({ code: "STATE_FILE" });
   }
   writeFileSync(path, whole.replace('"version":1', '"version":2'));
-  await expect(readStateFile(path, realDisk)).rejects.toThrow("later release (format 2)");
+  await expect(readStateFile(path, realDisk)).rejects.toThrow("newer release (format 2)");
 });
 
 test("after a power cut a node starts with the remaining data, and keeps the damaged files", async () => {
@@ -225,7 +225,7 @@ test("after a power cut a node starts with the remaining data, and keeps the dam
       `${JSON.stringify(path)} begins with NUL bytes, possibly after a power failure: its shared keys`,
     ),
     expect.stringMatching(/\.log" is truncated: discarded an incomplete record of \d+ bytes at the end/),
-    expect.stringContaining(`is kept as ${JSON.stringify(`${path}.damaged`)}`),
+    expect.stringContaining(`was saved as ${JSON.stringify(`${path}.damaged`)}`),
   ]);
   expect(readFileSync(`${path}.damaged`)).toEqual(Buffer.alloc(4096));
   await second.store.close();
@@ -239,7 +239,7 @@ test("a log of another program is kept under a second name", async () => {
   writeFileSync(`${path}.log`, "10:00 started\n10:01 ready\n");
   const lines: string[] = [];
   const { store } = await begin(path, 3_600_000, lines);
-  expect(lines[0]).toMatch(/\.log" is damaged: skipped 26 bytes of invalid records/);
+  expect(lines[0]).toMatch(/\.log" is corrupt: skipped 26 bytes of invalid records/);
   expect(readFileSync(`${path}.log.damaged`, "utf8")).toBe("10:00 started\n10:01 ready\n");
   await store.close();
 });

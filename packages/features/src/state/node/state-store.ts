@@ -116,7 +116,7 @@ export class StateStore {
     }
     if (log.lostBytes > 0) {
       const what = log.isDamaged
-        ? `is damaged: skipped ${log.lostBytes} bytes of invalid records`
+        ? `is corrupt: skipped ${log.lostBytes} bytes of invalid records`
         : `is truncated: discarded an incomplete record of ${log.lostBytes} bytes at the end`;
       warn(log.path, what, { lostBytes: log.lostBytes });
       if (log.isDamaged) damaged.push(log.path);
@@ -219,7 +219,7 @@ export class StateStore {
   async #keepDamaged(path: string): Promise<void> {
     try {
       const kept = await keepDamagedFile(path, this.#disk);
-      this.#logger?.warn({ file: kept }, `stateFile: the damaged file is kept as ${JSON.stringify(kept)}`);
+      this.#logger?.warn({ file: kept }, `stateFile: the corrupt file was saved as ${JSON.stringify(kept)}`);
     } catch (error) {
       this.#report(stateFileError(path, `cannot be backed up: ${fileProblem(error)}`, error));
     }
@@ -320,7 +320,7 @@ export class StateStore {
     if (history.size < historySize || history.isDamaged) {
       const exists = this.#disk.sync.exists(history.path);
       const count = history.size < historySize ? `${historySize - history.size} of ${historySize}` : "some";
-      const problem = `is ${exists ? "damaged" : "missing"}: ${count} counter records could not be loaded; restore this file together with the state file`;
+      const problem = `is ${exists ? "corrupt" : "missing"}: ${count} counter records could not be loaded; restore this file together with the state file`;
       this.#warnOfLoss({ file: history.path }, stateFileError(history.path, problem).message);
       if (exists) damaged.push(history.path);
     }
@@ -396,7 +396,7 @@ export class StateStore {
     const { path } = this.#history;
     const { message } = stateFileError(
       path,
-      "now stores the counts of earlier processes; back it up together with the state file",
+      "now stores counter values from previous processes; back it up together with the state file",
     );
     this.#logger?.warn({ file: path }, message);
     this.#host?.warn("HEARSAY_HISTORY_FILE", message, path);

@@ -13,6 +13,6 @@ export const aggregateTables: FeatureTables = {
     "aggregates: implausible": {
       cause: "a member's value is outside the range configured for the aggregate on this node",
     },
-    "aggregates: forgotten": normal("too many exchanges of this aggregate in one epoch; the oldest are forgotten"),
+    "aggregates: forgotten": normal("this aggregate had too many exchanges in one epoch; the oldest were discarded"),
   },
 };

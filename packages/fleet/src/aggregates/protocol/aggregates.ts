@@ -40,7 +40,7 @@ export class Aggregates {
    */
   open(name: string, source: () => number | undefined, now: number, settings: Partial<AggregateSettings> = {}): void {
     checkName(name);
-    if (this.#all.has(name)) throw new RangeError(`aggregate: there is one of the name "${name}" already`);
+    if (this.#all.has(name)) throw new RangeError(`aggregate "${name}" already exists`);
     if (this.#all.size >= maxAggregates)
       throw new RangeError(`the limit of ${maxAggregates} aggregates has been reached`);
     const send = (packet: AggregatePacket): void => this.#push(packet);

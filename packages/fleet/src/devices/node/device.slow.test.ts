@@ -144,7 +144,7 @@ test("a gateway without space for a file says so once, not to each device that a
   await b.publishFile(fileOf(1).path, { name: "firmware", version: "1" });
   const devices = await Promise.all(["d", "e", "f"].map((name) => device(name, [addressOf(a)])));
   for (const one of devices) one.fetchFile("firmware").catch(() => {});
-  const reports = () => lines.filter((line) => line.includes("no space")).length;
+  const reports = () => lines.filter((line) => line.includes("does not have room")).length;
   await until(() => reports() > 0);
   const before = devices.map((one) => one.stats().requestsSent);
   await until(() => devices.every((one, index) => one.stats().requestsSent > before[index]! + 3));

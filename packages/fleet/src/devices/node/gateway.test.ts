@@ -146,7 +146,7 @@ test("a name that several devices have is reported", async () => {
   expect(lines).toEqual([]);
   await greetFrom("copy", 1, 2, 3, 4, 5);
   const text =
-    "several devices have the name copy, at 10.9.0.1, 10.9.0.2, 10.9.0.3, and are counted as one; delete device.json in each device's folder, or give each its own -name";
+    "multiple devices share the name copy (at 10.9.0.1, 10.9.0.2, 10.9.0.3) and are counted as one; delete device.json in each device's folder, or give each its own -name";
   expect(lines).toMatchObject([{ level: "warn", message: text, fields: { condition: "device-name-shared" } }]);
   time.advance(60_000);
   await greetFrom("copy", 1, 2, 3);

@@ -162,7 +162,7 @@ export class DeviceGateway {
   #checkName(name: string, address: string): void {
     const addresses = this.#names.note(name, address, this.#now);
     if (addresses === undefined) return;
-    const text = `several devices have the name ${name}, at ${addresses.join(", ")}, and are counted as one; delete device.json in each device's folder, or give each its own -name`;
+    const text = `multiple devices share the name ${name} (at ${addresses.join(", ")}) and are counted as one; delete device.json in each device's folder, or give each its own -name`;
     this.#conditions.warn("device-name-shared", name, { device: name, addresses }, text);
   }
 

@@ -103,7 +103,7 @@ test("without an answer from known gateways the seeds follow, and then three dev
   expect(sent).toHaveLength(6);
   expect(lines.map(({ level, message }) => `${level} ${message}`)).toEqual([
     'warn "nowhere": no such host in DNS (ENOTFOUND)',
-    "warn no gateway answers; tried 10.0.0.1:2, 10.0.0.1:1, 10.0.0.1:5 (a gateway is an agent started with -devices, " +
+    "warn no gateway responded; tried 10.0.0.1:2, 10.0.0.1:1, 10.0.0.1:5 (a gateway is an agent started with -devices, " +
       "and the device must use the same encryption key and label)",
   ]);
   // The last gateway stays known.

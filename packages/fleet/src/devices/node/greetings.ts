@@ -137,7 +137,7 @@ export class Greetings {
     if (await greetFirst(this.#shuffled(seeds))) return true;
     const hint =
       "a gateway is an agent started with -devices, and the device must use the same encryption key and label";
-    if (!closed.aborted) logger?.warn({}, `no gateway answers; tried ${[...tried].join(", ")} (${hint})`);
+    if (!closed.aborted) logger?.warn({}, `no gateway responded; tried ${[...tried].join(", ")} (${hint})`);
     return false;
   }
 

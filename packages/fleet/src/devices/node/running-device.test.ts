@@ -123,7 +123,7 @@ test("a copy of a folder on another machine gets a name of its own", async () =>
   const { name: second, path } = await start("2");
   expect(second).not.toBe(first);
   expect(warnings()).toEqual([
-    `${path} was copied from another machine, which has the name ${first}: this device is now ${second}`,
+    `${path} was copied from another device (${first}); this device has been renamed to ${second}`,
   ]);
   expect(await start("2")).toMatchObject({ name: second });
   // A read-only image.

@@ -69,7 +69,7 @@ export class RunningDevice extends SafeEmitter<DeviceEventMap> implements Device
     const hardware = saved?.hardware && !isCopy ? joined(saved.hardware, found) : found;
     const name = settings.isNamed ? settings.name : (savedName ?? `device-${randomBytes(8).toString("hex")}`);
     if (isCopy && !settings.isNamed) {
-      const text = `${folder} was copied from another machine, which has the name ${saved.name}: this device is now ${name}`;
+      const text = `${folder} was copied from another device (${saved.name}); this device has been renamed to ${name}`;
       logger?.warn({ device: name }, text);
     }
     const device = new RunningDevice(name, saved?.port ?? 0, hardware, settings, parts);

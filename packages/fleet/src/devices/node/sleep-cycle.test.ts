@@ -182,7 +182,7 @@ test("a device that cannot open its network says so, and tries at its next wake-
   state.failure = new Error("no port is free");
   await cycle.wake();
   expect(lines.map(({ level, message }) => `${level} ${message}`)).toEqual([
-    "error the device cannot wake up: Error: no port is free",
+    "error the device failed to wake up: Error: no port is free",
   ]);
   expect(time.timers).toHaveLength(1);
   state.failure = undefined;

@@ -82,7 +82,7 @@ export class SleepCycle {
     const { closed, logger } = this.#context;
     this.#awake ??= this.#run()
       .catch((error: unknown) => {
-        if (!closed.aborted) logger?.error({ err: error }, `the device cannot wake up: ${String(error)}`);
+        if (!closed.aborted) logger?.error({ err: error }, `the device failed to wake up: ${String(error)}`);
       })
       .then(() => {
         this.#awake = undefined;

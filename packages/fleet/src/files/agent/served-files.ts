@@ -83,7 +83,7 @@ export async function contentOf(
     const modified = served.modified(file);
     if (await served.isSound(file, path)) return { path, size, name, tag: root, modified };
     fetchFor(node, { name, version: file.version, pin: false }, 0).catch(() => {});
-    const problem = `this agent's copy of "${name}" is damaged and is being fetched again; try again later`;
+    const problem = `this agent's copy of "${name}" is corrupt and is being fetched again; try again later`;
     throw new Refusal(409, "INCOMPLETE_FILE", problem);
   }
   const remedy = state === "fetching" ? "try again later" : `run: hearsay fetch ${name}`;

@@ -73,7 +73,7 @@ export async function receivePart(
     await end();
     uploads.set(signal, await Upload.begin(node, (config as FilesConfig).filesDir));
     const warn = ({ message }: Error) =>
-      log.warn({}, `an aborted upload cannot be deleted; check the agent's disk: ${message}`);
+      log.warn({}, `failed to delete an aborted upload: ${message}; check the agent's disk`);
     onAbort(signal, () => void end().catch(warn));
     if (signal.aborted) await end();
   }

@@ -60,7 +60,7 @@ test("shows the progress on a terminal; after Ctrl-C the agent continues", async
   expect(err).toMatch(/\r30 % of 10\.0 kB, 2\.0 kB\/s, 1 member/);
   process.emit("SIGINT");
   expect(await running).toMatchObject({ code: 130, out: "" });
-  expect(err).toMatch(/\r +\rThe agent continues to fetch report; "hearsay files" shows the progress\.\n$/);
+  expect(err).toMatch(/\r +\rThe agent is still fetching report; run "hearsay files" to see its progress\.\n$/);
   expect([process.listenerCount("SIGINT"), new Set(waits)]).toEqual([0, new Set([500])]);
 });
 

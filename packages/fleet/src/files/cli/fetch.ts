@@ -35,7 +35,7 @@ export async function run(call: Call): Promise<number> {
       return 0;
     } catch (error) {
       if (!signal.aborted) throw error;
-      io.err(`The agent continues to fetch ${printable(name)}; "hearsay files" shows the progress.\n`);
+      io.err(`The agent is still fetching ${printable(name)}; run "hearsay files" to see its progress.\n`);
       return Interruption.exitCode;
     }
   });
@@ -99,5 +99,7 @@ async function copy(client: RpcClient, file: PoolFile, target: string, io: Io, s
   });
   const { uid, gid } = await stat(target);
   if (old !== undefined && (uid !== old.uid || gid !== old.gid))
-    io.err(`Warning: ${printable(target)} now belongs to ${uid}:${gid}; only root can keep ${old.uid}:${old.gid}\n`);
+    io.err(
+      `Warning: ${printable(target)} is now owned by ${uid}:${gid}; only root can preserve the previous owner ${old.uid}:${old.gid}\n`,
+    );
 }

@@ -110,7 +110,7 @@ test("a damaged copy is repaired for fetch -o and for HTTP", async () => {
   fs.writeFileSync(stored, "wrong");
   fs.utimesSync(stored, 1, 1);
   const refused = await fetch(b.url, { headers: { range: "bytes=1-" } });
-  expect([refused.status, await refused.text()]).toEqual([409, expect.stringContaining("is damaged")]);
+  expect([refused.status, await refused.text()]).toEqual([409, expect.stringContaining("is corrupt")]);
   await expect.poll(async () => (await fetch(b.url)).text()).toBe("sound");
 });
 

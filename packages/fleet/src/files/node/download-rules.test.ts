@@ -286,7 +286,7 @@ test("a download for others ends when no member has the missing parts; one for a
   expect([forOthers.time.timers, forOthers.lines]).toEqual([[], []]);
   const { lines, run } = stand(empty);
   await run(100 * second);
-  const text = "fetching image: no member with the missing chunks has answered; retrying";
+  const text = "fetching image: no member with the missing chunks has responded; retrying";
   expect(lines.map(({ level, message }) => `${level} ${message}`)).toEqual([0, 1, 2].map(() => `warn ${text}`));
 });
 

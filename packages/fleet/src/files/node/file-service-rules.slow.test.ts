@@ -181,7 +181,7 @@ function flip(path: string): void {
   utimesSync(path, atime, mtime);
 }
 
-const damagedLine = "app 1 is damaged on disk and is being fetched again; if no other member has it, publish it again";
+const damagedLine = "app 1 is corrupt on disk and is being fetched again; if no other member has it, publish it again";
 const chunksAsked = () =>
   [...new Set(pool.asked.filter(({ wants }) => wants === "chunk").map(({ chunk }) => chunk))].sort();
 
@@ -224,7 +224,7 @@ test("a disk that damages each download ends the call", async () => {
   await pool.publish(a.service, "app", "1", 2);
   b.events.push = ({ file }) => Number(file.path && flip(file.path));
   expect(await pool.during(b.service.fetch("app", "1", false, undefined))).toMatch(
-    /^FILE_STORAGE \| .*: app 1 is damaged after each download; check the disk$/,
+    /^FILE_STORAGE \| .*: app 1 was corrupt after every download attempt; check the disk$/,
   );
 });
 
@@ -346,7 +346,9 @@ test("removing a file here and everywhere", async () => {
     "UNKNOWN_FILE | the file app 3 has not been published, or its publisher is not in files.publishers",
   );
   expect(await states(b.service)).toEqual(["a-tool 1 none", "app 1 complete", "app 2 none", "app 3 none"]);
-  expect(await b.service.remove("app", "3", false).catch(errorText)).toContain("UNKNOWN_FILE | no file app 3 is");
+  expect(await b.service.remove("app", "3", false).catch(errorText)).toContain(
+    "UNKNOWN_FILE | the file app 3 has not been published",
+  );
   await b.service.remove("app", "2", true);
   expect(await states(b.service)).toEqual(["a-tool 1 none", "app 1 complete", "app 3 none"]);
   await b.service.remove("app", undefined, true);

@@ -93,7 +93,7 @@ test("a file for which there is no space is tried again after a minute", async (
   expect(await service.obtain(new Uint8Array(32))).toBeUndefined();
   expect([await service.obtain(root), await service.obtain(root), errors()]).toEqual([undefined, undefined, 1]);
   expect(lines[0]!.message).toMatch(
-    /^fetching app 1 has stopped: .* has no space for 100 bytes: files.maxBytes is 10;/,
+    /^failed to fetch app 1: .* does not have room for 100 bytes: files.maxBytes is 10;/,
   );
   time.advance(59_900);
   await service.obtain(root);

@@ -223,7 +223,7 @@ test("the least recently used file makes way for a new one, a pinned one does no
   ]);
   await b.fetch("three", "1", true, undefined);
   await expect(b.fetch("two", "1", false, undefined)).rejects.toMatchObject({ code: "FILE_STORAGE" });
-  expect(pool.lines.filter((line) => line.startsWith("b: fetching two 1 has stopped: "))).toHaveLength(1);
+  expect(pool.lines.filter((line) => line.startsWith("b: failed to fetch two 1: "))).toHaveLength(1);
 });
 
 test("files of a roll-out are kept, and deleted only for another one of a roll-out", async () => {
@@ -406,7 +406,7 @@ test("a file that is pinned while others are deleted is kept", async () => {
 test("two nodes cannot have one folder", async () => {
   const a = await pool.start("a");
   const shared = { folder: join(folder, "a") };
-  const reason = `${shared.folder} is in use by another node; give each node a folder of its own`;
+  const reason = `${shared.folder} is in use by another node; give each node its own folder`;
   await expect(pool.start("b", shared)).rejects.toMatchObject({ code: "FILE_STORAGE", message: reason });
   await a.publish(fileOf(1), "image", "1", false, undefined);
   await pool.stop("a");

@@ -281,7 +281,7 @@ export class FileService {
       if (this.#store.find(manifest) !== file) return this.fetch(name, manifest.version, pin, signal);
       if (isSound) break;
       if (downloads === maxDownloads) {
-        const problem = `${name} ${manifest.version} is damaged after each download; check the disk`;
+        const problem = `${name} ${manifest.version} was corrupt after every download attempt; check the disk`;
         throw this.#failed(manifest, new NodeError("FILE_STORAGE", `${this.#store.folder}: ${problem}`));
       }
       if (!file.isComplete) await this.#wait(file, signal);
@@ -296,7 +296,7 @@ export class FileService {
       throw this.#failed(file.manifest, error);
     });
     const { name, version } = file.manifest;
-    const text = `${name} ${version} is damaged on disk and is being fetched again; if no other member has it, publish it again`;
+    const text = `${name} ${version} is corrupt on disk and is being fetched again; if no other member has it, publish it again`;
     if (isFirst && !file.isComplete) this.#network.logger?.warn({ file: name }, text);
     return isSound;
   }
@@ -400,7 +400,7 @@ export class FileService {
       return;
     }
     const { name, version } = file.manifest;
-    this.#network.logger?.warn({ file: name }, `${file.path} (${name} ${version}) is damaged on disk`);
+    this.#network.logger?.warn({ file: name }, `${file.path} (${name} ${version}) is corrupt on disk`);
     const active = this.#active.get(file.id);
     if (active) active.download.onLost(chunk);
     else deleteChunk(file.have, chunk);
@@ -410,7 +410,7 @@ export class FileService {
   #failed({ name, version }: Manifest, error: unknown): unknown {
     const failure = storageError(this.#store.folder, error);
     if (failure instanceof NodeError && failure.code === "FILE_STORAGE")
-      this.#network.logger?.error({ file: name }, `fetching ${name} ${version} has stopped: ${failure.message}`);
+      this.#network.logger?.error({ file: name }, `failed to fetch ${name} ${version}: ${failure.message}`);
     return failure;
   }
 

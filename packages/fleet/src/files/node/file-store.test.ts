@@ -60,7 +60,7 @@ test("what cannot be published", async () => {
   ]).toEqual([
     "FILE_STORAGE | TMP/missing cannot be read (ENOENT)",
     "FILE_STORAGE | TMP/sub is not a regular file",
-    "FILE_STORAGE | FOLDER has no space for 1001 bytes: files.maxBytes is 1000; remove files that are not needed",
+    "FILE_STORAGE | FOLDER does not have room for 1001 bytes: files.maxBytes is 1000; remove unneeded files",
     "Error: enough",
     "done",
     "done",
@@ -77,7 +77,7 @@ test("downloads that begin at the same time reserve their space", async () => {
   expect(await Promise.all([create("a"), create("b"), create("c"), create("a")])).toEqual([
     "done",
     "done",
-    "FILE_STORAGE | FOLDER has no space for 100 bytes: files.maxBytes is 250; remove files that are not needed",
+    "FILE_STORAGE | FOLDER does not have room for 100 bytes: files.maxBytes is 250; remove unneeded files",
     "done",
   ]);
   expect(store.files()).toHaveLength(2);

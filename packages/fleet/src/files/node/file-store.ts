@@ -63,7 +63,7 @@ export class FileStore {
       const path = folder ?? (await disk.temporaryFolder());
       const lock = await disk.lock(path);
       if (lock === undefined)
-        throw new NodeError("FILE_STORAGE", `${path} is in use by another node; give each node a folder of its own`);
+        throw new NodeError("FILE_STORAGE", `${path} is in use by another node; give each node its own folder`);
       const store = new FileStore(path, lock, folder === undefined, maxBytes, isNeeded, disk);
       await store.#load().catch(async (error: unknown) => {
         await lock.release();
@@ -234,7 +234,7 @@ export class FileStore {
       const reason = beyondLimit() > 0 ? `files.maxBytes is ${this.#maxBytes}` : "the disk is full";
       throw new NodeError(
         "FILE_STORAGE",
-        `${this.folder} has no space for ${free} bytes: ${reason}; remove files that are not needed`,
+        `${this.folder} does not have room for ${free} bytes: ${reason}; remove unneeded files`,
       );
     }
     for (const { file } of evictable) {

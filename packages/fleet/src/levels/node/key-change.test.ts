@@ -64,7 +64,7 @@ test.each<[string, ZoneKeyReply | undefined, string]>([
 test("a member that lists only some of its keys is named, because it may have the key", async () => {
   const listed = result({ keys: { [name]: 1 }, messages: { b: "truncated key list response" } });
   const message =
-    "no key was changed: as: 1 of 2 members do not list the key; install it first; b: truncated key list response";
+    "no key was changed: as: 1 of 2 members did not report the key; install it first; b: truncated key list response";
   await expect(setUp({}, 2, ["as"], listed).run("use")).rejects.toMatchObject({ code: "ZONES_NOT_READY", message });
 });
 
@@ -89,7 +89,7 @@ test("a zone repeats an operation if members have not answered, three times in a
 test("a bridge that does not know all zones is not believed", async () => {
   await expect(setUp({}, 5).run("remove")).rejects.toMatchObject({
     code: "ZONES_NOT_READY",
-    message: "no key was changed: the bridge knows only 4 of 5 zones; try again in a few seconds",
+    message: "no key was changed: the bridge has discovered only 4 of 5 zones; try again in a few seconds",
   });
 });
 
@@ -104,7 +104,7 @@ test("the error names ten zones at most", async () => {
 test("the count of devices is incomplete behind an older bridge, and in a zone that has not answered", async () => {
   const counted = { ...result(), devices: { keys: { [name]: 5 }, incomplete: [] } };
   const { devices } = await setUp({ as: { type: "result", result: counted }, us: undefined }).run("remove");
-  const incomplete = ["sa: a bridge running version 0.6.0 or older cannot report gateways", "us: no answer"];
+  const incomplete = ["sa: a bridge running version 0.6.0 or older cannot report on gateways", "us: no answer"];
   expect(devices).toEqual({ keys: { [name]: 5 }, incomplete });
 });
 

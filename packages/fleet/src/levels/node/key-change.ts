@@ -88,9 +88,11 @@ async function findOthers({ known, ask }: ZonesToChange): Promise<readonly Reach
     throw notReady(reply?.type === "refusal" ? reply.reason : reason);
   }
   // A bridge that has lost its links, or has just started, must not pass for a pool of few zones.
-  if (reply.zones.length === 0) throw notReady("the bridges of this zone have not found another zone yet");
+  if (reply.zones.length === 0) throw notReady("this zone's bridges have not discovered another zone yet");
   if (reply.zones.length + 1 < known)
-    throw notReady(`the bridge knows only ${reply.zones.length + 1} of ${known} zones; try again in a few seconds`);
+    throw notReady(
+      `the bridge has discovered only ${reply.zones.length + 1} of ${known} zones; try again in a few seconds`,
+    );
   return reply.zones;
 }
 
@@ -146,11 +148,11 @@ function obstacleIn({ zone, result, problem }: Outcome, operation: KeyOperation,
   if (operation === "use" && lacking > 0) {
     // A member with many keys lists only some of them, and says so.
     const remarks = Object.entries(result.messages).map(([member, text]) => `; ${member}: ${text}`);
-    return `${zone}: ${lacking} of ${result.nodes} members do not list the key; install it first${remarks[0] ?? ""}`;
+    return `${zone}: ${lacking} of ${result.nodes} members did not report the key; install it first${remarks[0] ?? ""}`;
   }
   const using = result.primaryKeys[key] ?? 0;
   if (operation === "remove" && using > 0)
-    return `${zone}: ${using} of ${result.nodes} members still encrypt with the key; switch to another key first`;
+    return `${zone}: ${using} of ${result.nodes} members are still encrypting with the key; switch to another key first`;
   return undefined;
 }
 
@@ -206,7 +208,7 @@ function devicesOfAll(outcomes: readonly Outcome[]): DeviceKeyCount | undefined 
     if (result?.devices === null) continue;
     add(keys, result?.devices?.keys ?? {});
     const reasons = result?.devices?.incomplete ?? [
-      result ? "a bridge running version 0.6.0 or older cannot report gateways" : problem,
+      result ? "a bridge running version 0.6.0 or older cannot report on gateways" : problem,
     ];
     incomplete.push(...reasons.map((reason) => `${zone}: ${reason}`));
   }

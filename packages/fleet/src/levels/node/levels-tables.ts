@@ -104,6 +104,6 @@ export const levelsTables: FeatureTables = {
     "levels: aggregates-full": {
       cause: "the cross-zone aggregates do not all fit in a bridge's report; close some, or shorten their names",
     },
-    "levels: no-bridge": normal("a report about other zones came from a member that is not known as a bridge"),
+    "levels: no-bridge": normal("a report about other zones came from a member that is not a known bridge"),
   },
 };

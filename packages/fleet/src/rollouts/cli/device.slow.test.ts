@@ -65,9 +65,9 @@ test("without a gateway, -once fails; otherwise the device goes on until a signa
   const place = [`-join=${address}`, "-bind=127.0.0.1", `-folder=${join(folder, "alone")}`];
   const run = cli("device", ...place, "-once", "-awake=100ms");
   expect([await run.code, run.err]).toEqual([1, ""]);
-  expect(run.out).toContain(`[WARN] device: no gateway answers; tried ${address}`);
+  expect(run.out).toContain(`[WARN] device: no gateway responded; tried ${address}`);
   const longer = cli("device", ...place);
-  await expect.poll(() => longer.out).toContain("no gateway answers");
+  await expect.poll(() => longer.out).toContain("no gateway responded");
   signal("SIGINT");
   expect(await longer.code).toBe(0);
   expect(longer.out).toContain("stopping: caught signal interrupt");

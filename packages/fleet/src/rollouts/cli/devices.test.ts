@@ -24,7 +24,7 @@ test("counts", async () => {
   expect(await stand.ok("devices")).toMatch(/^devices {3}0, .*\ngateways {2}2\n$/);
   const rollouts = [{ name: "firmware", versions, problems }];
   stand.node.devices = async () => ({ gateways: 3, devices: 1920, away: 4, rollouts });
-  expect(await stand.ok("devices")).toBe(`devices   1920, and 4 that have missed more than three wake-ups
+  expect(await stand.ok("devices")).toBe(`devices   1920, plus 4 that have missed more than three wake-ups
 gateways  3
 
 ROLL-OUT  VERSION  DEVICES  HEALTHY
@@ -71,7 +71,7 @@ started     2026-01-02 10:00:00
 state       running, stage 1 of 2 (1 %)
 gate        99 % healthy for 5m
 this stage  19 healthy, 1 unhealthy, 0 pending, 0 failed
-waiting     until all devices have reported to their gateways, which have changed
+waiting     for all devices to check in after a gateway change
 
 VERSION  DEVICES  HEALTHY
 1.0      1900     1900

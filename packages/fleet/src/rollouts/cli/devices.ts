@@ -18,7 +18,7 @@ export async function run(call: Call): Promise<number> {
 function text({ gateways, devices, away, rollouts }: DeviceOverview): string {
   if (gateways === 0) return "No gateway has seen a device. To make an agent a gateway, start it with -devices.\n";
   const facts = [
-    ["devices", `${devices}, and ${away} that have missed more than three wake-ups`],
+    ["devices", `${devices}, plus ${away} that have missed more than three wake-ups`],
     ["gateways", String(gateways)],
   ];
   const versions = rollouts.flatMap(({ name, versions: all }) =>

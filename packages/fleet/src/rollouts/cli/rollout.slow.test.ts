@@ -82,7 +82,7 @@ test("changes", async () => {
 
 test("status of one and of all", async () => {
   expect(await stand.ok("rollout", "status")).toBe("No roll-outs\n");
-  expect(await stand.fails("rollout", "status", "app")).toContain("There is no roll-out of app");
+  expect(await stand.fails("rollout", "status", "app")).toContain("No roll-out found for app");
   show(status);
   expect(await stand.ok("rollout", "status")).toBe(
     "NAME  VERSION  STATE\napp   1.5      running, stage 1 of 2 (2.5 %)\n",
@@ -147,7 +147,7 @@ state       running, stage 1 of 2 (2.5 %)
 gate        99 % healthy for 5m, at least 2 members, errors at most 0.5
 this stage  1 healthy, 1 unhealthy, 0 pending, 0 failed
 devices     19 healthy, 1 unhealthy, 2 pending, 3 failed
-waiting     until all devices have reported to their gateways, which have changed
+waiting     for all devices to check in after a gateway change
 
 VERSION  MEMBERS  HEALTHY
 1.4      78       78

@@ -44,7 +44,7 @@ export function wait(call: Call): Promise<number> {
   const name = call.args[0]!;
   return ask(call, "Error following the roll-out", async (rollouts) => {
     const first = await rollouts.status({ name });
-    if (!first) throw new CommandError(`There is no roll-out of ${name}`);
+    if (!first) throw new CommandError(`No roll-out found for ${name}`);
     let line = "";
     let backAt = Number.POSITIVE_INFINITY;
     for (let now: RolloutStatus | undefined = first; ; now = await rollouts.status({ name })) {
@@ -102,7 +102,7 @@ export async function status(call: Call): Promise<number> {
     return 0;
   }
   const [one] = found;
-  if (!one) throw new CommandError(`There is no roll-out of ${name}`);
+  if (!one) throw new CommandError(`No roll-out found for ${name}`);
   call.io.out(format === "json" ? json(one) : text(one));
   return 0;
 }
@@ -226,7 +226,7 @@ function text(status: RolloutStatus): string {
   if (devices && !isForDevices && status.phase !== "back") facts.push(["devices", stageText(devices)]);
   facts.push(...warnings.map((warning) => ["warning", warning]));
   if (status.phase === "running" && devices?.isLearning)
-    facts.push(["waiting", "until all devices have reported to their gateways, which have changed"]);
+    facts.push(["waiting", "for all devices to check in after a gateway change"]);
   const parts = [table(facts)];
   const counts = versions.map((one) => [one.version, String(one.members), String(one.healthy)]);
   if (!isForDevices) parts.push(table([["VERSION", "MEMBERS", "HEALTHY"], ...counts]));

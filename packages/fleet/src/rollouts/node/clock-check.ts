@@ -44,6 +44,6 @@ export async function requireRightClock(port: NodePort, self: string, signal: Ab
   if (wrong.length <= right) return;
   const [member, aheadMs] = wrong[0]!;
   const difference = `${Math.round(Math.abs(aheadMs) / 60_000)} minutes ${aheadMs > 0 ? "ahead of" : "behind"}`;
-  const problem = `the clock of ${self} is ${difference} the clock of ${member}, so the pool would not accept the change`;
+  const problem = `the clock on ${self} is ${difference} the clock on ${member}, so the pool would not accept the change`;
   throw new NodeError("ROLLOUT", `${problem}; synchronize the clocks (NTP), or use another member`);
 }

@@ -68,7 +68,7 @@ test("healthy members pass no stage while the gateway of a bricked device is awa
     stage: 1,
     warnings: [
       expect.stringContaining("no gateway is alive"),
-      "devices that began to install 2, and are not accounted for: 2",
+      "devices unaccounted for since they started installing 2: 2",
     ],
   });
   fleet.startGateway("b");

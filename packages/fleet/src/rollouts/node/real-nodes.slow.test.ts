@@ -43,7 +43,7 @@ describe("real nodes", () => {
     await member.rollout("app", part);
     await using desk = await start("desk", member, {}, aheadMs);
     await expect.poll(() => desk.state.of("member").get("rollout/app")).toBeDefined();
-    const message = `the clock of desk is 10 minutes ${word} the clock of member`;
+    const message = `the clock on desk is 10 minutes ${word} the clock on member`;
     await expect(desk.rollouts.start("app", "2")).rejects.toThrow(message);
     await expect(desk.rollouts.back("app")).rejects.toThrow(message);
     expect([await desk.rollouts.names(), queries]).toEqual([[], []]);

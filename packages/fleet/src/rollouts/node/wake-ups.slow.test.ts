@@ -60,14 +60,14 @@ test("a good stage passes one period after its last installation, and the status
   expect(status()).toMatchObject({
     stage: 1,
     warnings: [],
-    findings: { first: [{ state: "pending", text: "has not woken again with 2" }] },
+    findings: { first: [{ state: "pending", text: "has not woken up since installing 2" }] },
   });
   await fleet.run(6000);
   expect(status().stage).toBe(2);
 });
 
 test.each([
-  { stages: [1], dead: 10, reason: "the devices in stage 1 have not woken again since they installed it" },
+  { stages: [1], dead: 10, reason: "the devices in stage 1 have not woken up since installing the update" },
   { stages: [0.4, 1], dead: 3, reason: "3 of 4 devices in stage 1 are unhealthy" },
 ])("a gate that lasts until $dead silent devices are forgotten still fails", async ({ stages, dead, reason }) => {
   const { status, untilEnd } = await rollOut({}, { stages, forMs: 12 * minute }, neverWakes(dead));
@@ -116,7 +116,7 @@ test.each([
     await fleet.until(() => reached().length === 1);
     for (const device of fleet.devices) device.isBroken = true;
     await fleet.run(5 * minute, 5000);
-    expect(status().warnings).toEqual([expect.stringMatching(/is halted.* repair the silent devices \(10\)/)]);
+    expect(status().warnings).toEqual([expect.stringMatching(/is halted.* repair the unresponsive devices \(10\)/)]);
     await fleet.run((periods - 5) * minute, 5000);
     for (const device of fleet.devices) device.isBroken = false;
     await untilEnd();

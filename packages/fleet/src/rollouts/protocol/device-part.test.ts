@@ -63,8 +63,8 @@ test("after a failure the device waits for 1, 2, 4 … 64 wake-ups", () => {
 });
 
 test.each([
-  ["restarted while it installed a version", "1", "the device restarted, and still has 1"],
-  ["came back with a third version", "0.9", "the device has 0.9 instead"],
+  ["restarted while it installed a version", "1", "the device restarted but is still on 1"],
+  ["came back with a third version", "0.9", "the device is on 0.9 instead"],
 ])("a device that %s has failed, and waits", (_, version, problem) => {
   const state = part.restoredState(version, part.whileInstalling(healthy, "2", order));
   expect(state).toMatchObject({ report: { version, target: "2", health: "unhealthy", problem }, failures: 1 });

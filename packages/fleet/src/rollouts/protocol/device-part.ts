@@ -40,7 +40,7 @@ export function restoredState(version: string, saved: DeviceState | undefined): 
   // The program ended while it installed the target, and still has the version before.
   const isInterrupted = version === report.version && report.health === "applying" && target !== undefined;
   if (isInterrupted) {
-    const failed = afterFailure(saved, `the device restarted, and still has ${version}`);
+    const failed = afterFailure(saved, `the device restarted but is still on ${version}`);
     // The present wake-up counts as well.
     return { ...failed, waits: failed.waits + 1 };
   }
@@ -48,7 +48,7 @@ export function restoredState(version: string, saved: DeviceState | undefined): 
   // Another version was installed without a roll-out.
   if (target === undefined) return fresh;
   // The image calls itself otherwise, or the device has gone back by itself.
-  const failed = afterFailure({ ...saved, report: { ...report, version } }, `the device has ${version} instead`);
+  const failed = afterFailure({ ...saved, report: { ...report, version } }, `the device is on ${version} instead`);
   return { ...failed, waits: failed.waits + 1 };
 }
 
@@ -75,7 +75,7 @@ export function afterReading(state: DeviceState, version: string, wanted: string
   if (wanted !== report.version) return restoredState(version, undefined);
   return afterFailure(
     { ...state, report: { ...report, version, target: wanted } },
-    `the device has ${version} instead`,
+    `the device is on ${version} instead`,
   );
 }
 

@@ -171,10 +171,10 @@ export class DeviceRolloutPart {
     if (proven || version === undefined || version === report.version) return proven ?? rest;
     const problem =
       order.proof === undefined
-        ? "refused: the gateway runs a version before 0.3.0, which does not forward signatures; upgrade the gateways"
-        : "refused: none of the device's operators has signed the order";
+        ? "rejected: the gateway runs a version older than 0.3.0, which does not forward signatures; upgrade the gateways"
+        : "rejected: none of the device's operators has signed this update";
     if (last?.target !== version)
-      logger?.warn({ rollout: this.#name, version }, `roll-out of ${this.#name}: ${version} is ${problem}`);
+      logger?.warn({ rollout: this.#name, version }, `roll-out of ${this.#name}: ${version} was ${problem}`);
     const own = report.version;
     // The gateway computes the version of a rollback from this report, and must arrive at the one that this device accepts.
     const before = (report.rollout === order.id && report.before) || own;
@@ -261,7 +261,7 @@ export class DeviceRolloutPart {
     }
     const answer = await this.#ask(this.encode(next.report));
     if (answer?.version !== version || signal.aborted) {
-      const reason = answer ? "it is no longer wanted" : "no gateway answers; trying again at the next wake-up";
+      const reason = answer ? "it is no longer wanted" : "no gateway responded; retrying at the next wake-up";
       logger?.info(fields, `roll-out of ${this.#name}: ${version} is not applied: ${reason}`);
       return false;
     }
@@ -372,7 +372,7 @@ export class DeviceRolloutPart {
       this.#saved = text;
     } catch (error) {
       const fields = { err: error, rollout: this.#name };
-      this.#context.logger?.warn(fields, `roll-out of ${this.#name}: its state cannot be saved: ${textOf(error)}`);
+      this.#context.logger?.warn(fields, `roll-out of ${this.#name}: failed to save state: ${textOf(error)}`);
     }
   }
 }

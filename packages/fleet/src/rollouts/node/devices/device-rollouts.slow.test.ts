@@ -164,7 +164,7 @@ test("a device that restarts into the new version has installed it; with the old
     await fleet.start(device);
   }
   await fleet.until(() => status(fleet).devices!.healthy === 1 && status(fleet).devices!.unhealthy === 1);
-  const problem = "4: the device restarted, and still has 1";
+  const problem = "4: the device restarted but is still on 1";
   expect(status(fleet).devices!.problems).toEqual([{ device: bad.name, problem }]);
   // It waits for a wake-up before it tries again, also if it restarts at each one.
   const before = bad.applied.length;

@@ -14,7 +14,7 @@ const sampleKind: LedgerKind = {
   isKeptBy: countsWakeUps,
   // A new gateway needs one more period to learn how many devices fall silent outside the stage.
   isLost: (silentMs, periodMs) => isAway(silentMs - periodMs, periodMs),
-  writeProblem: "the sample of canaries cannot be recorded, so a restart of this gateway would forget them",
+  writeProblem: "failed to record which devices are canaries, so this gateway will lose track of them if it restarts",
 };
 
 export class CanarySample {

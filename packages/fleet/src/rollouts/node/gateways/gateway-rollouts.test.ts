@@ -203,7 +203,7 @@ test("a canary waits while its installation cannot be recorded, with one warning
   const { announce, lines, pool } = await inFirstStage();
   pool.failure = new Error("full");
   expect([await announce("d1"), await announce("d1")]).toEqual([undefined, undefined]);
-  expect(lines.map(({ message }) => message)).toEqual([expect.stringContaining("installations cannot be recorded")]);
+  expect(lines.map(({ message }) => message)).toEqual([expect.stringContaining("failed to record installations")]);
   pool.failure = undefined;
   expect(await announce("d1")).toBe("2");
 });

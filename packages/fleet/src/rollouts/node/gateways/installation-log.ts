@@ -16,7 +16,7 @@ const installationsKind: LedgerKind = {
   list: "devices",
   isKeptBy: (count) => !isOlderGateway(count),
   isLost: isAway,
-  writeProblem: "installations cannot be recorded, so the canaries have to wait",
+  writeProblem: "failed to record installations, so canary updates are on hold",
 };
 
 export class InstallationLog {

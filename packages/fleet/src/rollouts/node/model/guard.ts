@@ -74,7 +74,7 @@ export class Guard {
    */
   pathOf({ path, publicKey, publisher }: PoolFile, publishers: readonly string[] | undefined): string {
     if (publishers !== undefined || (this.operators?.includes(publicKey) ?? true)) return path!;
-    throw new Error(`its file was published by ${publisher}, which is neither an operator nor a listed publisher`);
+    throw new Error(`the file was published by ${publisher}, which is neither an operator nor a listed publisher`);
   }
 
   #save(): void {

@@ -31,9 +31,9 @@ export function checkOperators(keys: unknown): readonly string[] | undefined {
 }
 
 export function warnOfAnyOperator(logger: Logger | undefined, name: string): void {
-  const text = `roll-out of ${name}: any member of the pool can choose the version that is applied here`;
+  const text = `roll-out of ${name}: any member of the pool can make this node apply an arbitrary version`;
   logger?.warn(
     { event: "rollout-unguarded", rollout: name },
-    `${text}; list operators with rolloutOperators or -rollout-operator`,
+    `${text}; restrict this with rolloutOperators or -rollout-operator`,
   );
 }

@@ -97,7 +97,7 @@ export function limited<T>(
 /** Throws if no member or device may apply the version. */
 export function requireHarmless(version: string): void {
   const problem = versionProblem(version);
-  if (problem !== undefined) throw new Error(`the version is refused, because it ${problem}`);
+  if (problem !== undefined) throw new Error(`the version was rejected because it ${problem}`);
 }
 
 /**
@@ -107,7 +107,7 @@ export function requireHarmless(version: string): void {
 export const timeLeft = (limitMs: number, fetchMs: number): number =>
   Math.max(Math.ceil(limitMs / 10), limitMs - 1000 * Math.floor(fetchMs / 1000));
 
-export const missingFile = (limitMs: number): string => `its file did not arrive within ${limitMs / 1000} s`;
+export const missingFile = (limitMs: number): string => `the file did not arrive within ${limitMs / 1000} s`;
 
 export const otherVersion = (found: string): string => `apply succeeded, but the installed version is ${found}`;
 

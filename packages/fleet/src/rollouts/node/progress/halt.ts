@@ -52,7 +52,7 @@ function majorityCause(records: Records, name: string, plan: Plan, marks: Marks)
   if (reachesMajority(addCounts([countStage(plan, marks.cutoff, participants), devices]))) return undefined;
   const remedies = [
     ...(failed.length > 0 ? [remedyFor(records, failed)] : []),
-    ...(silent > 0 ? [`repair the silent devices (${silent}) or their network`] : []),
+    ...(silent > 0 ? [`repair the unresponsive devices (${silent}) or their network`] : []),
   ];
   if (remedies.length === 0) return undefined;
   return `at least half of the participating members and devices are not responding: ${remedies.join("; ")}`;

@@ -119,8 +119,8 @@ export class StageJudge {
         ? `, and ${blocked} cannot start, because failed devices occupy all of their gateway's installation slots`
         : "";
     const silence = hasVanished
-      ? "have not reported since they began to install it"
-      : "have not woken again since they installed it";
+      ? "have not checked in since they started installing the update"
+      : "have not woken up since installing the update";
     const reason = failsBySilence
       ? `the devices in stage ${marks.stage + 1} ${silence}`
       : isExceeded
@@ -131,7 +131,7 @@ export class StageJudge {
     this.#act(verdict, plan, marks, participants, devices, reason).catch((error: unknown) => {
       if (hasStopped(error)) return;
       const fields = { err: error, rollout: this.#name };
-      this.#context.logger?.warn(fields, `roll-out of ${this.#name}: the next step could not be written: ${error}`);
+      this.#context.logger?.warn(fields, `roll-out of ${this.#name}: failed to record the next step: ${error}`);
     });
   }
 
