@@ -48,9 +48,9 @@ describe.each([false, true])("isolate: %s", (isolate) => {
         node.aggregate(name, source, { roundMs: 1, epochRounds: 10 });
       })))`;
     expect((await warningsOf({ isolate }, work)).sort()).toEqual([
-      expect.stringMatching(/HEARSAY_AGGREGATE_VALUE.*"big" returned a bigint/),
-      expect.stringMatching(/HEARSAY_AGGREGATE_VALUE.*"promise" returned a promise/),
-      expect.stringMatching(/HEARSAY_AGGREGATE_VALUE.*"thenable" returned a promise/),
+      expect.stringMatching(/HEARSAY_NO_READING.*"big" returned a bigint/),
+      expect.stringMatching(/HEARSAY_NO_READING.*"promise" returned a promise/),
+      expect.stringMatching(/HEARSAY_NO_READING.*"thenable" returned a promise/),
     ]);
   });
 

@@ -225,8 +225,7 @@ test("each option changes its own settings, or is refused with a clear message",
 });
 
 test("createMemberlist and createDevice accept the options of pools, and those that their callers check", () => {
-  const accepts = (options: object, caller?: "createDevice") =>
-    resultText(() => poolSettings(options, ["meta"], caller).name);
+  const accepts = (options: object) => resultText(() => poolSettings(options, ["meta"]).name);
   expect([
     accepts({ name: "a", meta: 1, logger: undefined }),
     accepts({ name: "a", tags: undefined }),

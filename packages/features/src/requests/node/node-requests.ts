@@ -163,8 +163,7 @@ export class NodeRequests {
   }
 
   requireOpen(): void {
-    if (!this.#port)
-      throw new NodeError("UNSUPPORTED", "requests require replicated state, which is disabled (state: false)");
+    if (!this.#port) throw new NodeError("UNSUPPORTED", "requests are disabled because the state option is false");
     this.#node.requireOpen();
   }
 

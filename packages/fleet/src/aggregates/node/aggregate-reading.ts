@@ -66,7 +66,7 @@ export function safeSource(name: string, source: () => unknown): () => number | 
       const value = source();
       const mistake = mistakeIn(value);
       if (mistake !== undefined)
-        warnOnce("HEARSAY_AGGREGATE_VALUE", `the callback for aggregate ${JSON.stringify(name)} ${mistake}`);
+        warnOnce("HEARSAY_NO_READING", `the callback for aggregate ${JSON.stringify(name)} ${mistake}`);
       return typeof value === "number" && Number.isFinite(value) ? value : undefined;
     } catch (error) {
       queueMicrotask(() => {
