@@ -74,7 +74,7 @@ export class PageData {
   async #forward(member: string, poll: Poll): Promise<Page> {
     const page = v.parse(pageSchema, await this.#peers.ask(member, poll, FORWARD_MS), { abortEarly: true });
     if (!page.members.some(({ name }) => name === member))
-      throw new Error("the member is missing from its own member list");
+      throw new Error("this node is missing from its own member list");
     const results = poll.read.map((target, i) => {
       const result = page.results[i] ?? { answer: undefined };
       if ("problem" in result) return result;

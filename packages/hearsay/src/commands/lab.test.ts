@@ -56,7 +56,7 @@ async function failing(...words: readonly string[]) {
 
 test("names the way out when the port is in use", async () => {
   const { port } = server.address() as AddressInfo;
-  const message = `Port ${port} is in use; choose another one with -port, or a free one with -port=0\n`;
+  const message = `Port ${port} is in use; choose another with -port, or pass -port=0 to pick a free port\n`;
   expect(await failing("lab", `-port=${port}`)).toEqual([1, message]);
 });
 

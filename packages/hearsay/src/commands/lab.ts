@@ -9,7 +9,7 @@ export async function run({ flags, io }: Call): Promise<number> {
   const port = portOf(flags.text("port"));
   using lab = await LabServer.open(port).catch(({ code, message }: NodeJS.ErrnoException) => {
     if (code !== "EADDRINUSE") throw new CommandError(`Failed to serve the lab on port ${port}: ${message}`);
-    throw new CommandError(`Port ${port} is in use; choose another one with -port, or a free one with -port=0`);
+    throw new CommandError(`Port ${port} is in use; choose another with -port, or pass -port=0 to pick a free port`);
   });
   using signals = new Signals();
   io.out(`The lab is at ${lab.url} until Ctrl-C.\n`);

@@ -169,7 +169,7 @@ function introduce(state: ReplicatedState, members: WarmOptions["members"]): voi
 function openingOf(state: ReplicatedState): Uint8Array {
   const out = { buffer: new Uint8Array(state.config.maxPacketBytes), length: 0, to: nowhere };
   state.handleTimeout(askedAt + 2 * state.config.syncIntervalMs);
-  if (!state.pollTransmit(out)) throw new Error(`${state.name} did not start an exchange`);
+  if (!state.pollTransmit(out)) throw new Error(`${state.name} did not start an anti-entropy round`);
   const opening = out.buffer.slice(0, out.length);
   while (state.pollTransmit(out)) {
     // Drop the same request to further peers.
@@ -186,7 +186,7 @@ function converse(opening: Uint8Array, asked: ReplicatedState, asker: Replicated
     if (answer === undefined) return last;
     last = answer;
   }
-  throw new Error(`the exchange between ${asked.name} and ${asker.name} did not finish`);
+  throw new Error(`the anti-entropy round between ${asked.name} and ${asker.name} did not finish`);
 }
 
 /** Drops events from before the start of the world. */

@@ -64,6 +64,6 @@ test("the agent ends", async () => {
   await stand[Symbol.asyncDispose]();
   expect(await running).toMatchObject({
     code: 1,
-    err: "The agent ended the monitor: it has left its pool, was stopped, or crashed\n",
+    err: "The monitor ended because the agent left the pool, was stopped, or crashed\n",
   });
 });

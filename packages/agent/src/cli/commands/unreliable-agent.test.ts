@@ -81,12 +81,12 @@ test("the agent answers with an error, answers with invalid bytes, or closes the
 });
 
 const NO_AGENT = "the program at this address is not a Serf or Hearsay agent (invalid MessagePack type byte 0xc1)";
-const ENDED = "it has left its pool, was stopped, or crashed";
+const ENDED = "ended because the agent left the pool, was stopped, or crashed";
 
 test.each([
-  ["monitor", 2, `! Error starting monitor: ${NO_AGENT}\n`, `! The agent ended the monitor: ${ENDED}\n`],
-  ["state watch", 1, `! Error starting watch: ${NO_AGENT}\n`, `! The agent ended the watch: ${ENDED}\n`],
-  ["channel listen x", 1, `! Error listening to "x": ${NO_AGENT}\n`, `! The agent ended the subscription: ${ENDED}\n`],
+  ["monitor", 2, `! Error starting monitor: ${NO_AGENT}\n`, `! The monitor ${ENDED}\n`],
+  ["state watch", 1, `! Error starting watch: ${NO_AGENT}\n`, `! The watch ${ENDED}\n`],
+  ["channel listen x", 1, `! Error listening to "x": ${NO_AGENT}\n`, `! The subscription ${ENDED}\n`],
   [
     ...(["query x", 1, `Query 'x' dispatched\n! Error sending query: ${NO_AGENT}\n`] as const),
     "Query 'x' dispatched\n! Error sending query: the agent closed the connection\n",

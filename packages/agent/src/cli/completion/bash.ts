@@ -84,6 +84,7 @@ const quotedName = (name: string): string => (isVerb({ name }) ? `'${words(name.
 const valueText = (values: Values): string => (typeof values === "string" ? values : words(values));
 
 function words(list: readonly string[]): string {
-  for (const word of list) if (!SAFE.test(word)) throw new Error(`"${word}" would have to be quoted for bash`);
+  for (const word of list)
+    if (!SAFE.test(word)) throw new Error(`cannot generate bash completions: "${word}" contains shell metacharacters`);
   return list.join(" ");
 }

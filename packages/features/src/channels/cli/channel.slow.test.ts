@@ -217,7 +217,7 @@ describe("listen", () => {
     await stand.node.close();
     expect(await running).toMatchObject({
       code: 1,
-      err: "The agent ended the subscription: it has left its pool, was stopped, or crashed\n",
+      err: "The subscription ended because the agent left the pool, was stopped, or crashed\n",
     });
   });
 });

@@ -41,7 +41,7 @@ export async function run(call: Call): Promise<number> {
       if (signal.aborted) return 0;
       if (!started || (error as RpcError).code !== "CLOSED") throw error;
     }
-    throw new CommandError("The agent ended the subscription: it has left its pool, was stopped, or crashed");
+    throw new CommandError("The subscription ended because the agent left the pool, was stopped, or crashed");
   });
 }
 

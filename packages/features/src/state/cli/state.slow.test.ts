@@ -281,7 +281,7 @@ describe("watch", () => {
     await stand[Symbol.asyncDispose]();
     expect(await running).toMatchObject({
       code: 1,
-      err: "The agent ended the watch: it has left its pool, was stopped, or crashed\n",
+      err: "The watch ended because the agent left the pool, was stopped, or crashed\n",
     });
   });
 

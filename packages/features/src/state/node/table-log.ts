@@ -52,6 +52,6 @@ export interface LogSupplier {
 
 export function logFormatOf(features: readonly FeatureTables[]): LogFormat {
   const supplier = features.find((feature): feature is FeatureTables & LogSupplier => "stateLog" in feature);
-  if (!supplier) throw new Error("no enabled feature provides a log for the state file");
+  if (!supplier) throw new Error("cannot open the state log: no feature that uses it is enabled");
   return supplier.stateLog;
 }

@@ -155,7 +155,7 @@ export class FileStore {
         const stats = await source.stat(exact);
         const size = Number(stats.size);
         if (!stats.isFile()) throw new NodeError("FILE_STORAGE", `${path} is not a regular file`);
-        if (size > maxFileBytes) throw new NodeError("FILE_STORAGE", `${path} is larger than 64 GiB`);
+        if (size > maxFileBytes) throw new NodeError("FILE_STORAGE", `${path} exceeds the file size limit of 64 GiB`);
         return await this.#withSpace(size, undefined, async () => {
           const target = await this.#disk.open(copy.path, "wx", 0o600);
           const { content, hashes } = await copyFile(source, target, size, path, signal);

@@ -68,7 +68,7 @@ async function crash({ pool, view, signal }: Demo, victim: DemoAgent): Promise<v
   await until(() => others.every((viewer) => viewer.statusOf(name) === "failed"), {
     limitMs: 40_000,
     signal,
-    problem: () => `not every member declared ${name} failed`,
+    problem: () => `some members did not mark ${name} as failed`,
   });
   const first = others[0]!;
   view.say(
@@ -88,7 +88,7 @@ async function restart({ pool, view, signal }: Demo, victim: DemoAgent): Promise
   const ms = await until(() => agents.every((viewer) => seesAllAlive(viewer, agents)), {
     limitMs: 20_000,
     signal,
-    problem: () => `not every member saw ${victim.name} alive again:\n${lastOutput(agents)}`,
+    problem: () => `some members did not see ${victim.name} rejoin:\n${lastOutput(agents)}`,
   });
   view.say(`${victim.name}: failed → alive at every member, ${seconds(ms)} after its start.`);
 }
