@@ -10,8 +10,6 @@ export const parts = {
   "hosts-100": "bench/hosts.mjs unplug --large",
   "hosts-default": "bench/hosts.mjs unplug --large --grace 0 --repeat 7",
   "hosts-pauses": "bench/hosts.mjs pauses",
-  "hosts-faults": "bench/hosts-sim.mjs faults",
-  "hosts-heavy-loss": "bench/hosts-sim.mjs loss --percent 20 --seeds 1",
 
   rest: "bench/rest.mjs",
   memberlist: "bench/run.mjs cluster",
