@@ -240,7 +240,7 @@ test.each([
   await app.ready;
   app.child.kill();
   expect(await app.exitCode).toBe(1);
-  expect(app.output()).toMatch(new RegExp(`cleanup has failed.*${cause}`));
+  expect(app.output()).toMatch(new RegExp(`cleanup failed during shutdown.*${cause}`));
 });
 
 test("a process that is paused past its deadline still leaves", async () => {

@@ -103,7 +103,7 @@ test("the result of a vote on a name: only a majority for this agent is no warni
   node.emit("name-vote", { responses: 0, matching: 0, keep: true });
   expect(lines).toEqual([
     "INFO serf: majority in name conflict resolution [2 / 3]",
-    "WARN serf: minority in name conflict resolution [1 / 3]: most members list this name at another address",
+    "WARN serf: minority in name conflict resolution [1 / 3]: most members list another address under this agent's name",
     "WARN serf: no member responded to the name conflict vote; both agents keep the name",
   ]);
 });

@@ -117,7 +117,7 @@ export function checkScope(scope: unknown = "zone"): Scope {
 export function checkZoneOrAll(scope: unknown): "zone" | "all" {
   const checked = checkScope(scope);
   if (checked !== "region") return checked;
-  throw optionError("scope", scope, "must be zone or all for this call");
+  throw optionError("scope", scope, 'must be "zone" or "all" in this call');
 }
 
 /** The signal in a query's options. `checkQuery` reports a wrong value. */

@@ -85,7 +85,7 @@ test("options", () => {
     {"rollouts":null}
       BAD_OPTION rollouts | rollouts must be an object, received null
     {"rollouts":{"a b":{"version":"1","apply":"function"}}}
-      BAD_OPTION rollouts | rollouts must have keys of 1 to 64 letters, digits, ".", "_" or "-", received "a b"
+      BAD_OPTION rollouts | rollouts keys must be 1 to 64 characters long (letters, digits, ".", "_" and "-" only), received "a b"
     {"rollouts":{"app":{"version":"1","apply":"function","isHealthy":"function"}}}
       ["unnamed",0,2,"undefined",60000,600000,"mains",["app"]]
     {"rollouts":{"app":{"version":"","apply":"function"}}}

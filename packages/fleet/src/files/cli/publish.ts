@@ -20,7 +20,8 @@ export async function run(call: Call): Promise<number> {
   const name = flags.text("name") ?? (path === "-" ? undefined : basename(path));
   if (name === undefined) throw new UsageError("-name is required when reading from standard input");
   const scope = scopeOf(flags.text("scope"));
-  if (scope === "region") throw new UsageError('-scope must be zone or all for files, received "region"');
+  if (scope === "region")
+    throw new UsageError('-scope must be "zone" or "all" when publishing a file, received "region"');
   const size = path === "-" ? undefined : await sizeOf(path);
   const file = await withHearsayAgent(call, `Error publishing ${printable(name)}`, NO_FILES, async (client) => {
     using progress = new ProgressLine(io);

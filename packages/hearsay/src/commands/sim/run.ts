@@ -106,7 +106,7 @@ function subject(words: readonly string[], known: readonly Experiment[]): string
 const isSwitch = ({ kind }: Experiment["settings"][number]) => kind === "flag";
 
 export function simSpec(verb: string, args: string, about: string, flags: readonly FlagSpec[]): CommandSpec {
-  const load = () => Promise.reject(new Error("this subcommand runs only through hearsay sim"));
+  const load = () => Promise.reject(new Error('this subcommand cannot be run directly; use "hearsay sim"'));
   return { name: `sim ${verb}`, args, summary: "", about, flags, load };
 }
 

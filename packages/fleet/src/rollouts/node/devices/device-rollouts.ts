@@ -82,7 +82,11 @@ function checkRollouts(rollouts: unknown): Readonly<Record<string, PartOptions>>
   for (const [name, given] of Object.entries(rollouts)) {
     const option = `rollouts.${name}`;
     if (!isRolloutName(name))
-      throw optionError("rollouts", name, 'must have keys of 1 to 64 letters, digits, ".", "_" or "-"');
+      throw optionError(
+        "rollouts",
+        name,
+        'keys must be 1 to 64 characters long (letters, digits, ".", "_" and "-" only)',
+      );
     const part = checkNames(option, given, [
       "version",
       "apply",
