@@ -92,7 +92,7 @@ test("a seed is silent, and then down", async () => {
   onTestFinished(() => void server.close());
   await once(server, "listening");
   const seeds = [`${loopback}:${(server.address() as AddressInfo).port}`];
-  expect(await warningsOf({ seeds }, "await node.close()")).toEqual(neverJoined("answer"));
+  expect(await warningsOf({ seeds }, "await node.close()")).toEqual(neverJoined("respond"));
   await once(server.close(), "close");
   expect(await warningsOf({ seeds })).toEqual(neverJoined("connection refused"));
 });

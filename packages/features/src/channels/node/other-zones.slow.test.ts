@@ -8,7 +8,7 @@ import { Nodes, outcome, variants } from "../../../../node/src/testing/variants.
 test("a message for other zones waits while their zone has no bridge, with a warning", async () => {
   const warnings: string[] = [];
   const ignore = () => {};
-  const warn = (_: object, text: string) => void (text.includes("channels") && warnings.push(text));
+  const warn = (_: object, text: string) => void (text.includes("channel") && warnings.push(text));
   const logger = { trace: ignore, debug: ignore, info: ignore, warn, error: ignore };
   // Only the first node of each zone can be a bridge.
   const inZone = (zone: string, i: number) => ({ name: `${zone}-${i}`, tags: { zone }, levels: { bridges: 0 } });
