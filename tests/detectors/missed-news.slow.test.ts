@@ -39,6 +39,24 @@ describe.each([
   });
 });
 
+it.each([0, 14_000])("an unconfirmed suspicion fetches a missed death, after an own pause of %i ms", (pauseMs) => {
+  for (const seed of seeds(4)) {
+    const { world, nodes } = pool(5, seed);
+    const state = () => nodes[4]!.machine.swim.member(nodes[1]!.machine.name)?.state;
+    world.stall(nodes[4]!, pauseMs);
+    world.run(pauseMs + 8000);
+    // So short a silence seldom causes an exchange by itself.
+    world.partition([nodes[4]!]);
+    world.crash(nodes[1]!);
+    world.run(1200);
+    world.heal();
+    world.runUntil(() => state() !== "alive", 60_000, 100);
+    // Half of the suspicion's timeout.
+    world.run(12_000);
+    expect(state(), `seed ${seed}`).toBe("dead");
+  }
+});
+
 it.each([4000, 8000, 15_000])("a split of 40 members that heals after %i ms fails no member within a side", (ms) => {
   // Each of the lengths has a third of the 50 seeds.
   for (const seed of seeds(1, 17).map((one) => one + ms / 200)) {

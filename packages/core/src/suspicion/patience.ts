@@ -90,6 +90,11 @@ export class Patience {
     return lagsPerStep * this.lagMs;
   }
 
+  /** The shortest step by late peers: 0 while a stall of this node determines the lag. */
+  get peerStepMs(): number {
+    return this.#lag.members.includes(this.#s.name) ? 0 : this.stepMs;
+  }
+
   /** The shortest step by this node's own stalls since `askedAt`. */
   ownStepMs(askedAt: number): number {
     const { lateness, now } = this.#s;
