@@ -4,7 +4,7 @@ import type { Logger } from "../../index.ts";
 import type { TestPool } from "../api.ts";
 
 /** Fields that hold a random id, a measurement or a protocol version. The transcript shows only their type. */
-const varying = /^(processId|age|epoch|capabilities|reservedTags|(protocol|delegate)(Min|Max|Cur))$/;
+const varying = /^(processId|age|epoch|phi|capabilities|reservedTags|(protocol|delegate)(Min|Max|Cur))$/;
 
 /** Returns bytes as text, and numbers with three decimals. */
 function stable(value: unknown): unknown {

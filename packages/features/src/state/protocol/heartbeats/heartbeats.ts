@@ -56,6 +56,8 @@ export class Heartbeats {
   #ownSent = Number.POSITIVE_INFINITY;
   /** Whether any member uses heartbeats. */
   areNeeded = true;
+  /** Whether this node withholds its own heartbeat. */
+  isPaused = false;
 
   constructor(
     config: StateConfig,
@@ -121,6 +123,7 @@ export class Heartbeats {
 
   /** Increments this node's heartbeat. */
   heartbeat(): void {
+    if (this.isPaused) return;
     const { own } = this.#maps;
     if (own.heartbeat < maxCounter) own.heartbeat++;
     this.#ownSent = 0;
