@@ -204,7 +204,7 @@ describe("with two zones", () => {
     pool.partition([0], [1, 2, 3, 4]);
     for (const scope of ["zone", "all"] as const) void leaver.shared.set("key", "last", { scope });
     await pool.until(leaver.leave({ timeoutMs: 800 }), 810);
-    expect(warnings).toEqual([expect.stringMatching(/several zones, its latest replicated data/)]);
+    expect(warnings).toEqual([expect.stringMatching(/cross-zone replicated data, its latest replicated data/)]);
   });
 
   test.each([0, 3, 4])(

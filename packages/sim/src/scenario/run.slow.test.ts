@@ -105,8 +105,8 @@ clock 5 +2h\nclock 6 -5s\nadvance 60s\nexpect agreed`);
   test("crashes of processes and of hosts, at once or in a wave", () => {
     const text = holds(`${mesh}crash 1 over 5s\ncrash host 2..3 over 2s\nuntil dead 1..3 within 60s
 expect all see 9 alive\ncrash 1\nmembers 1`);
-    expect(text).toContain("crash 1\n              1 does not run\n");
-    expect(text).toContain("members 1\n              1 does not run\n");
+    expect(text).toContain("crash 1\n              1 is not running\n");
+    expect(text).toContain("members 1\n              1 is not running\n");
   });
 
   test.each(["memberlist", "serf", "hearsay"])("%s: planned stops", (layer) => {
