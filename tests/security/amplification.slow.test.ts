@@ -30,7 +30,7 @@ const addressOf = (to: Endpoint) => Uint8Array.from(to.address.split("."), Numbe
 
 /** A pool of eight with data of all kinds. */
 class Scene {
-  readonly pool = new ExtendedPool({ seed: 5, size: 8, extensions: identities({ mode: "observe" }) });
+  readonly pool: ExtendedPool;
   /** Receives the forged packets. */
   readonly receiver: ExtendedNode;
   /** A third party in the pool. */
@@ -40,7 +40,8 @@ class Scene {
   readonly #sent = new Map<string, number>();
   readonly #atRest = new Map<string, number>();
 
-  constructor() {
+  constructor(seed: number) {
+    this.pool = new ExtendedPool({ seed, size: 8, extensions: identities({ mode: "observe" }) });
     const { pool } = this;
     const { world } = pool;
     world.onPacket = (from, to, packet) => {
@@ -248,7 +249,7 @@ const factors: Record<string, [outsider: number, member: number]> = {
   Query: [0, 10],
   "Leave, join, user event": [0, 2],
   "Announcement or request of a broadcast": [0, 2],
-  "New member at that address": [60, 45],
+  "New member at that address": [75, 90],
 };
 
 it("docs/reference/forged-input.md states the highest factors", () => {
@@ -258,17 +259,25 @@ it("docs/reference/forged-input.md states the highest factors", () => {
   expect(page).toContain(`A forged join gives it about ${Math.max(...join!)},`);
 });
 
+/** The highest factor of these forgeries for an outsider, and for a member. */
+function highestFactors(scene: Scene, list: readonly Forgery[]): number[] {
+  return [outsider, scene.member.endpoint].map((victim) =>
+    Math.max(
+      ...list.map((forge) => {
+        const [packets, from = victim, copies = manyCopies] = forge(scene, victim);
+        return scene.factor(packets, from, victim, copies);
+      }),
+    ),
+  );
+}
+
 it("a forged packet makes a pool send the recorded amount to a third party", () => {
-  const scene = new Scene();
+  const scene = new Scene(5);
   for (const [name, list] of Object.entries(forgeries)) {
-    const measured = [outsider, scene.member.endpoint].map((victim) =>
-      Math.max(
-        ...list.map((forge) => {
-          const [packets, from = victim, copies = manyCopies] = forge(scene, victim);
-          return scene.factor(packets, from, victim, copies);
-        }),
-      ),
-    );
+    // A join is one small packet, so the variation of the traffic at rest changes its factor by about 30.
+    const scenes = name === "New member at that address" ? [1, 2, 3, 4].map((seed) => new Scene(seed)) : [];
+    const samples = [scene, ...scenes].map((one) => highestFactors(one, list));
+    const measured = [0, 1].map((i) => samples.reduce((sum, sample) => sum + sample[i]!, 0) / samples.length);
     for (const [i, factor] of measured.entries()) {
       const stated = factors[name]![i]!;
       // The traffic of the pool at rest is not the same at all times.

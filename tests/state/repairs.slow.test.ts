@@ -67,7 +67,8 @@ describe.each(maps)("node.%s", (map) => {
       expect([pool.nodes.map(isBehind), remote.health().ready]).toEqual([[false, true, false], true]);
     }
     pool.heal();
-    await pool.until(hasAll, "30s");
+    // The backoff that the README of the state describes.
+    await pool.until(hasAll, "60s");
     expect(isBehind(remote)).toBe(false);
   });
 

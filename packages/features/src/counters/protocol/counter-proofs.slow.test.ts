@@ -21,6 +21,8 @@ class Story {
   readonly #expected = new Map<string, bigint>();
   readonly #deleted = new Set<string>();
   readonly #counters: number;
+  /** Generations with a false count that some member may believe, because it has no proof of them yet. */
+  readonly disputed = new Set<string>();
 
   constructor(seed: number, signs: (name: string) => boolean, isEnforced: boolean) {
     this.#rng = new Rng(seed);
@@ -70,7 +72,8 @@ class Story {
   /** With a file, or after all others have received its counts. */
   #restart(at: number): void {
     const saved = this.#rng.below(2) === 0 ? this.net.table(at).save() : undefined;
-    if (saved === undefined) this.net.run(30);
+    // Only the writing process can refute a false count (SECURITY.md).
+    if (saved === undefined || this.disputed.has(this.net.table(at).ownId)) this.net.run(30);
     this.net.restart(at, saved);
     this.#markDeleted();
   }
@@ -136,6 +139,19 @@ describe("signed counts", () => {
     expect(net.values("kept")).toEqual(new Set([1n]));
   });
 
+  it("cannot replace a false count that arrived first, once their writer has restarted", () => {
+    const net = new CounterNet({ size: 3, attestor: (name) => testAttestor(name, () => true, true) });
+    net.table(1).add("c", 5);
+    const tallies = [{ counter: "c", plus: 400, minus: 0, version: 2 }];
+    const forgery = { id: net.table(1).ownId, writer: "n1", from: 0, to: 2, tallies };
+    net.sync(2).handlePacket("n0", encodeCounterMessage({ type: "delta", generations: [forgery] }));
+    net.restart(1, net.table(1).save());
+    net.run(60);
+    // The limit that SECURITY.md states: the totals differ, but the false count belongs to no member.
+    expect(net.values("c")).toEqual(new Set([5n, 400n]));
+    expect(net.table(2).generation(forgery.id)?.writer).toBe("");
+  });
+
   it("are not changed by what other members say", () => {
     for (let seed = 1; seed <= 10; seed++) {
       const story = new Story(seed, () => true, true);
@@ -155,7 +171,11 @@ describe("signed counts", () => {
             ? { type: "delta", generations: [forgery] }
             : { type: "signed", deltas: [{ delta: signed, proof, above: 0, isLast: true, number: rng.below(10) }] },
         );
-        for (let i = 0; i < size; i++) if (rng.below(2) === 0) net.sync(i).handlePacket("n0", bytes);
+        for (let i = 0; i < size; i++) {
+          if (rng.below(2) !== 0) continue;
+          if (!net.table(i).generation(id)?.proofs?.isWhole) story.disputed.add(id);
+          net.sync(i).handlePacket("n0", bytes);
+        }
       };
       for (let i = 0; i < 25; i++) story.step(lie);
       story.check();
