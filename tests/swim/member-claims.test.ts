@@ -171,11 +171,13 @@ it("a late confirmation leaves the member the time of a ping to refute, and does
   const others = () => solo.swim.inspect().suspicions.filter(({ name }) => name !== "n2");
   const before = others();
   solo.receive({ type: MessageType.suspect, ...claim, from: "n4" });
+  // Compared at once, because this node's own probes of the others may fail at any later time.
+  expect(others()).toEqual(before);
   const states = [499, 1].map((ms) => {
     solo.advance(ms);
     return solo.swim.member("n2")!.state;
   });
-  expect([states, others(), solo.swim.counters.stalls]).toEqual([["suspect", "dead"], before, 0]);
+  expect([states, solo.swim.counters.stalls]).toEqual([["suspect", "dead"], 0]);
 });
 
 describe("after a pause of this process", () => {

@@ -75,7 +75,8 @@ describe("a session with SWIM", () => {
     lab.act({ type: "kill", member: 7 });
     wait(2000);
     const { firstSuspects, firstKnows, all } = lab.story!.milestones;
-    shown.push({ kind: "suspected", about: "7", firstMs: at(firstSuspects) });
+    // Lost packets also cause suspicions of living members, which the table lists in the same row.
+    shown.push({ kind: "suspected", firstMs: at(firstSuspects) });
     shown.push({ kind: "dead", about: "7", firstMs: at(firstKnows), lastMs: at(all) });
 
     const result = new ScenarioResult(parseScenario(lab.scenario()!, "lab.txt"), "lab");

@@ -11,8 +11,8 @@ import { Story, show } from "./testing/story.ts";
 
 test("three zones in two regions", async () => {
   const story = new Story();
-  // Omits the contacts with seeds and the debug lines of the upper pool, which depend on timing.
-  const kept = /^(?!.*(seed|debug: levels))/;
+  // Omits the contacts with seeds, the debug lines of the upper pool and the leaver's tag `hs-drain`, which depend on timing.
+  const kept = /^(?!.*(seed|debug: levels|member-update: eu-0))/;
   const zone = (name: string, count: number, region: string, options: TestNodeOptions = {}): TestNodeOptions[] =>
     Array.from({ length: count }, (_, i) => ({
       name: `${name}-${i}`,

@@ -13,7 +13,7 @@ async function all(items: AsyncIterable<unknown>): Promise<void> {
 
 /** Samples that depend on the seed. The recording shows only that they are above zero. */
 const positive =
-  /^\w*(_probes_|probe_failures|indirect_pings|suspicions_|packets_|bytes_total|streams_opened|push_pulls_|push_pull_age|rtt_seconds_(sum|count)|write_delay_seconds_sum|msg_(alive|suspect|dead)|tcp_connect|udp_|hearsay_connections|lamport_time\{clock="member)/;
+  /^\w*(_probes_|probe_failures|indirect_pings|suspicions_|packets_|bytes_total|streams_opened|push_pulls_|push_pull_age|pool_lag|rtt_seconds_(sum|count)|write_delay_seconds_sum|msg_(alive|suspect|dead)|tcp_connect|udp_|hearsay_connections|lamport_time\{clock="member)/;
 /** Samples that depend on the seed and may be zero. */
 const optional =
   /^\w*((rtt|write_delay)_seconds_bucket|confirmations|refutations|streams_accepted|tcp_accept|push_pull_failures|beacon)/;

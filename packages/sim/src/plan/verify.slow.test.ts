@@ -4,12 +4,12 @@ import { Report } from "../report/report.ts";
 import { type PlanInputs, planInputs } from "./inputs.ts";
 import { verification } from "./verify.ts";
 
-function verified(inputs: PlanInputs, seed: number, steps = Number.POSITIVE_INFINITY): Report {
+function verified(inputs: PlanInputs, seed: number, isDone = (_steps: number, _report: Report) => false): Report {
   const experiment = verification(inputs);
   const settings = settingsOf(experiment);
   const report = new Report(experiment.name, seed, settings as Record<string, number>);
   const run = experiment.run(report, settings);
-  for (let i = 0; i < steps && !run.next().done; i++);
+  for (let i = 0; !isDone(i, report) && !run.next().done; i++);
   run.return();
   return report;
 }
@@ -66,8 +66,12 @@ describe("a pool of 100", () => {
 });
 
 test("with loss: more packets, as predicted, and false suspicions are counted", () => {
-  const report = verified(planInputs(50, { loss: 0.2 }), 3);
-  expect(Math.abs(Number(row(report, "all together").differencePercent))).toBeLessThanOrEqual(20);
+  const inputs = planInputs(50, { loss: 0.2 });
+  const report = verified(inputs, 3);
+  // The traffic follows the random number of false suspicions, so one run has a standard deviation of 7 %.
+  const atRest = [4, 5, 6].map((seed) => verified(inputs, seed, (_, { tables }) => Boolean(tables[0]?.rows.length)));
+  const differences = [report, ...atRest].map((one) => Number(row(one, "all together").differencePercent));
+  expect(Math.abs(differences.reduce((sum, one) => sum + one) / differences.length)).toBeLessThanOrEqual(20);
   expect(row(report, "false accusations").predicted).toBeGreaterThan(0);
 });
 
@@ -80,10 +84,10 @@ test("over satellites: delays longer than all rounds of a broadcast", () => {
 });
 
 test("keeps the measurements when it is stopped", () => {
-  const report = verified(planInputs(40), 1, 400);
+  const report = verified(planInputs(40), 1, (steps) => steps === 400);
   const quantities = report.tables[0]!.rows.map((one) => String(one.quantity));
   expect(quantities[0]).toBe("at rest, by packets");
   expect(quantities.some((quantity) => quantity.startsWith("broadcast"))).toBe(true);
   expect(quantities.some((quantity) => quantity.startsWith("crash"))).toBe(false);
-  expect(verified(planInputs(40), 1, 2).tables[0]!.rows).toEqual([]);
+  expect(verified(planInputs(40), 1, (steps) => steps === 2).tables[0]!.rows).toEqual([]);
 });

@@ -11,7 +11,7 @@ interface Failure {
   readonly at: number;
 }
 
-/** A pool at rest, and the failures and suspicions that its members report from then on. */
+/** A pool at rest, and the failures that its members report from then on, with the suspicions that precede a verdict. */
 function started(options: Partial<ExtendedPoolOptions> = {}, nodes = size) {
   const pool = new ExtendedPool({
     seed: 3,
@@ -26,7 +26,9 @@ function started(options: Partial<ExtendedPoolOptions> = {}, nodes = size) {
   const suspected: string[] = [];
   pool.world.onEvent = ({ machine }, event, at) => {
     if (event.type === "member-failed") failures.push({ by: machine.name, name: event.member.name, at });
-    if (event.type === "member-suspect") suspected.push(event.member.name);
+    // A node that has heard no ping or ack lately gossips its verdict as a suspicion, which can overtake the other verdicts.
+    if (event.type === "member-suspect" && !failures.some(({ name }) => name === event.member.name))
+      suspected.push(event.member.name);
   };
   const node = (index: number) => pool.nodes[index]! as ExtendedNode;
   return { pool, world: pool.world, node, failures, suspected, startedAt: pool.world.now };

@@ -46,7 +46,7 @@ describe("loss", () => {
     const { network, a, b } = rig({ loss });
     const share = lostShare(network, a, b);
     expectShare(share, loss);
-    expect(network.drops.lost).toBe(share * packets);
+    expect(network.drops.lost / packets).toBe(share);
   });
 
   it("at one node affects only packets to and from this node", () => {

@@ -86,10 +86,9 @@ test("a broadcast goes to the neighbours at once, and those that do not confirm 
   expect(run(0, "broadcasts").sort()).toEqual(neighbours.map((name) => `0 ${name}`).sort());
   for (const name of neighbours.slice(1)) receive(name, { have: [idOf(eventOf(1))] });
   const asked = run(60_000, "ask");
-  expect(asked.filter((line) => line.endsWith(` ${near}`)).map((line) => Number(line.split(" ")[0]))).toEqual([
-    225, 625, 1425, 3025, 6225,
-  ]);
-  // From the second time on, a random member is asked, too.
+  const times = asked.filter((line) => line.endsWith(` ${near}`)).map((line) => Number(line.split(" ")[0]));
+  expect([...new Set(times)]).toEqual([225, 625, 1425, 3025, 6225]);
+  // From the second time on, a random member is asked, too. It may be the same neighbour.
   expect(asked).toHaveLength(9);
 });
 

@@ -52,6 +52,8 @@ test.each([undefined, "enforce"] as const)("a newcomer waits for a suspect (sign
   const held = servers[1]!.open;
   pool.pause(1, "5s");
   await pool.until(() => replaced!.member(frozen!.name)!.state === "suspect");
+  // Whenever the suspicion begins, the pause outlasts the newcomer's wait for proofs, and ends within the suspicion timeout.
+  pool.pause(1, 3800);
   const { node, ring } = await add();
   await pool.until(node.ready());
   expect(node.member(frozen!.name)?.state).toBe(signedClaims ? undefined : "suspect");

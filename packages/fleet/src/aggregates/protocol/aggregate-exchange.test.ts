@@ -34,7 +34,9 @@ function setUp(peers = ["a"], settings: Partial<AggregateSettings> = {}) {
     aggregates.handlePacket(from, encodeAggregateMessage({ ...head, ...message } as AggregateMessage), now);
     return sent(now);
   };
-  return { aggregates, source, run, receive };
+  /** Runs until the first question, which comes at a random time after five rounds. */
+  const firstAsk = (): Sent => run(aggregates.nextDeadline()).find(({ type }) => type === "ask") ?? firstAsk();
+  return { aggregates, source, run, receive, firstAsk };
 }
 
 const share = (value: number) => {
@@ -137,14 +139,14 @@ describe("a member in an epoch", () => {
   });
 
   it("applies the answer to its own question once", () => {
-    const { run, receive, aggregates } = setUp();
-    const asked = run(6500).find(({ type }) => type === "ask")!;
+    const { firstAsk, receive, aggregates } = setUp();
+    const asked = firstAsk();
     const answer = { type: "answer", exchange: asked.exchange, share: share(2) } as const;
-    receive("b", answer, 6500);
-    receive("a", { ...answer, exchange: asked.exchange + 1 }, 6500);
-    expect(aggregates.present("load", 6500)!.mean).toBe(4);
-    for (let i = 0; i < 2; i++) receive("a", answer, 6500);
-    expect(aggregates.present("load", 6500)).toMatchObject({ mean: 6, exchanges: 1 });
+    receive("b", answer, asked.at);
+    receive("a", { ...answer, exchange: asked.exchange + 1 }, asked.at);
+    expect(aggregates.present("load", asked.at)!.mean).toBe(4);
+    for (let i = 0; i < 2; i++) receive("a", answer, asked.at);
+    expect(aggregates.present("load", asked.at)).toMatchObject({ mean: 6, exchanges: 1 });
     expect(aggregates.statsOf("load")).toMatchObject({ exchanges: 1, stale: 3 });
   });
 
@@ -194,10 +196,10 @@ describe("a member in an epoch", () => {
   it("refuses numbers outside the range of values", () => {
     const settings = { least: 0, greatest: 10 };
     const isRefused = (type: "ask" | "answer", changes: object) => {
-      const { run, receive, aggregates } = setUp(["a"], settings);
-      const asked = run(6500).find((message) => message.type === "ask")!;
+      const { firstAsk, receive, aggregates } = setUp(["a"], settings);
+      const asked = firstAsk();
       const exchange = type === "ask" ? 1 : asked.exchange;
-      receive("a", { type, exchange, share: { ...share(5), ...changes } }, 6500);
+      receive("a", { type, exchange, share: { ...share(5), ...changes } }, asked.at);
       return aggregates.statsOf("load")!.implausible === 1;
     };
     for (const [accepted, refused] of [

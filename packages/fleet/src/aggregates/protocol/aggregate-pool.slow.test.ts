@@ -52,7 +52,9 @@ describe("a pool of 1,000", () => {
 
 describe("loss", () => {
   it("of every third packet, with duplicates among the others, loses no mass", () => {
-    const net = new AggregateNet({ size: 200, loss: 0.3, duplicates: 0.3, value: skewed, settings: light });
+    // Half of the exchanges fail, so the unluckiest member needs a longer epoch to converge. Lost mass would not return in it.
+    const settings = { ...light, epochRounds: 80 };
+    const net = new AggregateNet({ size: 200, loss: 0.3, duplicates: 0.3, value: skewed, settings });
     net.runTo(2, 1);
     const found = net.estimates();
     expect(net.stat("repeated")).toBeGreaterThan(1_000);
