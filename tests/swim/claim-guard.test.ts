@@ -108,10 +108,12 @@ describe("a protected member", () => {
 
   it("gets no further pings if it has not answered a probe of this node, either", () => {
     const solo = guarded("refused", false, false);
+    solo.advanceUntil(() => stateOf(solo) === "suspect");
+    const probeFailedAt = solo.now;
     for (const from of ["x1", "x2", "x3"]) solo.receive({ type: 3, node: "n2", incarnation: 1, from });
     solo.advanceUntil(() => solo.swim.member("n2")?.state === "dead");
     // The shortest suspicion, without the 1.5 s for three pings.
-    expect(solo.now).toBeCloseTo(4000);
+    expect(solo.now - probeFailedAt).toBeCloseTo(4000);
   });
 
   it("takes a new address at once if it has proven the claim", () => {
