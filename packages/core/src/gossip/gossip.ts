@@ -8,7 +8,8 @@
  *
  * In pools of up to `2 * gossipNodes + 1` members, each member sends each broadcast to all others, unless the broadcasts fill
  * more than a packet. memberlist's random targets, and its count of the copies in pings and acks, can leave out a member. No
- * push/pull would repair that for a query.
+ * push/pull would repair that for a query. A target that drops out between two rounds lowers the limit, so that this node can
+ * leave out one member. The other members still forward the broadcast.
  */
 
 import { copiesPerZone } from "../context/peer-choice.ts";

@@ -81,8 +81,10 @@ test("a pool, as an application sees it", async () => {
   await call("add", () => Promise.all([a, b].map((node) => node.counter("visits").add(2))));
   const aggregates = pool.nodes.map((node, i) => node.aggregate("load", () => i, { roundMs: 100, epochRounds: 40 }));
   await pool.advance("1s");
-  await call("entries", () => [a.state.of("b").entries(), a.shared.entries(), a.counter("visits").value()]);
+  await call("entries", () => [a.state.of("b").entries(), a.shared.entries()]);
   await pool.advance("12s");
+  // Counters spread in rounds with random peers, which can take over a second.
+  await call("total", () => a.counter("visits").value());
   await call("later", () => [a.state.members(), a.state.of("b").get("load"), a.counters(), a.aggregates()]);
   await call("aggregate", () => aggregates[0]!.read());
   await call("delete", () =>
