@@ -175,7 +175,8 @@ test("a lasting backlog keeps a bounded number of probes waiting", () => {
   solo.swim.lateness.noteUnread(false, solo.now);
   solo.advance(50);
   expect(solo.swim.counters.probes).toBeGreaterThan(100);
-  expect(solo.swim.counters.probesFailed).toBe(64);
+  // The 64 waiting probes fail. So does the running one, if its interval ends in these 50 ms.
+  expect(solo.swim.counters.probesFailed).toBeOneOf([64, 65]);
 });
 
 test("a slow joiner neither confirms a suspicion nor ends it, until the rush is over", () => {
