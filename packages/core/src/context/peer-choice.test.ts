@@ -26,10 +26,10 @@ const isFar = ({ name }: Member) => !name.startsWith("0-");
 describe("peers of a node with a zone", () => {
   it("are outside as often as the messages of the whole zone need", () => {
     const { peers, rng } = choose(4, 50);
-    const chosen = Array.from({ length: 2000 }, () => peers.random(3, 12, 20, rng, () => true)).flat();
-    expect(chosen).toHaveLength(6000);
+    const chosen = Array.from({ length: 10_000 }, () => peers.random(3, 12, 20, rng, () => true)).flat();
+    expect(chosen).toHaveLength(30_000);
     // 20 of the 12 * 50 messages of a zone.
-    expect(chosen.filter(isFar).length / 6000).toBeCloseTo(1 / 30, 2);
+    expect(chosen.filter(isFar).length / chosen.length).toBeCloseTo(1 / 30, 2);
   });
 
   it("are chosen among all members if the zone is so small that it must send as many messages to others", () => {
