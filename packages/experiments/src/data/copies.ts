@@ -31,7 +31,9 @@ export const copies: Experiment = {
 
 /** Time for a single event: ms. Gossip is silent again after that. */
 const eventMs = 1500;
-/** Measured time without events, and the time before it: ms. */
+/** Time for the traffic of the pool's start to end, also under packet loss: ms. */
+const settleMs = 20_000;
+/** Measured time without events: ms. */
 const restMs = 5000;
 const longestBurstMs = 120_000;
 /** Begins the payload of an event. These bytes occur in no other message. */
@@ -137,7 +139,7 @@ function* measure(
     sent.packets++;
     sent.bytes += bytes;
   };
-  yield* advance(world, restMs, (share) => progress(0.1 * share));
+  yield* advance(world, settleMs, (share) => progress(0.1 * share));
   const before = { ...sent };
   yield* advance(world, restMs, (share) => progress(0.1 + 0.1 * share));
   const atRest = { packets: (sent.packets - before.packets) / restMs, bytes: (sent.bytes - before.bytes) / restMs };
