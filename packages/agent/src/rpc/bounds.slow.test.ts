@@ -156,7 +156,7 @@ test("log lines quote only the beginning of a refused request", async () => {
   const peer = await connected();
   peer.send(request("members-filtered", 1), { Name: `(${"x".repeat(200_000)}` });
   expect(await peer.next()).toBe("closed");
-  expect(host.logged.at(-1)).toMatch(/sent an invalid pattern: \(xxx/);
+  expect(host.logged.at(-1)).toMatch(/filter contains an invalid pattern: \(xxx/);
   expect(host.logged.at(-1)!.length).toBeLessThan(500);
 });
 
