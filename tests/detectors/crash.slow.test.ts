@@ -110,9 +110,7 @@ describe("not taken for an ended process:", () => {
           .flatMap((subject) => machine.serf.why(subject.machine.name))
           .flatMap((one) => (one.type === "dead" && one.from === machine.name ? [one.suspectedForMs] : [])),
       );
-      // Watchers report the blocked members again and again. Rarely, a judge loses all pings or acks: see the detectors' README.
-      const early = declared.filter((suspectedForMs) => suspectedForMs < 5900);
-      expect(early.length).toBeLessThanOrEqual(way === "into" ? 2 : 0);
+      expect(declared.filter((suspectedForMs) => suspectedForMs < 5900)).toEqual([]);
     },
   );
 

@@ -32,8 +32,6 @@ test.each<["left" | "failed", number, TestNodeOptions]>([
     for (const server of servers) server.on("member-join", ({ name }) => joined.push(name));
     pool.heal();
     await pool.advance("20s");
-    // The lists of new servers lack the dead. After exchanges only with these, the sleeper's own suspicion takes 24 s more.
-    await pool.until(() => ["node-1", "node-2"].every((name) => sleeper.member(name)?.status !== "alive"), "24s");
     expect(joined.filter((name) => name !== sleeper.name)).toEqual([]);
     const running = [sleeper, ...servers];
     for (const node of running) {

@@ -67,8 +67,7 @@ describe.each(maps)("node.%s", (map) => {
       expect([pool.nodes.map(isBehind), remote.health().ready]).toEqual([[false, true, false], true]);
     }
     pool.heal();
-    // The backoff that the README of the state describes.
-    await pool.until(hasAll, "60s");
+    await pool.until(hasAll, "30s");
     expect(isBehind(remote)).toBe(false);
   });
 

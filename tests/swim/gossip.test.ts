@@ -48,9 +48,6 @@ it.each([2, 3, 4, 5, 6])(
     solo.receive({ type: MessageType.dead, incarnation: 1, node: "n9", from: "n2" });
     solo.advance(5000);
     for (let i = 0; i < 100; i++) {
-      // No broadcast spans the end of the gossip to the dead member: see the limit in `gossip.ts`.
-      const leftMs = localConfig.gossipToTheDeadMs - solo.now;
-      if (leftMs >= 0 && leftMs < 3000) solo.advance(leftMs + 1);
       solo.forget();
       solo.swim.broadcastUser(Uint8Array.of(i), rng.below(3) as 0 | 1 | 2, solo.now);
       // The acks carry copies of the broadcast.

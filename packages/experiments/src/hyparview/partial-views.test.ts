@@ -203,9 +203,6 @@ describe("a tree over the links", () => {
       }
       for (let i = 30; i < 60; i++) net.fail(i);
       net.deliver();
-      // A member that all its replacements have refused asks them again only in its next shuffle.
-      for (const views of net.views.values()) if (views.active.length === 0) views.shuffle();
-      net.deliver();
       for (let id = 20; id < 40; id++) {
         net.broadcast(id % 30, id);
         net.settle();

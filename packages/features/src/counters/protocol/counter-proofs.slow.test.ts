@@ -21,8 +21,6 @@ class Story {
   readonly #expected = new Map<string, bigint>();
   readonly #deleted = new Set<string>();
   readonly #counters: number;
-  /** Generations with a false count that some member may believe, because it has no proof of them yet. */
-  readonly disputed = new Set<string>();
 
   constructor(seed: number, signs: (name: string) => boolean, isEnforced: boolean) {
     this.#rng = new Rng(seed);
@@ -72,8 +70,7 @@ class Story {
   /** With a file, or after all others have received its counts. */
   #restart(at: number): void {
     const saved = this.#rng.below(2) === 0 ? this.net.table(at).save() : undefined;
-    // Only the writing process can refute a false count (SECURITY.md).
-    if (saved === undefined || this.disputed.has(this.net.table(at).ownId)) this.net.run(30);
+    if (saved === undefined) this.net.run(30);
     this.net.restart(at, saved);
     this.#markDeleted();
   }
@@ -171,11 +168,7 @@ describe("signed counts", () => {
             ? { type: "delta", generations: [forgery] }
             : { type: "signed", deltas: [{ delta: signed, proof, above: 0, isLast: true, number: rng.below(10) }] },
         );
-        for (let i = 0; i < size; i++) {
-          if (rng.below(2) !== 0) continue;
-          if (!net.table(i).generation(id)?.proofs?.isWhole) story.disputed.add(id);
-          net.sync(i).handlePacket("n0", bytes);
-        }
+        for (let i = 0; i < size; i++) if (rng.below(2) === 0) net.sync(i).handlePacket("n0", bytes);
       };
       for (let i = 0; i < 25; i++) story.step(lie);
       story.check();
