@@ -103,6 +103,27 @@ describe("epochs", () => {
     expect(net.estimates()[0]!.ageMs).toBeGreaterThan(50_000);
   });
 
+  it.each([
+    { fault: "a departure", loss: 0, departures: 1 },
+    { fault: "packet loss", loss: 0.3, departures: 0 },
+  ])("never go back for a reader, although $fault can raise the error again", ({ loss, departures }) => {
+    const net = new AggregateNet({ size: 50, loss, value: (node) => node, settings: light });
+    const latest = new Map<number, number>();
+    const backwards: string[] = [];
+    for (let round = 1; round <= 200; round++) {
+      net.run(1);
+      // The departure comes late in each epoch, when the estimate of that epoch is accurate.
+      if (round % 50 === 45) for (let i = 0; i < departures; i++) net.kill();
+      for (const id of net.ids) {
+        const epoch = net.at(id).estimate("load", net.now)?.epoch ?? 0;
+        if (epoch < (latest.get(id) ?? 0)) backwards.push(`member ${id} in round ${round}`);
+        latest.set(id, epoch);
+      }
+    }
+    expect(backwards).toEqual([]);
+    for (const id of net.ids) expect(latest.get(id)).toBeGreaterThanOrEqual(3);
+  });
+
   it("are joined at their start only: a member that joins later waits for the next one", () => {
     const net = new AggregateNet({ size: 20, value: () => 2, settings: light });
     net.runTo(1, 25);

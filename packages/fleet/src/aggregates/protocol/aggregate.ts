@@ -204,13 +204,18 @@ export class Aggregate {
 
   /**
    * The best available estimate: of the current epoch once it is accurate enough, otherwise of the last one. Undefined
-   * if there is no recent one.
+   * if there is no recent one. A caller that has read an epoch's estimate never gets an earlier epoch's.
    */
   estimate(now: number): AggregateEstimate | undefined {
     const known = this.#share ?? this.#overheard;
-    const present = known && this.#ifRecent(this.#outcome(known, false), now);
-    const isReady = present && Math.max(present.meanError, present.countError) <= this.settings.readyError;
-    return isReady || !this.#last ? present : (this.#ifRecent(this.#last, now) ?? present);
+    const outcome = known && this.#outcome(known, false);
+    const present = outcome && this.#ifRecent(outcome, now);
+    const last = this.#last && this.#ifRecent(this.#last, now);
+    if (!present || !last) return present ?? last;
+    if (Math.max(present.meanError, present.countError) > this.settings.readyError) return last;
+    // The error can rise again, for example when a member leaves. This estimate is then the fallback.
+    this.#last = outcome;
+    return present;
   }
 
   #ifRecent({ at, estimate }: Outcome, now: number): AggregateEstimate | undefined {
