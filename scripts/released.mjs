@@ -32,6 +32,8 @@ export const eighthRelease = "4978393e6e4ef9d420e028abae5d3925a857af3e";
 export const ninthRelease = "02cf5814715259ae2996b1dec12e2e49f72a377f";
 /** The tenth release. */
 export const tenthRelease = "b9430ec6e9ee530a6c10a9d01a23da61e3f33baa";
+/** The eleventh release. */
+export const eleventhRelease = "d22445dd19c7c65825c2f6c938f6aaa804a21797";
 /** The commits of all releases by their versions, oldest first.
  *  @type {Readonly<Record<string, string>>} */
 export const releases = {
@@ -45,6 +47,7 @@ export const releases = {
   "0.8.0": eighthRelease,
   "0.9.0": ninthRelease,
   "0.10.0": tenthRelease,
+  "0.11.0": eleventhRelease,
 };
 /** Versions and commits for tests that loop over releases: the first and the last two, or all with `FULL=true`. */
 export const testedReleases = Object.entries(releases).filter(
