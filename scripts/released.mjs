@@ -53,6 +53,24 @@ export const releases = {
 export const testedReleases = Object.entries(releases).filter(
   (_, i, all) => process.env.FULL === "true" || i === 0 || i >= all.length - 2,
 );
+/** The only releases that CI builds. Most fallbacks for old members apply to 0.4.0. */
+const builtInCi = [firstRelease, fourthRelease, ...Object.values(releases).slice(-2)];
+/** The time limit of a hook that builds several releases on a busy machine. */
+export const buildTimeoutMs = 1_800_000;
+
+/** Whether the current tier tests a release. For tests that take as many releases as their tier builds.
+ *  @param {string} commit */
+export function isInTier(commit) {
+  return process.env.FULL === "true" || builtInCi.includes(commit);
+}
+
+/** Builds releases one after the other, and returns the paths of their checkouts.
+ *  @param {readonly string[]} commits */
+export async function buildReleases(commits) {
+  const checkouts = [];
+  for (const commit of commits) checkouts.push(await released(commit));
+  return checkouts;
+}
 
 /**
  * Returns the path of the built checkout, at once if it is cached. Throws SetupError.
@@ -60,12 +78,11 @@ export const testedReleases = Object.entries(releases).filter(
  */
 export async function released(commit = firstRelease) {
   const id = /^[0-9a-f]{40}$/.test(commit) ? commit : await resolveCommit(commit);
+  if (process.env.HEARSAY_TIER === "slow" && !builtInCi.includes(id))
+    throw new SetupError(
+      `CI does not build release ${id.slice(0, 7)}: leave this test to the full tier (tests/tiers.ts)`,
+    );
   return cached(`release-${id.slice(0, 12)}`, (folder) => buildAt(folder, id));
-}
-
-/** Builds all releases. A failure is left to the tests that need the release: they try again and report it. */
-export async function buildReleases() {
-  await Promise.allSettled(Object.values(releases).map((commit) => released(commit)));
 }
 
 /**
@@ -111,7 +128,9 @@ async function buildAt(folder, id) {
  *  @param {string} command
  *  @param {readonly string[]} args */
 async function step(cwd, command, args) {
-  const { code, output } = await run(command, args, { cwd });
+  // test.mjs moves the certificates to HEARSAY_CA_CERTS for most tests.
+  const env = { NODE_EXTRA_CA_CERTS: process.env.HEARSAY_CA_CERTS, ...process.env };
+  const { code, output } = await run(command, args, { cwd, env });
   if (code !== 0) throw new SetupError(`${command} ${args[0]} failed in ${cwd} (exit ${code}):\n${output.trim()}`);
 }
 

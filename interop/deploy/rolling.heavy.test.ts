@@ -4,6 +4,7 @@ import { join } from "node:path";
 import { expect, test } from "vitest";
 import { findHttpPeers } from "../../scripts/peers.mjs";
 import { needs } from "../../tests/needs.ts";
+import { isFullTier } from "../../tests/tiers.ts";
 import { mendedMs, Pool, sleep, waitFor } from "../harness.ts";
 import { Projects } from "../package/projects.ts";
 import { Nginx } from "./nginx.ts";
@@ -11,9 +12,8 @@ import { clientAddress, installApplication, key, Traffic } from "./traffic.ts";
 
 const { nginx } = findHttpPeers();
 const projects = new Projects();
-const isFull = process.env.FULL === "true";
-const [DEPLOYS, CLIENTS, BLOCKED] = isFull ? [5, 60, 40] : [1, 9, 12];
-const patience = isFull ? [] : ["STOP_TIMEOUT_MS=120000", "COUNT_TIMEOUT_MS=30000"];
+const [DEPLOYS, CLIENTS, BLOCKED] = isFullTier ? [5, 60, 40] : [1, 9, 12];
+const patience = isFullTier ? [] : ["STOP_TIMEOUT_MS=120000", "COUNT_TIMEOUT_MS=30000"];
 const PORTS = [8081, 8082, 8083];
 const needsNginx = needs("nginx on Linux", Boolean(nginx) && process.platform === "linux");
 
@@ -49,7 +49,7 @@ test("a deploy cuts no request of 2 s, loses no session or count, and each stop 
     const signalledAt = performance.now();
     servers[i]!.kill("SIGTERM");
     const end = await once(servers[i]!, "close");
-    if (isFull) console.log(`stop ${stops}: ${Math.round(performance.now() - signalledAt)} ms`, traffic.counts);
+    if (isFullTier) console.log(`stop ${stops}: ${Math.round(performance.now() - signalledAt)} ms`, traffic.counts);
     expect(end, errors + output).toEqual([0, null]);
     await expect.poll(leavesSeen, { timeout: mendedMs }).toBe(2 * stops);
     // The new process gets requests as soon as its port is open.
@@ -59,7 +59,7 @@ test("a deploy cuts no request of 2 s, loses no session or count, and each stop 
   }
   await traffic.finish();
 
-  if (isFull) console.log(traffic.counts);
+  if (isFullTier) console.log(traffic.counts);
   expect([traffic.faults, traffic.counts.notRecovered, errors], proxy.errors + output).toEqual([[], 0, ""]);
   expect(traffic.counts.recovered).toBeGreaterThanOrEqual(DEPLOYS * CLIENTS);
   expect(output).not.toContain("member-failed");

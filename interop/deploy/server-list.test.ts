@@ -6,7 +6,8 @@ import { join } from "node:path";
 import { createNode } from "hearsay";
 import { expect, onTestFinished, test } from "vitest";
 import { root } from "../../scripts/bootstrap.mjs";
-import { eighthRelease, released, releasedLibrary } from "../../scripts/released.mjs";
+import { eighthRelease, fourthRelease, released, releasedLibrary } from "../../scripts/released.mjs";
+import { isFullTier } from "../../tests/tiers.ts";
 import { mendedMs, Pool, program, runCli, statusOf, waitFor } from "../harness.ts";
 
 type Place = ReturnType<Pool["place"]>;
@@ -51,7 +52,7 @@ test("three servers restart twice behind a proxy that follows alive(), and no re
   expect(failures).toEqual([]);
 });
 
-test("the agent and the recipe omit a stopping server, and a member of 0.8.0 lists it as before", async () => {
+test("the agent and the recipe omit a stopping server, and a member of an old release lists it as before", async () => {
   const folder = mkdtempSync(join(tmpdir(), "hearsay-upstream-"));
   onTestFinished(() => rmSync(folder, { recursive: true, force: true }));
   await using pool = new Pool("upstream");
@@ -72,11 +73,12 @@ test("the agent and the recipe omit a stopping server, and a member of 0.8.0 lis
     return waitFor(() => String(read().match(/[\d.]+(?=:)/g)) === expected, mendedMs, read);
   }
 
-  const library = await releasedLibrary(eighthRelease);
+  // 0.8.0 is the last release that lists stopping servers. Of the earlier ones, CI builds 0.4.0, which has no `run`.
+  const library = await releasedLibrary(isFullTier ? eighthRelease : fourthRelease);
   await using older = await library.createNode({ name: "older", bind: `${address}:0`, seeds: [agent.gossip] });
   const [stopping, staying] = [pool.place("isolated"), pool.place("web")];
   const server = await startServer(pool, stopping, agent.gossip, mendedMs);
-  await startServer(pool, staying, agent.gossip, 0, await released(eighthRelease));
+  await startServer(pool, staying, agent.gossip, 0, isFullTier ? await released(eighthRelease) : root);
   await untilUpstream(stopping, staying);
 
   server.kill("SIGTERM");

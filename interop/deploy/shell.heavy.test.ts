@@ -6,12 +6,13 @@ import { join } from "node:path";
 import { io } from "socket.io-client";
 import { describe, expect, onTestFinished, test } from "vitest";
 import { needs } from "../../tests/needs.ts";
+import { isFullTier } from "../../tests/tiers.ts";
 import { mendedMs, Pool, waitFor } from "../harness.ts";
 import { Projects } from "../package/projects.ts";
 import { clientAddress, installApplication, key, Traffic } from "./traffic.ts";
 
 const projects = new Projects();
-const ROUNDS = process.env.FULL === "true" ? 20 : 3;
+const ROUNDS = isFullTier ? 20 : 3;
 const SHELL = ["node_modules/hearsay/dist/bin.js", "shell"];
 const WATCH = 'node.channel("heartbeats")';
 const page = readFileSync(new URL("../../docs/guides/scripts.md", import.meta.url), "utf8");

@@ -4,15 +4,19 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, expect, it } from "vitest";
 import { fourthRelease, released, secondRelease } from "../../scripts/released.mjs";
+import { isFullTier } from "../../tests/tiers.ts";
 import { all, hasSerf, Pool, patient, runCli, untilAllSee } from "../harness.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "hearsay-signed-keys-"));
 afterAll(() => rmSync(folder, { recursive: true, force: true }));
 
+/** The oldest release with signed claims that the tier builds. */
+const oldest = isFullTier ? secondRelease : fourthRelease;
+
 const keyOf = (n: number) => Buffer.alloc(32, n + 1).toString("base64");
 
 it.skipIf(!hasSerf)(
-  "members of this version, of 0.2.0, of 0.4.0 and a listed Serf agent each replace the key",
+  "members of this version, of old releases and a listed Serf agent each replace the key",
   async () => {
     await using pool = new Pool("signed-keys");
     const config = join(folder, "enforce.json");
@@ -21,7 +25,7 @@ it.skipIf(!hasSerf)(
     const today = await pool.hearsay({ ...options, name: "today" });
     const agents = [
       today,
-      await pool.hearsay({ ...options, name: "old", join: today, checkout: await released(secondRelease) }),
+      await pool.hearsay({ ...options, name: "old", join: today, checkout: await released(oldest) }),
       await pool.serf({ name: "serf", join: today, encrypt: keyOf(0), flags: [patient] }),
       await pool.hearsay({ ...options, name: "recent", join: today, checkout: await released(fourthRelease) }),
       await pool.hearsay({ ...options, name: "other", flags: [...options.flags, `-retry-join=${today.gossip}`] }),

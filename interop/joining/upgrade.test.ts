@@ -2,8 +2,8 @@
  * A pool of Serf agents and agents of the releases, upgraded one by one. The hosts have a private and a public network, and the seeds
  * are on the public one, so each upgraded agent has to find out from the older ones that its private address works.
  */
-import { expect, it } from "vitest";
-import { released, testedReleases } from "../../scripts/released.mjs";
+import { beforeAll, expect, it } from "vitest";
+import { buildReleases, buildTimeoutMs, testedReleases } from "../../scripts/released.mjs";
 import {
   type Agent,
   all,
@@ -18,10 +18,14 @@ import {
 } from "../harness.ts";
 import { key, networks, Site } from "./sample-pool.ts";
 
+let checkouts: string[];
+beforeAll(async () => {
+  checkouts = await buildReleases(testedReleases.map(([, commit]) => commit));
+}, buildTimeoutMs);
+
 it.skipIf(!hasSerf || !canNetns)(
   "an upgrade gives no warning, changes no address and leaves every member ready",
   async () => {
-    const checkouts = await Promise.all(testedReleases.map(([, commit]) => released(commit)));
     await using site = new Site(2 + checkouts.length);
     await using pool = new Pool("upgrade");
     networks.privateBesidePublic(site);

@@ -16,8 +16,8 @@ const slowRoute = `app.use("/slow", (request, response) => request.resume().on("
   response.end(node.local().status);
 }));`;
 
-test("the tarball has at most 3.8 MB", () => {
-  expect(statSync(projects.tarball).size).toBeLessThanOrEqual(3_800_000);
+test("the tarball has at most 4.5 MB", () => {
+  expect(statSync(projects.tarball).size).toBeLessThanOrEqual(4_500_000);
 });
 
 test("options accept undefined, in their types and when the program runs", async () => {

@@ -9,18 +9,18 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath, pathToFileURL } from "node:url";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import { isFullTier } from "../../tests/tiers.ts";
 
 const root = fileURLToPath(new URL("../..", import.meta.url));
 const work = mkdtempSync(join(tmpdir(), "hearsay install "));
 const clone = join(work, "clone");
-const isFull = process.env.FULL === "true";
 const limitMs = 600_000;
 const quiet = ["--no-audit", "--no-fund", "--loglevel=error"];
 const nodeBin = `node-${process.platform}-${process.arch}`;
 
 /** Versions of Node.js: the first of each supported range, a late one, and two that are too old. */
 const supported = ["20.19.0", "22.12.0", "26.10.0"];
-const tooOld = ["18.20.8", ...(isFull ? ["22.11.0"] : [])];
+const tooOld = ["18.20.8", ...(isFullTier ? ["22.11.0"] : [])];
 const tools =
   "publint@0.3.25 @arethetypeswrong/cli@0.18.5 esbuild@0.28.2 rollup@4 @rollup/plugin-node-resolve@16 webpack@5";
 
@@ -30,8 +30,8 @@ let packedTypes: Record<string, string>;
 beforeAll(async () => {
   // Only the last commit: npm clones this clone again, with all that it contains.
   await run(work, "git", "clone", "--quiet", "--depth=1", pathToFileURL(root).href, clone);
-  const source = isFull ? clone : root;
-  await run(source, "npm", "pack", "--pack-destination", work, ...(isFull ? [] : ["--ignore-scripts"]));
+  const source = isFullTier ? clone : root;
+  await run(source, "npm", "pack", "--pack-destination", work, ...(isFullTier ? [] : ["--ignore-scripts"]));
   packedTypes = declarations(source);
   tarball = join(work, readdirSync(work).find((name) => name.endsWith(".tgz")) ?? "no tarball");
 }, limitMs);
@@ -42,7 +42,7 @@ describe.each([
   ["tarball", () => tarball],
   // npm builds the whole project for each of these.
   ["folder", () => clone],
-  ...(isFull ? ([["git address", () => `git+file://${encodeURI(clone)}`]] as const) : []),
+  ...(isFullTier ? ([["git address", () => `git+file://${encodeURI(clone)}`]] as const) : []),
 ] as const)("installed from a %s", (kind, source) => {
   const folder = join(work, `from a ${kind}`);
 
@@ -75,7 +75,8 @@ describe.each([
       const tsc = join(root, "node_modules/typescript-5.4/bin/tsc");
       // The declarations themselves are equal in all installations, so checking the tarball is enough.
       // A tarball of the working tree can differ from the last commit.
-      if (isFull || kind === "tarball") expect(declarations(join(folder, "node_modules/hearsay"))).toEqual(packedTypes);
+      if (isFullTier || kind === "tarball")
+        expect(declarations(join(folder, "node_modules/hearsay"))).toEqual(packedTypes);
       const libraries = [kind === "tarball" && resolution === "node16" ? "--skipDefaultLibCheck" : "--skipLibCheck"];
       expect(await run(folder, process.execPath, tsc, ...flags, ...libraries, ...files)).toBe("");
     } finally {
@@ -103,7 +104,7 @@ describe("the tarball", () => {
     ["esbuild", "cjs"],
     ["rollup", "esm"],
     ["webpack", "cjs"],
-    ...(isFull
+    ...(isFullTier
       ? ([
           ["rollup", "cjs"],
           ["webpack", "esm"],
@@ -177,7 +178,7 @@ const bundlerScripts = {
     const esm = format === "esm" ? { experiments: { outputModule: true } } : {};
     const output = { path: out, filename: "worker.js", ...(format === "esm" ? { module: true, chunkFormat: "module" } : {}) };
     // Its minifier takes 45 s, so it runs only with FULL=true. esbuild always minifies the other format.
-    const optimization = { minimize: format === "esm" && process.env.FULL === "true" };
+    const optimization = { minimize: format === "esm" && isFullTier };
     webpack({ entry: input, target: "node20", mode: "production", optimization, output, ...esm }, (error, stats) => {
       if (error || stats.hasErrors()) throw error ?? new Error(stats.toString("errors-only"));
     });`,

@@ -6,6 +6,7 @@ import ts from "typescript-5.4";
 import { expect, test } from "vitest";
 import { root } from "../../scripts/bootstrap.mjs";
 import { needsShell } from "../../tests/needs.ts";
+import { isFullTier } from "../../tests/tiers.ts";
 import { mayEnd } from "../children.ts";
 import { Projects, run, serve } from "./projects.ts";
 
@@ -102,7 +103,7 @@ test("no entry point has a copy of a type of another one", () => {
   expect(copies).toEqual([]);
 });
 
-const compilers = ["typescript", ...(process.env.FULL === "true" ? ["typescript-5.4"] : [])];
+const compilers = ["typescript", ...(isFullTier ? ["typescript-5.4"] : [])];
 
 test.each(compilers)("%s writes declarations for all inferred types", async (compiler) => {
   const folder = await projects.with();

@@ -4,57 +4,21 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
 import { root } from "../../scripts/bootstrap.mjs";
-import {
-  eighthRelease,
-  fifthRelease,
-  fourthRelease,
-  ninthRelease,
-  released,
-  secondRelease,
-  seventhRelease,
-  sixthRelease,
-  tenthRelease,
-  thirdRelease,
-} from "../../scripts/released.mjs";
+import { firstRelease, isInTier, released, releases } from "../../scripts/released.mjs";
 import { breaksBetween } from "./declarations.ts";
 
-test.each([
-  ["0.2.0", secondRelease, ["index", "client", "sim", "testing"]],
-  ["0.3.0", thirdRelease, ["index", "client", "sim", "testing", "rate-limit", "socket.io"]],
-  ["0.4.0", fourthRelease, ["index", "client", "sim", "testing", "rate-limit", "socket.io", "dashboard"]],
-  [
-    "0.5.0",
-    fifthRelease,
-    ["index", "client", "sim", "testing", "rate-limit", "socket.io", "dashboard", "app", "cache"],
-  ],
-  [
-    "0.6.0",
-    sixthRelease,
-    ["index", "client", "sim", "testing", "rate-limit", "socket.io", "dashboard", "app", "cache"],
-  ],
-  [
-    "0.7.0",
-    seventhRelease,
-    ["index", "client", "sim", "testing", "rate-limit", "socket.io", "dashboard", "app", "cache"],
-  ],
-  [
-    "0.8.0",
-    eighthRelease,
-    ["index", "client", "sim", "testing", "rate-limit", "socket.io", "dashboard", "app", "cache"],
-  ],
-  [
-    "0.9.0",
-    ninthRelease,
-    ["index", "client", "sim", "testing", "rate-limit", "socket.io", "dashboard", "app", "cache"],
-  ],
-  [
-    "0.10.0",
-    tenthRelease,
-    ["index", "client", "sim", "testing", "rate-limit", "socket.io", "dashboard", "app", "cache"],
-  ],
-])("the entry points keep the types of %s", async (_version, commit, entries) => {
+const entryPoints = ["index", "client", "sim", "testing", "rate-limit", "socket.io", "dashboard", "app", "cache"];
+/** The entry points of the releases that lack some. */
+const earlyEntryPoints: Record<string, string[]> = {
+  "0.2.0": entryPoints.slice(0, 4),
+  "0.3.0": entryPoints.slice(0, 6),
+  "0.4.0": entryPoints.slice(0, 7),
+};
+const compared = Object.entries(releases).filter(([, commit]) => commit !== firstRelease && isInTier(commit));
+
+test.each(compared)("the entry points keep the types of %s", async (version, commit) => {
   const checkout = await released(commit);
-  const files = entries.map((entry) => `dist/${entry}.d.cts`);
+  const files = (earlyEntryPoints[version] ?? entryPoints).map((entry) => `dist/${entry}.d.cts`);
   const breaks = breaksBetween(files.map((file) => [join(checkout, file), join(root, file)]));
   expect(breaks.flatMap((lines, i) => lines.map((line) => `${files[i]}: ${line}`))).toEqual([]);
 });

@@ -7,6 +7,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import { isFullTier } from "../../tests/tiers.ts";
 import { hasChromium, Visit } from "../browser.ts";
 import { launch, waitFor } from "../harness.ts";
 
@@ -15,7 +16,7 @@ let server: ChildProcess;
 let url = "";
 
 /** Defines a test only with `FULL=true`. */
-const fullTest = (name: string, run: () => Promise<void>) => process.env.FULL === "true" && test(name, run);
+const fullTest = (name: string, run: () => Promise<void>) => isFullTier && test(name, run);
 
 describe.skipIf(!hasChromium)("the lab", () => {
   beforeAll(async () => {

@@ -8,6 +8,7 @@ import { promisify } from "node:util";
 import { describe, expect, onTestFinished, test } from "vitest";
 import { findPm2 } from "../../scripts/peers.mjs";
 import { fourthRelease, released, thirdRelease } from "../../scripts/released.mjs";
+import { isFullTier } from "../../tests/tiers.ts";
 import { canNetns, Pool, waitFor } from "../harness.ts";
 import { type Host, Network } from "../network.ts";
 
@@ -15,7 +16,7 @@ const pm2 = findPm2();
 const script = fileURLToPath(new URL("deploy-worker.mjs", import.meta.url));
 const present = fileURLToPath(new URL("../../dist", import.meta.url));
 const WORKERS = 6;
-const RELOADS = process.env.FULL === "true" ? 10 : 3;
+const RELOADS = isFullTier ? 10 : 3;
 
 async function deploy(pool: Pool, { hosts }: Network, firstBuild: string) {
   const folder = mkdtempSync(join(tmpdir(), "hearsay-deploy-"));
@@ -134,19 +135,20 @@ describe.skipIf(!canNetns || pm2 === undefined)("a deploy under PM2", () => {
     expect(Math.min(logged("ran").length, logged("hits").length)).toBeGreaterThan(reloads * WORKERS);
   });
 
-  test("the reload from 0.3.0 has only the faults of 0.3.0, and the next one has none", async () => {
-    await using network = new Network(2);
-    await using pool = new Pool("upgrade");
-    const old = join(await released(thirdRelease), "dist");
-    const { logged, reload, block, repeatedHandlers } = await deploy(pool, network, old);
-    expect(await block()).toBe("1");
-    await reload(present);
-    // A worker of 0.3.0 leaves without its counts, and without its last replies.
-    expect(await block()).toMatch(/^(1|2|1 2|2 1)$/);
-    const [failures, passed] = [logged("failed"), logged("passed")];
-    expect(failures.filter((line) => !line.startsWith("REPLY_LOST"))).toEqual([]);
-    await reload(present);
-    expect([logged("failed"), logged("member-failed"), repeatedHandlers()]).toEqual([failures, [], []]);
-    expect(logged("passed")).toEqual(passed);
-  });
+  if (isFullTier)
+    test("the reload from 0.3.0 has only the faults of 0.3.0, and the next one has none", async () => {
+      await using network = new Network(2);
+      await using pool = new Pool("upgrade");
+      const old = join(await released(thirdRelease), "dist");
+      const { logged, reload, block, repeatedHandlers } = await deploy(pool, network, old);
+      expect(await block()).toBe("1");
+      await reload(present);
+      // A worker of 0.3.0 leaves without its counts, and without its last replies.
+      expect(await block()).toMatch(/^(1|2|1 2|2 1)$/);
+      const [failures, passed] = [logged("failed"), logged("passed")];
+      expect(failures.filter((line) => !line.startsWith("REPLY_LOST"))).toEqual([]);
+      await reload(present);
+      expect([logged("failed"), logged("member-failed"), repeatedHandlers()]).toEqual([failures, [], []]);
+      expect(logged("passed")).toEqual(passed);
+    });
 });

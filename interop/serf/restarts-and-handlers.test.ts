@@ -1,11 +1,15 @@
-/** Event handlers through restarts, moves and prunes, in pools that also have a Serf agent and an agent of 0.7.0. */
+/** Event handlers through restarts, moves and prunes, in pools that also have a Serf agent and an agent of an old release. */
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, describe, expect, test } from "vitest";
 import { findHttpPeers } from "../../scripts/peers.mjs";
-import { released, seventhRelease } from "../../scripts/released.mjs";
+import { released, releases } from "../../scripts/released.mjs";
+import { isFullTier } from "../../tests/tiers.ts";
 import { type Agent, all, hasSerf, mendedMs, Pool, runCli, untilAllSee, waitFor } from "../harness.ts";
+
+/** A release whose states have no ages of events: the last one, or the one that CI builds. */
+const oldVersion = isFullTier ? "0.7.0" : "0.4.0";
 
 const { nginx } = findHttpPeers();
 const folder = mkdtempSync(join(tmpdir(), "hearsay-restarts-"));
@@ -14,9 +18,9 @@ afterAll(() => rmSync(folder, { recursive: true, force: true }));
 const cli = (at: Agent, command: string, ...args: string[]) =>
   runCli("serf", [command, `-rpc-addr=${at.rpc}`, ...args]);
 
-/** A Serf agent and an agent of 0.7.0. */
+/** A Serf agent and an agent of an old release. */
 async function olderAgents(pool: Pool, seed: Agent): Promise<[Agent, Agent]> {
-  const checkout = await released(seventhRelease);
+  const checkout = await released(releases[oldVersion]);
   return Promise.all([pool.serf({ join: seed }), pool.hearsay({ join: seed, checkout })]);
 }
 
@@ -32,7 +36,7 @@ mv next web.conf
 kill -HUP "$(cat nginx.pid)"
 `;
 
-describe.skipIf(!hasSerf || !nginx)("with a Serf agent and an agent of 0.7.0", () => {
+describe.skipIf(!hasSerf || !nginx)(`with a Serf agent and an agent of ${oldVersion}`, () => {
   test("a reboot event stops each new agent once, whichever member finds it afterwards", async () => {
     await using pool = new Pool("reboot");
     const log = join(folder, "events");
@@ -66,7 +70,7 @@ describe.skipIf(!hasSerf || !nginx)("with a Serf agent and an agent of 0.7.0", (
 
     // A member that reads the ages wrongly would get no event from such a state.
     const replaying = { join: second[0]!, flags: ["-replay"] };
-    const checkout = await released(seventhRelease);
+    const checkout = await released(releases[oldVersion]);
     await Promise.all([serf.kill(), old.kill()]);
     const readers = await Promise.all([pool.serf(replaying), pool.hearsay({ ...replaying, checkout })]);
     await waitFor(() => readers.every(({ output }) => output.includes("user-event: reboot")));

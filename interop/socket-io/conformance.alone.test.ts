@@ -10,6 +10,7 @@ import { Server } from "socket.io";
 import { type Socket as Client, io as connect } from "socket.io-client";
 import { afterEach, describe, expect, test } from "vitest";
 import { closedAddress, loopback } from "../../tests/loopback.ts";
+import { isFullTier } from "../../tests/tiers.ts";
 
 const cleanUps: (() => unknown)[] = [];
 const errors: unknown[] = [];
@@ -47,7 +48,7 @@ const answerOf = (name: string) => ({ name, bytes: Buffer.from(name) });
 const setups = variants
   .filter(({ missing }) => !missing)
   .flatMap((variant) => ([undefined, "rooms"] as const).map((routing) => ({ ...variant, routing })))
-  .filter(({ isolate, routing }) => process.env.FULL === "true" || !isolate || routing);
+  .filter(({ isolate, routing }) => isFullTier || !isolate || routing);
 
 describe.each(setups)("$where, routing $routing", ({ isolate, create, routing }) => {
   async function start() {

@@ -1,6 +1,7 @@
 /** Socket.IO servers as processes of the built package. `long/socket-io.ts` has the long form. */
 import { test } from "vitest";
 import { fourthRelease, released, thirdRelease } from "../../scripts/released.mjs";
+import { isFullTier } from "../../tests/tiers.ts";
 import { runFaults } from "./socket-io-faults.ts";
 
 test.each([undefined, "rooms"] as const)(
@@ -10,9 +11,10 @@ test.each([undefined, "rooms"] as const)(
   },
 );
 
-test("no broadcast is lost or doubled in an upgrade from 0.3.0", async () => {
-  await runFaults({ crashes: 0, pauseMs: 0, routing: "rooms", upgradeFrom: await released(thirdRelease) });
-});
+if (isFullTier)
+  test("no broadcast is lost or doubled in an upgrade from 0.3.0", async () => {
+    await runFaults({ crashes: 0, pauseMs: 0, routing: "rooms", upgradeFrom: await released(thirdRelease) });
+  });
 
 test.each([undefined, "rooms"] as const)(
   "no broadcast is lost or doubled in an upgrade from 0.4.0, with routing %s",

@@ -6,7 +6,7 @@ import { basename, join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { createNode, type HearsayNode, type NodeOptions } from "hearsay";
 import { beforeAll, describe, expect, test, vi } from "vitest";
-import { releases as commits, releasedLibrary, testedReleases } from "../../scripts/released.mjs";
+import { buildTimeoutMs, releases as commits, releasedLibrary, testedReleases } from "../../scripts/released.mjs";
 import { counterHistory, formerMember, oldCounter } from "../../tests/counter-history.ts";
 import { loopback } from "../../tests/loopback.ts";
 
@@ -83,7 +83,7 @@ const setAll = (node: HearsayNode, keys: string[]) => Promise.all(keys.map((key)
 // Loading a release blocks the event loop of the nodes that run.
 beforeAll(async () => {
   for (const [, commit] of testedReleases) await releasedLibrary(commit);
-});
+}, buildTimeoutMs);
 
 // The pools share one event loop, so only the tests that mostly sleep run concurrently.
 describe.each(["unsigned", "signed"])("with %s claims", (claims) => {

@@ -9,6 +9,7 @@ import { recordRevision } from "../../packages/features/src/state/protocol/codec
 import { ReplicatedState } from "../../packages/features/src/state/protocol/replicated-state.ts";
 import { bytes, endpointOf, Net, nameOf, wallStartMs } from "../../packages/features/src/state/protocol/testing/net.ts";
 import { fourthRelease, released, seventhRelease } from "../../scripts/released.mjs";
+import { fullOnly } from "../../tests/tiers.ts";
 
 const GRACE_MS = 120_000;
 /** Nodes 0 and 1 form the branch, which has the later deletion and so the higher watermark. The others form the main side. */
@@ -46,7 +47,7 @@ function expectQuiet(net: Net): void {
 
 describe.each([
   { version: "0.4.0", commit: fourthRelease, revision: 4 },
-  { version: "0.7.0", commit: seventhRelease, revision: 8 },
+  ...fullOnly({ version: "0.7.0", commit: seventhRelease, revision: 8 }),
 ])("beside $version", ({ commit, revision }) => {
   let OlderState: typeof ReplicatedState;
   beforeAll(async () => {

@@ -1,6 +1,7 @@
 /**
- * Members of all releases and of the current version in one encrypted pool, as agents and as library nodes. All features of the
+ * Members of the releases and of the current version in one encrypted pool, as agents and as library nodes. All features of the
  * first release must work between them. Then a pool of old agents is upgraded one by one, with the files that they have written.
+ * The full tier has all releases, and CI has the four that it builds.
  */
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
@@ -8,18 +9,15 @@ import { join } from "node:path";
 import { createNode } from "hearsay";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import {
-  eighthRelease,
-  fifthRelease,
-  fourthRelease,
-  ninthRelease,
+  buildReleases,
+  buildTimeoutMs,
+  firstRelease,
+  isInTier,
   released,
   releasedLibrary,
-  secondRelease,
+  releases,
   seventhRelease,
-  sixthRelease,
-  tenthRelease,
   testedReleases,
-  thirdRelease,
 } from "../../scripts/released.mjs";
 import { type Agent, mendedMs, Pool, runCli, waitFor } from "../harness.ts";
 import { agentParticipant, answeringFlags, nodeParticipant, type Participant } from "../participant.ts";
@@ -46,37 +44,23 @@ const statuses = async (of: Participant) =>
   [...(await of.members())].map(([name, { status }]) => `${name} ${status}`).sort();
 const all = (of: readonly Participant[], status = "alive") => of.map(({ name }) => `${name} ${status}`);
 
-describe("members of all releases and of the current version", () => {
+const commits = Object.values(releases);
+const beforeRevision9 = commits.slice(0, commits.indexOf(seventhRelease) + 1);
+const inPool = commits.filter(isInTier);
+
+beforeAll(() => buildReleases(inPool), buildTimeoutMs);
+
+describe("members of the releases and of the current version", () => {
   const pool = new Pool("versions");
   let seed: Agent;
   let old: Participant[];
-  let ofSecondRelease: Participant;
-  let ofThirdRelease: Participant;
-  let ofFourthRelease: Participant;
-  let ofFifthRelease: Participant;
-  let ofSixthRelease: Participant;
-  let ofSeventhRelease: Participant;
-  let ofEighthRelease: Participant;
-  let ofNinthRelease: Participant;
-  let ofTenthRelease: Participant;
+  /** One agent of each release after the first, by its commit. */
+  const later = new Map<string, Participant>();
   let today: Participant[];
-  const everyone = () => [
-    ...old,
-    ofSecondRelease,
-    ofThirdRelease,
-    ofFourthRelease,
-    ofFifthRelease,
-    ofSixthRelease,
-    ofSeventhRelease,
-    ofEighthRelease,
-    ofNinthRelease,
-    ofTenthRelease,
-    ...today,
-  ];
+  const everyone = () => [...old, ...later.values(), ...today];
 
   beforeAll(async () => {
     const checkout = await released();
-    const [secondCheckout, thirdCheckout] = [await released(secondRelease), await released(thirdRelease)];
     const library = await releasedLibrary();
     seed = await pool.hearsay({ checkout, encrypt: first, flags: answeringFlags });
     const options = { join: seed, encrypt: first, flags: answeringFlags };
@@ -89,21 +73,8 @@ describe("members of all releases and of the current version", () => {
       await agentParticipant(await pool.hearsay({ ...options, checkout })),
       nodeParticipant(await library.createNode(node())),
     ];
-    ofSecondRelease = await agentParticipant(await pool.hearsay({ ...options, checkout: secondCheckout }));
-    ofThirdRelease = await agentParticipant(await pool.hearsay({ ...options, checkout: thirdCheckout }));
-    ofFourthRelease = await agentParticipant(
-      await pool.hearsay({ ...options, checkout: await released(fourthRelease) }),
-    );
-    ofFifthRelease = await agentParticipant(await pool.hearsay({ ...options, checkout: await released(fifthRelease) }));
-    ofSixthRelease = await agentParticipant(await pool.hearsay({ ...options, checkout: await released(sixthRelease) }));
-    ofSeventhRelease = await agentParticipant(
-      await pool.hearsay({ ...options, checkout: await released(seventhRelease) }),
-    );
-    ofEighthRelease = await agentParticipant(
-      await pool.hearsay({ ...options, checkout: await released(eighthRelease) }),
-    );
-    ofNinthRelease = await agentParticipant(await pool.hearsay({ ...options, checkout: await released(ninthRelease) }));
-    ofTenthRelease = await agentParticipant(await pool.hearsay({ ...options, checkout: await released(tenthRelease) }));
+    for (const commit of inPool.filter((commit) => commit !== firstRelease))
+      later.set(commit, await agentParticipant(await pool.hearsay({ ...options, checkout: await released(commit) })));
     today = [
       await agentParticipant(await pool.hearsay(options)),
       await agentParticipant(await pool.hearsay(options)),
@@ -132,9 +103,7 @@ describe("members of all releases and of the current version", () => {
   it("are told apart by the command in docs/production/upgrading.md", async () => {
     const text = await runCli("hearsay", ["members", `-rpc-addr=${seed.rpc}`, "-tag", "hs=[1-8].*"]);
     expect(text.match(/^\S+/gm)).toEqual(
-      [...old, ofSecondRelease, ofThirdRelease, ofFourthRelease, ofFifthRelease, ofSixthRelease, ofSeventhRelease]
-        .map(({ name }) => name)
-        .sort(),
+      [...old, ...beforeRevision9.flatMap((commit) => later.get(commit) ?? [])].map(({ name }) => name).sort(),
     );
   });
 

@@ -6,6 +6,7 @@ import * as presentStores from "hearsay/rate-limit";
 import { expect, onTestFinished, test } from "vitest";
 import { fourthRelease, released, thirdRelease } from "../../scripts/released.mjs";
 import { loopback } from "../../tests/loopback.ts";
+import { fullOnly } from "../../tests/tiers.ts";
 import { waitFor } from "../harness.ts";
 
 type Library = typeof present & typeof presentStores;
@@ -37,34 +38,34 @@ async function poolWith(release: string) {
   return { old, current, start };
 }
 
-test.each([
-  ["0.3.0", thirdRelease],
-  ["0.4.0", fourthRelease],
-])("both versions share each count, and a member of %s owns keys only with a store", async (_, release) => {
-  const { old, current, start } = await poolWith(release);
-  const oldStore = (await start(old, "old")).openStore();
-  expect(await hit(oldStore)).toEqual([1]);
-  const [a, b] = [(await start(current, "a")).openStore(), (await start(current, "b")).openStore()];
-  let round = 0;
-  /** Hits new keys through each store in turn. A store learns of another one a moment after it has opened. */
-  const countInTurn = async (stores: readonly presentStores.ExpressStore[]) => {
-    const group = `round ${++round} `;
-    const counts = [];
-    for (const store of stores) counts.push(await hit(store, group));
-    return counts.join(" ");
-  };
-  await waitFor(async () => (await countInTurn([a, b, oldStore])) === "1 2 3");
-  await Promise.all(keys.map(a.resetKey));
-  expect([await hit(a), await hit(oldStore), await hit(b)]).toEqual([[1], [2], [3]]);
-  await Promise.all(keys.map(oldStore.resetKey));
-  expect([await hit(b), await hit(oldStore), await hit(a)]).toEqual([[1], [2], [3]]);
+test.each([...fullOnly(["0.3.0", thirdRelease]), ["0.4.0", fourthRelease]])(
+  "both versions share each count, and a member of %s owns keys only with a store",
+  async (_, release) => {
+    const { old, current, start } = await poolWith(release);
+    const oldStore = (await start(old, "old")).openStore();
+    expect(await hit(oldStore)).toEqual([1]);
+    const [a, b] = [(await start(current, "a")).openStore(), (await start(current, "b")).openStore()];
+    let round = 0;
+    /** Hits new keys through each store in turn. A store learns of another one a moment after it has opened. */
+    const countInTurn = async (stores: readonly presentStores.ExpressStore[]) => {
+      const group = `round ${++round} `;
+      const counts = [];
+      for (const store of stores) counts.push(await hit(store, group));
+      return counts.join(" ");
+    };
+    await waitFor(async () => (await countInTurn([a, b, oldStore])) === "1 2 3");
+    await Promise.all(keys.map(a.resetKey));
+    expect([await hit(a), await hit(oldStore), await hit(b)]).toEqual([[1], [2], [3]]);
+    await Promise.all(keys.map(oldStore.resetKey));
+    expect([await hit(b), await hit(oldStore), await hit(a)]).toEqual([[1], [2], [3]]);
 
-  const late = await start(old, "late");
-  expect([await hit(a), await hit(b)]).toEqual([[4], [5]]);
-  const lateStore = late.openStore();
-  await waitFor(async () => (await countInTurn([a, lateStore, b])) === "1 2 3");
-  expect(await countInTurn([b, lateStore, a])).toBe("1 2 3");
-});
+    const late = await start(old, "late");
+    expect([await hit(a), await hit(b)]).toEqual([[4], [5]]);
+    const lateStore = late.openStore();
+    await waitFor(async () => (await countInTurn([a, lateStore, b])) === "1 2 3");
+    expect(await countInTurn([b, lateStore, a])).toBe("1 2 3");
+  },
+);
 
 test.each([
   ["old", "current"],

@@ -3,6 +3,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { createNode, type HearsayNode, type NodeError } from "hearsay";
 import { describe, expect, it, onTestFinished } from "vitest";
 import { fourthRelease, releasedLibrary, thirdRelease } from "../../scripts/released.mjs";
+import { fullOnly, isFullTier } from "../../tests/tiers.ts";
 
 const [key, nextKey] = [1, 2].map((byte) => new Uint8Array(32).fill(byte)) as [Uint8Array, Uint8Array];
 
@@ -37,10 +38,7 @@ async function outcomesOfLeave(caller: HearsayNode, callee: HearsayNode): Promis
   return [...outcomes].sort();
 }
 
-describe.each([
-  ["0.3.0", thirdRelease],
-  ["0.4.0", fourthRelease],
-])("beside %s", (_, release) => {
+describe.each([...fullOnly(["0.3.0", thirdRelease]), ["0.4.0", fourthRelease]])("beside %s", (_, release) => {
   it.each([
     ["old", "new"],
     ["new", "old"],
@@ -79,20 +77,22 @@ describe.each([
   });
 });
 
-it("a new member that leaves sends an old one only messages that it knows", async () => {
-  const caller = await start(thirdRelease, "old");
-  const outcomes = await outcomesOfLeave(caller, await start(thirdRelease, "new", caller));
-  // 0.3.0 stops reading when it learns of the leave.
-  expect(outcomes.filter((one) => !one.startsWith("REPLY_LOST"))).toEqual(["MEMBER_GONE, not run", "replied, run"]);
-  expect(connectionDrops(caller)).toEqual([]);
-});
+if (isFullTier)
+  it("a new member that leaves sends an old one only messages that it knows", async () => {
+    const caller = await start(thirdRelease, "old");
+    const outcomes = await outcomesOfLeave(caller, await start(thirdRelease, "new", caller));
+    // 0.3.0 stops reading when it learns of the leave.
+    expect(outcomes.filter((one) => !one.startsWith("REPLY_LOST"))).toEqual(["MEMBER_GONE, not run", "replied, run"]);
+    expect(connectionDrops(caller)).toEqual([]);
+  });
 
-it("a member of 0.3.0 gets a request without its headers", async () => {
-  const old = await start(thirdRelease, "old");
-  const present = await start(thirdRelease, "new", old);
-  expect(await present.request("old", "echo", 1, { headers: { traceparent: "00" } })).toBe(1);
-  expect(connectionDrops(old)).toEqual([]);
-});
+if (isFullTier)
+  it("a member of 0.3.0 gets a request without its headers", async () => {
+    const old = await start(thirdRelease, "old");
+    const present = await start(thirdRelease, "new", old);
+    expect(await present.request("old", "echo", 1, { headers: { traceparent: "00" } })).toBe(1);
+    expect(connectionDrops(old)).toEqual([]);
+  });
 
 it("the leave of a new member loses no request of a member of 0.4.0", async () => {
   const caller = await start(fourthRelease, "old");

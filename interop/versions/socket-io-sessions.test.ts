@@ -10,6 +10,7 @@ import { Server } from "socket.io";
 import { io as connect } from "socket.io-client";
 import { expect, onTestFinished, test } from "vitest";
 import { fifthRelease, fourthRelease, released, sixthRelease } from "../../scripts/released.mjs";
+import { fullOnly } from "../../tests/tiers.ts";
 import { mendedMs } from "../harness.ts";
 
 const current = { createNode, createAdapter };
@@ -37,10 +38,7 @@ async function start(name: string, errors: Error[], seeds: string[] = []) {
 test.each([
   ["0.4.0", "current"],
   ["current", "0.4.0"],
-  ["0.5.0", "current"],
-  ["current", "0.5.0"],
-  ["0.6.0", "current"],
-  ["current", "0.6.0"],
+  ...fullOnly(["0.5.0", "current"], ["current", "0.5.0"], ["0.6.0", "current"], ["current", "0.6.0"]),
 ])("sessions move from %s to %s and back with their clients, and again at a close", async (from, to) => {
   const errors: Error[] = [];
   const first = await start(from, errors);

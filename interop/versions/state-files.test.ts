@@ -5,19 +5,23 @@ import { join } from "node:path";
 import { createNode } from "hearsay";
 import { describe, expect, onTestFinished, test } from "vitest";
 import { recordingLogger } from "../../packages/node/src/testing/recording-logger.ts";
-import { fifthRelease, releasedLibrary, testedReleases } from "../../scripts/released.mjs";
+import { releasedLibrary, releases, testedReleases } from "../../scripts/released.mjs";
 import { counterHistory, oldCounter } from "../../tests/counter-history.ts";
 import { loopback } from "../../tests/loopback.ts";
+import { isFullTier } from "../../tests/tiers.ts";
+
+/** 0.5.0 is the oldest release that reads these copies. CI does not build it, and takes the last release. */
+const reader = isFullTier ? "0.5.0" : Object.keys(releases).at(-1)!;
 
 describe.each([1, 200])("300 former processes with %i counters", (counters) => {
-  test.each(testedReleases)("the files of %s open here, and then in 0.5.0", async (_, commit) => {
+  test.each(testedReleases)(`the files of %s open here, and then in ${reader}`, async (_, commit) => {
     const root = mkdtempSync(join(tmpdir(), "hearsay-"));
     onTestFinished(() => rmSync(root, { recursive: true }));
     const folder = (index: number) => join(root, String(index));
     mkdirSync(folder(0));
     writeFileSync(join(folder(0), "state.log"), counterHistory(300, counters));
     const { logger, lines } = recordingLogger();
-    const versions = [await releasedLibrary(commit), { createNode }, await releasedLibrary(fifthRelease)];
+    const versions = [await releasedLibrary(commit), { createNode }, await releasedLibrary(releases[reader])];
     for (const [i, version] of versions.entries()) {
       const stateFile = join(folder(i), "state");
       await using node = await version.createNode({ name: "a", bind: `${loopback}:0`, stateFile, logger });

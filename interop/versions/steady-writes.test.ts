@@ -4,6 +4,7 @@ import { createNode, type HearsayNode } from "hearsay";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { eighthRelease, fourthRelease, ninthRelease, releasedLibrary } from "../../scripts/released.mjs";
 import { loopback } from "../../tests/loopback.ts";
+import { fullOnly } from "../../tests/tiers.ts";
 import { sleep, waitFor } from "../harness.ts";
 
 /** Enough members that writes pass through members of both versions. */
@@ -39,32 +40,31 @@ async function expectQuiet(nodes: readonly HearsayNode[]): Promise<void> {
   expect(growth("streamsSent")).toBeLessThan(MEMBERS / 2);
 }
 
-test.each([
-  ["0.4.0", fourthRelease],
-  ["0.8.0", eighthRelease],
-  ["0.9.0", ninthRelease],
-])("a pool mixed with %s converges under steady writes, and then falls quiet", async (_, commit) => {
-  const older = await releasedLibrary(commit);
-  const nodes: HearsayNode[] = [];
-  for (let i = 0; i < MEMBERS; i++) {
-    const seeds = nodes.map(({ port }) => `${loopback}:${port}`);
-    const node = await (i % 2 ? older.createNode : createNode)({ name: `n${i}`, bind: `${loopback}:0`, seeds });
-    onTestFinished(() => node.close());
-    nodes.push(node);
-  }
-  await Promise.all(nodes.map((node) => node.ready()));
-  const lacking = (round: number) => nodes.filter((node) => !hasRound(node, nodes, round)).map(({ name }) => name);
+test.each([["0.4.0", fourthRelease], ...fullOnly(["0.8.0", eighthRelease], ["0.9.0", ninthRelease])])(
+  "a pool mixed with %s converges under steady writes, and then falls quiet",
+  async (_, commit) => {
+    const older = await releasedLibrary(commit);
+    const nodes: HearsayNode[] = [];
+    for (let i = 0; i < MEMBERS; i++) {
+      const seeds = nodes.map(({ port }) => `${loopback}:${port}`);
+      const node = await (i % 2 ? older.createNode : createNode)({ name: `n${i}`, bind: `${loopback}:0`, seeds });
+      onTestFinished(() => node.close());
+      nodes.push(node);
+    }
+    await Promise.all(nodes.map((node) => node.ready()));
+    const lacking = (round: number) => nodes.filter((node) => !hasRound(node, nodes, round)).map(({ name }) => name);
 
-  let rounds = 0;
-  for (const end = Date.now() + PATIENCE_MS; lacking(AWAITED_ROUND).length > 0 && Date.now() < end; rounds++) {
-    await Promise.all(nodes.map((node) => write(node, rounds)));
-    await sleep(200);
-  }
-  expect(lacking(AWAITED_ROUND)).toEqual([]);
+    let rounds = 0;
+    for (const end = Date.now() + PATIENCE_MS; lacking(AWAITED_ROUND).length > 0 && Date.now() < end; rounds++) {
+      await Promise.all(nodes.map((node) => write(node, rounds)));
+      await sleep(200);
+    }
+    expect(lacking(AWAITED_ROUND)).toEqual([]);
 
-  for (let round = rounds - KEYS; round < rounds; round++)
-    await vi.waitFor(() => expect(lacking(round)).toEqual([]), PATIENCE_MS);
-  for (const node of nodes) expect(node.counter("writes").value()).toBe(BigInt(rounds * MEMBERS));
-  await vi.waitFor(() => expectQuiet(nodes), PATIENCE_MS);
-  for (const node of nodes) expect(Object.keys(node.stats().drops).join()).not.toMatch(/malformed|unknown-type/);
-});
+    for (let round = rounds - KEYS; round < rounds; round++)
+      await vi.waitFor(() => expect(lacking(round)).toEqual([]), PATIENCE_MS);
+    for (const node of nodes) expect(node.counter("writes").value()).toBe(BigInt(rounds * MEMBERS));
+    await vi.waitFor(() => expectQuiet(nodes), PATIENCE_MS);
+    for (const node of nodes) expect(Object.keys(node.stats().drops).join()).not.toMatch(/malformed|unknown-type/);
+  },
+);

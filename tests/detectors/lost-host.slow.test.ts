@@ -9,6 +9,7 @@ import { type ExtendedNode, ExtendedPool, type ExtendedPoolOptions } from "@hear
 import { createTestPool } from "hearsay/testing";
 import { describe, expect, it } from "vitest";
 import type { MemoryPool } from "../../packages/hearsay/src/test-pool/test-pool.ts";
+import { isFullTier } from "../tiers.ts";
 
 const on = { hostGraceMs: 500 };
 
@@ -289,7 +290,7 @@ it("an answer from before a silence does not refute it", () => {
 });
 
 describe("the cost", () => {
-  it.each(process.env.FULL === "true" ? [3, 40] : [3, 12])(
+  it.each(isFullTier ? [3, 40] : [3, 12])(
     "at rest is what the planner adds, and at most 12 packets a second: %i members",
     (size) => {
       const rates = (settings: object) => {

@@ -3,9 +3,9 @@ import { angleOf } from "@hearsay/mesh/peers/ring";
 import { ExtendedPool } from "@hearsay/sim";
 import { createTestPool, type TestPool } from "hearsay/testing";
 import { describe, expect, it } from "vitest";
+import { isFullTier } from "../tiers.ts";
 
-const isFull = process.env.FULL === "true";
-const seeds = (short: number) => Array.from({ length: isFull ? 50 : short }, (_, i) => i + 1);
+const seeds = (short: number) => Array.from({ length: isFullTier ? 50 : short }, (_, i) => i + 1);
 const range = (count: number) => Array.from({ length: count }, (_, i) => i);
 const inRingOrder = (names: readonly string[]) => [...names].sort((a, b) => angleOf(a) - angleOf(b));
 

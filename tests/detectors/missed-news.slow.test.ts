@@ -1,9 +1,9 @@
 /** A member catches up with deaths that it has missed, and stale opinions fail no living member. */
 import { ExtendedPool, type ExtendedPoolOptions } from "@hearsay/sim";
 import { describe, expect, it } from "vitest";
+import { isFullTier } from "../tiers.ts";
 
-const isFull = process.env.FULL === "true";
-const seeds = (short: number, full = 50) => Array.from({ length: isFull ? full : short }, (_, i) => i + 1);
+const seeds = (short: number, full = 50) => Array.from({ length: isFullTier ? full : short }, (_, i) => i + 1);
 
 /** A pool in which all members know and watch each other. The seed also sets the phase of its timers. */
 function pool(size: number, seed: number, options: Partial<ExtendedPoolOptions> = {}) {
@@ -26,7 +26,9 @@ describe.each([
   it.each([
     { death: "a crash", host: false, hostGraceMs: 0 },
     { death: "a lost machine", host: true, hostGraceMs: 0 },
-    ...(isFull || given.size < 100 ? [{ death: "a lost machine with watchers", host: true, hostGraceMs: 500 }] : []),
+    ...(isFullTier || given.size < 100
+      ? [{ death: "a lost machine with watchers", host: true, hostGraceMs: 500 }]
+      : []),
   ])("of $death", ({ host, hostGraceMs }) => {
     for (const seed of given.seeds) {
       const made = pool(given.size, seed, { extensions: () => ({ hostGraceMs }) });

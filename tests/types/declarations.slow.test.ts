@@ -6,16 +6,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
 import { root } from "../../scripts/bootstrap.mjs";
-import {
-  eighthRelease,
-  fifthRelease,
-  fourthRelease,
-  ninthRelease,
-  released,
-  seventhRelease,
-  sixthRelease,
-  tenthRelease,
-} from "../../scripts/released.mjs";
+import { released, releases } from "../../scripts/released.mjs";
+import { fullOnly } from "../tiers.ts";
 
 const compiler = join(root, "node_modules/typescript-5.4/bin/tsc");
 const run = (...words: readonly string[]) => spawnSync(process.execPath, words, { encoding: "utf8" });
@@ -57,14 +49,14 @@ test("a raw pool's callbacks get a typed node, and an awaited send fits a boolea
   });
 });
 
+/** These rows show that `wrappers.ts` is a valid program for each release since 0.4.0. */
+const sinceFourth = Object.entries(releases)
+  .slice(3)
+  .map(([version, commit]) => [version, () => released(commit), true] as const);
+
 test.each([
-  ["0.4.0", () => released(fourthRelease), true],
-  ["0.5.0", () => released(fifthRelease), true],
-  ["0.6.0", () => released(sixthRelease), true],
-  ["0.7.0", () => released(seventhRelease), true],
-  ["0.8.0", () => released(eighthRelease), true],
-  ["0.9.0", () => released(ninthRelease), true],
-  ["0.10.0", () => released(tenthRelease), true],
+  sinceFourth[0],
+  ...fullOnly(...sinceFourth.slice(1)),
   ["this version", () => root, true],
   ["this version, without `strict`", () => root, false],
 ])("wrappers compile with an older lib and without the types of Node.js: %s", async (_, checkout, strict) => {

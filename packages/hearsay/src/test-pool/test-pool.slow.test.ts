@@ -3,6 +3,7 @@ import { readFileSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 import { expect, test, vi } from "vitest";
+import { isFullTier } from "../../../../tests/tiers.ts";
 import type { CallOptions, HearsayNode } from "../index.ts";
 import { createTestPool } from "./test-pool.ts";
 
@@ -58,7 +59,7 @@ test("one seed gives one history, another seed another one", async () => {
   };
   const first = await run(1);
   expect(first.history.length).toBeGreaterThan(5);
-  const repetitions = process.env.FULL === "true" ? 100 : 10;
+  const repetitions = isFullTier ? 100 : 10;
   for (let i = 1; i < repetitions; i++) expect(await run(1)).toEqual(first);
   expect(await run(2)).not.toEqual(first);
 });

@@ -3,6 +3,7 @@ import { stopOf } from "@hearsay/node/port/stop";
 import type { HearsayNode, SubscribeOptions } from "hearsay";
 import { createTestPool, type TestNodeOptions } from "hearsay/testing";
 import { describe, expect, onTestFinished, test, vi } from "vitest";
+import { isFullTier } from "../../../../../tests/tiers.ts";
 import { Channel } from "../protocol/channel.ts";
 import { Transport } from "../protocol/peers/transport.ts";
 import type { ChannelNodeOptions } from "./channel-api.ts";
@@ -166,7 +167,7 @@ test.each(["stays", "leaves", "crashes"].flatMap((fate) => [[], [1]].map((read) 
 test.each(["leave", "crash", "restart"] as const)(
   "a %s wakes only the channel that lacks a message",
   async (end) => {
-    const count = process.env.FULL === "true" ? 10_000 : 500;
+    const count = isFullTier ? 10_000 : 500;
     const { pool, node, publish, follow } = await setUp(3);
     const names = range(1, count).map((i) => `doc/${i}`);
     const [, far] = [follow(1), follow(2)];

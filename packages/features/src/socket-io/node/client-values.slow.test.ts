@@ -2,6 +2,7 @@
 import fc from "fast-check";
 import { Server, type Socket } from "socket.io";
 import { describe, expect, test } from "vitest";
+import { isFullTier } from "../../../../../tests/tiers.ts";
 import { Connection, startCluster } from "./testing/cluster.ts";
 
 const names = fc.constantFrom(
@@ -90,7 +91,7 @@ describe.each([
     const property = fc.asyncProperty(json, scripts, async (auth, steps) => {
       expect(await play(cluster.servers, auth, steps)).toEqual(await play([own, own], auth, steps));
     });
-    await fc.assert(property, { numRuns: process.env.FULL === "true" ? 1000 : 50 });
+    await fc.assert(property, { numRuns: isFullTier ? 1000 : 50 });
     await cluster.pool.until(cluster.stop(0));
     expect(cluster.errors).toEqual([]);
   });

@@ -1,10 +1,11 @@
 /** Deploys beside a server that is silent or declared failed, and may return. */
 import { Rng } from "@hearsay/core";
 import { describe, expect, test } from "vitest";
+import { isFullTier } from "../../../../../tests/tiers.ts";
 import { type Client, range, startCluster } from "./testing/cluster.ts";
 
 const FAILED = 3;
-const seeds = range(Number(process.env.SEEDS ?? (process.env.FULL === "true" ? 20 : 1)));
+const seeds = range(Number(process.env.SEEDS ?? (isFullTier ? 20 : 1)));
 
 describe.each([undefined, "rooms"] as const)("routing %s", (routing) => {
   /** Each of three servers has a client. The fourth server has made calls, and is now cut off. */

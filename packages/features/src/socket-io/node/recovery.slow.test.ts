@@ -1,10 +1,9 @@
 /** Connection state recovery on a pool in memory. */
 import { Rng } from "@hearsay/core";
 import { describe, expect, test, vi } from "vitest";
+import { isFullTier } from "../../../../../tests/tiers.ts";
 import { OldServers } from "./old-servers.ts";
 import { type Client, type ClusterOptions, range, startCluster } from "./testing/cluster.ts";
-
-const isFull = process.env.FULL === "true";
 
 describe.each([undefined, "rooms"] as const)("routing %s", (routing) => {
   /** A client of server 0 in a room, with data and a first event. */
@@ -215,7 +214,7 @@ describe.each([undefined, "rooms"] as const)("routing %s", (routing) => {
     expect((await client.connect(1)).recovered).toBe(false);
   });
 
-  const seeds = range(Number(process.env.SEEDS ?? (isFull ? 20 : 1)));
+  const seeds = range(Number(process.env.SEEDS ?? (isFullTier ? 20 : 1)));
   test.each(seeds.flatMap((seed) => [false, true].map((hasFaults) => ({ seed, hasFaults }))))(
     "random moves and restarts lose, double and reorder nothing: seed $seed, faults $hasFaults",
     async ({ seed, hasFaults }) => {

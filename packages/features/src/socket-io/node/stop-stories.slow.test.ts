@@ -1,10 +1,11 @@
 /** Seeded stories: servers with recovery stop shortly after each other, while all servers emit and one server may stall. */
 import { Rng } from "@hearsay/core";
 import { expect, test } from "vitest";
+import { isFullTier } from "../../../../../tests/tiers.ts";
 import { SILENCE_MS } from "./peers.ts";
 import { type Client, range, startCluster } from "./testing/cluster.ts";
 
-const seeds = range(Number(process.env.SEEDS ?? (process.env.FULL === "true" ? 200 : 12)));
+const seeds = range(Number(process.env.SEEDS ?? (isFullTier ? 200 : 12)));
 /** Times in a story, all multiples of the step: ms. */
 const STEP_MS = 25;
 const EMIT_MS = 200;
