@@ -178,7 +178,7 @@ const bundlerScripts = {
     const esm = format === "esm" ? { experiments: { outputModule: true } } : {};
     const output = { path: out, filename: "worker.js", ...(format === "esm" ? { module: true, chunkFormat: "module" } : {}) };
     // Its minifier takes 45 s, so it runs only with FULL=true. esbuild always minifies the other format.
-    const optimization = { minimize: format === "esm" && isFullTier };
+    const optimization = { minimize: format === "esm" && ${isFullTier} };
     webpack({ entry: input, target: "node20", mode: "production", optimization, output, ...esm }, (error, stats) => {
       if (error || stats.hasErrors()) throw error ?? new Error(stats.toString("errors-only"));
     });`,
