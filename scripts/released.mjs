@@ -49,12 +49,12 @@ export const releases = {
   "0.10.0": tenthRelease,
   "0.11.0": eleventhRelease,
 };
-/** Versions and commits for tests that loop over releases: the first and the last two, or all with `FULL=true`. */
+/** Versions and commits for tests that loop over releases: the first and the last, or all with `FULL=true`. */
 export const testedReleases = Object.entries(releases).filter(
-  (_, i, all) => process.env.FULL === "true" || i === 0 || i >= all.length - 2,
+  (_, i, all) => process.env.FULL === "true" || i === 0 || i === all.length - 1,
 );
 /** The only releases that CI builds. Most fallbacks for old members apply to 0.4.0. */
-const builtInCi = [firstRelease, fourthRelease, ...Object.values(releases).slice(-2)];
+const builtInCi = [firstRelease, fourthRelease, ...Object.values(releases).slice(-1)];
 /** The time limit of a hook that builds several releases on a busy machine. */
 export const buildTimeoutMs = 1_800_000;
 

@@ -30,6 +30,7 @@ export class Solo {
   readonly events: SwimEvent[] = [];
   readonly sent: Sent[] = [];
   readonly streams: StreamRequest[] = [];
+  readonly #buffer = new Uint8Array(this.codec.maxPacketBytes);
   now = 0;
 
   constructor(config: Partial<ExperimentConfig> = {}, options: Partial<SwimOptions> = {}) {
@@ -90,11 +91,11 @@ export class Solo {
   }
 
   drain(): void {
-    const out = { buffer: new Uint8Array(this.codec.maxPacketBytes), length: 0, to: { address: "", port: 0 } };
+    const out = { buffer: this.#buffer, length: 0, to: { address: "", port: 0 } };
     while (this.swim.pollTransmit(out)) {
       const messages: PacketMessage[] = [];
       const keep = (message: PacketMessage) => messages.push(structuredClone({ ...message }));
-      this.codec.openPacket(out.buffer.subarray(0, out.length), {
+      this.codec.openPacket(out.buffer.slice(0, out.length), {
         onPing: keep,
         onIndirectPing: keep,
         onAck: keep,

@@ -99,7 +99,13 @@ describe.skipIf(!canNetns)("the examples of the page", () => {
 
   test("Go: the owner of a key", async () => {
     const binary = join(folder, "owner");
-    await promisify(execFile)("go", ["build", "-o", binary, file("owner.go", example("Go"))]);
+    // Go first compiles its standard library, which costs less without optimisation, debug information and C.
+    const env = { ...process.env, CGO_ENABLED: "0", GOGC: "400" };
+    await promisify(execFile)(
+      "go",
+      ["build", "-gcflags=all=-N -l -dwarf=false", "-o", binary, file("owner.go", example("Go"))],
+      { env },
+    );
     // The page's agent has no tag `up` yet, so it owns no key.
     for (let user = 0; user < 10; user++) {
       const [enter, ...args] = [...agent.host!.enter, binary, `user:${user}`];

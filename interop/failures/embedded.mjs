@@ -25,8 +25,8 @@ for await (const line of createInterface({ input: process.stdin })) {
   const [word, ms] = line.split(" ");
   if (word !== "block") continue;
   print({ type: "blocked" });
-  const end = Date.now() + Number(ms);
-  while (Date.now() < end);
+  // A busy loop would take a core from the other tests.
+  Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, Number(ms));
   print({ type: "unblocked" });
 }
 await node.close();

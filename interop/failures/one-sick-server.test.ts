@@ -1,11 +1,15 @@
 /** The short form of `bench/one-sick-server.mjs`: each single fault once, with little traffic and without Redis. It asserts counts, not times. */
 import { describe, expect, test } from "vitest";
 import { withHearsay } from "../../bench/one-sick-server/site.mjs";
+import { fullOnly } from "../../tests/tiers.ts";
 import { canNetns } from "../harness.ts";
 import { expectOnlyItsShare, measure } from "./sick-server.ts";
 
 describe.skipIf(!canNetns)("one sick server of four", () => {
-  test.each(["stall", "freeze", "kill", "unplug"] as const)("%s costs only its share", expectOnlyItsShare);
+  test.each([...fullOnly("stall"), "freeze", "kill", ...fullOnly("unplug")] as const)(
+    "%s costs only its share",
+    expectOnlyItsShare,
+  );
 
   test("a server that is cut off, and still gets requests, accepts no ended login", async () => {
     const { history, figures, report } = await measure(withHearsay, { fault: "cut", seconds: 0, graceMs: 0 });

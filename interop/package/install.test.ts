@@ -9,18 +9,18 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath, pathToFileURL } from "node:url";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { isFullTier } from "../../tests/tiers.ts";
+import { bringNode, nodeVersions } from "../../scripts/peers.mjs";
+import { fullOnly, isFullTier } from "../../tests/tiers.ts";
 
 const root = fileURLToPath(new URL("../..", import.meta.url));
 const work = mkdtempSync(join(tmpdir(), "hearsay install "));
 const clone = join(work, "clone");
 const limitMs = 600_000;
 const quiet = ["--no-audit", "--no-fund", "--loglevel=error"];
-const nodeBin = `node-${process.platform}-${process.arch}`;
 
 /** Versions of Node.js: the first of each supported range, a late one, and two that are too old. */
-const supported = ["20.19.0", "22.12.0", "26.10.0"];
-const tooOld = ["18.20.8", ...(isFullTier ? ["22.11.0"] : [])];
+const supported = [nodeVersions.oldest, "22.12.0", nodeVersions.fast];
+const tooOld = ["18.20.8", ...fullOnly("22.11.0")];
 const tools =
   "publint@0.3.25 @arethetypeswrong/cli@0.18.5 esbuild@0.28.2 rollup@4 @rollup/plugin-node-resolve@16 webpack@5";
 
@@ -42,7 +42,7 @@ describe.each([
   ["tarball", () => tarball],
   // npm builds the whole project for each of these.
   ["folder", () => clone],
-  ...(isFullTier ? ([["git address", () => `git+file://${encodeURI(clone)}`]] as const) : []),
+  ...fullOnly(["git address", () => `git+file://${encodeURI(clone)}`]),
 ] as const)("installed from a %s", (kind, source) => {
   const folder = join(work, `from a ${kind}`);
 
@@ -65,24 +65,27 @@ describe.each([
     );
   });
 
-  test.each(["node16", "node10"])("has types for TypeScript 5.4, resolved as %s", async (resolution) => {
-    const types = join(folder, "node_modules/@types");
-    symlinkSync(join(root, "node_modules/@types"), types);
-    try {
-      const modules = resolution === "node10" ? ["--module", "commonjs"] : ["--module", "node16"];
-      const files = resolution === "node10" ? ["types.cts"] : ["types.cts", "types.mts"];
-      const flags = ["--noEmit", "--strict", "--target", "es2022", "--moduleResolution", resolution, ...modules];
-      const tsc = join(root, "node_modules/typescript-5.4/bin/tsc");
-      // The declarations themselves are equal in all installations, so checking the tarball is enough.
-      // A tarball of the working tree can differ from the last commit.
-      if (isFullTier || kind === "tarball")
-        expect(declarations(join(folder, "node_modules/hearsay"))).toEqual(packedTypes);
-      const libraries = [kind === "tarball" && resolution === "node16" ? "--skipDefaultLibCheck" : "--skipLibCheck"];
-      expect(await run(folder, process.execPath, tsc, ...flags, ...libraries, ...files)).toBe("");
-    } finally {
-      rmSync(types);
-    }
-  });
+  test.each(kind === "tarball" || isFullTier ? ["node16", "node10"] : ["node16"])(
+    "has types for TypeScript 5.4, resolved as %s",
+    async (resolution) => {
+      const types = join(folder, "node_modules/@types");
+      symlinkSync(join(root, "node_modules/@types"), types);
+      try {
+        const modules = resolution === "node10" ? ["--module", "commonjs"] : ["--module", "node16"];
+        const files = resolution === "node10" ? ["types.cts"] : ["types.cts", "types.mts"];
+        const flags = ["--noEmit", "--strict", "--target", "es2022", "--moduleResolution", resolution, ...modules];
+        const tsc = join(root, "node_modules/typescript-5.4/bin/tsc");
+        // The declarations themselves are equal in all installations, so checking the tarball is enough.
+        // A tarball of the working tree can differ from the last commit.
+        if (isFullTier || kind === "tarball")
+          expect(declarations(join(folder, "node_modules/hearsay"))).toEqual(packedTypes);
+        const libraries = [kind === "tarball" && resolution === "node16" ? "--skipDefaultLibCheck" : "--skipLibCheck"];
+        expect(await run(folder, process.execPath, tsc, ...flags, ...libraries, ...files)).toBe("");
+      } finally {
+        rmSync(types);
+      }
+    },
+  );
 });
 
 describe("the tarball", () => {
@@ -104,12 +107,7 @@ describe("the tarball", () => {
     ["esbuild", "cjs"],
     ["rollup", "esm"],
     ["webpack", "cjs"],
-    ...(isFullTier
-      ? ([
-          ["rollup", "cjs"],
-          ["webpack", "esm"],
-        ] as const)
-      : []),
+    ...fullOnly(["rollup", "cjs"], ["webpack", "esm"]),
   ] as const)("works in a program that %s bundles as %s", async (bundler, format) => {
     const out = join(folder, `${bundler}-${format}`);
     mkdirSync(out);
@@ -130,28 +128,32 @@ describe("the tarball", () => {
 
 describe("versions of Node.js", () => {
   const folder = join(work, "versions");
-  const binary = (version: string) => join(folder, version, "node_modules", nodeBin, "bin/node");
+  const binaries: Record<string, string> = {};
   beforeAll(async () => {
-    const versions = [...supported, ...tooOld];
-    await Promise.all(versions.map((version) => installIn(join(folder, version), tarball, `${nodeBin}@${version}`)));
+    await installIn(folder, tarball);
+    for (const version of [...supported, ...tooOld]) {
+      binaries[version] = await bringNode(version);
+      // `bringNode` falls back to the running Node.js.
+      expect(await run(folder, binaries[version], "--version")).toBe(`v${version}\n`);
+    }
   }, limitMs);
 
   test.each(supported)("%s runs it", async (version) => {
     for (const program of ["program.mjs", "program.cjs"]) {
-      expect(await run(join(folder, version), binary(version), "--no-warnings", program)).toBe("members: a\n");
+      expect(await run(folder, binaries[version], "--no-warnings", program)).toBe("members: a\n");
     }
   });
 
   test.each(supported)("%s runs handlers in no asynchronous context", async (version) => {
-    const output = await run(join(folder, version), binary(version), "--no-warnings", "context.cjs");
+    const output = await run(folder, binaries[version], "--no-warnings", "context.cjs");
     expect(output).toBe("handler: none, caller: alice\n");
   });
 
   test.each(tooOld)("%s gets one line that names the versions needed", async (version) => {
     const line = `Hearsay requires Node.js 20.19 or 22.12 or newer; the current version is ${version}`;
     const command = join("node_modules/hearsay/dist/bin.js");
-    await expect(run(join(folder, version), binary(version), command, "version")).rejects.toThrow(`1: ${line}\n`);
-    await expect(run(join(folder, version), binary(version), "program.mjs")).rejects.toThrow(line);
+    await expect(run(folder, binaries[version], command, "version")).rejects.toThrow(`1: ${line}\n`);
+    await expect(run(folder, binaries[version], "program.mjs")).rejects.toThrow(line);
   });
 });
 

@@ -12,6 +12,7 @@ import { afterAll, beforeAll, expect, onTestFinished } from "vitest";
 import { root } from "../../scripts/bootstrap.mjs";
 import { findFramework } from "../../scripts/peers.mjs";
 import { loopback } from "../../tests/loopback.ts";
+import { fullOnly } from "../../tests/tiers.ts";
 import { mayEnd, watch } from "../children.ts";
 
 export const hasFrameworks = findFramework("nestjs") !== undefined && findFramework("jest-29") !== undefined;
@@ -19,8 +20,7 @@ export const hasFrameworks = findFramework("nestjs") !== undefined && findFramew
 /** Versions of Jest, and the forms of its tests. */
 export const jestRuns = [
   [29, "CommonJS"],
-  [29, "ES modules"],
-  [30, "CommonJS"],
+  ...fullOnly([29, "ES modules"], [30, "CommonJS"]),
   [30, "ES modules"],
 ] as const;
 

@@ -3,6 +3,8 @@ import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { RolloutStatus } from "hearsay";
+import { RpcClient } from "../../packages/agent/src/rpc/client/client.ts";
+import { ROLLOUT_OPERATIONS } from "../../packages/fleet/src/rollouts/operations.ts";
 import { type Agent, type AgentOptions, mendedMs, Pool, patient, program, runCli, waitFor } from "../harness.ts";
 
 /** `apply` needs a file. While the file `hold` exists, it waits before it switches the version. */
@@ -114,8 +116,11 @@ export class Site implements AsyncDisposable {
   /** Resolves to the first status that meets the condition. */
   async until(isReached: (status: RolloutStatus) => unknown, agent = this.desk): Promise<RolloutStatus> {
     let status!: RolloutStatus;
+    // A command for each poll would take more CPU time than the agents.
+    const [host, port] = agent.rpc.split(":");
+    await using client = await RpcClient.connect({ host, port: Number(port) });
     const look = async () => {
-      status = JSON.parse(await this.hearsay("rollout status", ["-format=json", "app"], agent));
+      status = (await client.of(ROLLOUT_OPERATIONS).status({ name: "app" }))!;
       return Boolean(isReached(status));
     };
     await waitFor(look, mendedMs, () => `${JSON.stringify(status)}\n${this.installed}\n${this.output.slice(-5000)}`);

@@ -1,10 +1,10 @@
 /** Socket.IO servers as processes of the built package. `long/socket-io.ts` has the long form. */
 import { test } from "vitest";
 import { fourthRelease, released, thirdRelease } from "../../scripts/released.mjs";
-import { isFullTier } from "../../tests/tiers.ts";
+import { fullOnly, isFullTier } from "../../tests/tiers.ts";
 import { runFaults } from "./socket-io-faults.ts";
 
-test.each([undefined, "rooms"] as const)(
+test.each([undefined, ...fullOnly("rooms")] as const)(
   "no broadcast is lost or doubled in a crash, a rolling restart and a pause, with routing %s",
   async (routing) => {
     await runFaults({ crashes: 1, pauseMs: 1000, routing });
@@ -16,7 +16,7 @@ if (isFullTier)
     await runFaults({ crashes: 0, pauseMs: 0, routing: "rooms", upgradeFrom: await released(thirdRelease) });
   });
 
-test.each([undefined, "rooms"] as const)(
+test.each([...fullOnly(undefined), "rooms"] as const)(
   "no broadcast is lost or doubled in an upgrade from 0.4.0, with routing %s",
   async (routing) => {
     await runFaults({

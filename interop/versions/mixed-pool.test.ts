@@ -1,7 +1,7 @@
 /**
  * Members of the releases and of the current version in one encrypted pool, as agents and as library nodes. All features of the
  * first release must work between them. Then a pool of old agents is upgraded one by one, with the files that they have written.
- * The full tier has all releases, and CI has the four that it builds.
+ * The full tier has all releases, and CI has the three that it builds.
  */
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";

@@ -12,16 +12,14 @@ import { RpcClient } from "../../packages/agent/src/rpc/client/client.ts";
 import { dropText } from "../../packages/node/src/log/drop-text.ts";
 import { features } from "../../packages/node/src/testing/all-features.ts";
 import { firstRelease, fourthRelease, released } from "../../scripts/released.mjs";
+import { fullOnly } from "../../tests/tiers.ts";
 import { type Agent, Pool, runCli, statusOf, waitFor } from "../harness.ts";
 import { agentParticipant, answeringFlags, type Participant } from "../participant.ts";
 
 const zonesOf = async ({ rpc }: Agent): Promise<ZoneOverview> =>
   JSON.parse(await runCli("hearsay", ["zones", "-format=json", `-rpc-addr=${rpc}`]));
 
-it.each([
-  ["0.1.0", firstRelease],
-  ["0.4.0", fourthRelease],
-])(
+it.each([...fullOnly(["0.1.0", firstRelease]), ["0.4.0", fourthRelease]])(
   "a zone of %s is upgraded one by one, and back, while its members exchange events, queries and data",
   async (_, commit) => {
     const checkout = await released(commit);

@@ -8,6 +8,7 @@ import { nodeCipher, randomNonces } from "@hearsay/node/keys/cipher";
 import { createCodec, Keyring } from "@hearsay/wire";
 import { describe, expect, test } from "vitest";
 import { identities, keyPairOf } from "../identities.ts";
+import { fullOnly } from "../tiers.ts";
 import { causesAt, FramePool, idsAt, recorderOf, setLimit } from "./connection-pool.ts";
 
 type Node = FramePool["nodes"][number];
@@ -538,7 +539,7 @@ test("random bytes never throw, and leave nothing reserved", () => {
   expect([table.size, tableOf(a).size, tableOf(a).counters.queuedBytes]).toEqual([0, 0, 0]);
 });
 
-test.each(Array.from({ length: 8 }, (_, i) => i + 1))(
+test.each([1, 2, ...fullOnly(3, 4, 5, 6, 7, 8)])(
   "under random faults no frame is lost without a report: seed %i",
   (seed) => {
     const rng = new Rng(seed);

@@ -2,6 +2,7 @@
 import { createTestPool } from "hearsay/testing";
 import { expect, test } from "vitest";
 import { recordingLogger } from "../../packages/node/src/testing/recording-logger.ts";
+import { fullOnly } from "../tiers.ts";
 
 const CHUNK_BYTES = 256 * 1024;
 
@@ -44,9 +45,9 @@ async function poolWithFile(holders: number, chunks: number) {
 
 test.each([
   { holders: 1, chunks: 3, bytesPerSecond: 4000 },
-  { holders: 4, chunks: 4, bytesPerSecond: 32_000 },
+  ...fullOnly({ holders: 4, chunks: 4, bytesPerSecond: 32_000 }),
   { holders: 4, chunks: 8, bytesPerSecond: 32_000 },
-  { holders: 8, chunks: 8, bytesPerSecond: 12_000 },
+  ...fullOnly({ holders: 8, chunks: 8, bytesPerSecond: 12_000 }),
 ])(
   "$chunks chunks of $holders holders take about the link's time at $bytesPerSecond bytes a second",
   async ({ holders, chunks, bytesPerSecond }) => {

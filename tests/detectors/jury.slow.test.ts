@@ -2,6 +2,7 @@
 import { angleOf } from "@hearsay/mesh/peers/ring";
 import { ExtendedPool } from "@hearsay/sim";
 import { expect, it } from "vitest";
+import { fullOnly } from "../tiers.ts";
 
 const size = 64;
 
@@ -57,16 +58,19 @@ it("a member that refuses connections and answers pings stays alive", () => {
   expect(failures).toEqual([]);
 });
 
-it.each([2, 8])("if %i neighbours reject all traffic for a moment, no other member fails a third", (count) => {
-  const { world, ring, failures } = largePool();
-  const inside = ring.slice(0, count);
-  for (const node of inside) for (const way of ["into", "from"] as const) world.resetStreams(node, way);
-  // A partition would swallow the resets of the open connections.
-  world.run(20);
-  world.partition(inside);
-  world.run(600);
-  expect(failures.some(({ by }) => by < count)).toBe(true);
-  world.heal();
-  world.run(8000);
-  expect(failures.filter(({ by, of }) => by >= count && of >= count)).toEqual([]);
-});
+it.each([...fullOnly(2), 8])(
+  "if %i neighbours reject all traffic for a moment, no other member fails a third",
+  (count) => {
+    const { world, ring, failures } = largePool();
+    const inside = ring.slice(0, count);
+    for (const node of inside) for (const way of ["into", "from"] as const) world.resetStreams(node, way);
+    // A partition would swallow the resets of the open connections.
+    world.run(20);
+    world.partition(inside);
+    world.run(600);
+    expect(failures.some(({ by }) => by < count)).toBe(true);
+    world.heal();
+    world.run(8000);
+    expect(failures.filter(({ by, of }) => by >= count && of >= count)).toEqual([]);
+  },
+);

@@ -1,6 +1,7 @@
 /** The rule of `core/src/suspicion/patience.ts`, as a user meets it: busy members stay listed, and they hide no lost machine. */
 import { createTestPool, type TestNodeOptions } from "hearsay/testing";
 import { expect, onTestFinished, test } from "vitest";
+import { fullOnly } from "../tiers.ts";
 
 async function start(size: number, seed: number, options: TestNodeOptions = {}) {
   const pool = await createTestPool({ nodes: new Array(size).fill(options), seed });
@@ -18,8 +19,7 @@ async function start(size: number, seed: number, options: TestNodeOptions = {}) 
 
 test.each<[number, TestNodeOptions]>([
   [3, {}],
-  [4, {}],
-  [8, {}],
+  ...fullOnly([4, {}], [8, {}]),
   [8, { signedClaims: "enforce" }],
   [5, { detector: "phi" }],
 ])(
@@ -41,26 +41,25 @@ test.each<[number, TestNodeOptions]>([
   },
 );
 
-test.each([
-  [300, "0s"],
-  [800, "5s"],
-  [800, "45s"],
-])("20 members with turns of %i ms find a process that freezes at %s within 15 s", async (turnMs, age) => {
-  const times: number[] = [];
-  for (const seed of [1, 2, 3]) {
-    const { pool, failed, msUntilFailed } = await start(20, seed);
-    for (const index of pool.nodes.keys()) pool.setTurn(index, turnMs);
-    await pool.advance(age);
-    pool.pause(0, "25s");
-    times.push(await msUntilFailed());
-    expect([...failed]).toEqual(["node-0"]);
-    // The wait for the first probe is random, with or without a lag.
-    const evidence = pool.nodes.slice(1).flatMap((node) => node.why("node-0")!.evidence);
-    const pingedAt = evidence.flatMap((one) => (one.type === "probe-failed" ? [+one.time - one.elapsedMs] : []));
-    expect(pool.now() - Math.min(...pingedAt)).toBeLessThanOrEqual(15_000);
-  }
-  expect(times.sort((a, b) => a - b)[1]).toBeLessThanOrEqual(15_000);
-});
+test.each([...fullOnly([300, "0s"]), [800, "5s"], ...fullOnly([800, "45s"])])(
+  "20 members with turns of %i ms find a process that freezes at %s within 15 s",
+  async (turnMs, age) => {
+    const times: number[] = [];
+    for (const seed of [1, 2, 3]) {
+      const { pool, failed, msUntilFailed } = await start(20, seed);
+      for (const index of pool.nodes.keys()) pool.setTurn(index, turnMs);
+      await pool.advance(age);
+      pool.pause(0, "25s");
+      times.push(await msUntilFailed());
+      expect([...failed]).toEqual(["node-0"]);
+      // The wait for the first probe is random, with or without a lag.
+      const evidence = pool.nodes.slice(1).flatMap((node) => node.why("node-0")!.evidence);
+      const pingedAt = evidence.flatMap((one) => (one.type === "probe-failed" ? [+one.time - one.elapsedMs] : []));
+      expect(pool.now() - Math.min(...pingedAt)).toBeLessThanOrEqual(15_000);
+    }
+    expect(times.sort((a, b) => a - b)[1]).toBeLessThanOrEqual(15_000);
+  },
+);
 
 test.each([
   [5000, 15_000],

@@ -1,6 +1,7 @@
 /** Guards of the failure detector end with their cause. Whole nodes with default options. */
 import { createTestPool } from "hearsay/testing";
 import { expect, test } from "vitest";
+import { fullOnly } from "../tiers.ts";
 
 test.each([undefined, true, {}])(
   "a minute after a crash loop, all servers are offered: flapDamping %j",
@@ -23,20 +24,23 @@ test.each([undefined, true, {}])(
   },
 );
 
-test.each([1, 3, 5])("a joiner learns of %i frozen processes soon after the older members", async (count) => {
-  await using pool = await createTestPool({ nodes: 24 });
-  await pool.advance("25s");
-  const frozen = pool.nodes.slice(-count).map(({ name }) => name);
-  const joiner = await pool.add();
-  await pool.advance("1s");
-  for (let i = 24 - count; i < 24; i++) pool.pause(i, "1h");
-  const undetected = (node: typeof joiner) => frozen.filter((name) => node.member(name)!.status !== "failed");
-  await pool.until(() => undetected(pool.nodes[0]!).length === 0, "1m");
-  await pool.advance("4s");
-  expect(undetected(joiner)).toEqual([]);
-});
+test.each([...fullOnly(1), 3, ...fullOnly(5)])(
+  "a joiner learns of %i frozen processes soon after the older members",
+  async (count) => {
+    await using pool = await createTestPool({ nodes: 24 });
+    await pool.advance("25s");
+    const frozen = pool.nodes.slice(-count).map(({ name }) => name);
+    const joiner = await pool.add();
+    await pool.advance("1s");
+    for (let i = 24 - count; i < 24; i++) pool.pause(i, "1h");
+    const undetected = (node: typeof joiner) => frozen.filter((name) => node.member(name)!.status !== "failed");
+    await pool.until(() => undetected(pool.nodes[0]!).length === 0, "1m");
+    await pool.advance("4s");
+    expect(undetected(joiner)).toEqual([]);
+  },
+);
 
-test.each([3, 5, 6])(
+test.each([3, ...fullOnly(5), 6])(
   "one of %i members returns just after its own verdict, and fails no healthy member",
   async (nodes) => {
     const wronglyFailed: string[] = [];

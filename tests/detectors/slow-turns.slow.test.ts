@@ -4,6 +4,7 @@ import { createTestPool, type TestNodeOptions } from "hearsay/testing";
 import { describe, expect, test } from "vitest";
 import type { MemoryPool } from "../../packages/hearsay/src/test-pool/test-pool.ts";
 import { recordingLogger } from "../../packages/node/src/testing/recording-logger.ts";
+import { fullOnly } from "../tiers.ts";
 
 async function slowPool(size: number, turnMs: number, options: TestNodeOptions = {}) {
   const { logger, lines } = recordingLogger();
@@ -83,12 +84,7 @@ test("turns of 0.8 s: a closed port is reported", async () => {
   expect(portAdvice().join()).toContain("open UDP port 7946");
 });
 
-test.each([
-  [2, 0],
-  [3, 0],
-  [3, 300],
-  [5, 800],
-])(
+test.each([[2, 0], ...fullOnly([3, 0]), [3, 300], ...fullOnly([5, 800])])(
   "%i members with turns of %i ms get no advice about ports in an hour with one percent of loss",
   async (size, turnMs) => {
     const { pool, portAdvice, failed } = await slowPool(size, turnMs);

@@ -6,6 +6,7 @@ import { type Switchboard, switchboardMethod } from "../../packages/features/src
 import { range, startCluster } from "../../packages/features/src/socket-io/node/testing/cluster.ts";
 import { WideHandoff } from "../../packages/fleet/src/levels/protocol/wide-handoff.ts";
 import { stopOf } from "../../packages/node/src/port/stop.ts";
+import { fullOnly } from "../tiers.ts";
 
 const never = () => new Promise<never>(() => {});
 
@@ -35,27 +36,26 @@ async function start(node: TestNodeOptions = {}) {
   return { cluster, pool, leaver, witness, io, client, warnings, durationOf, expectHandedOver };
 }
 
-describe.each([
-  ["in calm", undefined, 400],
-  ["beside silent s1", 1, 850],
-  ["beside silent s2", 2, 850],
-])("%s", (_, silent, limitMs) => {
-  test.each(["close, leave", "leave, close", "together"])(
-    "%s: sessions move, and silence costs once",
-    async (order) => {
-      const { pool, leaver, io, warnings, durationOf, expectHandedOver } = await start();
-      if (silent) pool.pause(silent, "20s");
-      async function stop() {
-        if (order === "close, leave") await io.close();
-        await Promise.all([leaver.leave(), order === "together" && io.close()]);
-        await io.close();
-      }
-      expect(await durationOf(stop())).toBeLessThan(limitMs);
-      await expectHandedOver();
-      expect(warnings).toEqual([]);
-    },
-  );
-});
+describe.each([["in calm", undefined, 400], ["beside silent s1", 1, 850], ...fullOnly(["beside silent s2", 2, 850])])(
+  "%s",
+  (_, silent, limitMs) => {
+    test.each(["close, leave", "leave, close", "together"])(
+      "%s: sessions move, and silence costs once",
+      async (order) => {
+        const { pool, leaver, io, warnings, durationOf, expectHandedOver } = await start();
+        if (silent) pool.pause(silent, "20s");
+        async function stop() {
+          if (order === "close, leave") await io.close();
+          await Promise.all([leaver.leave(), order === "together" && io.close()]);
+          await io.close();
+        }
+        expect(await durationOf(stop())).toBeLessThan(limitMs);
+        await expectHandedOver();
+        expect(warnings).toEqual([]);
+      },
+    );
+  },
+);
 
 test("a handler uses the time and writes, while the ring's new requests go elsewhere", async () => {
   const { pool, leaver, witness, client, warnings, expectHandedOver } = await start();

@@ -2,6 +2,7 @@
 import { createHash } from "node:crypto";
 import { createTestPool, type TestNodeOptions } from "hearsay/testing";
 import { expect, onTestFinished, test } from "vitest";
+import { fullOnly } from "../tiers.ts";
 
 /** Member 0 has just written the keys. Their values cannot be compressed. */
 async function start(nodes: TestNodeOptions[], count: number, outputLength: number) {
@@ -12,17 +13,16 @@ async function start(nodes: TestNodeOptions[], count: number, outputLength: numb
   return pool;
 }
 
-test.each([
-  [2, 300, 6000],
-  [3, 300, 6000],
-  [2, 1500, 600],
-])("among %i members, %i keys of %i bytes move for as long as they need", async (size, count, bytes) => {
-  const pool = await start(Array(size).fill({}), count, bytes);
-  pool.setLink(0, { bytesPerSecond: 150_000 });
-  await pool.until(pool.nodes[0]!.leave());
-  await pool.advance("10s");
-  expect(pool.nodes[1]!.shared.entries().length).toBe(count);
-});
+test.each([...fullOnly([2, 300, 6000]), [3, 300, 6000], [2, 1500, 600]])(
+  "among %i members, %i keys of %i bytes move for as long as they need",
+  async (size, count, bytes) => {
+    const pool = await start(Array(size).fill({}), count, bytes);
+    pool.setLink(0, { bytesPerSecond: 150_000 });
+    await pool.until(pool.nodes[0]!.leave());
+    await pool.advance("10s");
+    expect(pool.nodes[1]!.shared.entries().length).toBe(count);
+  },
+);
 
 test("busy members move 3 MB at 1 MB/s within a deadline of 7.5 s", async () => {
   const pool = await start([{}, {}], 1000, 3000);

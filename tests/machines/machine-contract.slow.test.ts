@@ -6,6 +6,7 @@
 import type { ExtendedNode } from "@hearsay/sim";
 import type { ExtendedSerf } from "@hearsay/sim/facade";
 import { expect, it } from "vitest";
+import { fullOnly } from "../tiers.ts";
 import { BusyPool } from "./busy-pool.ts";
 
 /** Calls `handleTimeout` before and after each call of `machine`, unless a timer is due. */
@@ -42,7 +43,7 @@ function history(seed: number, interrupts: boolean): string[] {
   return lines;
 }
 
-it.each([1, 2, 3])("additional wake-ups change nothing: seed %i", (seed) => {
+it.each([1, ...fullOnly(2, 3)])("additional wake-ups change nothing: seed %i", (seed) => {
   const expected = history(seed, false);
   expect(expected.length).toBeGreaterThan(2000);
   const actual = history(seed, true);

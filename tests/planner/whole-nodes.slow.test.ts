@@ -5,6 +5,7 @@ import type { ExtendedPool } from "@hearsay/sim/pools/extended-pool";
 import { expect, test } from "vitest";
 import { createTestPool } from "../../packages/hearsay/src/test-pool/test-pool.ts";
 import { limitsOf } from "../../packages/sim/src/plan/limits.ts";
+import { fullOnly } from "../tiers.ts";
 import { memoryInUse } from "./memory-in-use.ts";
 
 /** Frequent push/pulls keep the run short. */
@@ -33,7 +34,7 @@ test("compression shortens only the push/pulls", async () => {
   expect(tcp).toBeLessThan(bandwidth.pushPullBytesPerSecond);
 });
 
-test.each([10, 100])("%i whole nodes have the planned traffic and memory", async (size) => {
+test.each([10, ...fullOnly(100)])("%i whole nodes have the planned traffic and memory", async (size) => {
   const { bandwidth, memory } = plan(planInputs(size, { config }));
   // V8 discards optimized code with the last node. A second pool keeps that megabyte out of the freed bytes.
   await using other = await createTestPool(3);

@@ -2,6 +2,7 @@
 import { type Fault, faultKinds, runSwarm, type SwarmOptions, type SwarmResult } from "@hearsay/sim";
 import { describe, expect, it } from "vitest";
 import { fixedSeeds } from "../seeds.ts";
+import { fullOnly, isFullTier } from "../tiers.ts";
 import kept from "./swarm-seeds.json" with { type: "json" };
 
 /** The violations of a run, as text. */
@@ -15,7 +16,7 @@ function told({ violations }: SwarmResult): string[] {
 describe("random seeds", () => {
   const small = { nodes: [5, 12] } as const;
 
-  it.each(Array.from({ length: 24 }, (_, i) => 1000 + i))("seed %i, up to 12 members", (seed) => {
+  it.each(Array.from({ length: isFullTier ? 24 : 6 }, (_, i) => 1000 + i))("seed %i, up to 12 members", (seed) => {
     const result = runSwarm({ seed, ...small });
     expect(told(result)).toEqual([]);
     expect(result.agreedAfterMs).toBeGreaterThan(0);
@@ -25,7 +26,7 @@ describe("random seeds", () => {
     expect(told(runSwarm({ seed: 2003, nodes: [30, 50] }))).toEqual([]);
   });
 
-  it.each([1, 2, 3, 4])("seed %i, Hearsay nodes", (seed) => {
+  it.each([1, ...fullOnly(2, 3, 4)])("seed %i, Hearsay nodes", (seed) => {
     const result = runSwarm({ seed, ...small, machines: "hearsay" });
     expect(told(result)).toEqual([]);
     expect(result.agreedAfterMs).toBeGreaterThan(0);

@@ -2,6 +2,7 @@
 import { Rng } from "@hearsay/core";
 import { createTestPool } from "hearsay/testing";
 import { expect, onTestFinished, test } from "vitest";
+import { fullOnly } from "../tiers.ts";
 
 async function start(nodes: number) {
   const pool = await createTestPool(nodes);
@@ -13,19 +14,22 @@ async function start(nodes: number) {
   return { pool, text };
 }
 
-test.each(["state", "shared"] as const)("a burst in node.%s crosses thin links without a suspicion", async (map) => {
-  const { pool, text } = await start(6);
-  const writer = pool.nodes[0]!;
-  const suspects: string[] = [];
-  for (const [i, node] of pool.nodes.entries()) {
-    pool.setLink(i, { bytesPerSecond: 32_000 });
-    node.on("member-suspect", ({ name }) => suspects.push(name));
-  }
-  for (let i = 0; i < 2000; i++) await writer[map].set(`key-${i}`, text(100));
-  await pool.advance("60s");
-  const counts = pool.nodes.map((node) => (map === "state" ? node.state.of(writer.name) : node.shared).count());
-  expect([counts, suspects]).toEqual([new Array(6).fill(2000), []]);
-});
+test.each(["state", ...fullOnly("shared")] as const)(
+  "a burst in node.%s crosses thin links without a suspicion",
+  async (map) => {
+    const { pool, text } = await start(6);
+    const writer = pool.nodes[0]!;
+    const suspects: string[] = [];
+    for (const [i, node] of pool.nodes.entries()) {
+      pool.setLink(i, { bytesPerSecond: 32_000 });
+      node.on("member-suspect", ({ name }) => suspects.push(name));
+    }
+    for (let i = 0; i < 2000; i++) await writer[map].set(`key-${i}`, text(100));
+    await pool.advance("60s");
+    const counts = pool.nodes.map((node) => (map === "state" ? node.state.of(writer.name) : node.shared).count());
+    expect([counts, suspects]).toEqual([new Array(6).fill(2000), []]);
+  },
+);
 
 test.each([600, 3000])(
   "renewed statuses of %i bytes never expire, also while two machines lose power",

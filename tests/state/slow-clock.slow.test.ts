@@ -3,6 +3,7 @@ import type { HearsayNode } from "hearsay";
 import { schedule } from "hearsay/app";
 import { createTestPool, type TestPool } from "hearsay/testing";
 import { expect, test } from "vitest";
+import { fullOnly } from "../tiers.ts";
 
 const HOUR_MS = 3_600_000;
 const saved = { stateFile: "/s" };
@@ -14,33 +15,31 @@ async function reboot(pool: TestPool, index: number, offset: number | string): P
   return pool.restart(index);
 }
 
-test.each([
-  ["-6m", "zone"],
-  ["-2h", "zone"],
-  ["-400000h", "zone"],
-  ["-2h", "all"],
-] as const)("two members that boot twice at %s undo no write (%s)", async (offset, scope) => {
-  const options = { ...saved, ...(scope === "all" && { tags: { zone: "east" }, levels: {} }) };
-  await using pool = await createTestPool({ disk: "memory", nodes: [options, options, options] });
-  const { shared } = pool.nodes[0]!;
-  for (const key of ["price", "deleted", "expired"]) await shared.set(key, "old", { scope });
-  await pool.advance("10s");
-  await pool.until(pool.nodes[2]!.leave());
-  await shared.set("price", "new", { scope });
-  await shared.delete("deleted", { scope });
-  await shared.set("expired", true, { scope, ttl: 3000 });
-  await shared.set("ban", true, { scope, ttl: HOUR_MS });
-  await pool.advance("10s");
-  const entries = shared.entries("", { scope });
-  expect(entries.map(({ key }) => key)).toEqual(["ban", "price"]);
-  for (const index of [0, 1, 0, 1]) await reboot(pool, index, offset);
-  await pool.advance("30s");
-  expect(pool.nodes.slice(0, 2).map(doubts)).toEqual([true, true]);
-  for (const index of [0, 1]) pool.setClock(index, 0);
-  await pool.restart(2);
-  await pool.advance("1m");
-  for (const node of pool.nodes) expect([node.shared.entries("", { scope }), doubts(node)]).toEqual([entries, false]);
-});
+test.each([["-6m", "zone"], ...fullOnly(["-2h", "zone"]), ["-400000h", "zone"], ["-2h", "all"]] as const)(
+  "two members that boot twice at %s undo no write (%s)",
+  async (offset, scope) => {
+    const options = { ...saved, ...(scope === "all" && { tags: { zone: "east" }, levels: {} }) };
+    await using pool = await createTestPool({ disk: "memory", nodes: [options, options, options] });
+    const { shared } = pool.nodes[0]!;
+    for (const key of ["price", "deleted", "expired"]) await shared.set(key, "old", { scope });
+    await pool.advance("10s");
+    await pool.until(pool.nodes[2]!.leave());
+    await shared.set("price", "new", { scope });
+    await shared.delete("deleted", { scope });
+    await shared.set("expired", true, { scope, ttl: 3000 });
+    await shared.set("ban", true, { scope, ttl: HOUR_MS });
+    await pool.advance("10s");
+    const entries = shared.entries("", { scope });
+    expect(entries.map(({ key }) => key)).toEqual(["ban", "price"]);
+    for (const index of [0, 1, 0, 1]) await reboot(pool, index, offset);
+    await pool.advance("30s");
+    expect(pool.nodes.slice(0, 2).map(doubts)).toEqual([true, true]);
+    for (const index of [0, 1]) pool.setClock(index, 0);
+    await pool.restart(2);
+    await pool.advance("1m");
+    for (const node of pool.nodes) expect([node.shared.entries("", { scope }), doubts(node)]).toEqual([entries, false]);
+  },
+);
 
 test("a peer with the right time does not confirm a slow clock, and new writes replace saved ones", async () => {
   await using pool = await createTestPool({ disk: "memory", nodes: [{}, saved] });

@@ -3,8 +3,9 @@
 import { localConfig } from "@hearsay/core";
 import { describe, expect, it } from "vitest";
 import { Swarm, type SwimNode } from "../swarm.ts";
+import { fullOnly } from "../tiers.ts";
 
-const seeds = [1, 2, 3, 4, 5];
+const seeds = [1, ...fullOnly(2, 3, 4, 5)];
 
 function pool(seed: number, n: number, config = {}): Swarm {
   const swarm = new Swarm(seed, config);

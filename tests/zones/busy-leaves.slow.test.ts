@@ -1,6 +1,7 @@
 /** A leaving bridge waits for the members that leave with it, but not for the gossip of members that stay. */
 import { expect, test } from "vitest";
 import { keyPool } from "../state/key-pool.ts";
+import { fullOnly } from "../tiers.ts";
 
 const all = { scope: "all" } as const;
 
@@ -17,16 +18,19 @@ async function twoZones() {
   return { pool: started.pool, losses, eu: started.pool.nodes.slice(0, 4), us: started.pool.nodes[4]! };
 }
 
-test.each([0, 1, 2, 3])("member %i leaves a busy zone within 8 s, and without a warning", async (index) => {
-  const { pool, eu, losses } = await twoZones();
-  let hasLeft = false;
-  void eu[index]!.leave({ timeoutMs: 30_000 }).then(() => (hasLeft = true));
-  for (let step = 0; step < 80 && !hasLeft; step++) {
-    for (const node of eu) if (node !== eu[index]) await node.shared.set(node.name, step, all);
-    await pool.advance(100);
-  }
-  expect([hasLeft, losses()]).toEqual([true, []]);
-});
+test.each([0, ...fullOnly(1, 2), 3])(
+  "member %i leaves a busy zone within 8 s, and without a warning",
+  async (index) => {
+    const { pool, eu, losses } = await twoZones();
+    let hasLeft = false;
+    void eu[index]!.leave({ timeoutMs: 30_000 }).then(() => (hasLeft = true));
+    for (let step = 0; step < 80 && !hasLeft; step++) {
+      for (const node of eu) if (node !== eu[index]) await node.shared.set(node.name, step, all);
+      await pool.advance(100);
+    }
+    expect([hasLeft, losses()]).toEqual([true, []]);
+  },
+);
 
 test.each([0, 3])("a whole zone leaves while member %i needs 6 s for its last keys", async (index) => {
   const { pool, eu, us } = await twoZones();

@@ -1,6 +1,7 @@
 /** A reading of an aggregate is near the truth at its stated age, or states its error: in deploys, and beside idle members. */
 import { expect, test } from "vitest";
 import { createTestPool } from "../../packages/hearsay/src/test-pool/test-pool.ts";
+import { fullOnly } from "../tiers.ts";
 
 const [eu, us] = [
   [0, 1, 2, 3],
@@ -30,8 +31,7 @@ async function twoZones(isIdle: (member: number) => boolean = () => false) {
 }
 
 test.each([
-  ["one zone is deployed", us, 15, "leave"],
-  ["one zone is deployed within an epoch", us, 4, "leave"],
+  ...fullOnly(["one zone is deployed", us, 15, "leave"], ["one zone is deployed within an epoch", us, 4, "leave"]),
   ["the members of one zone crash and restart", us, 2, "crash"],
   ["both zones are deployed", [0, 4, 1, 5, 2, 6, 3, 7], 3, "leave"],
 ] as const)("%s", async (_, order, everySeconds, stop) => {

@@ -2,6 +2,7 @@
 import { Rng } from "@hearsay/core";
 import { distanceMs } from "@hearsay/serf";
 import { expect, test } from "vitest";
+import { fullOnly } from "../../../tests/tiers.ts";
 import { SerfPool } from "./pools/serf-pool.ts";
 
 const count = 60;
@@ -56,15 +57,18 @@ function share(errors: readonly number[], part: number): number {
   return errors[Math.floor(part * errors.length)]!;
 }
 
-test.each([1, 2])("after some minutes, estimated distances are accurate to a few per cent (seed %d)", (seed) => {
-  const world = scattered(seed, 0.1);
-  const { pool } = world;
-  pool.world.run(60_000);
-  const early = share(errorsOf(world), 0.5);
-  pool.world.run(240_000);
-  const errors = errorsOf(world);
-  // 2 % and 7 % here; the delays of the packets themselves vary by 7 %.
-  expect(share(errors, 0.5)).toBeLessThan(0.05);
-  expect(share(errors, 0.9)).toBeLessThan(0.15);
-  expect(share(errors, 0.5)).toBeLessThan(early);
-});
+test.each([1, ...fullOnly(2)])(
+  "after some minutes, estimated distances are accurate to a few per cent (seed %d)",
+  (seed) => {
+    const world = scattered(seed, 0.1);
+    const { pool } = world;
+    pool.world.run(60_000);
+    const early = share(errorsOf(world), 0.5);
+    pool.world.run(240_000);
+    const errors = errorsOf(world);
+    // 2 % and 7 % here; the delays of the packets themselves vary by 7 %.
+    expect(share(errors, 0.5)).toBeLessThan(0.05);
+    expect(share(errors, 0.9)).toBeLessThan(0.15);
+    expect(share(errors, 0.5)).toBeLessThan(early);
+  },
+);

@@ -1,9 +1,10 @@
 import { expect, test } from "vitest";
+import { fullOnly } from "../../../../tests/tiers.ts";
 import { type ExtendedNode, ExtendedPool } from "../pools/extended-pool.ts";
 import { planInputs } from "./inputs.ts";
 import { largePoolGroup } from "./whole-nodes.ts";
 
-test.each([40, 120])("%i whole nodes send the predicted packets, within a quarter", (size) => {
+test.each([40, ...fullOnly(120)])("%i whole nodes send the predicted packets, within a quarter", (size) => {
   const pool = new ExtendedPool({ seed: 1, extensions: () => ({ isWhole: true }) });
   const { world } = pool;
   pool.addConverged(size);

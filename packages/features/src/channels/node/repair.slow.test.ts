@@ -3,7 +3,7 @@ import type { Machine } from "@hearsay/core";
 import type { World } from "@hearsay/sim";
 import { createTestPool } from "hearsay/testing";
 import { expect, onTestFinished, test, vi } from "vitest";
-import { isFullTier } from "../../../../../tests/tiers.ts";
+import { fullOnly } from "../../../../../tests/tiers.ts";
 import { Transport } from "../protocol/peers/transport.ts";
 
 /** No member is declared dead, so that only the channel's own repair acts. */
@@ -40,7 +40,7 @@ async function subscribed(size: number, latencyMs: number) {
   return { pool, world, publishInTurn, slowest };
 }
 
-test.each(isFullTier ? [8, 20, 200] : [8, 20])(
+test.each([8, ...fullOnly(20, 200)])(
   "without a loss, each of %i members that all publish sends at most two repair messages a second",
   async (size) => {
     const { publishInTurn } = await subscribed(size, 5);

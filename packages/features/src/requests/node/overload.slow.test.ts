@@ -3,6 +3,7 @@ import type { HearsayNode, NodeError } from "hearsay";
 import { expressStore } from "hearsay/rate-limit";
 import { createTestPool } from "hearsay/testing";
 import { describe, expect, onTestFinished, test, vi } from "vitest";
+import { fullOnly } from "../../../../../tests/tiers.ts";
 import { SimulatedHost } from "../../../../hearsay/src/test-pool/simulated-host.ts";
 
 const tags = { role: "callee" };
@@ -75,7 +76,7 @@ async function setUp(way = "request") {
 }
 
 describe.each(["request", "ring", "await"])("%s", (way) => {
-  test.each([2, 10])(
+  test.each([...fullOnly(2), 10])(
     "at %i times the capacity, the capacity is served and the rest is refused at once",
     async (times) => {
       const { pool, clock, started, call, ends } = await setUp(way);

@@ -1,33 +1,7 @@
 /** Requests through the public API, in the test pool. */
-import type { HearsayNode, NodeError, RequestContext } from "hearsay";
-import { createTestPool, type TestNodeOptions } from "hearsay/testing";
-import { expect, onTestFinished, test } from "vitest";
-
-const MiB = 1024 * 1024;
-const codeOf = (call: Promise<unknown>) =>
-  call.then(
-    () => "resolved",
-    (error: NodeError) => error.code,
-  );
-const tally = (codes: string[]) =>
-  Object.fromEntries([...new Set(codes)].map((code) => [code, codes.filter((one) => one === code).length]));
-
-/** `b` has the handlers `echo`, and `hold`, which replies when the test says so. */
-async function setUp(options: TestNodeOptions = {}) {
-  const pool = await createTestPool({ disk: "memory", nodes: ["a", "b", "c"].map((name) => ({ ...options, name })) });
-  onTestFinished(() => pool.close());
-  const [a, b] = pool.nodes as [HearsayNode, HearsayNode];
-  const held: { context: RequestContext; reply(value?: unknown): void }[] = [];
-  b.handle("echo", (value) => value);
-  b.handle("hold", (_, context) => new Promise((reply) => held.push({ context, reply })));
-  /** Resolves to the code of the call's end, and the time until then. */
-  const end = async (call: Promise<unknown>) => {
-    const began = pool.now();
-    return { code: await pool.until(codeOf(call)), ms: pool.now() - began };
-  };
-  const holding = (count = 1) => pool.until(() => held.length === count);
-  return { pool, a, b, held, end, holding };
-}
+import type { HearsayNode } from "hearsay";
+import { expect, test } from "vitest";
+import { codeOf, MiB, setUp } from "../testing/request-pool.ts";
 
 test.each([
   ["an open network", {}, {}],
@@ -277,27 +251,4 @@ test("a close ends calls and handlers", async () => {
   await pool.until(b.close());
   held[0]!.reply();
   expect([await codes, held[0]!.context.signal.reason.code]).toEqual([["CLOSED", "CLOSED"], "CLOSED"]);
-});
-
-test("open calls and running handlers are bounded, also after their callers have given up", async () => {
-  const { pool, a, held, end } = await setUp();
-  const calls = Array.from({ length: 16_385 }, () => codeOf(a.request("b", "hold", 1, { timeoutMs: 1000 })));
-  expect(tally(await pool.until(Promise.all(calls)))).toEqual({ TIMED_OUT: 16_384, OVERLOADED: 1 });
-  expect((await end(a.request("b", "echo"))).code).toBe("OVERLOADED");
-  held[0]!.reply();
-  expect((await end(a.request("b", "echo"))).code).toBe("resolved");
-});
-
-test("large replies wait for a full connection, within a bound on bytes", async () => {
-  const { pool, a, b, end, holding } = await setUp();
-  const large = Buffer.alloc(4 * MiB - 100);
-  b.handle("large", () => large);
-  // Three fit the queue of the connection, and sixteen wait.
-  const calls = Array.from({ length: 22 }, () => codeOf(a.request("b", "large")));
-  expect(tally(await pool.until(Promise.all(calls)))).toEqual({ resolved: 19, REPLY_LOST: 3 });
-  for (let i = 1; i <= 16; i++) {
-    void codeOf(a.request("b", "hold", large));
-    await holding(i);
-  }
-  expect((await end(a.request("b", "echo", large))).code).toBe("OVERLOADED");
 });

@@ -1,7 +1,7 @@
 /** Deploys beside a server that is silent or declared failed, and may return. */
 import { Rng } from "@hearsay/core";
 import { describe, expect, test } from "vitest";
-import { isFullTier } from "../../../../../tests/tiers.ts";
+import { fullOnly, isFullTier } from "../../../../../tests/tiers.ts";
 import { type Client, range, startCluster } from "./testing/cluster.ts";
 
 const FAILED = 3;
@@ -35,7 +35,7 @@ describe.each([undefined, "rooms"] as const)("routing %s", (routing) => {
     return { cluster, pool, servers, clients, said, say, replace, kept };
   }
 
-  test.each([1, 2, 6])(
+  test.each([1, ...fullOnly(2), 6])(
     "clients recover through %i stops, and get the server's calls when it returns",
     async (stops) => {
       const { cluster, pool, clients, said, say, replace, kept } = await start();

@@ -1,11 +1,11 @@
 /** Connection state recovery on a pool in memory. */
 import { Rng } from "@hearsay/core";
 import { describe, expect, test, vi } from "vitest";
-import { isFullTier } from "../../../../../tests/tiers.ts";
+import { fullOnly, isFullTier } from "../../../../../tests/tiers.ts";
 import { OldServers } from "./old-servers.ts";
 import { type Client, type ClusterOptions, range, startCluster } from "./testing/cluster.ts";
 
-describe.each([undefined, "rooms"] as const)("routing %s", (routing) => {
+describe.each([...fullOnly(undefined), "rooms"] as const)("routing %s", (routing) => {
   /** A client of server 0 in a room, with data and a first event. */
   async function start(options: ClusterOptions = {}, nsp = "/") {
     const server = { connectionStateRecovery: { maxDisconnectionDuration: 60_000 }, ...options.server };

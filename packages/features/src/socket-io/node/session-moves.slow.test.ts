@@ -1,5 +1,6 @@
 /** The cost of moving sessions, and moves and recoveries that are interrupted. */
 import { describe, expect, onTestFinished, test, vi } from "vitest";
+import { fullOnly } from "../../../../../tests/tiers.ts";
 import { Peer } from "./peers.ts";
 import { Client, type ClusterOptions, range, startCluster } from "./testing/cluster.ts";
 
@@ -65,7 +66,7 @@ test.each(["during", "after"])(
   },
 );
 
-describe.each([undefined, "rooms"] as const)("routing %s", (routing) => {
+describe.each([undefined, ...fullOnly("rooms")] as const)("routing %s", (routing) => {
   test.each(["a client's return", "a close"])("a move for %s is repeated if its link is lost", async (cause) => {
     const { cluster, pool, client, connectAll, say, expectRecovered } = await start(1, { routing, size: 2 });
     const { reply } = Peer.prototype;

@@ -1,5 +1,6 @@
 import { Rng } from "@hearsay/core";
 import { describe, expect, it } from "vitest";
+import { fullOnly } from "../../../../../../tests/tiers.ts";
 import { encodeDelta, encodeHeartbeat, MessageBuilder } from "../../../state/protocol/codec/encode.ts";
 import { Section } from "../../../state/protocol/codec/messages.ts";
 import { ReplicatedState } from "../../../state/protocol/replicated-state.ts";
@@ -81,7 +82,7 @@ describe("a member that crashes", () => {
 });
 
 describe("a pause of this process", () => {
-  it.each([30_000, 120_000])("of %d ms does not make it suspect other members", (pauseMs) => {
+  it.each([30_000, ...fullOnly(120_000)])("of %d ms does not make it suspect other members", (pauseMs) => {
     const pool = new WatchNet({ nodes: 50, seed: 34, loss: 0.05 });
     const { net, verdicts } = pool;
     pool.run(40_000);
