@@ -1,4 +1,7 @@
-/** The HTTP API of a real agent with clients of other projects: a generated one in Python, and the npm package `eventsource`. */
+/**
+ * The HTTP API of a real agent with clients of other projects: a generated one in Python, and the npm package `eventsource`.
+ * The Python client is generated from `/openapi.json`, and reads and writes.
+ */
 import { execFile } from "node:child_process";
 import { once } from "node:events";
 import { mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";

@@ -1,4 +1,4 @@
-/** Slow HTTP clients do not disturb gossip. */
+/** 500 HTTP clients that read slowly or not at all do not disturb gossip, and the agent's memory stays bounded. */
 import { readFileSync } from "node:fs";
 import { connect, type Socket } from "node:net";
 import { setTimeout as sleep } from "node:timers/promises";

@@ -1,4 +1,4 @@
-/** Many RPC clients of one agent, in a pool with a Serf agent. */
+/** Many RPC clients of one agent, in a pool with a Serf agent. The clients delay no probe. */
 import { connect } from "node:net";
 import { expect, test } from "vitest";
 import { RpcClient } from "../../packages/agent/src/rpc/client/client.ts";

@@ -1,6 +1,7 @@
 /**
  * RPC clients that send invalid or many requests, or do not read. Each must get an answer or be disconnected, and gossip must
  * not be disturbed. The agent is a separate process, so that its memory can be measured.
+ * That memory must stay bounded.
  */
 import { readFileSync } from "node:fs";
 import { connect, type Socket } from "node:net";

@@ -1,4 +1,8 @@
-/** The application of `deploy/app`: its containers, started without a container engine, form a pool with each platform's variables. */
+/**
+ * The application of `deploy/app`: its containers, started without a container engine, form a pool with each platform's variables.
+ * The variables come from its Compose file, its Kubernetes manifest and the manual's `fly.toml`. The application also starts if DNS
+ * lists only containers that pass the image's health check.
+ */
 import { readFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { rolldown } from "rolldown";

@@ -1,4 +1,4 @@
-/** The image of `deploy/Dockerfile`. */
+/** The image of `deploy/Dockerfile`. Its command runs as process 1 of a PID namespace, without a container engine. */
 import { existsSync } from "node:fs";
 import { describe, expect, test } from "vitest";
 import { mendedMs, Pool, runCli, statusOf, waitFor } from "../harness.ts";

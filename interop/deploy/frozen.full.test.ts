@@ -1,6 +1,8 @@
 /**
  * Reloads of `deploy/app` under the real PM2 with the recommended `kill_timeout`, under traffic, while a fourth member is frozen.
  * A real worker can answer late, so counts may be inexact here. The rate limit's `reload.slow.test.ts` asserts exact counts in virtual time.
+ * The requests are short, and the blocked clients are random. The metric of fallbacks bounds their admissions, unless the frozen
+ * member has owned their counts.
  */
 import { randomInt } from "node:crypto";
 import { appendFileSync, existsSync, readFileSync } from "node:fs";

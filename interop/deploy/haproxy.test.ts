@@ -1,4 +1,7 @@
-/** Event handlers keep the files of the real HAProxy, which refuses two servers of one name. */
+/**
+ * Event handlers keep the files of the real HAProxy, which refuses two servers of one name.
+ * One or two handlers write the files, beside a notifier that hangs.
+ */
 import { once } from "node:events";
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";

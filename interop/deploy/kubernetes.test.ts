@@ -1,4 +1,7 @@
-/** `deploy/kubernetes.yaml`: valid for the Kubernetes API, and its pods, started without Kubernetes, form a pool. */
+/**
+ * `deploy/kubernetes.yaml`: valid for the Kubernetes API, and its pods, started without Kubernetes, form a pool.
+ * The pods use IPv4, IPv6 or both.
+ */
 import { execFile } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { promisify } from "node:util";

@@ -1,4 +1,8 @@
-/** Rolling deploys of `deploy/app` behind the real nginx, under traffic: five with `FULL=true`, otherwise one without time limits. */
+/**
+ * Rolling deploys of `deploy/app` behind the real nginx, under traffic: five with `FULL=true`, otherwise one without time limits.
+ * The application is installed from the tarball, and each server is marked `down` before its stop. Every Socket.IO client recovers,
+ * and no blocked client passes the rate limit.
+ */
 import { once } from "node:events";
 import { join } from "node:path";
 import { expect, test } from "vitest";

@@ -1,4 +1,7 @@
-/** `hearsay shell` and the script of the manual, from the tarball, beside `deploy/app`. */
+/**
+ * `hearsay shell` and the script of the manual, from the tarball, beside `deploy/app`.
+ * The application is under traffic. A killed shell, too, fails no request and loses no entry.
+ */
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { readFileSync, writeFileSync } from "node:fs";

@@ -1,6 +1,7 @@
 /**
  * The unit `deploy/hearsay.service`: its command runs as systemd runs it, in a sandbox. The test takes the part of systemd: it
  * receives the messages of sd_notify, and sends the signal that stops the service.
+ * The service also works with a full log disk and with a blocked log.
  */
 import { type ChildProcess, execFile } from "node:child_process";
 import { once } from "node:events";

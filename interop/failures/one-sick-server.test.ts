@@ -1,4 +1,8 @@
-/** The short form of `bench/one-sick-server.mjs`: each single fault once, with little traffic and without Redis. It asserts counts, not times. */
+/**
+ * The short form of `bench/one-sick-server.mjs`: each single fault once, with little traffic and without Redis. It asserts counts, not times.
+ * One of four web servers stalls, freezes, is killed, or loses its network. The other servers lose no logout or event, and fail only
+ * writes to that server's keys.
+ */
 import { describe, expect, test } from "vitest";
 import { withHearsay } from "../../bench/one-sick-server/site.mjs";
 import { fullOnly } from "../../tests/tiers.ts";

@@ -1,4 +1,4 @@
-/** Network failures: a partition that heals, and a link that is cut in one direction. */
+/** Network failures. A partition heals. While four links are cut in one direction for 40 s, no agent reports a member event. */
 import { describe, it } from "vitest";
 import { all, canNetns, hasSerf, Pool, untilAllSee } from "../harness.ts";
 import { Network } from "../network.ts";

@@ -1,4 +1,7 @@
-/** A running pool with real Serf agents is encrypted, and its Hearsay agents begin to refuse claims without a signature. */
+/**
+ * A running pool with real Serf agents is encrypted, and its Hearsay agents begin to refuse claims without a signature.
+ * The Serf agents see one update of each Hearsay agent when signed claims are switched on, and no event in the step to `enforce`.
+ */
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";

@@ -1,4 +1,4 @@
-/** A fleet of devices that sleep for 20 s of 30 s: `npm test -- --project long devices`. */
+/** A fleet of devices that sleep for 20 s of 30 s: `npm test -- --project long devices`. The roll-out has three stages. */
 import { it } from "vitest";
 import { rollOutToDevices } from "../rollouts/device-fleet.ts";
 

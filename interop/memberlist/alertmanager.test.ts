@@ -1,4 +1,7 @@
-/** A member of a raw pool in a cluster of two real Alertmanagers. */
+/**
+ * A member of a raw pool in a cluster of two real Alertmanagers.
+ * The member receives the silences of the first by gossip and by push/pull, and gives them to the second.
+ */
 import { execFile } from "node:child_process";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";

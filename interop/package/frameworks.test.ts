@@ -1,4 +1,7 @@
-/** The tarball in the projects of users: in Jest, in the NestJS example, and under `exactOptionalPropertyTypes`. */
+/**
+ * The tarball in the projects of users: in Jest, in the NestJS example, and under `exactOptionalPropertyTypes`.
+ * Jest 29 and 30 load the package as CommonJS and as ES modules.
+ */
 import { cpSync, readFileSync, statSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { io } from "socket.io-client";

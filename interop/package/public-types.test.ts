@@ -1,4 +1,7 @@
-/** Programs written against the declarations of a release still compile: every exported name, with all its members. */
+/**
+ * Programs written against the declarations of a release still compile: every exported name, with all its members.
+ * Signatures must stay, too. Additions pass.
+ */
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";

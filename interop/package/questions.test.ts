@@ -1,4 +1,7 @@
-/** Runs "Gossip, question by question" against the build, with small pools. `programs/questions.full.test.ts` runs it as printed. */
+/**
+ * Runs "Gossip, question by question" against the build, with small pools. `programs/questions.full.test.ts` runs it as printed.
+ * The commands and samples must print the words that the answers quote.
+ */
 import { mkdirSync, mkdtempSync, rmSync, symlinkSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";

@@ -1,4 +1,7 @@
-/** `hearsay/dashboard` in Chromium, below a path of an Express application with three workers. */
+/**
+ * `hearsay/dashboard` in Chromium, below a path of an Express application with three workers.
+ * The page shows a slow reader, a slow handler and a frozen server, and stays with one worker.
+ */
 import { expect, test } from "vitest";
 import { hasChromium } from "../browser.ts";
 import { findFaults } from "./program.ts";

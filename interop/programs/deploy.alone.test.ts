@@ -1,4 +1,7 @@
-/** `pm2 reload` with PM2's default `kill_timeout`, on two hosts with three workers each, under ring requests and rate limit hits. */
+/**
+ * `pm2 reload` with PM2's default `kill_timeout`, on two hosts with three workers each, under ring requests and rate limit hits.
+ * A reload from 0.4.0 has no fault either.
+ */
 import { execFile } from "node:child_process";
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";

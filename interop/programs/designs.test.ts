@@ -1,4 +1,7 @@
-/** Runs the demos of `examples/designs` as `npm run design` does, on the oldest supported Node.js. */
+/**
+ * Runs the demos of `examples/designs` as `npm run design` does, on the oldest supported Node.js.
+ * Each demo reaches its outcome, and leaves no process or file.
+ */
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";

@@ -1,4 +1,4 @@
-/** Runs the examples against the built package. */
+/** Runs the programs of `examples` against the built package, and checks their output. */
 import { execFile } from "node:child_process";
 import { readdirSync } from "node:fs";
 import { fileURLToPath } from "node:url";

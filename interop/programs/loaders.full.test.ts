@@ -1,4 +1,4 @@
-/** The tarball in Jest on other versions of Node.js, and in programs for bundlers that both import and require it. */
+/** The tarball in Jest on the oldest and newest supported Node.js, and in programs for bundlers that both import and require it. */
 import { cpSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { beforeAll, describe, expect, test } from "vitest";

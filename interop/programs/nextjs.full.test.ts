@@ -1,4 +1,7 @@
-/** The Next.js example with the installed tarball: servers of `next start`, also beside the built-in cache, and `next dev`. */
+/**
+ * The Next.js example with the installed tarball: servers of `next start`, also beside the built-in cache, and `next dev`.
+ * On SIGTERM, a server finishes its requests before it leaves.
+ */
 import { cpSync, mkdtempSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { beforeAll, expect, test } from "vitest";

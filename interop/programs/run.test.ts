@@ -1,4 +1,7 @@
-/** `run` of `hearsay/app` in real processes, with real signals, against the built package in `dist`. */
+/**
+ * `run` of `hearsay/app` in real processes, with real signals, against the built package in `dist`.
+ * The servers are `node:http`, `node:http2`, Fastify and Socket.IO.
+ */
 import { once } from "node:events";
 import { Agent, get } from "node:http";
 import { connect as connectHttp2 } from "node:http2";

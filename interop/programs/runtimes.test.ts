@@ -1,4 +1,7 @@
-/** A smoke test of the built package under Bun and Deno, whose programs it installs from npm into a temporary folder. */
+/**
+ * A smoke test of the built package under Bun and Deno, whose programs it installs from npm into a temporary folder.
+ * The agent's pool is encrypted.
+ */
 import { execFile } from "node:child_process";
 import { once } from "node:events";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";

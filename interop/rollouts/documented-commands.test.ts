@@ -1,4 +1,7 @@
-/** Runs the shell commands of the pages about roll-outs. Only addresses, paths and waiting times are replaced. */
+/**
+ * Runs the shell commands of the pages about roll-outs. Only addresses, paths and waiting times are replaced.
+ * The commands give a roll-out and a rollback.
+ */
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";

@@ -1,4 +1,8 @@
-/** Membership in a pool of three Serf agents and three Hearsay agents. */
+/**
+ * Membership in a pool of three Serf agents and three Hearsay agents.
+ * All agents list the same members, addresses, tags and protocol versions, with and without encryption. Join, force-leave and prune
+ * work through either kind of agent.
+ */
 import { describe, expect, it } from "vitest";
 import {
   type Agent,

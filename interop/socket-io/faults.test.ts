@@ -1,4 +1,7 @@
-/** Socket.IO servers as processes of the built package. `long/socket-io.ts` has the long form. */
+/**
+ * Socket.IO servers as processes of the built package. `long/socket-io.ts` has the long form.
+ * Clients join rooms steadily, so pauses cause replays, also to and from a server of 0.4.0.
+ */
 import { test } from "vitest";
 import { fourthRelease, released, thirdRelease } from "../../scripts/released.mjs";
 import { fullOnly, isFullTier } from "../../tests/tiers.ts";

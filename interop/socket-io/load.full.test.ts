@@ -1,4 +1,7 @@
-/** Three Socket.IO servers as processes of the built package, with many rooms and short connections. */
+/**
+ * Three Socket.IO servers as processes of the built package, with many rooms and short connections.
+ * Each server takes up to 500 clients a second, and fewer on a slow machine. The clients' connections are in memory.
+ */
 import { createInterface } from "node:readline";
 import { fileURLToPath } from "node:url";
 import { expect, onTestFinished, test } from "vitest";

@@ -1,4 +1,7 @@
-/** Three Socket.IO servers as processes of the built package, and 60 clients behind a load balancer, at 100 messages a second. */
+/**
+ * Three Socket.IO servers as processes of the built package, and 60 clients behind a load balancer, at 100 messages a second.
+ * Connections are cut silently. After `kill -9` and after a pause of 20 s, no recovered client lacks a message.
+ */
 import { once } from "node:events";
 import { type AddressInfo, createServer, connect as dial, type Socket } from "node:net";
 import { createInterface } from "node:readline";

@@ -1,4 +1,7 @@
-/** Two sites with a round trip of 150 ms between them, on the kernel's TCP. `bench/distance.mjs` measures the times. */
+/**
+ * Two sites with a round trip of 150 ms between them, on the kernel's TCP. `bench/distance.mjs` measures the times.
+ * All keys arrive, and each member's status is correct.
+ */
 import { expect, test, vi } from "vitest";
 import { RemoteMember } from "../../bench/distance/remote-member.mjs";
 import { needs } from "../../tests/needs.ts";

@@ -1,6 +1,7 @@
 /**
  * Three Serf agents and three Hearsay agents that constantly change replicated state, counters and aggregates. The Serf agents
  * must not notice this traffic, and must keep working.
+ * They log no warning and no member event, and user events and queries still reach all six agents.
  */
 
 import { setTimeout as after } from "node:timers/promises";

@@ -1,4 +1,7 @@
-/** Old data beside the builds of the releases: counters of many former processes, deletions, expired keys, and large own maps. */
+/**
+ * Old data beside the builds of the releases: counters of many former processes, deletions, expired keys, and large own maps.
+ * The pools run with and without signed claims.
+ */
 import { execFileSync } from "node:child_process";
 import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";

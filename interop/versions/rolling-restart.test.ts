@@ -1,4 +1,4 @@
-/** The short form of `long/rolling-restart.ts`. */
+/** Three agents of a release are upgraded, and then restarted in turn. This is the short form of `long/rolling-restart.ts`. */
 import { it } from "vitest";
 import { fourthRelease, released, secondRelease } from "../../scripts/released.mjs";
 import { fullOnly } from "../../tests/tiers.ts";

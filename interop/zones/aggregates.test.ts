@@ -1,3 +1,4 @@
+/** An aggregate over several zones, through a deploy and a crash. `long/aggregates.ts` has more members and the default epochs. */
 import { it } from "vitest";
 import { deployAndCrash } from "./aggregate-story.ts";
 
