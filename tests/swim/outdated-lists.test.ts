@@ -78,3 +78,22 @@ test("a suspect from an outage gets three pings and the shortest suspicion timeo
   solo.advance(1);
   expect(solo.swim.member(name)!.state).toBe("dead");
 });
+
+test.each([
+  ["dead", "alive"],
+  ["left", undefined],
+] as const)("a joiner refuses a process that its seed lists as %s; 30 s later, the state is %s", (end, later) => {
+  const solo = new Solo({ probeIntervalMs: 600_000, gossipToTheDeadMs: 30_000 });
+  const vsn = ofProcess(7);
+  solo.swim.join({ address: "127.0.0.2", port: 7946 }, solo.now);
+  solo.drain();
+  const nodes = [entryOf(2), { ...entryOf(3), vsn, state: MemberState[end] }];
+  const list = { type: MessageType.pushPull, join: false, nodes, userState: new Uint8Array() };
+  solo.swim.handleStreamReply(solo.streams.at(-1)!.id, list, solo.now);
+  solo.advance(29_999);
+  solo.meet(3, { vsn });
+  expect(solo.swim.member("n3")).toBeUndefined();
+  solo.advance(1);
+  solo.meet(3, { vsn });
+  expect(solo.swim.member("n3")?.state).toBe(later);
+});

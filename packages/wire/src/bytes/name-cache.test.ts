@@ -34,3 +34,14 @@ test("grows up to its limit, and then finds most of the names that fit", () => {
   // With a good hash, 400 names in a table of this size collide only by chance.
   expect(slots(cache).filter((length) => length > 0).length).toBeGreaterThan(280);
 });
+
+test.each(["get", "getByWords"])("%s tells apart similar names that share a slot", (method) => {
+  const cache = new NameCache(1);
+  function read(name: string) {
+    const bytes = encodeUtf8(name);
+    if (method === "get") return cache.get(bytes, 0, bytes.length);
+    return cache.getByWords(new DataView(bytes.buffer, bytes.byteOffset, bytes.length), bytes, 0, bytes.length);
+  }
+  const names = ["web", "web-", "web-1", "web-10", "web-11", "wet-10", "web-1000", "web-1001"];
+  for (const first of names) for (const second of names) expect([read(first), read(second)]).toEqual([first, second]);
+});
