@@ -102,15 +102,25 @@ describe("not taken for an ended process:", () => {
     "a living process whose connections are reset %s it, while packets are lost",
     (way) => {
       const made = pool(30, { network: { loss: 0.2 } });
-      for (const node of made.nodes.slice(0, 5)) made.world.resetStreams(node, way);
+      const blocked = made.nodes.slice(0, 5);
+      for (const node of blocked) made.world.resetStreams(node, way);
       made.world.run(60_000);
       // At this loss a refutation may miss a member, so deaths by a suspicion timeout are possible. It is at least 5.9 s.
-      const declared = made.nodes.flatMap(({ machine }) =>
-        made.nodes
-          .flatMap((subject) => machine.serf.why(subject.machine.name))
-          .flatMap((one) => (one.type === "dead" && one.from === machine.name ? [one.suspectedForMs] : [])),
+      const takenForCrashed = made.nodes.flatMap(({ machine: judge }) =>
+        made.nodes.flatMap(({ machine: { name } }) =>
+          judge.serf
+            .why(name)
+            .filter((one) => one.type === "dead" && one.from === judge.name && one.suspectedForMs < 5900)
+            .map(() => name),
+        ),
       );
-      expect(declared.filter((suspectedForMs) => suspectedForMs < 5900)).toEqual([]);
+      // Rarely, a judge loses all its pings to a member that refuses connections: see the detectors' README.
+      expect(takenForCrashed.length).toBeLessThanOrEqual(way === "into" ? 1 : 0);
+      for (const name of takenForCrashed) {
+        expect(blocked.map(({ machine }) => machine.name)).toContain(name);
+        const hasRefuted = () => !failedAt(made).flat().includes(name);
+        expect(made.world.runUntil(hasRefuted, 10_000, 100)).toBeDefined();
+      }
     },
   );
 

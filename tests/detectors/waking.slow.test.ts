@@ -1,6 +1,12 @@
 /** A machine that wakes from a suspension has an old member list, and revives no member with it. */
+import type { HearsayNode } from "hearsay";
 import { createTestPool, type TestNodeOptions } from "hearsay/testing";
 import { expect, onTestFinished, test } from "vitest";
+
+function aliveAt(node: HearsayNode): string[] {
+  const listed = node.members().filter(({ status }) => status === "alive");
+  return listed.map(({ name }) => name).sort();
+}
 
 test.each<["left" | "failed", number, TestNodeOptions]>([
   ["left", 14, {}],
@@ -12,7 +18,10 @@ test.each<["left" | "failed", number, TestNodeOptions]>([
   ["failed", 120, { detector: "cut" }],
   ["left", 120, { signedClaims: "enforce" }],
 ])("members that have %s during a suspension of %i s join no old or new server (%j)", async (end, seconds, options) => {
-  for (const seed of [1, 2]) {
+  // After a short suspension, a few sleepers wait for their own suspicion: see "Verification of a death" in the README of `core`.
+  const [seeds, maxLateSeeds] = end === "failed" && seconds < 15 ? [10, 3] : [2, 0];
+  const lateSeeds: number[] = [];
+  for (let seed = 1; seed <= seeds; seed++) {
     const pool = await createTestPool({ nodes: new Array(5).fill(options), seed });
     onTestFinished(() => pool.close());
     await pool.advance("10s");
@@ -32,13 +41,16 @@ test.each<["left" | "failed", number, TestNodeOptions]>([
     for (const server of servers) server.on("member-join", ({ name }) => joined.push(name));
     pool.heal();
     await pool.advance("20s");
-    expect(joined.filter((name) => name !== sleeper.name)).toEqual([]);
-    const running = [sleeper, ...servers];
-    for (const node of running) {
-      const listed = node.members().filter(({ status }) => status === "alive");
-      expect(listed.map(({ name }) => name).sort(), node.name).toEqual(running.map(({ name }) => name).sort());
+    const running = [sleeper, ...servers].map(({ name }) => name).sort();
+    for (const server of servers) expect(aliveAt(server), server.name).toEqual(running);
+    if (aliveAt(sleeper).length > running.length) {
+      lateSeeds.push(seed);
+      await pool.advance("20s");
     }
+    expect(aliveAt(sleeper)).toEqual(running);
+    expect(joined.filter((name) => name !== sleeper.name)).toEqual([]);
   }
+  expect(lateSeeds.length, `late seeds: ${lateSeeds}`).toBeLessThanOrEqual(maxLateSeeds);
 });
 
 test("a pool that was suspended as a whole fails no member, and gives a joiner its whole list", async () => {

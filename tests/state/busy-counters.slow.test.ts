@@ -7,6 +7,8 @@ import { counterHistory } from "../counter-history.ts";
 const MEMBERS = 40;
 const aged = { stateFile: "/state", disk: { "/state.log": counterHistory(500, 1) } };
 const totalAt = (node: HearsayNode) => Number(node.counter("requests").value());
+const meanBytesSent = (nodes: readonly HearsayNode[]) =>
+  nodes.reduce((sum, node) => sum + node.stats().stateBytesSent, 0) / nodes.length;
 
 test.each([
   ["a new pool", () => ({})],
@@ -33,28 +35,41 @@ test("members that each change many counters leave most of a thin link free", as
   await using pool = await createTestPool(60);
   const bytesPerSecond = 32_000;
   for (const i of pool.nodes.keys()) pool.setLink(i, { bytesPerSecond });
-  const sent = () => pool.nodes.reduce((sum, node) => sum + node.stats().stateBytesSent, 0);
-  const before = sent();
+  const before = meanBytesSent(pool.nodes);
   const seconds = 8;
   for (let second = 0; second < seconds; second++) {
     for (const node of pool.nodes) for (let i = 0; i < 12; i++) await node.counter(`requests/${i}`).add();
     await pool.advance("1s");
   }
-  expect((sent() - before) / pool.nodes.length / seconds).toBeLessThan(0.4 * bytesPerSecond);
+  expect((meanBytesSent(pool.nodes) - before) / seconds).toBeLessThan(0.4 * bytesPerSecond);
 });
 
-test("members that add on a nearly full link suspect no peer", async () => {
+test("members that add on a nearly full link reduce their traffic, and then suspect no peer", async () => {
   await using pool = await createTestPool(50);
   await pool.advance("20s");
+  const bytesPerSecond = 6000;
   const suspects: string[] = [];
+  const failed: string[] = [];
   for (const [i, node] of pool.nodes.entries()) {
-    pool.setLink(i, { bytesPerSecond: 6000 });
+    pool.setLink(i, { bytesPerSecond });
     node.on("member-suspect", ({ name }) => suspects.push(name));
+    node.on("member-failed", ({ name }) => failed.push(name));
   }
-  for (let second = 0; second < 20; second++) {
-    for (const node of pool.nodes) for (let i = 0; i < 3; i++) await node.counter(`requests/${(second + i) % 5}`).add();
-    await pool.advance("1s");
+  const seconds = 10;
+  async function addSteadily() {
+    for (let second = 0; second < seconds; second++) {
+      for (const node of pool.nodes)
+        for (let i = 0; i < 3; i++) await node.counter(`requests/${(second + i) % 5}`).add();
+      await pool.advance("1s");
+    }
   }
+  await addSteadily();
+  // Until the first late answers, the members overfill the link: see the limits in the counters' README.
+  expect(new Set(suspects.splice(0)).size).toBeLessThanOrEqual(3);
+  const before = meanBytesSent(pool.nodes);
+  await addSteadily();
+  expect((meanBytesSent(pool.nodes) - before) / seconds).toBeLessThan(0.75 * bytesPerSecond);
   expect(suspects).toEqual([]);
   await pool.until(() => pool.nodes.every((node) => Number(node.counter("requests/0").value()) === 12 * 50), "30s");
+  expect(failed).toEqual([]);
 });

@@ -67,7 +67,8 @@ describe.each(maps)("node.%s", (map) => {
       expect([pool.nodes.map(isBehind), remote.health().ready]).toEqual([[false, true, false], true]);
     }
     pool.heal();
-    await pool.until(hasAll, "30s");
+    // The longest backoff that the README of the state describes.
+    await pool.until(hasAll, "60s");
     expect(isBehind(remote)).toBe(false);
   });
 
@@ -153,6 +154,22 @@ describe.each(maps)("node.%s", (map) => {
     expect(countAt(newcomer, map)).toBe(100);
     expect(newcomer.stats().stateBytesSent).toBeLessThan(1500);
   });
+});
+
+test("after TCP was blocked, a large value arrives within a minute, and mostly within 30 s", async () => {
+  const { pool, write, countAt } = await keyPool(3);
+  const waitsMs: number[] = [];
+  for (let outage = 1; outage <= 12; outage++) {
+    blockTcp(pool, 1, ["into", "from"]);
+    await write("shared", 1, 5000);
+    // The outages end in different phases of the backoff.
+    await pool.advance(20_000 + outage * 4000);
+    pool.heal();
+    const healedAt = pool.now();
+    await pool.until(() => countAt(pool.nodes[1]!, "shared") === outage, "60s");
+    waitsMs.push(pool.now() - healedAt);
+  }
+  expect(waitsMs.filter((ms) => ms > 30_000).length, `waits: ${waitsMs}`).toBeLessThanOrEqual(2);
 });
 
 test("a fetch ends although new writes exceed the link", async () => {

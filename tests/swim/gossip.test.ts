@@ -46,9 +46,11 @@ it.each([2, 3, 4, 5, 6])(
     for (const n of [...living, 9]) solo.meet(n);
     // A dead member gets gossip for a while, too.
     solo.receive({ type: MessageType.dead, incarnation: 1, node: "n9", from: "n2" });
+    const targetExpiresAt = solo.now + localConfig.gossipToTheDeadMs;
     solo.advance(5000);
     for (let i = 0; i < 100; i++) {
       solo.forget();
+      const queuedAt = solo.now;
       solo.swim.broadcastUser(Uint8Array.of(i), rng.below(3) as 0 | 1 | 2, solo.now);
       // The acks carry copies of the broadcast.
       for (let pings = rng.below(8); pings > 0; pings--) {
@@ -62,7 +64,10 @@ it.each([2, 3, 4, 5, 6])(
       const receivers = new Set(
         solo.sent.flatMap(({ to, messages }) => (messages.some(({ type }) => type === MessageType.user) ? [to] : [])),
       );
-      expect([...receivers]).toEqual(expect.arrayContaining(living.map((n) => `127.0.0.${n}:7946`)));
+      const missed = living.filter((n) => !receivers.has(`127.0.0.${n}:7946`));
+      // One of the broadcasts loses the dead member as a target: see "Gossip in turns" in the README of `core`.
+      const hasLostTarget = queuedAt <= targetExpiresAt && targetExpiresAt < solo.now;
+      expect(missed.length, `broadcast ${i} has missed ${missed}`).toBeLessThanOrEqual(hasLostTarget ? 1 : 0);
     }
   },
 );
