@@ -13,6 +13,7 @@ export interface SentMessage {
 
 export class Solo {
   readonly codec = createCodec();
+  readonly #buffer = new Uint8Array(this.codec.maxPacketBytes);
   readonly serf: Serf;
   readonly events: SerfEvent[] = [];
   /** Serf messages that the machine sent, in order. Gossiped ones occur several times. */
@@ -137,7 +138,7 @@ export class Solo {
 
   drain(): void {
     const out: Transmit = {
-      buffer: new Uint8Array(this.codec.maxPacketBytes),
+      buffer: this.#buffer,
       length: 0,
       to: { address: "", port: 0 },
     };
