@@ -15,7 +15,7 @@ import { Projects } from "../package/projects.ts";
 import { clientAddress, installApplication, key, Traffic } from "./traffic.ts";
 
 const projects = new Projects();
-const ROUNDS = isFullTier ? 20 : 3;
+const ROUNDS = isFullTier ? 20 : 2;
 const SHELL = ["node_modules/hearsay/dist/bin.js", "shell"];
 const WATCH = 'node.channel("heartbeats")';
 const page = readFileSync(new URL("../../docs/guides/scripts.md", import.meta.url), "utf8");

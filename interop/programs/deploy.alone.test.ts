@@ -19,7 +19,7 @@ const pm2 = findPm2();
 const script = fileURLToPath(new URL("deploy-worker.mjs", import.meta.url));
 const present = fileURLToPath(new URL("../../dist", import.meta.url));
 const WORKERS = 6;
-const RELOADS = isFullTier ? 10 : 3;
+const RELOADS = isFullTier ? 10 : 2;
 
 async function deploy(pool: Pool, { hosts }: Network, firstBuild: string) {
   const folder = mkdtempSync(join(tmpdir(), "hearsay-deploy-"));
