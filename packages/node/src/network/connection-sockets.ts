@@ -8,6 +8,7 @@ import type { ConnectionOutput } from "@hearsay/core";
 
 /** Called from socket events, never from within another call. */
 interface ConnectionHandler {
+  /** The handler may free the whole buffer of `bytes`. */
   bytes(id: number, bytes: Uint8Array): void;
   drain(id: number): void;
   close(id: number): void;
@@ -30,7 +31,11 @@ export class ConnectionSockets implements ConnectionOutput {
   /** Takes over an open socket without listeners. */
   add(id: number, socket: Socket): void {
     this.#sockets.set(id, socket);
-    socket.on("data", (bytes: Buffer) => this.#handler.bytes(id, bytes));
+    socket.on("data", (bytes: Buffer) => {
+      // Node.js does not promise that a chunk has a buffer of its own.
+      const isShared = bytes.length < bytes.buffer.byteLength;
+      this.#handler.bytes(id, isShared ? new Uint8Array(bytes) : bytes);
+    });
     socket.on("end", () => socket.destroy());
     // The event "close" follows.
     socket.on("error", () => {});

@@ -64,7 +64,7 @@ describe("sockets", () => {
 });
 
 describe("packets", () => {
-  test("are sent unchanged and in order, although they share a buffer", async () => {
+  test("are sent unchanged and in order", async () => {
     const a = await rig();
     const b = await rig();
     a.driver.run(() => {

@@ -38,10 +38,8 @@ function stand() {
   return { failures, pool, send, socket };
 }
 
-test("a packet that is sent at once leaves its buffer to the next one", () => {
+test("packets of one turn have buffers of their own, of the largest reserved size", () => {
   const { pool, send, socket } = stand();
-  pool.reserve(100);
-  const { buffer } = pool.packet;
   expect([send("a"), send("b"), send("c", "10.0.0.1", 6), send("d", "::1", 6)]).toEqual([true, true, true, true]);
   expect(socket.sent.map(({ text, to }) => `${text} ${to}`)).toEqual([
     "a 10.0.0.1 7",
@@ -49,16 +47,16 @@ test("a packet that is sent at once leaves its buffer to the next one", () => {
     "c ::ffff:10.0.0.1 7",
     "d ::1 7",
   ]);
-  expect(socket.sent.every((one) => one.buffer === buffer)).toBe(true);
+  expect(new Set(socket.sent.map(({ buffer }) => buffer)).size).toBe(4);
+  const { buffer } = pool.packet;
   pool.reserve(50);
   expect(pool.packet.buffer).toBe(buffer);
   pool.reserve(200);
   expect(pool.packet.buffer).toHaveLength(200);
 });
 
-test("a packet that waits keeps its buffer until it was sent", () => {
+test("a packet keeps its buffer until the callback", () => {
   const { send, socket } = stand();
-  socket.waiting = 1;
   for (const text of ["a", "b"]) send(text);
   const [first, second] = socket.sent;
   expect(first!.buffer).not.toBe(second!.buffer);
