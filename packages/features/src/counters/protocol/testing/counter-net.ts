@@ -90,10 +90,12 @@ export class CounterNet {
   }
 
   #start(at: number, size: number): CounterSync {
-    const counterGeneration = this.#generations++;
+    const serial = this.#generations++;
+    // A process can raise its number. As with a wall clock, the number of its successor lies far above.
+    const counterGeneration = serial < size ? serial : serial * 2 ** 32;
     const table = new CounterTable({ writer: `n${at}`, counterGeneration, ...this.#options.limits });
     const { settings, attestor } = this.#options;
-    const sync = new CounterSync(table, new Rng(counterGeneration), this.#now, settings, attestor?.(`n${at}`));
+    const sync = new CounterSync(table, new Rng(serial), this.#now, settings, attestor?.(`n${at}`));
     sync.setPeers(Array.from({ length: size }, (_, i) => `n${i}`).filter((name) => name !== `n${at}`));
     return sync;
   }

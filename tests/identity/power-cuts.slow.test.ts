@@ -1,0 +1,7 @@
+/** Totals of a signed pool agree after a power cut. */
+import { test } from "vitest";
+import { expectCountsWithoutProofs, expectSavedCountsToStay } from "./power-cut-stories.ts";
+
+test("a writer takes its unsaved counts from peers that have dropped the proofs", expectCountsWithoutProofs);
+
+test("older signed counts of a peer do not replace the counts that a writer has saved", expectSavedCountsToStay);
