@@ -6,10 +6,10 @@ import { OwnLink } from "../peers/own-link.ts";
 import { Pull } from "./pull.ts";
 
 /** The holder `a` has answered a first request within 20 ms, and is asked again at 1,000 ms. */
-function asked() {
+function asked(link = new OwnLink()) {
   const log = new SenderLog("sender", 1, 0);
   log.known = { index: 8, seq: 8 };
-  const pull = new Pull(new OwnLink());
+  const pull = new Pull(link);
   const arrive = (index: number, reply: boolean, now: number) =>
     pull.onRecords("a", log, { index, reply, records: [{}] } as unknown as Data, now);
   pull.ask("a", log, log.position, 0);
@@ -25,6 +25,14 @@ test("another holder is asked after two round trips, and before the silent one",
   expect(pull.retry).toEqual({ holder: "b", at: 1040 });
   expect([pull.mayAsk("b", 1039), pull.mayAsk("b", 1040)]).toEqual([false, true]);
   expect([pull.mayAsk("a", 1079), pull.mayAsk("a", 1080)]).toEqual([false, true]);
+});
+
+test("a packet that arrives sooner than a probe's ack does not hide the distance", () => {
+  const { pull, arrive } = asked(new OwnLink(() => 200));
+  arrive(2, false, 1001);
+  expect(pull.mayAsk("b", 1199)).toBe(false);
+  arrive(3, false, 1200);
+  expect(pull.restsUntil).toBeLessThan(1250);
 });
 
 test("the records of an answer put off the retry, and the holder's new messages do not", () => {
