@@ -60,6 +60,7 @@ class Protocol implements Extension {
   readonly streamTypes = [1];
   inScope = () => new Protocol();
   onPeer = (name: string) => void log.push(`peer ${name}`);
+  onRestart = (name: string) => void log.push(`restart ${name}`);
   onMessage = ({ name }: { name: string }, message: Uint8Array) => log.push(`${name}: ${[...message]}`) > 0;
   handleTimeout = () => void log.push("timeout");
   nextDeadline = () => 5000;
@@ -120,6 +121,14 @@ test("the members of the own zone, and those of the upper pool, but Serf agents 
     false,
     false,
   ]);
+});
+
+test("a restart in either pool reaches the protocols once", () => {
+  const links = linksOf();
+  links.get(Protocol);
+  links.onRestart("lower", "b", 0);
+  for (const name of ["b.eu", "x.us", "unknown.us"]) links.onRestart("upper", name, 0);
+  expect(messages()).toEqual(["restart b.eu", "restart x.us"]);
 });
 
 test("changes reach the protocols once, and count", () => {

@@ -19,6 +19,7 @@ function setUp(bridges: string[] = [], isNew = false) {
     report: (to: string, logs: readonly SenderLog[]) => note(`report ${logs.length} to`)(to),
     logs: () => [log],
     hasMessages: () => log.last > 0,
+    areStable: () => false,
   };
   const remote = new RemoteBridges(context, bridges, isNew, 0);
   const run = (end: number) => {

@@ -103,6 +103,7 @@ export class ZoneLink implements Zones {
       report: (to: string, logs: readonly SenderLog[]) => this.#reports.sendLogs(to, logs, { reply: true }),
       logs: () => this.#senders.logs().filter(({ sender }) => this.#passesOn(sender)),
       hasMessages: () => this.#senders.hasMessages,
+      areStable: () => others?.areStable?.() === true,
     };
     this.#remote = new RemoteBridges(context, others?.bridges() ?? [], isNew, now);
   }
