@@ -9,10 +9,12 @@ import { drawEventHistory, EVENT_SEEDS } from "./draw-events.ts";
 import { drawFirmwareHistory, FIRMWARE_SEEDS } from "./draw-firmware.ts";
 import { drawMajorityHistory, MAJORITY_SEEDS } from "./draw-majority.ts";
 import { drawNewcomerHistory, drawOwnerHistory, NEWCOMER_SEEDS, OWNER_SEEDS } from "./draw-owners.ts";
+import { drawPowerCutHistory, POWER_CUT_SEEDS } from "./draw-power-cuts.ts";
 import { drawRecoveryHistory, RECOVERY_SEEDS } from "./draw-recovery.ts";
 import { drawRepairHistory, REPAIR_SEEDS } from "./draw-repairs.ts";
 import { drawReunionHistory, REUNION_SEEDS } from "./draw-reunions.ts";
 import { drawWriteHistory, WRITE_SEEDS } from "./draw-writes.ts";
+import { drawZoneDeployHistory, ZONE_DEPLOY_SEEDS } from "./draw-zone-deploys.ts";
 import { type DeviceSpec, type Ending, type History, type NodeSpec, RESET, type Scope, type Step } from "./history.ts";
 
 /** Every seed that this number divides has guests, and measures memory. */
@@ -30,6 +32,8 @@ type Kind = () => { readonly now: readonly Step[]; readonly later?: readonly Ste
 
 export function drawHistory(seed: number): History {
   if (seed > RECOVERY_SEEDS) return drawRecoveryHistory(seed);
+  if (seed > ZONE_DEPLOY_SEEDS) return drawZoneDeployHistory(seed);
+  if (seed > POWER_CUT_SEEDS) return drawPowerCutHistory(seed);
   if (seed > DISTANCE_SEEDS) return drawDistantHistory(seed, drawHistory);
   if (seed > REPAIR_SEEDS) return drawRepairHistory(seed);
   if (seed > FIRMWARE_SEEDS) return drawFirmwareHistory(seed);

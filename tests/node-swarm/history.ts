@@ -51,6 +51,8 @@ export type Call = { readonly on: string } & (
   | { readonly do: "set"; readonly key: string; readonly scope: Scope; readonly bytes: number }
   | { readonly do: "delete"; readonly key: string; readonly scope: Scope }
   | { readonly do: "add"; readonly counter: string; readonly scope: Scope }
+  // Adds to a counter that expires. No checker reads its value.
+  | { readonly do: "add-expiring"; readonly ttl: number }
   | { readonly do: "reset"; readonly scope: Scope }
   | { readonly do: "save" }
   // Writes `count` new keys at once.

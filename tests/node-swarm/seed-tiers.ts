@@ -6,10 +6,12 @@ import { EVENT_SEEDS } from "./draw-events.ts";
 import { FIRMWARE_SEEDS, LOST_GATEWAYS_SEEDS, NEVER_WAKES_SEEDS } from "./draw-firmware.ts";
 import { MAJORITY_SEEDS } from "./draw-majority.ts";
 import { NEWCOMER_SEEDS, OWNER_SEEDS } from "./draw-owners.ts";
+import { POWER_CUT_SEEDS } from "./draw-power-cuts.ts";
 import { RECOVERY_SEEDS } from "./draw-recovery.ts";
 import { REPAIR_SEEDS } from "./draw-repairs.ts";
 import { REUNION_SEEDS } from "./draw-reunions.ts";
 import { WRITE_SEEDS } from "./draw-writes.ts";
+import { ZONE_DEPLOY_SEEDS } from "./draw-zone-deploys.ts";
 
 /** Seeds of one kind of history, counted from `base`. */
 interface Series {
@@ -38,6 +40,10 @@ const series: readonly Series[] = [
   { base: LOST_GATEWAYS_SEEDS, last: 12, inCi: [1] },
   { base: REPAIR_SEEDS, last: 60, inCi: [1, 2, 3] },
   { base: DISTANCE_SEEDS, last: 60, inCi: [1, 4, 7, 8, 43] },
+  // In 2, a writer needs counts whose proofs its peers have dropped.
+  { base: POWER_CUT_SEEDS, last: 40, inCi: [2] },
+  // In 2 and 4, a sender becomes a bridge just after a subscription has begun.
+  { base: ZONE_DEPLOY_SEEDS, last: 40, inCi: [2, 4] },
   // These fail if a merge deletes keys that a peer merely lacks, or if flap damping outlasts a crash loop by minutes.
   { base: RECOVERY_SEEDS, last: 60, inCi: [1, 2, 3, 4, 5] },
 ];

@@ -126,6 +126,12 @@ export class ChannelChecker implements Checker {
     return waiting;
   }
 
+  /** Whether the history so far has no fault, and retains all its messages. The model tolerates inexact counts between zones. */
+  get #isLossless(): boolean {
+    const { isOrderly, history } = this.#run;
+    return isOrderly && history.keptMessages === undefined && !has(history, "measure") && !has(history, "clock");
+  }
+
   /** `onMissed` counts no message twice, no old one, and none that has arrived. */
   #checkTold(reader: Reader): void {
     const { scope, begunAt } = reader.subscription;
@@ -188,7 +194,11 @@ export class ChannelChecker implements Checker {
     const { position } = subscription;
     const messages = api.channel("news", { scope }).subscribe({
       signal: reader.stop.signal,
-      onMissed: ({ from, missed }) => reader.told.set(from, (reader.told.get(from) ?? 0) + missed),
+      onMissed: ({ from, missed }) => {
+        reader.told.set(from, (reader.told.get(from) ?? 0) + missed);
+        if (scope === "all" && !position && this.#isLossless)
+          this.#run.report("channels: loss without a fault", `${name} is told of ${missed} messages of ${from}`);
+      },
       ...(position && { position }),
     });
     subscription.position = messages.position;

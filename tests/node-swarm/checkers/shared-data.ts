@@ -73,6 +73,8 @@ export class SharedDataChecker implements Checker {
         if (!process.ending) this.#held.set(process, include(new Map(this.#held.get(process)), item, amount));
         if (result && machine.spec.hasStateFile) include(this.#savedOn(machine).logged, item, amount);
       });
+    } else if (call.do === "add-expiring") {
+      void run.call(process, "counter.add with a ttl", api.counter("expiring").add(1, { ttl: call.ttl }));
     } else if (call.do === "reset") {
       const counter = api.counter(RESET, { scope: call.scope });
       const value = counter.value();
