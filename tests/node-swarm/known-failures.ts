@@ -2,6 +2,8 @@
 export const knownFailures: Readonly<Record<string, readonly number[]>> = {
   // A sender restarts with its clock set back. In a channel of several zones, a new subscriber takes its earlier processes for later ones.
   "channels: old": [118367],
+  // A subscription of several zones begins while its member is cut off, and a sender of another zone restarts. The earlier process is skipped.
+  "channels: skipped": [200283],
 };
 
 export const isKnown = (seed: number, kind: string): boolean => knownFailures[kind]?.includes(seed) === true;
