@@ -53,3 +53,16 @@ test("short-lived members do not keep a pool from its cold start", async () => {
     (await pool.add()).leave().catch(() => {});
   expect(counts).toEqual(nodes.map(() => 1));
 });
+
+test.each([
+  { pauseMs: 8000, outcome: KEYS },
+  { pauseMs: 30_000, outcome: "not-synced" },
+])("a holder that is declared dead before its first answer is awaited: %o", async ({ pauseMs, outcome }) => {
+  await using pool = await slowHolder();
+  await pool.add();
+  await pool.advance(100);
+  pool.pause(0, pauseMs);
+  const joiner = await pool.add();
+  expect(await pool.until(atReady(joiner))).toBe(outcome);
+  await pool.until(() => joiner.shared.count() === KEYS && joiner.health().reasons.length === 0, "2m");
+});
