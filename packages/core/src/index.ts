@@ -39,6 +39,7 @@ export { Lateness, minStallMs } from "./model/lateness.ts";
 export type {
   ConnectionMachine,
   ConnectionOutput,
+  ExchangeFailure,
   KeepaliveMachine,
   Machine,
   StreamAnswer,

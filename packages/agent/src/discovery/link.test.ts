@@ -38,7 +38,7 @@ class MemorySocket extends EventEmitter {
 
   addMembership(group: string, through = "default"): void {
     if (broken.has(through)) throw new Error("addMembership ENODEV");
-    if (this.groups.has(`${group} ${through}`)) throw new Error("addMembership EADDRINUSE");
+    if (this.groups.has(`${group} ${through}`)) throw Object.assign(new Error("addMembership"), { code: "EADDRINUSE" });
     this.groups.add(`${group} ${through}`);
   }
 

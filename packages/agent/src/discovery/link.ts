@@ -146,7 +146,7 @@ class MulticastLink implements Link {
       this.#listener.addMembership(GROUP[family], multicast);
     } catch (error) {
       // EADDRINUSE: the socket is still a member of the group from an earlier use of this interface.
-      if (!String(error).includes("EADDRINUSE")) {
+      if ((error as NodeJS.ErrnoException).code !== "EADDRINUSE") {
         this.#problem(`${key || "default interface"}: ${String(error)}`);
         return;
       }

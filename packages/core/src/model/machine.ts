@@ -42,6 +42,16 @@ export interface StreamRequest {
  */
 export type StreamFailure = "refused" | "connect" | "timeout" | "closed" | "aborted" | DropReason;
 
+/** Why a push/pull failed. Callers decide by `code`; `text` is for people. */
+export interface ExchangeFailure {
+  /**
+   * `not-allowed`: the address is outside the allowed ranges. `too-many`: this node has too many open exchanges. `no-state`: the
+   * peer replied with an error or another message. `list-refused`: this node has refused the peer's member list.
+   */
+  readonly code: StreamFailure | "not-allowed" | "too-many" | "no-state" | "list-refused";
+  readonly text: string;
+}
+
 /** How the driver continues with an accepted stream after its message has been handled. */
 export interface StreamReply {
   /** Bytes to write before closing; undefined for none. */

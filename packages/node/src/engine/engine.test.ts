@@ -9,9 +9,10 @@ import { errorText } from "../testing/plain-text.ts";
 import { recordingLogger } from "../testing/recording-logger.ts";
 import { Scheduler } from "../time/scheduler.ts";
 import { Engine } from "./engine.ts";
+import type { JoinFailure, JoinFailureCode } from "./join-failure.ts";
 
-/** How a peer answers a join: it accepts, does not answer, or refuses with this text. */
-type Answer = "ok" | "silent" | string;
+/** How a peer answers a join: it accepts, does not answer, refuses with this text, or fails in this way. */
+type Answer = "ok" | "silent" | string | JoinFailure;
 
 const member = (name: string, address: string) => ({ name, state: "alive", endpoint: { address, port: 7947 } });
 
@@ -73,9 +74,10 @@ function stand(answers: Readonly<Record<string, Answer>> = {}, options: object =
     platform: { scheduler: new Scheduler(time), newRng: () => ({ float: () => 0.5 }), resolver: {} } as never,
     logger,
   });
-  const end = (join: number, error?: string) => {
+  const end = (join: number, error?: string | JoinFailure) => {
     waiting.splice(waiting.indexOf(join), 1);
-    report({ type: "join-result", id: join, error });
+    const failure = typeof error === "string" ? { code: "no-state", text: error } : error;
+    report({ type: "join-result", id: join, error: failure?.text, errorCode: failure?.code });
   };
   const run = async (ms: number, stepMs = 100) => {
     await turns();
@@ -157,7 +159,10 @@ test("a join contacts each address once, and sixteen at a time", async () => {
   const again = engine.join(["127.0.1.0"], undefined, "missed");
   await turns();
   end(waiting[0]!, "no");
-  expect(await again).toEqual({ contacted: 0, failures: [{ address: "127.0.1.0:7946", error: "no" }] });
+  expect(await again).toEqual({
+    contacted: 0,
+    failures: [{ address: "127.0.1.0:7946", error: "no", code: "no-state" }],
+  });
   expect(notes.slice(-1)).toEqual(["0 joins 127.0.1.0:7946 with events"]);
   const first = stand({ "127.0.0.2": "ok" });
   await first.engine.join(["127.0.0.2"], undefined, "missed");
@@ -167,23 +172,23 @@ test("a join contacts each address once, and sixteen at a time", async () => {
 
 test("the cause of a failed join is named", async () => {
   const address = "127.0.0.2";
-  const failureOf = async (error: string, streamFailure?: object) => {
-    const { driver, engine } = stand({ [address]: error });
+  const failureOf = async (code: JoinFailureCode, text: string, streamFailure?: object) => {
+    const { driver, engine } = stand({ [address]: { code, text } });
     driver.streamFailure = streamFailure;
     return (await engine.join([address])).failures[0]!.error;
   };
   expect([
-    await failureOf("it cannot be reached", { reason: "connect", detail: "EHOSTUNREACH" }),
-    await failureOf("it refused the connection", { reason: "refused", detail: "ECONNREFUSED" }),
-    await failureOf("it cannot be reached", { reason: "connect" }),
-    await failureOf("its answer cannot be read (decrypt-failed)"),
+    await failureOf("connect", "it cannot be reached", { reason: "connect", detail: "EHOSTUNREACH" }),
+    await failureOf("refused", "it refused the connection", { reason: "refused", detail: "ECONNREFUSED" }),
+    await failureOf("connect", "it cannot be reached", { reason: "connect" }),
+    await failureOf("decrypt-failed", "its answer cannot be read (decrypt-failed)"),
   ]).toEqual([
     "it cannot be reached (no route to host)",
     "it refused the connection",
     "it cannot be reached",
     "its answer cannot be read (decrypt-failed)",
   ]);
-  expect(await failureOf("its answer cannot be read (label-mismatch)")).toMatch(
+  expect(await failureOf("label-mismatch", "its answer cannot be read (label-mismatch)")).toMatch(
     /^its answer cannot be read: .+ \(label-mismatch\)$/,
   );
 });
@@ -327,7 +332,8 @@ test.each([
   await engine.close();
 });
 
-const refused = "127.0.0.2:7946 cannot be reached (connection refused)";
+const refused: JoinFailure = { code: "refused", text: "127.0.0.2:7946 cannot be reached (connection refused)" };
+const closed: JoinFailure = { code: "closed", text: "127.0.0.2:7946 hung up" };
 const timesOf = (notes: readonly string[], address: string) =>
   notes.filter((note) => note.includes(`joins ${address}`)).map(Number.parseFloat);
 
@@ -336,7 +342,7 @@ test.each([
   ["after it has met a worker on its own host", [member("b", "127.0.0.1")]],
   ["in a pool with other hosts", [member("b", "127.0.0.3")]],
 ])("a node retries a host that it has never reached every few seconds: %s", async (_, others) => {
-  const answers = { "127.0.0.2": refused };
+  const answers: Record<string, Answer> = { "127.0.0.2": refused };
   const { engine, notes, report, run, swim } = stand(answers, { seeds: ["127.0.0.2"] });
   await engine.start();
   Object.assign(swim, { aliveCount: others.length + 1, members: () => others });
@@ -356,12 +362,9 @@ test.each([
 
 test.each([
   ["refuses connections, beside a silent seed", refused],
-  [
-    "closes connections, as a proxy before a starting seed does",
-    "127.0.0.2:7946 closed the connection without responding",
-  ],
+  ["closes connections, as a proxy before a starting seed does", closed],
 ])("a seed that %s is joined soon after its start", async (_, error) => {
-  const answers = { "127.0.0.2": error };
+  const answers: Record<string, Answer> = { "127.0.0.2": error };
   const { engine, notes, run } = stand(answers, { seeds: ["127.0.0.2", "127.0.0.3"] });
   void engine.start();
   await run(20_000, 250);
@@ -376,11 +379,11 @@ test("a silent host costs one stream timeout, not one for every sixteen ports of
   const join = follow(engine.join(["127.0.0.2:7946-7961", "127.0.0.3:7946-7961", "127.0.0.4:7946-7961"]));
   await turns();
   for (const id of [...waiting]) {
-    end(id, "it did not answer in time");
+    end(id, { code: "timeout", text: "it is silent" });
     await turns();
   }
   // The failures of the first two hosts have each freed a place for a port of the next host.
-  for (const id of [...waiting]) end(id, "it did not answer in time");
+  for (const id of [...waiting]) end(id, { code: "timeout", text: "it is silent" });
   await turns();
   expect([join.state, notes.length]).toEqual(["0 done", 18]);
 });
@@ -388,12 +391,7 @@ test("a silent host costs one stream timeout, not one for every sixteen ports of
 test.each([
   ["refuses the connection", refused, undefined, /^28\.001 HEARSAY_NO_SEED: .*connection refused/],
   ["is silent for longer than that", "silent", undefined, /^28\.001 HEARSAY_NO_SEED: .*did not answer in time/],
-  [
-    "rejects the node",
-    "127.0.0.2:7946 closed the connection",
-    undefined,
-    /^28\.001 HEARSAY_SEED_MISMATCH: .*same label/,
-  ],
+  ["rejects the node", closed, undefined, /^28\.001 HEARSAY_SEED_MISMATCH: .*same label/],
   ["is down, and the node knows only its own host", refused, "127.0.0.1", /^28\.001 HEARSAY_NO_SEED/],
   ["is down, and a member on another host has joined the node", refused, "127.0.0.3", undefined],
 ])("the warning after 28 s if the seed %s", async (_, answer, peer, warning) => {

@@ -6,6 +6,7 @@ import { parseTarget, seedFunction } from "../network/target.ts";
 import { checkSeeds } from "../options/address-options.ts";
 import { pause } from "../time/pause.ts";
 import type { TimeSource } from "../time/scheduler.ts";
+import { isUnanswered, type JoinFailure, type JoinFailureCode } from "./join-failure.ts";
 
 /** Calls the function in the option `seeds`. */
 export type FindSeeds = () => unknown;
@@ -25,6 +26,7 @@ export interface SeedFailure {
   /** An address with its port or range, or the target if it has no address. */
   readonly address: string;
   readonly error: string;
+  readonly code: JoinFailureCode;
   /** `unresolved`: the target has no address. `silent`: no process has answered. `rejected`: a process has not let this node in. */
   readonly cause: "unresolved" | "silent" | "rejected";
   /** The IP address, if there is one. */
@@ -87,7 +89,7 @@ export class JoinTargets {
         return dial(await resolveTarget(target, { ...context, onServiceHost: dial }));
       } catch (error) {
         const text = error instanceof Error ? error.message : String(error);
-        return this.failures.push({ address: target, error: text, cause: "unresolved" });
+        return this.failures.push({ address: target, error: text, code: "unresolved", cause: "unresolved" });
       }
     };
     await Promise.all(targets.map(add));
@@ -100,9 +102,9 @@ export class JoinTargets {
   }
 
   /** A free port of a range is no failure. A range is one failure if all of its ports are free. */
-  onFailed(to: Endpoint, error: string): void {
-    const isRefused = error.endsWith("(connection refused)");
-    const isSilent = / (cannot be reached|did not answer in time)/.test(error);
+  onFailed(to: Endpoint, { code, text }: JoinFailure): void {
+    const isRefused = code === "refused";
+    const isSilent = isUnanswered(code);
     const whole = this.#ranges.get(to);
     if (whole?.first === to.port && isSilent && !isRefused) whole.isHostSilent = true;
     const range = isRefused ? whole : undefined;
@@ -110,9 +112,9 @@ export class JoinTargets {
     if (isRefused) this.#hasRefused = true;
     else if (isSilent) this.#silent.add(whole ?? to);
     const address = range?.text ?? formatEndpoint(to);
-    const text = error.replace(formatEndpoint(to), address);
-    this.failures.push({ address, error: text, cause: isSilent ? "silent" : "rejected", host: to.address });
-    this.refusal ??= text;
+    const error = text.replace(formatEndpoint(to), address);
+    this.failures.push({ address, error, code, cause: isSilent ? "silent" : "rejected", host: to.address });
+    this.refusal ??= error;
   }
 
   #addDiallers(count: number): void {

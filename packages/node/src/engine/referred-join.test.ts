@@ -3,6 +3,7 @@ import { addressBytes, type Endpoint, mappedBytes, referralType } from "@hearsay
 import { expect, test } from "vitest";
 import { turns } from "../testing/fake-machine.ts";
 import { FakeTime } from "../testing/fake-time.ts";
+import type { JoinFailure } from "./join-failure.ts";
 import { ReferredJoins } from "./referred-join.ts";
 
 const seed = { address: "127.0.0.2", port: 1 };
@@ -30,7 +31,10 @@ async function lateReferral() {
   });
   const join = async () => {
     const result = joins.join(seed, async (to) => {
-      if (to === seed) return new Promise<string>((resolve) => time.setTimer(() => resolve("timeout"), 10_000));
+      if (to === seed)
+        return new Promise<JoinFailure>((resolve) =>
+          time.setTimer(() => resolve({ code: "timeout", text: "" }), 10_000),
+        );
       notes.push(to.address);
       return undefined;
     });
@@ -38,7 +42,7 @@ async function lateReferral() {
       time.advance(1000);
       await turns();
     }
-    return result;
+    return (await result)?.code;
   };
   expect(await join()).toBe("timeout");
   for (const { onAck } of pings) onAck(Uint8Array.of(referralType, ...bytesOf(member), ...bytesOf(seed)));

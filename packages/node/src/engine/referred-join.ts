@@ -9,6 +9,7 @@ import { type Endpoint, formatEndpoint, type Swim } from "@hearsay/core";
 import { decodeReferral, type Referral } from "@hearsay/mesh/referrals";
 import { onAbort } from "../api/on-abort.ts";
 import { pause } from "../time/pause.ts";
+import type { JoinFailure } from "./join-failure.ts";
 import type { ReturnPathHost } from "./return-path.ts";
 
 /** Pause before a question: probe timeouts. It doubles with each unanswered one, because all joiners ask the same seed. */
@@ -27,8 +28,8 @@ export interface ReferralHost extends ReturnPathHost {
   joinSoon(): void;
 }
 
-/** Resolves to an error text, or to undefined after a success. */
-type Join = (to: Endpoint) => Promise<string | undefined>;
+/** Resolves to the failure, or to undefined after a success. */
+type Join = (to: Endpoint) => Promise<JoinFailure | undefined>;
 
 interface Question {
   readonly seqNo: number;
@@ -54,7 +55,7 @@ export class ReferredJoins {
   }
 
   /** Resolves to the result of the join at the seed, unless the join at another member succeeds first. */
-  async join(seed: Endpoint, join: Join): Promise<string | undefined> {
+  async join(seed: Endpoint, join: Join): Promise<JoinFailure | undefined> {
     const { swim, signal } = this.#host;
     if (swim.aliveCount > 1) return join(seed);
     const question = this.#questionTo(formatEndpoint(seed));

@@ -45,7 +45,7 @@ function stand({ members = [], failed = [], answering = [] }: Setting) {
     exchange: async ({ port }) => {
       contacted.push(port);
       if (state.isClosed) throw new Error("the node is closed");
-      return state.answering.has(port) ? undefined : "refused";
+      return state.answering.has(port) ? undefined : { code: "refused", text: "refused" };
     },
     giveUpMs: 100_000,
     scheduler: new Scheduler(time),

@@ -9,6 +9,7 @@ import type { Logger } from "../api/api.ts";
 import type { RememberedMember } from "../snapshot/state.ts";
 import { within } from "../time/pause.ts";
 import type { Scheduler, TimerHandle } from "../time/scheduler.ts";
+import type { JoinFailure } from "./join-failure.ts";
 import { type MembershipStatus, RejoinPlan } from "./rejoin-plan.ts";
 import { StateTour } from "./state-tour.ts";
 
@@ -40,8 +41,8 @@ interface RejoinerOptions {
   aliveCount(): number;
   /** Addresses of the living members, this node included. */
   living(): readonly Endpoint[];
-  /** Push/pull. Resolves to an error text, or to undefined after a success. Rejects if the node is leaving or closed. */
-  exchange(to: Endpoint): Promise<string | undefined>;
+  /** Push/pull. Resolves to the failure, or to undefined after a success. Rejects if the node is leaving or closed. */
+  exchange(to: Endpoint): Promise<JoinFailure | undefined>;
   /** While other members are alive, missing members are given up after this time: ms. */
   readonly giveUpMs: number;
   readonly scheduler: Scheduler;
@@ -177,7 +178,7 @@ export class Rejoiner {
       this.#plan.answered(candidate);
       this.#tour.begin(this.#options.scheduler.time.now());
       this.#tourTimer.set(this.#tour.deadline);
-    } else logger?.debug({ member: name }, `snapshot: ${name}: ${error}`);
+    } else logger?.debug({ member: name }, `snapshot: ${name}: ${error.text}`);
     return error === undefined;
   }
 
@@ -190,7 +191,7 @@ export class Rejoiner {
     if (!member) return;
     try {
       const error = await exchange(member);
-      if (error !== undefined) logger?.debug({}, `state exchange failed after rejoining: ${error}`);
+      if (error !== undefined) logger?.debug({}, `state exchange failed after rejoining: ${error.text}`);
     } catch {
       // The node is leaving or closed.
     }

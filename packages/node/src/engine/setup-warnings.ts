@@ -106,16 +106,15 @@ export class SetupWarnings {
     return `the seed ${problem}; ${this.#remedy(failure)}`;
   }
 
-  #remedy({ cause, error }: SeedFailure): string {
-    if (error.includes(NO_DESCRIPTOR)) return DESCRIPTOR_REMEDY;
+  #remedy({ cause, code }: SeedFailure): string {
+    if (code === "no-descriptor") return DESCRIPTOR_REMEDY;
     if (cause === "unresolved") return "correct the name in seeds, or its DNS record";
     if (cause === "silent") return "check the seed address, start a member there, or open its port for TCP and UDP";
-    if (error.endsWith("(not-encrypted)"))
+    if (code === "not-encrypted")
       return "encryption is enabled on this node but not on the seed: configure all members with the same keys";
-    if (error.includes("closed the connection"))
+    if (code === "closed")
       return "configure all members with the same label and keys, check cidrsAllowed, and exclude the gossip port from sidecars";
-    if (!error.endsWith("(decrypt-failed)"))
-      return "configure all members with the same label and keys, and check cidrsAllowed";
+    if (code !== "decrypt-failed") return "configure all members with the same label and keys, and check cidrsAllowed";
     return this.#host.hasKey()
       ? "configure all members with the same keys"
       : "encryption is enabled on the seed but not on this node: configure all members with the same keys";

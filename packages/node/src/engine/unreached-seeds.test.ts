@@ -6,7 +6,9 @@ function start() {
   const unreached = new UnreachedSeeds({ now: () => now, livingPeers: () => [], isOtherHost: () => true });
   function fail(...hosts: string[]) {
     now += STARTING_MS;
-    const failures = hosts.map((host) => ({ host, address: host, error: "", cause: "silent" as const }));
+    const failures = hosts.map(
+      (host) => ({ host, address: host, error: "", code: "timeout", cause: "silent" }) as const,
+    );
     const seeds = hosts.map((address) => ({ address, port: 7946 }));
     unreached.onRound(seeds, failures);
   }

@@ -2,6 +2,9 @@
 
 export const NO_DESCRIPTOR = "out of file descriptors";
 
+export const lacksDescriptor = (code: string | undefined): code is "EMFILE" | "ENFILE" =>
+  code === "EMFILE" || code === "ENFILE";
+
 const words: Readonly<Record<string, string>> = {
   EHOSTUNREACH: "no route to host",
   ENETUNREACH: "network unreachable",

@@ -2,7 +2,7 @@
 import type { Health } from "@hearsay/node/api/api";
 import { type HealthFacts, judge, requireMembers } from "@hearsay/node/health/health";
 import { type RpcClient, RpcError } from "../../rpc/client/client.ts";
-import { RPC_ERRORS } from "../../rpc/messages/errors.ts";
+import { rpcErrorName } from "../../rpc/messages/errors.ts";
 import { withAgent } from "../client/rpc-connection.ts";
 import { json, parseFormat, printable } from "../output.ts";
 import { type Call, CommandError } from "../spec.ts";
@@ -42,7 +42,7 @@ async function readHealth(call: Call): Promise<Health> {
     return await withAgent(call, failing, (client) => client.health());
   } catch (error) {
     const { cause } = error as CommandError;
-    if (!(cause instanceof RpcError) || cause.message !== RPC_ERRORS.unsupportedCommand) throw error;
+    if (!(cause instanceof RpcError) || rpcErrorName(cause.message) !== "unsupportedCommand") throw error;
     // The agent has closed the connection, as after every unknown command.
     return judge(await withAgent(call, failing, knownFacts));
   }

@@ -1,3 +1,4 @@
+import { type JoinFailureCode, publicJoinResult } from "@hearsay/node/engine/join-failure";
 import { expect, test } from "vitest";
 import { joinErrorText, joinFailureText, oneLine, withoutKey } from "./join-error.ts";
 
@@ -20,9 +21,10 @@ test.each([
 });
 
 test("an answer that cannot be decrypted", () => {
-  const of = (error: string) => withoutKey({ address: "a:1", error }).error;
-  expect(of("a message was dropped (decrypt-failed)")).toBe(
+  const of = (code: JoinFailureCode, error: string) =>
+    withoutKey(publicJoinResult({ contacted: 0, failures: [{ address: "a:1", error, code }] }).failures[0]!).error;
+  expect(of("decrypt-failed", "a message was dropped")).toBe(
     "that pool is encrypted and this agent has no key (-encrypt)",
   );
-  expect(of("decrypt-failed, then no answer")).toBe("decrypt-failed, then no answer");
+  expect(of("timeout", "decrypt-failed, then no answer")).toBe("decrypt-failed, then no answer");
 });

@@ -1,5 +1,7 @@
 /** Error text of a failed join in Serf's format: a count and one line for each address. Clients print it unchanged. */
 
+import { joinFailureCode } from "@hearsay/node/engine/join-failure";
+
 interface JoinFailure {
   readonly address: string;
   readonly error: string;
@@ -19,7 +21,7 @@ export function joinFailureText({ address, error }: JoinFailure): string {
 
 /** For an agent without a key: explains that an answer which cannot be decrypted means the pool is encrypted. */
 export function withoutKey(failure: JoinFailure): JoinFailure {
-  if (!failure.error.endsWith("(decrypt-failed)")) return failure;
+  if (joinFailureCode(failure) !== "decrypt-failed") return failure;
   return { ...failure, error: "that pool is encrypted and this agent has no key (-encrypt)" };
 }
 

@@ -2,6 +2,7 @@
 
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { Refusal } from "@hearsay/agent/operations/refusal";
+import { RPC_ERRORS } from "@hearsay/agent/rpc/messages/errors";
 import type { BaseNode } from "@hearsay/node/api/api";
 import type { Scope } from "@hearsay/node/api/serf-api";
 import type { KeysApi, StateValue } from "../node/state-api.ts";
@@ -38,7 +39,7 @@ export interface Owner {
 }
 
 export const unknownKey = (key: string) =>
-  new Refusal(404, "UNKNOWN_KEY", `key "${key}" does not exist`, "No such key");
+  new Refusal(404, "UNKNOWN_KEY", `key "${key}" does not exist`, RPC_ERRORS.noSuchKey);
 
 /** Refuses a name that is not a member and has no keys left from an earlier membership. */
 function requireMember(node: StateNode, { shared, member }: Owner): void {
