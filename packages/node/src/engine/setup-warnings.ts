@@ -6,8 +6,8 @@ import type { WarningCode } from "../log/process-warning.ts";
 import { isPublic } from "../network/advertise.ts";
 import { NO_DESCRIPTOR } from "../network/system-words.ts";
 import type { Scheduler, TimerHandle } from "../time/scheduler.ts";
+import { readyAloneReason } from "./first-join.ts";
 import type { SeedFailure } from "./join-targets.ts";
-import { readyAloneReason } from "./ready-alone.ts";
 
 /** Time after the start at which the seeds are judged: ms. A seed that starts 20 s late has been reached by then. */
 const SEEDS_JUDGED_MS = 28_000;

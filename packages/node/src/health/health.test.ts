@@ -20,10 +20,18 @@ describe("live, ready and the reasons", () => {
     ["one of three has failed", { others: { alive: 1, failed: 1 } }, [true, true]],
     ["most have failed", { others: { alive: 1, failed: 3 } }, [true, true, "minority"]],
     ["all others have failed", { others: { alive: 0, failed: 2 } }, [true, true, "isolated"]],
-    ["not joined yet", { others: { alive: 0, failed: 0 }, joinProblem: "x" }, [true, false, "joining"]],
+    [
+      "not joined yet",
+      { others: { alive: 0, failed: 0 }, joinState: { is: "failed", error: "x" } as const },
+      [true, false, "joining"],
+    ],
     ["a leave has begun", { isLeaving: true }, [true, false, "leaving"]],
     ["unhealthy by its program", { isUnhealthy: true }, [true, false, "unhealthy"]],
-    ["the node has failed", { failure: "x", isLeaving: true, joinProblem: "y" }, [false, false, "failed"]],
+    [
+      "the node has failed",
+      { failure: "x", isLeaving: true, joinState: { is: "failed", error: "y" } as const },
+      [false, false, "failed"],
+    ],
     ["a burst of messages", { queues: { member: 0, event: 129 } }, [true, true, "queue"]],
   ])("%s", (_, changes, result) => {
     expect(verdict(changes)).toEqual(result);
@@ -34,7 +42,7 @@ describe("live, ready and the reasons", () => {
       { failure: "a bug" },
       { isLeaving: true },
       { isUnhealthy: true },
-      { joinProblem: "connection refused" },
+      { joinState: { is: "failed", error: "connection refused" } as const },
       { others: { alive: 0, failed: 2 } },
       { others: { alive: 1, failed: 3 } },
       { queues: { member: 900, event: 9999 } },
@@ -59,7 +67,11 @@ describe("live, ready and the reasons", () => {
   });
 
   test("nothing about the pool makes a process not live", () => {
-    const lost = { others: { alive: 0, failed: 1 }, queues: { event: 9999 }, joinProblem: "x" };
+    const lost = {
+      others: { alive: 0, failed: 1 },
+      queues: { event: 9999 },
+      joinState: { is: "failed", error: "x" } as const,
+    };
     expect(verdict(lost)).toEqual([true, false, "joining", "isolated", "queue"]);
   });
 });

@@ -33,7 +33,7 @@ test("has the same content as the log, however the batches are divided", () => {
       evidence: (name) => log.about(name).map((one) => ({ ...one, time: new Date(one.at) })),
       coordinate: () => undefined,
       stats: () => ({ drops: {} }) as NodeStats,
-      joinProblem: undefined,
+      joinState: { is: "joined" } as const,
       isSyncing: false,
       reasons: [],
     });

@@ -16,7 +16,7 @@ const source = {
   evidence: () => [],
   coordinate: (name: string) => (name === "gone" ? undefined : { vec: [1], error: 1, adjustment: 0, height: 0 }),
   stats: () => ({ drops: { "crc-mismatch": 2 } }) as unknown as NodeStats,
-  joinProblem: undefined,
+  joinState: { is: "joined" } as const,
   isSyncing: false,
   reasons: [],
 };

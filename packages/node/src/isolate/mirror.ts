@@ -13,7 +13,7 @@ import type { Batch, LogLine } from "./protocol.ts";
 /** The source of the present data when a batch is created. */
 type MirrorSource = Pick<
   NodePort,
-  "member" | "evidence" | "coordinate" | "stats" | "joinProblem" | "unmetPool" | "isSyncing" | "refusal" | "reasons"
+  "member" | "evidence" | "coordinate" | "stats" | "joinState" | "unmetPool" | "isSyncing" | "refusal" | "reasons"
 >;
 
 const MAX_LINES = 256;
@@ -111,7 +111,7 @@ export class Mirror {
       lines: this.#lines,
       mirrors,
       drops: source.stats().drops,
-      joinProblem: source.joinProblem,
+      joinState: source.joinState,
       isSyncing: source.isSyncing,
       refusal: source.refusal,
       unmetPool: source.unmetPool,

@@ -86,7 +86,7 @@ async function setUp(options: NodeOptions = {}) {
         lines: [],
         mirrors: {},
         drops: {},
-        joinProblem: undefined,
+        joinState: { is: "joined" } as const,
         isSyncing: false,
         reasons: [],
         ...parts,
@@ -129,7 +129,7 @@ test("a batch is applied before its events are reported, and the next one is req
     droppedOthers: 3,
     lines: [{ level: "info", fields: { member: "a" }, message: "hello" }],
     drops: { empty: 1 },
-    joinProblem: "no answer",
+    joinState: { is: "failed", error: "no answer" },
   });
   expect(seen).toEqual(["2 lost", "member-join alive"]);
   expect(worker.sent).toEqual([{ type: "taken" }]);
@@ -141,7 +141,11 @@ test("a batch is applied before its events are reported, and the next one is req
       message: "3 events and queries were lost: the main thread was blocked for too long",
     },
   ]);
-  expect([port.address, port.joinProblem, port.stats().drops]).toEqual(["10.0.0.1", "no answer", { empty: 1 }]);
+  expect([port.address, port.joinState, port.stats().drops]).toEqual([
+    "10.0.0.1",
+    { is: "failed", error: "no answer" },
+    { empty: 1 },
+  ]);
   expect([port.evidence("a"), port.coordinate("a")]).toEqual([evidence(1), coordinate]);
   // A program that changes a returned member does not change the copy.
   (port.member("a") as { status: string }).status = "wrong";
@@ -149,7 +153,7 @@ test("a batch is applied before its events are reported, and the next one is req
   expect([port.member("a")?.status, port.members().map(({ name }) => name)]).toEqual(["alive", ["me", "a"]]);
   const version = port.changes.version;
   batch({ coordinates: [["a", undefined]] });
-  expect([port.changes.version, port.coordinate("a"), port.joinProblem]).toEqual([version, undefined, undefined]);
+  expect([port.changes.version, port.coordinate("a"), port.joinState.is]).toEqual([version, undefined, "joined"]);
   batch({ coordinates: [["a", coordinate]] });
   const counts = { id: "00000000000000aa", writer: "a", from: 0, to: 1 };
   const generations = [{ ...counts, tallies: [{ counter: "n", plus: 5, minus: 0, version: 1 }] }];

@@ -33,7 +33,7 @@ function setUp() {
     time,
     run: (command) => command(machine, 0),
     find: () => undefined,
-    hasJoined: () => true,
+    joinWaitMs: () => 0,
     listener: () => {},
   });
   const settled: string[] = [];

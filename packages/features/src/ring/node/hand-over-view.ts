@@ -1,6 +1,7 @@
 /** Presents a node's member list to the machine of a hand-over. */
 
 import { revisionOf } from "@hearsay/mesh/peers/capabilities";
+import { isJoining } from "@hearsay/node/engine/join-state";
 import { Candidates } from "@hearsay/node/selection/rendezvous";
 import type { HolderList, View } from "../protocol/contract.ts";
 import { markOf } from "../protocol/drain-tag.ts";
@@ -27,7 +28,7 @@ export function viewOf(host: HandOverHost, ring: RingView, holders: HolderList, 
       return JSON.stringify([tags, reservedTags]);
     },
     isJoining() {
-      const awaitsPool = node.joinProblem === undefined ? node.isSyncing : host.awaitsJoin();
+      const awaitsPool = isJoining(node.joinState) ? host.awaitsJoin() : node.isSyncing;
       return awaitsPool || holder.isUnprepared?.() === true;
     },
     isSteppedOut: () => ring.isSteppedOut,
