@@ -2,7 +2,9 @@
 import { Lateness, Rng } from "@hearsay/core";
 import { expect, test } from "vitest";
 import type { Extensions } from "./extensions.ts";
-import { FirstSync, firstSyncLimitMs, type JoinProgress, MemberWait } from "./first-sync.ts";
+import { MemberWait } from "./first-sync/member-wait.ts";
+import { firstSyncLimitMs } from "./first-sync/readiness.ts";
+import { FirstSync, type JoinProgress } from "./first-sync.ts";
 import type { PendingMembers } from "./model/extension.ts";
 
 /** Runs a node whose join ends after 8 s. Returns when and how its wait ends. */
