@@ -7,7 +7,7 @@ import { connectionRevision } from "@hearsay/mesh/model/contract";
 import type { BaseNode } from "@hearsay/node/api/api";
 import { withoutContext } from "@hearsay/node/api/async-context";
 import { NodeError } from "@hearsay/node/api/errors";
-import { awaitsJoin } from "@hearsay/node/join-wait";
+import { awaitsJoin } from "@hearsay/node/port/join-wait";
 import type { ChannelApi } from "../../channels/node/channel-api.ts";
 import type { RequestApi } from "../../requests/node/request-api.ts";
 import { decodeValue, encodeValue } from "../../requests/node/value-codec.ts";
