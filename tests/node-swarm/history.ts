@@ -179,6 +179,8 @@ export interface History {
   readonly hasOnlyEvents?: true;
   /** The only call is `fill`. Its keys have to cross a thin link `copies` times. */
   readonly repairs?: { readonly copies: number };
+  /** The only calls are `fill` and one `add` for each counter. A single joiner fetches their data in `fetchMs`. */
+  readonly starts?: { readonly fetchMs: number };
   /** The nodes write until all faults have ended, and use no other feature. */
   readonly writes?: SteadyWrites;
   readonly nodes: readonly NodeSpec[];

@@ -116,6 +116,18 @@ export const cases: Case[] = [
       ),
     historyOf([{ do: "fill", on: "n0", map: "shared", count: 2, bytes: 0 }, wait(31_000)], { repairs: { copies: 1 } }),
   ],
+  [
+    "starts: lacks a ready member's data",
+    (node) => patch(node, "ready", () => async () => {}),
+    historyOf([{ do: "fill", on: "n0", map: "shared", count: 20, bytes: 2000 }, wait(3000), ...restart("n1")], {
+      starts: { fetchMs: 100 },
+    }),
+  ],
+  [
+    "starts: late",
+    (node) => node.name === "n1" && patch(node, "ready", () => () => new Promise(() => {})),
+    historyOf([wait(12_000)], { starts: { fetchMs: 0 } }),
+  ],
   ["members: list", (node) => patch(node, "members", (real) => () => real().slice(1)), historyOf([])],
   [
     "restarts: no event",

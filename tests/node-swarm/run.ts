@@ -29,6 +29,7 @@ import { RestartChecker } from "./checkers/restarts.ts";
 import { RingChecker } from "./checkers/rings.ts";
 import { RolloutChecker } from "./checkers/rollouts.ts";
 import { SharedDataChecker } from "./checkers/shared-data.ts";
+import { StartChecker } from "./checkers/starts.ts";
 import { SteadyWriteChecker, WRITE_MS } from "./checkers/steady-writes.ts";
 import { agedLimits, type Ending, type Fault, type History, has, type Step } from "./history.ts";
 import { missingReports, type OperatorState, operatorStates } from "./operator-states.ts";
@@ -125,6 +126,7 @@ class Run implements Context {
       (history.owners && OwnerChecker) ??
       (history.firmware && FirmwareChecker) ??
       (history.writes && SteadyWriteChecker) ??
+      (history.starts && StartChecker) ??
       (history.repairs && RepairChecker) ??
       (history.hasOnlyEvents && EventChecker);
     const several = history.servers ? [IdleServerChecker, OldKeyChecker] : usual;
