@@ -13,6 +13,7 @@ import { drawPowerCutHistory, POWER_CUT_SEEDS } from "./draw-power-cuts.ts";
 import { drawRecoveryHistory, RECOVERY_SEEDS } from "./draw-recovery.ts";
 import { drawRepairHistory, REPAIR_SEEDS } from "./draw-repairs.ts";
 import { drawReunionHistory, REUNION_SEEDS } from "./draw-reunions.ts";
+import { drawStartHistory, START_SEEDS } from "./draw-starts.ts";
 import { drawWriteHistory, WRITE_SEEDS } from "./draw-writes.ts";
 import { drawZoneDeployHistory, ZONE_DEPLOY_SEEDS } from "./draw-zone-deploys.ts";
 import { type DeviceSpec, type Ending, type History, type NodeSpec, RESET, type Scope, type Step } from "./history.ts";
@@ -32,6 +33,7 @@ type Kind = () => { readonly now: readonly Step[]; readonly later?: readonly Ste
 
 export function drawHistory(seed: number): History {
   if (seed > RECOVERY_SEEDS) return drawRecoveryHistory(seed);
+  if (seed > START_SEEDS) return drawStartHistory(seed);
   if (seed > ZONE_DEPLOY_SEEDS) return drawZoneDeployHistory(seed);
   if (seed > POWER_CUT_SEEDS) return drawPowerCutHistory(seed);
   if (seed > DISTANCE_SEEDS) return drawDistantHistory(seed, drawHistory);

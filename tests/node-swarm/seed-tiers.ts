@@ -10,6 +10,7 @@ import { POWER_CUT_SEEDS } from "./draw-power-cuts.ts";
 import { RECOVERY_SEEDS } from "./draw-recovery.ts";
 import { REPAIR_SEEDS } from "./draw-repairs.ts";
 import { REUNION_SEEDS } from "./draw-reunions.ts";
+import { START_SEEDS } from "./draw-starts.ts";
 import { WRITE_SEEDS } from "./draw-writes.ts";
 import { ZONE_DEPLOY_SEEDS } from "./draw-zone-deploys.ts";
 
@@ -44,6 +45,8 @@ const series: readonly Series[] = [
   { base: POWER_CUT_SEEDS, last: 40, inCi: [2] },
   // In 2 and 4, a sender becomes a bridge just after a subscription has begun.
   { base: ZONE_DEPLOY_SEEDS, last: 40, inCi: [2, 4] },
+  // In 15 and 17, the last holder hands its data to one of several joiners. In 186, it is declared dead during a pause.
+  { base: START_SEEDS, last: 300, inCi: [2, 13, 15, 17, 186] },
   // These fail if a merge deletes keys that a peer merely lacks, or if flap damping outlasts a crash loop by minutes.
   { base: RECOVERY_SEEDS, last: 60, inCi: [1, 2, 3, 4, 5] },
 ];
