@@ -22,6 +22,7 @@ export {
   type Endpoint,
   formatEndpoint,
   mappedBytes,
+  type PacketSource,
   sameAddress,
 } from "./model/endpoint.ts";
 export type { MemberView, SwimEvent } from "./model/events.ts";

@@ -10,6 +10,12 @@ export interface Endpoint {
   readonly port: number;
 }
 
+/** The sender of a packet. */
+export interface PacketSource extends Endpoint {
+  /** The packet has come over a TCP connection, so it proves neither that UDP passes nor that an address is reachable. */
+  readonly isCopy?: true;
+}
+
 /** `10.0.0.1:7946`, `[fe80::1]:7946`: the form used in logs, flags and as a map key. */
 export function formatEndpoint(endpoint: Endpoint): string {
   return endpoint.address.includes(":")

@@ -19,7 +19,7 @@ export const later = Uint8Array.of(connectionMessageType, Step.later);
 export const crowded = Uint8Array.of(...later, 1);
 /** The first revision of the protocol in which both sides of a connection name their processes. */
 export const processFrameRevision = 4;
-/** Follows the flags of `packet-detour.ts`, whose frames have the same type. */
+/** Differs from the flags of `packet-detour.ts` and `packet-copies.ts`, whose frames have the same type. */
 const processFlag = 2;
 
 const prefix = encodeUtf8("hearsay connection 1");

@@ -4,7 +4,7 @@
  */
 
 import { randomInt } from "node:crypto";
-import { addressBytes, type Endpoint, mappedBytes, type Swim } from "@hearsay/core";
+import { addressBytes, type Endpoint, mappedBytes, type PacketSource, type Swim } from "@hearsay/core";
 import { pause } from "../time/pause.ts";
 import type { TimeSource } from "../time/scheduler.ts";
 
@@ -52,7 +52,9 @@ export async function reachedAddress(
   const paths = [...new Set([advertised, other])].map((address) => ({
     seqNo: randomInt(2 ** 31, 2 ** 32),
     addr: mappedBytes(addressBytes(address)!),
-    onAck: () => onAck(address),
+    onAck(_payload: unknown, from?: PacketSource) {
+      if (!from?.isCopy) onAck(address);
+    },
   }));
   const ping = (path: (typeof paths)[number]) => run((now) => swim.pingFrom(path, peer.endpoint, peer.name, now));
   for (const share of PAUSES) {

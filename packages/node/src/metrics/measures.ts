@@ -5,6 +5,7 @@
 
 import type { Swim, SwimCounters } from "@hearsay/core";
 import { ConnectionTable } from "@hearsay/mesh/connections/connection-table";
+import { PacketCopies } from "@hearsay/mesh/connections/packet-copies";
 import type { ExtendedSerf } from "@hearsay/mesh/extended-serf";
 import type { HealthReason, NodeStats } from "../api/api.ts";
 import type { MemberlistStats } from "../api/memberlist-api.ts";
@@ -70,6 +71,7 @@ const measureNames = [
   "connectionBytesSent",
   "connectionBytesReceived",
   "connectionQueueBytes",
+  "packetCopiesSent",
 ] as const;
 
 type MeasureName = (typeof measureNames)[number];
@@ -159,6 +161,7 @@ export function measuresOf(
     connectionQueueBytes: queuedBytes,
     connectionBytesSent: bytesSent,
     connectionBytesReceived: bytesReceived,
+    packetCopiesSent: machine.scope.find(PacketCopies)?.sent ?? 0,
     recentlyDead: swim.memberCount - swim.aliveCount - recentlyLeft,
     recentlyLeft,
     replaced,

@@ -196,6 +196,11 @@ export function serfLayerSpecs(): readonly MetricSpec<NodeNumbers>[] {
       "connectionsLost",
       "Long-lived connections that were cut off or fell silent.",
     ),
+    counter(
+      "hearsay_packet_copies_sent_total",
+      "packetCopiesSent",
+      "Packets also sent over TCP, because UDP does not pass.",
+    ),
     counter("hearsay_connection_sent_bytes_total", "connectionBytesSent", "Bytes written to long-lived connections."),
     counter(
       "hearsay_connection_received_bytes_total",

@@ -32,6 +32,7 @@ export class CutExtension extends CutDetector implements Extension {
         accept: (claim) => scope.serf.applyProven(claim, scope.now),
         syncSoon: () => scope.serf.swim.syncSoon(scope.now),
         usesCuts: ({ meta }) => meta !== null && capabilitiesOf(decodeTags(meta)).includes(Capability.cuts),
+        lacksUdp: (subject) => scope.copies?.lacksUdp(subject) ?? false,
         isHealthy: () => scope.isHealthy,
       },
     });
