@@ -59,7 +59,7 @@ export class FramePool extends PoolOfSerfs<ExtendedSerf, { type: string }> {
   }
 
   protected override tagsOf(name: string, tags: Tags) {
-    return withCapabilities(tags, "sca", this.#own(name).revision);
+    return withCapabilities(tags, "scam", this.#own(name).revision);
   }
 
   send(from: Node, to: Node, id: number, length?: number) {

@@ -31,17 +31,17 @@ afterEach(() => {
 const gossipless = { config: { ...lanConfig, gossipIntervalMs: 0 } };
 
 test.each<[string, Partial<ExtensionSettings>, string, Partial<ExtendedOptions>?]>([
-  ["nothing special", {}, "scadwqkht"],
-  ["phi accrual as detector", { detector: "phi" }, "scadwkht"],
-  ["phi accrual", { usesPhi: true }, "scadwkht"],
-  ["the cut detector", { detector: "cut" }, "scadwqkoht"],
-  ["no search for ended processes", { crashGraceMs: 0 }, "scadwqht"],
-  ["no tree", { usesTree: false }, "scadwqkh"],
-  ["no gossip", {}, "scadwqkh", gossipless],
-  ["files and devices", { servesFiles: true, servesDevices: true }, "scadwqkhtfv"],
-  ["levels", { hasLevels: true }, "scalbguedwqkhtx"],
-  ["a key", { identity }, "scaipdwqkht"],
-  ["an authority", { identity: { ...identity, trust: { authority: "a" } } }, "scaiprdwqkht"],
+  ["nothing special", {}, "scadwqkhtm"],
+  ["phi accrual as detector", { detector: "phi" }, "scadwkhtm"],
+  ["phi accrual", { usesPhi: true }, "scadwkhtm"],
+  ["the cut detector", { detector: "cut" }, "scadwqkohtm"],
+  ["no search for ended processes", { crashGraceMs: 0 }, "scadwqhtm"],
+  ["no tree", { usesTree: false }, "scadwqkhm"],
+  ["no gossip", {}, "scadwqkhm", gossipless],
+  ["files and devices", { servesFiles: true, servesDevices: true }, "scadwqkhtfvm"],
+  ["levels", { hasLevels: true }, "scalbguedwqkhtxm"],
+  ["a key", { identity }, "scaipdwqkhtm"],
+  ["an authority", { identity: { ...identity, trust: { authority: "a" } } }, "scaiprdwqkhtm"],
 ])("a member with %s says so", (_, settings, letters, more) => {
   const { tags } = network.add(settings, {}, more).serf.local();
   expect([tags[capabilityTag], tags.hk]).toEqual([`9${letters}`, settings.identity && signer.publicKey]);

@@ -96,11 +96,11 @@ test("a member announces what it begins or ceases to do", () => {
     return lettersOf(machine);
   };
   const { now } = network;
-  expect(lettersOf(machine)).toBe("9scalbguedwqkhtzx");
-  expect(after(() => machine.setCanBridge(false, now))).toBe("9scalguedwqkhtz");
-  expect(after(() => machine.setCanBridge(true, now))).toBe("9scalbguedwqkhtzx");
-  expect(after(() => machine.usePhi(now))).toBe("9scalbguedwkhtzx");
-  expect(after(() => machine.setTags({}, now))).toBe("9scalbguedwkhtx");
+  expect(lettersOf(machine)).toBe("9scalbguedwqkhtzxm");
+  expect(after(() => machine.setCanBridge(false, now))).toBe("9scalguedwqkhtzm");
+  expect(after(() => machine.setCanBridge(true, now))).toBe("9scalbguedwqkhtzxm");
+  expect(after(() => machine.usePhi(now))).toBe("9scalbguedwkhtzxm");
+  expect(after(() => machine.setTags({}, now))).toBe("9scalbguedwkhtxm");
   expect(machine.serf.local().tags.zone).toBeUndefined();
 });
 

@@ -1,5 +1,5 @@
 /** Passes each received Serf message to the part that handles its type. memberlist carries Serf messages as user messages. */
-import { type Endpoint, firstExtensionType } from "@hearsay/core";
+import { firstExtensionType, type PacketSource } from "@hearsay/core";
 import type { UserEvents } from "./events/user-events.ts";
 import type { Intents } from "./membership/intents.ts";
 import { SerfType } from "./model/messages.ts";
@@ -21,25 +21,25 @@ interface DispatcherParts {
   readonly outgoingQueries: OutgoingQueries;
   readonly responses: Responses;
   /** Handles messages outside Serf's range. Undefined: they are refused. */
-  readonly onExtension: ((message: Uint8Array, from: Endpoint | undefined) => void) | undefined;
-  readonly onDrop: (reason: SerfDropReason, from: Endpoint | undefined) => void;
+  readonly onExtension: ((message: Uint8Array, from: PacketSource | undefined) => void) | undefined;
+  readonly onDrop: (reason: SerfDropReason, from: PacketSource | undefined) => void;
 }
 
 export class MessageDispatcher {
   readonly #parts: DispatcherParts;
-  #source: Endpoint | undefined;
+  #source: PacketSource | undefined;
 
   constructor(parts: DispatcherParts) {
     this.#parts = parts;
   }
 
   /** Sender of the received message that is being handled, for reports about it. */
-  get source(): Endpoint | undefined {
+  get source(): PacketSource | undefined {
     return this.#source;
   }
 
   /** Handles a message from the network. `message` is owned by this method. Returns false if a later copy may be accepted. */
-  receive(message: Uint8Array, from: Endpoint | undefined, now: number): boolean {
+  receive(message: Uint8Array, from: PacketSource | undefined, now: number): boolean {
     this.#source = from;
     const isDone = this.handle(message, from, now);
     this.#source = undefined;
@@ -47,7 +47,7 @@ export class MessageDispatcher {
   }
 
   /** Handles any message, also one that this node sends to itself. `message` is owned by this method. */
-  handle(message: Uint8Array, from: Endpoint | undefined, now: number): boolean {
+  handle(message: Uint8Array, from: PacketSource | undefined, now: number): boolean {
     const { intents, userEvents, queries, outgoingQueries, responses, onExtension, onDrop } = this.#parts;
     if (message.length > maxMessageBytes) {
       onDrop("serf-too-long", from);

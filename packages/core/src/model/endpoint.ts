@@ -14,6 +14,8 @@ export interface Endpoint {
 export interface PacketSource extends Endpoint {
   /** The packet has come over a TCP connection, so it proves neither that UDP passes nor that an address is reachable. */
   readonly isCopy?: true;
+  /** For how long an outage has held the copy back: ms. */
+  readonly delayMs?: number;
 }
 
 /** `10.0.0.1:7946`, `[fe80::1]:7946`: the form used in logs, flags and as a map key. */

@@ -31,6 +31,8 @@ test.each<[string, Delay, string | undefined]>([
         const nth = open.get(seqNo) ?? 0;
         open.set(seqNo, nth + 1);
         const ms = delay(addressText(addr), nth);
+        // A copy over TCP proves no address.
+        onAck(null, { ...peer.endpoint, isCopy: true });
         if (ms !== undefined) time.setTimer(() => open.has(seqNo) && onAck(null), ms);
       },
       forgetPing: (seqNo) => void open.delete(seqNo),

@@ -86,7 +86,9 @@ export const dropTexts: Readonly<Record<DropReason | SerfDropReason | ExtensionD
   "serf-unknown-type": newer("this kind of Serf message is unknown"),
   "serf-name": { cause: "a member name in this Serf message is empty or longer than 255 bytes; rename that member" },
   "serf-ltime": { cause: "its Lamport time is impossibly far ahead; the message may be forged" },
-  "serf-too-old": normal("this event or query is older than the 512 most recent Lamport times"),
+  "serf-too-old": normal(
+    "this event or query is older than the 512 most recent Lamport times, or the query has expired in transit",
+  ),
   "serf-buffer-full": {
     cause: "too many events or queries have the same Lamport time; send fewer at once",
   },

@@ -3,7 +3,7 @@
  * its filters select this node. Queries of this node take the same way; they are created in `asking.ts` and
  * `outgoing-queries.ts`.
  */
-import { addressText, type Endpoint, emptyBytes, formatEndpoint, TokenBucket } from "@hearsay/core";
+import { addressText, emptyBytes, formatEndpoint, type PacketSource, TokenBucket } from "@hearsay/core";
 import { Reader, readUtf8 } from "@hearsay/wire";
 import { readQuery } from "../model/decode.ts";
 import { encodeMemberRecord, encodeQuery } from "../model/encode.ts";
@@ -96,10 +96,10 @@ export class Queries {
 
   /**
    * Handles a gossiped query, type byte first. `message` is kept. Returns false if a later copy may be accepted, because there are
-   * too many queries now, or the sender of a key query is not a member here yet.
+   * too many queries now, an outage has held this copy back, or the sender of a key query is not a member here yet.
    * @param from the member that has passed the query on
    */
-  handleMessage(message: Uint8Array, from: Endpoint | undefined, now: number): boolean {
+  handleMessage(message: Uint8Array, from: PacketSource | undefined, now: number): boolean {
     const reader = new Reader(message, 1);
     const query = readQuery(reader);
     if (!reader.ok) {
@@ -115,6 +115,10 @@ export class Queries {
       return true;
     }
     if (this.buffer.knows(query.lTime, query.id)) return true;
+    if (from?.delayMs && from.delayMs > timeoutMsOf(query)) {
+      this.#listener.onDrop("serf-too-old");
+      return false;
+    }
     // Checked before the query is added to the buffer, so that a later copy can still be accepted.
     if (!this.#rate.takeFor(from && formatEndpoint(from), now)) {
       this.#listener.onDrop("serf-query-limit");

@@ -42,7 +42,7 @@ const unprovenTexts: Readonly<Record<UnprovenReason, string>> = {
   "ticket-invalid":
     "the member's admission ticket was issued for a different name or key, or by a different authority; issue a new one",
   "no-answer":
-    "the member did not confirm a claim about itself within 5 s; either it is down or unreachable, or the claim is false",
+    'the member did not confirm a claim about itself within 5 s; either it is down or unreachable, or the claim is false. signedClaims: "enforce" needs UDP between all members',
   denied: "the member denied a false claim that another member made about it",
 };
 
