@@ -12,6 +12,7 @@ import { drawNewcomerHistory, drawOwnerHistory, NEWCOMER_SEEDS, OWNER_SEEDS } fr
 import { drawRecoveryHistory, RECOVERY_SEEDS } from "./draw-recovery.ts";
 import { drawRepairHistory, REPAIR_SEEDS } from "./draw-repairs.ts";
 import { drawReunionHistory, REUNION_SEEDS } from "./draw-reunions.ts";
+import { drawHistoryWithoutUdp, WITHOUT_UDP_SEEDS } from "./draw-without-udp.ts";
 import { drawWriteHistory, WRITE_SEEDS } from "./draw-writes.ts";
 import { type DeviceSpec, type Ending, type History, type NodeSpec, RESET, type Scope, type Step } from "./history.ts";
 
@@ -30,6 +31,7 @@ type Kind = () => { readonly now: readonly Step[]; readonly later?: readonly Ste
 
 export function drawHistory(seed: number): History {
   if (seed > RECOVERY_SEEDS) return drawRecoveryHistory(seed);
+  if (seed > WITHOUT_UDP_SEEDS) return drawHistoryWithoutUdp(seed, drawHistory);
   if (seed > DISTANCE_SEEDS) return drawDistantHistory(seed, drawHistory);
   if (seed > REPAIR_SEEDS) return drawRepairHistory(seed);
   if (seed > FIRMWARE_SEEDS) return drawFirmwareHistory(seed);

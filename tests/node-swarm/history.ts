@@ -168,6 +168,8 @@ export interface History {
   readonly hostGraceMs?: number;
   /** The longest round trip that results from the `delayMs` of the nodes. */
   readonly roundTripMs?: number;
+  /** No UDP passes, from the first join to the end of the recovery. The checkers excuse nothing for that. */
+  readonly lacksUdp?: boolean;
   readonly age?: Age;
   /** Each node runs the program of `IdleServerChecker`. The only calls are `put` and `remove`. */
   readonly servers?: Pick<Age, "isForgetful"> & { readonly hasMajority?: boolean };

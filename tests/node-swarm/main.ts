@@ -19,6 +19,7 @@ From 6000001 on, members write keys steadily. From 7000001 on, members send user
 From 8000001 on, gateways and publishers restart and are replaced during roll-outs to devices.
 From 8100001 on, canaries never wake again. From 8200001 on, the gateways lose their majority.
 From 9000001 on, keys cross thin links. From 10000001 on, round trips take up to 600 ms.
+From 13000001 on, only TCP passes.
 From 20000001 on, pools recover from crash loops, lost machines, slow starts, long partitions and wrong clocks.
 Exit codes: 0 no violations, or only known ones; 1 violations; 64 wrong arguments`;
 

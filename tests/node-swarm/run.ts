@@ -6,6 +6,7 @@ import { createCache } from "hearsay/cache";
 import { type ExpressStore, expressStore } from "hearsay/rate-limit";
 import type { TestLink, TestNodeOptions, TestPool } from "hearsay/testing";
 import { createTestPool } from "hearsay/testing";
+import type { MemoryPool } from "../../packages/hearsay/src/test-pool/test-pool.ts";
 import { counterHistory } from "../counter-history.ts";
 import type { OwnerLibrary } from "../owner-model/program.ts";
 import { type Checker, type Context, type Machine, type Process, RECOVERY_MS, type Violation } from "./checker.ts";
@@ -132,14 +133,15 @@ class Run implements Context {
   }
 
   async play(): Promise<Outcome> {
-    const { seed, steps } = this.history;
+    const { seed, steps, lacksUdp } = this.history;
     const residents = [...this.#machines.values()].filter(({ spec, device }) => !device && !spec.isGuest);
     this.pool = await createTestPool({
       seed,
       ...{ [Symbol.for("hearsay.maxSmallPool")]: this.history.maxSmallPool },
       disk: "memory",
-      nodes: residents.map((one) => this.#optionsOf(one)),
+      nodes: (lacksUdp ? residents.slice(0, 1) : residents).map((one) => this.#optionsOf(one)),
     });
+    if (lacksUdp) await this.#joinWithoutUdp(residents.slice(1));
     this.#beganAt = this.pool.now();
     this.#nextPlace = residents.length;
     try {
@@ -163,6 +165,14 @@ class Run implements Context {
     for (const process of [...this.nodes, ...this.devices]) process.ending = "close";
     await this.pool.close();
     return outcome;
+  }
+
+  async #joinWithoutUdp(machines: readonly Machine[]): Promise<void> {
+    const { pool } = this;
+    // Unlike `setLink`, the filter outlasts `heal`, and covers machines that do not exist yet.
+    (pool as MemoryPool).world.network.filter = (from, to) => from === to;
+    for (const machine of machines) await pool.add(this.#optionsOf(machine));
+    await pool.until(Promise.all(pool.nodes.map((node) => node.ready())));
   }
 
   get wallNow(): number {

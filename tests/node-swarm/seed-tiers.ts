@@ -9,6 +9,7 @@ import { NEWCOMER_SEEDS, OWNER_SEEDS } from "./draw-owners.ts";
 import { RECOVERY_SEEDS } from "./draw-recovery.ts";
 import { REPAIR_SEEDS } from "./draw-repairs.ts";
 import { REUNION_SEEDS } from "./draw-reunions.ts";
+import { WITHOUT_UDP_SEEDS } from "./draw-without-udp.ts";
 import { WRITE_SEEDS } from "./draw-writes.ts";
 
 /** Seeds of one kind of history, counted from `base`. */
@@ -38,6 +39,7 @@ const series: readonly Series[] = [
   { base: LOST_GATEWAYS_SEEDS, last: 12, inCi: [1] },
   { base: REPAIR_SEEDS, last: 60, inCi: [1, 2, 3] },
   { base: DISTANCE_SEEDS, last: 60, inCi: [1, 4, 7, 8, 43] },
+  { base: WITHOUT_UDP_SEEDS, last: 100, inCi: [1, 2, 3, 9] },
   // These fail if a merge deletes keys that a peer merely lacks, or if flap damping outlasts a crash loop by minutes.
   { base: RECOVERY_SEEDS, last: 60, inCi: [1, 2, 3, 4, 5] },
 ];
