@@ -39,7 +39,8 @@ const series: readonly Series[] = [
   { base: LOST_GATEWAYS_SEEDS, last: 12, inCi: [1] },
   { base: REPAIR_SEEDS, last: 60, inCi: [1, 2, 3] },
   { base: DISTANCE_SEEDS, last: 60, inCi: [1, 4, 7, 8, 43] },
-  { base: WITHOUT_UDP_SEEDS, last: 100, inCi: [1, 2, 3, 9] },
+  // In 19 and 59, TCP holds a query back during a partition.
+  { base: WITHOUT_UDP_SEEDS, last: 100, inCi: [1, 2, 3, 19, 59] },
   // These fail if a merge deletes keys that a peer merely lacks, or if flap damping outlasts a crash loop by minutes.
   { base: RECOVERY_SEEDS, last: 60, inCi: [1, 2, 3, 4, 5] },
 ];
