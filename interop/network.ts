@@ -92,6 +92,11 @@ export class Network implements AsyncDisposable {
     }
   }
 
+  /** Every host drops all incoming UDP packets, until `heal`. */
+  blockUdp(): void {
+    for (const each of this.hosts) nft(each, "add rule inet cut input meta l4proto udp drop");
+  }
+
   /** Every host drops one in `packets` incoming packets at random. 1: all of them. */
   loseOneIn(packets: number): void {
     for (const each of this.hosts) nft(each, `add rule inet cut input numgen random mod ${packets} 0 drop`);
