@@ -7,6 +7,7 @@ export const parts = {
   crash: "bench/crash.mjs",
   verdicts: "bench/verdict-matrix.mjs --sizes 20 --brief",
   "distant-verdicts": "bench/distant-verdicts.mjs",
+  "without-udp": "bench/without-udp.mjs",
   "hosts-100": "bench/hosts.mjs unplug --large",
   "hosts-default": "bench/hosts.mjs unplug --large --grace 0 --repeat 7",
   "hosts-pauses": "bench/hosts.mjs pauses",
