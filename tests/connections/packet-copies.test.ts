@@ -1,7 +1,7 @@
 /** Copies of packets in single machines: bad frames, and the paths that whole simulated nodes do not take. */
 import { connectionMessageType } from "@hearsay/core";
 import { PacketCopies } from "@hearsay/mesh/connections/packet-copies";
-import { ExtendedPool } from "@hearsay/sim";
+import { ExtendedPool } from "@hearsay/sim/pools/extended-pool";
 import { expect, test } from "vitest";
 import { causesAt, FramePool } from "./connection-pool.ts";
 
