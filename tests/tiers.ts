@@ -5,7 +5,10 @@
 
 export const isFullTier = process.env.FULL === "true";
 
+/** `test.each` cannot infer its parameters from a mix of plain and readonly tuples. */
+type Writable<Row> = Row extends readonly unknown[] ? [...Row] : Row;
+
 /** The rows in the full tier, and no rows in CI: `test.each([5, ...fullOnly(20, 100)])`. */
-export function fullOnly<const Rows extends readonly unknown[]>(...rows: Rows): Rows[number][] {
-  return isFullTier ? [...rows] : [];
+export function fullOnly<const Rows extends readonly unknown[]>(...rows: Rows): Writable<Rows[number]>[] {
+  return isFullTier ? ([...rows] as Writable<Rows[number]>[]) : [];
 }

@@ -55,7 +55,7 @@ const sinceFourth = Object.entries(releases)
   .map(([version, commit]) => [version, () => released(commit), true] as const);
 
 test.each([
-  sinceFourth[0],
+  [...sinceFourth[0]],
   ...fullOnly(...sinceFourth.slice(1)),
   ["this version", () => root, true],
   ["this version, without `strict`", () => root, false],
