@@ -15,6 +15,19 @@ async function slowHolder() {
   return pool;
 }
 
+/** A pool whose members have all crashed, with one key in their state files. */
+async function crashedPool(size: number) {
+  const pool = await createTestPool({ disk: "memory", nodes: Array(size).fill({ stateFile: "/data/state" }) });
+  await pool.nodes[0]!.shared.set("key", 1);
+  await pool.advance("1s");
+  await pool.until(Promise.all(pool.nodes.map((node) => node.saveState())));
+  for (const i of pool.nodes.keys()) {
+    pool.crash(i);
+    pool.setLink(i, { delayMs: 20 });
+  }
+  return pool;
+}
+
 /** Resolves at the node's readiness, to its number of keys or to its warning. */
 async function atReady(node: HearsayNode): Promise<number | string> {
   await node.ready();
@@ -38,14 +51,7 @@ test.each([
 });
 
 test("short-lived members do not keep a pool from its cold start", async () => {
-  await using pool = await createTestPool({ disk: "memory", nodes: Array(6).fill({ stateFile: "/data/state" }) });
-  await pool.nodes[0]!.shared.set("key", 1);
-  await pool.advance("1s");
-  await pool.until(Promise.all(pool.nodes.map((node) => node.saveState())));
-  for (const i of pool.nodes.keys()) {
-    pool.crash(i);
-    pool.setLink(i, { delayMs: 20 });
-  }
+  await using pool = await crashedPool(6);
   const nodes = await Promise.all(pool.nodes.map((_, i) => pool.restart(i)));
   const counts: unknown[] = [];
   for (const node of nodes) void atReady(node).then((count) => counts.push(count));
@@ -54,15 +60,13 @@ test("short-lived members do not keep a pool from its cold start", async () => {
   expect(counts).toEqual(nodes.map(() => 1));
 });
 
-test.each([
-  { pauseMs: 8000, outcome: KEYS },
-  { pauseMs: 30_000, outcome: "not-synced" },
-])("a holder that is declared dead before its first answer is awaited: %o", async ({ pauseMs, outcome }) => {
-  await using pool = await slowHolder();
-  await pool.add();
-  await pool.advance(100);
-  pool.pause(0, pauseMs);
-  const joiner = await pool.add();
-  expect(await pool.until(atReady(joiner))).toBe(outcome);
-  await pool.until(() => joiner.shared.count() === KEYS && joiner.health().reasons.length === 0, "2m");
+test.each([3, 5])("a member that crashes in the cold start of %i members causes no warning", async (size) => {
+  await using pool = await crashedPool(size);
+  const beganAt = pool.now();
+  const starts = [atReady(await pool.restart(0))];
+  await pool.restart(1);
+  pool.crash(1);
+  for (let i = 2; i < size; i++) starts.push(atReady(await pool.restart(i)));
+  expect(await pool.until(Promise.all(starts))).toEqual(starts.map(() => 1));
+  expect(pool.now() - beganAt).toBeLessThan(10_000);
 });

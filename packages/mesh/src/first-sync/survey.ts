@@ -10,8 +10,6 @@ export class Survey {
   readonly #fetched = new Set<string>();
   #progressAt = Number.NEGATIVE_INFINITY;
   #lastReadySource: string | undefined;
-  /** The members of this node's first list that have not answered. Any of them may be the only ready member. */
-  #unheard: Set<string> | undefined;
   /** The members at the first leave. Later joiners do not count, or short-lived members would keep a pool from starting. */
   #possibleHeirs: Set<string> | undefined;
 
@@ -28,10 +26,10 @@ export class Survey {
     return this.#fetched.size > 0;
   }
 
-  /** Whether a member that may be ready has failed during the fetch. */
+  /** Whether a ready source has failed during the fetch. */
   get hasLostSource(): boolean {
-    const names = this.#lastReadySource === undefined ? [...(this.#unheard ?? [])] : [this.#lastReadySource];
-    return names.some((name) => !this.has(name) && this.#scope.serf.member(name)?.status === "failed");
+    const name = this.#lastReadySource;
+    return name !== undefined && !this.has(name) && this.#scope.serf.member(name)?.status === "failed";
   }
 
   has(name: string): boolean {
@@ -41,14 +39,6 @@ export class Survey {
   add(name: string, now: number): void {
     if (this.#scope.isLargePool && !this.has(name)) this.#progressAt = now;
     this.#fetched.add(name);
-  }
-
-  onList(holders: readonly string[]): void {
-    if (holders.length > 0) this.#unheard ??= new Set(this.#scope.isLargePool ? [] : holders);
-  }
-
-  onAnswer(name: string): void {
-    this.#unheard?.delete(name);
   }
 
   onReadySource(name: string): void {
