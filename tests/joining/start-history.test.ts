@@ -29,9 +29,11 @@ const starts: Record<string, Start> = {
   "wide scopes": { joiners: 1, options: { tags: { zone: "eu" }, levels: { bridges: 1 } } },
   "the source leaves one joiner": { joiners: 1, disturb: leave },
   "the source leaves two joiners": { joiners: 2, disturb: leave },
-  "the source crashes": { joiners: 2, disturb: (pool) => pool.crash(0) },
+  "the source crashes": { joiners: 2, disturb: (pool) => pool.advance(300).then(() => pool.crash(0)) },
   "the source pauses": { joiners: 1, disturb: (pool) => pool.pause(0, "4s") },
   "a cold start": { joiners: 2, disturb: restartAll },
+  // A known fault: the joiners cannot distinguish this start from a cold one, and give no warning.
+  "the source crashes before its first answer": { joiners: 2, disturb: (pool) => pool.crash(0) },
 };
 
 /** Returns a line for each change of a joiner's health, until all joiners are ready. */
