@@ -3,7 +3,7 @@ export const knownFailures: Readonly<Record<string, readonly number[]>> = {
   // A sender restarts with its clock set back. In a channel of several zones, a new subscriber takes its earlier processes for later ones.
   "channels: old": [118367],
   // 186: the only holder is paused, and is declared dead before its first answer. A wait for such members would harm cold starts.
-  // 339: the only holder is paused, and two joiners find only each other. The other seeds have the cause below.
+  // 339: the only holder is paused, and two joiners find only each other. 545, 645 and 689 have the cause below.
   "starts: lacks a ready member's data": [12000186, 12000339, 12000545, 12000645, 12000689],
   // The last holder is killed during the transfers, and restarts empty at once. The joiners become ready with different parts.
   "starts: lacks a leaver's data": [12000545, 12000645],

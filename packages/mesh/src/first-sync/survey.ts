@@ -46,7 +46,7 @@ export class Survey {
   }
 
   /**
-   * A leaver whose data this node lacks may have handed it to a member that had less when this node fetched from it.
+   * A leaver whose data this node lacks may have handed it to a member that had less data when this node fetched from it.
    * Returns whether the survey therefore begins again.
    */
   onLeave(name: string): boolean {

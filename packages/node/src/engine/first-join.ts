@@ -44,7 +44,7 @@ export class FirstJoin {
     return this.#host.hasSeeds() || state.is === "gave-up" ? state : { is: "no-seeds" };
   }
 
-  /** Whether the latest round has ended without a failure that counts. */
+  /** Whether the latest round has ended without a failure that prevents readiness. */
   get hasFoundNoObstacle(): boolean {
     return this.#latest.is === "first";
   }
