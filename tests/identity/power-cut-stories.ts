@@ -59,3 +59,23 @@ export async function expectSavedCountsToStay(): Promise<void> {
   expect(new Set(totals()).size).toBe(1);
   expect(totals()[writer]).toBeGreaterThanOrEqual(1010);
 }
+
+/** The writer takes the unsigned counts of its restarted neighbour, and then meets a witness that holds the same counts with proofs. */
+export async function expectContributionToReturn(): Promise<void> {
+  const { pool, totals, add, save } = await signedPool();
+  await add(1000);
+  await save(writer);
+  await add(8);
+  await pool.until(() => totals()[witness] === 1008);
+  await save(neighbour);
+  for (const index of [neighbour, writer]) pool.crash(index, { powerCut: true });
+  pool.partition([witness]);
+  for (const index of [neighbour, writer]) await pool.restart(index);
+  await pool.until(() => totals()[writer] === 1008);
+  pool.heal();
+  for (let starts = 0; starts < 2; starts++) {
+    await pool.advance("15s");
+    expect(pool.nodes[writer]!.counter("total").contribution()).toBe(1008n);
+    await pool.restart(writer);
+  }
+}

@@ -1,7 +1,9 @@
 /** Totals of a signed pool agree after a power cut. */
 import { test } from "vitest";
-import { expectCountsWithoutProofs, expectSavedCountsToStay } from "./power-cut-stories.ts";
+import { expectContributionToReturn, expectCountsWithoutProofs, expectSavedCountsToStay } from "./power-cut-stories.ts";
 
 test("a writer takes its unsaved counts from peers that have dropped the proofs", expectCountsWithoutProofs);
 
 test("older signed counts of a peer do not replace the counts that a writer has saved", expectSavedCountsToStay);
+
+test("a writer keeps its contribution if one peer still holds the proofs", expectContributionToReturn);
