@@ -23,3 +23,12 @@ test("a member that restarts in a quiet zone learns of the other zones as soon a
   await pool.advance("4s");
   expect(JSON.stringify(await pool.until(node.zones(), "1s"))).toContain('"eu"');
 });
+
+test.each([[[]], [["ap-bridge"]]])("a first message waits for a zone that is cut off, beside %j", async (others) => {
+  const pool = await federationOf("eu-bridge", "us-bridge", ...others);
+  pool.partition([1]);
+  await pool.advance("90s");
+  const since = pool.now();
+  await pool.until(pool.nodes[0]!.channel("room", { scope: "all" }).publish("hello"));
+  expect(pool.now() - since).toBeGreaterThan(2500);
+});
