@@ -1,3 +1,5 @@
+import { type RpcErrorName, rpcErrorName } from "../messages/errors.ts";
+
 /**
  * | code | meaning |
  * | --- | --- |
@@ -16,6 +18,11 @@ export class RpcError extends Error {
   constructor(code: RpcErrorCode, message: string, cause?: unknown) {
     super(message, cause === undefined ? undefined : { cause });
     this.code = code;
+  }
+
+  /** The agent's reason, if it is one of the fixed errors of the RPC protocol. */
+  get refusal(): RpcErrorName | undefined {
+    return rpcErrorName(this.message);
   }
 }
 

@@ -22,13 +22,11 @@ export const RPC_ERRORS = {
   unsupportedFeature: "Feature not supported",
   /** Prefix of each error of `respond`. Serf's text mentions a key query even if the query was of another kind. */
   respondPrefix: "failed to respond to key query: ",
-  /** Not in Serf. */
-  noSuchKey: "No such key",
 } as const;
 
-type RpcErrorName = keyof typeof RPC_ERRORS;
+export type RpcErrorName = keyof typeof RPC_ERRORS;
 
-/** The name of an agent's error message. Serf's RPC carries no codes, so clients read its texts here, and nowhere else. */
+/** The name of an agent's error message. Serf's RPC carries no codes, so clients read its texts here. */
 export function rpcErrorName(text: string): RpcErrorName | undefined {
   return (Object.keys(RPC_ERRORS) as RpcErrorName[]).find((name) => RPC_ERRORS[name] === text);
 }

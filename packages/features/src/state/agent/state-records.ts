@@ -2,7 +2,6 @@
 
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { Refusal } from "@hearsay/agent/operations/refusal";
-import { RPC_ERRORS } from "@hearsay/agent/rpc/messages/errors";
 import type { BaseNode } from "@hearsay/node/api/api";
 import type { Scope } from "@hearsay/node/api/serf-api";
 import type { KeysApi, StateValue } from "../node/state-api.ts";
@@ -38,8 +37,10 @@ export interface Owner {
   readonly member: string;
 }
 
-export const unknownKey = (key: string) =>
-  new Refusal(404, "UNKNOWN_KEY", `key "${key}" does not exist`, RPC_ERRORS.noSuchKey);
+/** The RPC error for a missing key. RPC has no codes, so this text serves as the code, and must not change. */
+export const NO_SUCH_KEY = "No such key";
+
+export const unknownKey = (key: string) => new Refusal(404, "UNKNOWN_KEY", `key "${key}" does not exist`, NO_SUCH_KEY);
 
 /** Refuses a name that is not a member and has no keys left from an earlier membership. */
 function requireMember(node: StateNode, { shared, member }: Owner): void {
