@@ -72,6 +72,10 @@ export class BridgeDuties {
     this.#table.inAll((channel) => channel.onOwnBridge(name, now));
   }
 
+  owesMessages(now: number): boolean {
+    return [...this.#table.all.values()].some((channel) => channel.owesMessages(now));
+  }
+
   onPeerRemoved(name: string): void {
     this.#users.delete(name);
   }

@@ -55,6 +55,10 @@ export class WideChannel extends Channel<ZoneLink> {
     for (const name of this.zones.users) this.reports.send(name, [], { reply: true });
   }
 
+  owesMessages(now: number): boolean {
+    return this.zones.owesMessages(now);
+  }
+
   /** This node begins or ceases to pass the messages on to other zones. */
   setBridge(isBridge: boolean, isNew: boolean, now: number): void {
     if (isBridge === this.zones.isBridge) return;

@@ -158,6 +158,10 @@ export class ZoneLink implements Zones {
     return this.#remote?.passed(log, now, this.#isFirst(log.sender)) ?? 0;
   }
 
+  owesMessages(now: number): boolean {
+    return this.#remote?.owesMessages(now) === true;
+  }
+
   keepFrom({ name, latest, bytes }: Sender, now: number): number | undefined {
     if (!this.#remote || !latest || bytes > 2 * this.#context.retention.maxBytes || !this.#passesOn(name))
       return undefined;
