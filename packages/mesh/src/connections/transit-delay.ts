@@ -12,12 +12,16 @@ export class TransitDelay {
   /** The offset of the latest punctual frame, and when the first late frame after it arrived. */
   #offsetMs: number | undefined;
   #lateSince = Number.POSITIVE_INFINITY;
+  #lastSentAt = 0;
 
   /**
    * Returns by how many ms a frame is late; 0 for a punctual frame.
    * @param sentAt the sender's monotonic ms, modulo 2³²
    */
   measure(sentAt: number, now: number): number {
+    // A restarted peer has a new clock, and its frames can arrive before the news of the restart.
+    if (sentAt < this.#lastSentAt) this.#offsetMs = undefined;
+    this.#lastSentAt = sentAt;
     const offsetMs = now - sentAt;
     const delayMs = (offsetMs - (this.#offsetMs ?? offsetMs)) | 0;
     this.#lateSince = Math.min(this.#lateSince, now);
