@@ -14,7 +14,7 @@ export interface Endpoint {
 export interface PacketSource extends Endpoint {
   /** The packet has come over a TCP connection, so it proves neither that UDP passes nor that an address is reachable. */
   readonly isCopy?: true;
-  /** For how long an outage has held the copy back: ms. */
+  /** The time by which a network outage has delayed the copy: ms. */
   readonly delayMs?: number;
 }
 
