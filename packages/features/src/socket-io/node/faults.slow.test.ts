@@ -5,7 +5,6 @@ import { type AdapterOptions, createAdapter } from "hearsay/socket.io";
 import { createTestPool, type TestNodeOptions, type TestPool } from "hearsay/testing";
 import { Server } from "socket.io";
 import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
-import { fullOnly } from "../../../../../tests/tiers.ts";
 import { encodeValue } from "../../requests/node/value-codec.ts";
 import { FrameKind } from "../protocol/frames.ts";
 import { newFrame, type Switchboard, switchboardMethod } from "./feature.ts";
@@ -46,7 +45,7 @@ async function start(options: TestNodeOptions = {}) {
 
 const who = async ({ io }: Served, silent = "") => (await io.serverSideEmitWithAck("who", silent)).sort();
 
-describe.each([undefined, ...fullOnly("rooms")] as const)("routing %s", (value) => {
+describe.each([undefined, "rooms"] as const)("routing %s", (value) => {
   beforeEach(() => void (routing = value));
 
   test.each<[string, (c: Served) => unknown]>([
