@@ -61,7 +61,7 @@ export async function expectSavedCountsToStay(): Promise<void> {
 }
 
 /** The writer takes the unsigned counts of its restarted neighbour, and then meets a witness that holds the same counts with proofs. */
-export async function expectContributionToReturn(): Promise<void> {
+export async function expectContributionToReturn(partitionMs: number): Promise<void> {
   const { pool, totals, add, save } = await signedPool();
   await add(1000);
   await save(writer);
@@ -72,10 +72,14 @@ export async function expectContributionToReturn(): Promise<void> {
   pool.partition([witness]);
   for (const index of [neighbour, writer]) await pool.restart(index);
   await pool.until(() => totals()[writer] === 1008);
+  await pool.advance(partitionMs);
   pool.heal();
+  await pool.until(() => pool.nodes[writer]!.alive().length === 2);
   for (let starts = 0; starts < 2; starts++) {
     await pool.advance("15s");
     expect(pool.nodes[writer]!.counter("total").contribution()).toBe(1008n);
+    // After a long partition, the log already has the process without its writer. Only a complete save corrects that line.
+    if (partitionMs > 0) await save(writer);
     await pool.restart(writer);
   }
 }

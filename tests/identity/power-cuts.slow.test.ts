@@ -6,4 +6,7 @@ test("a writer takes its unsaved counts from peers that have dropped the proofs"
 
 test("older signed counts of a peer do not replace the counts that a writer has saved", expectSavedCountsToStay);
 
-test("a writer keeps its contribution if one peer still holds the proofs", expectContributionToReturn);
+test.each([0, 30_000])(
+  "a writer keeps its contribution if a peer with the proofs returns after %i ms",
+  expectContributionToReturn,
+);
