@@ -64,7 +64,7 @@ test("keys move through the list, filter it and show why, and q gives the termin
   why.mockImplementation(async (name) => ({ name, summary: `all about ${name}.`, member: undefined, evidence: [] }));
   await press(down, "\r");
   await expect.poll(() => written).toContain("all about n21.");
-  why.mockRejectedValue(new Error("Unsupported command"));
+  why.mockRejectedValue(new RpcError("REFUSED", "Unsupported command"));
   await press("\r", "\r");
   await expect.poll(() => written).toContain("this agent cannot explain a member's status");
   await press("\x1b", "\x1b");
