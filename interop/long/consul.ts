@@ -1,5 +1,5 @@
 /**
- * What docs/agent/consul.md says, with a real Consul server: `npm test -- --project long consul`, with `consul` on the PATH. Everything
+ * What docs/agent/moving-from-serf.md#joining-a-consul-pool says, with a real Consul server: `npm test -- --project long consul`, with `consul` on the PATH. Everything
  * runs on the loopback of a network namespace without a route to the outside.
  */
 

@@ -73,7 +73,7 @@ test("a zone is upgraded from the first release member by member, and back", asy
     const everyone = [...pool.nodes.slice(0, 2), ...zone];
     const near = zone.find(({ name }) => name.startsWith("new"))!;
     await pool.advance("10s");
-    // A message can overtake the news of its sender's join (docs/reference/drop-reasons.md), but only until the pool has converged.
+    // A message can overtake the news of its sender's join (docs/reference/warnings.md#drop-reasons), but only until the pool has converged.
     const strangers = () => everyone.map((node) => node.stats().drops["extension-stranger"]);
     const atStart = strangers();
     await far.userEvent(`${round} from far`, "", { scope: "all" });

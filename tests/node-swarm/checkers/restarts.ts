@@ -1,4 +1,4 @@
-/** Each node learns the `processId` of each running member, and emits `member-restart` once for each new one (docs/guides/node-events.md). */
+/** Each node learns the `processId` of each running member, and emits `member-restart` once for each new one (docs/guides/members.md#events-of-a-node). */
 import { type Checker, type Context, type Process, type Violation, zoneOf } from "../checker.ts";
 
 export class RestartChecker implements Checker {

@@ -1,6 +1,6 @@
 /**
  * Reasons for dropping input from the network. The words are a stable contract: counters, logs and tests use them.
- * `docs/reference/drop-reasons.md` has the remedies.
+ * `docs/reference/warnings.md#drop-reasons` has the remedies.
  */
 export type DropReason =
   // framing

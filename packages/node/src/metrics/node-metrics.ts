@@ -129,7 +129,7 @@ export function poolMetricSpecs(): readonly MetricSpec<PoolNumbers>[] {
       name: "hearsay_dropped_messages_total",
       type: "counter",
       label: "reason",
-      help: "Input from the network that was dropped. docs/reference/drop-reasons.md explains the reasons.",
+      help: "Input from the network that was dropped. docs/reference/warnings.md#drop-reasons explains the reasons.",
       read: ({ stats }) => stats.drops,
     },
     counter("hearsay_push_pulls_total", "pushPulls", "Push/pull exchanges that this node started."),
