@@ -56,8 +56,8 @@ test("each file that takes a key from the environment says how to make one", () 
 
 test("each page that begins with such a sample shows the form for loopback", () => {
   const beginning = (page: string) => /^```\w*\n(.*?)^```/ms.exec(read(page))?.[1] ?? "";
-  // These pages need other machines: a Consul datacenter, or the hosts of a service.
-  const exempt = ["docs/agent/consul.md", "docs/agent/systemd.md"];
+  // This page needs other machines: the hosts of a service.
+  const exempt = ["docs/agent/systemd.md"];
   const found = pages.filter((page) => hasKey(beginning(page)) && !exempt.includes(page));
   expect(found).toContain("docs/agent/configuration.md");
   expect(found.filter((page) => !read(page).includes("127.0.0.1"))).toEqual([]);

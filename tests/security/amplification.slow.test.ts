@@ -1,6 +1,6 @@
 /**
  * Bytes that a forged packet makes a pool send to a third party, for each byte of the packet. The pool has no encryption: otherwise
- * forged packets are dropped unread. docs/reference/forged-input.md states the highest factors.
+ * forged packets are dropped unread. SECURITY.md states the highest factors.
  */
 import { readFileSync } from "node:fs";
 import { type Endpoint, MessageType, type PacketMessage } from "@hearsay/core";
@@ -252,8 +252,8 @@ const factors: Record<string, [outsider: number, member: number]> = {
   "New member at that address": [75, 90],
 };
 
-it("docs/reference/forged-input.md states the highest factors", () => {
-  const page = readFileSync(new URL("../../docs/reference/forged-input.md", import.meta.url), "utf8");
+it("SECURITY.md states the highest factors", () => {
+  const page = readFileSync(new URL("../../SECURITY.md", import.meta.url), "utf8");
   const { "New member at that address": join, ...others } = factors;
   expect(page).toContain(`up to about ${Math.max(...Object.values(others).flat())} bytes for each forged byte`);
   expect(page).toContain(`A forged join gives it about ${Math.max(...join!)},`);

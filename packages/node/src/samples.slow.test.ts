@@ -102,7 +102,7 @@ const pages = [
   "reference/options.md",
   "guides/members.md",
   "guides/node-events.md",
-  "agent/snapshot-file.md",
+  "agent/configuration.md",
   "guides/user-events-and-queries.md",
   "guides/channels.md",
   "guides/requests.md",

@@ -1,4 +1,4 @@
-/** Tests that every drop reason has a text with its cause, and is explained in docs/reference/drop-reasons.md. */
+/** Tests that every drop reason has a text with its cause, and is explained in docs/reference/warnings.md. */
 
 import { readFileSync } from "node:fs";
 import { expect, test } from "vitest";
@@ -68,13 +68,15 @@ test.each([...core, ...serf, ...extended, ...state, ...aggregates, ...counters, 
   },
 );
 
+const dropReasons = read("../../../../docs/reference/warnings.md").split(/^## Drop reasons$/m)[1]!;
+
 test("the manual has a remedy or a limit for each reason that is not normal", () => {
-  const namesIn = (page: string, column: number) =>
-    read(`../../../../docs/reference/${page}`)
+  const namesIn = (tables: string, column: number) =>
+    tables
       .split("\n")
       .flatMap((line) => [...(line.split("|")[column] ?? "").matchAll(/`([^`]+)`/g)])
       .map(([, reason]) => reason!);
-  const explained = [...namesIn("drop-reasons.md", 1), ...namesIn("limits.md", 3)];
+  const explained = [...namesIn(dropReasons, 1), ...namesIn(read("../../../../docs/reference/limits.md"), 3)];
   // Replicated state also counts reasons of the layers below it.
   const own = state.filter((reason) => !core.includes(reason.replace("state: ", "")));
   const all = [...core, ...serf, ...extended, ...own, ...channels, ...levels];
@@ -82,8 +84,8 @@ test("the manual has a remedy or a limit for each reason that is not normal", ()
   expect(explained.filter((reason) => reason.startsWith("serf-") && !serf.includes(reason))).toEqual([]);
 });
 
-test("docs/reference/drop-reasons.md lists the reasons of a healthy pool", () => {
-  const [, section] = /^## Normal reasons$(.*?)^## /ms.exec(read("../../../../docs/reference/drop-reasons.md"))!;
+test("docs/reference/warnings.md lists the reasons of a healthy pool", () => {
+  const [, section] = /^### Normal reasons$(.*?)^### /ms.exec(dropReasons)!;
   const listed = [...section!.matchAll(/^- (?:`(\w+:)`)?(.*)/gm)].flatMap(([, prefix = "", names]) =>
     [...names!.matchAll(/`([\w-]+)`/g)].map(([, name]) => `${prefix} ${name}`.trim()),
   );
