@@ -12,12 +12,11 @@ function resting(options: Partial<NetOptions> = {}): Net {
 const haveAll = (net: Net, key: string) => () =>
   [...net.up].every((i) => text(net.nodes[i]!.getShared(key)?.value) === "v");
 
-test("members without keys send nothing and set no timer", () => {
+test("members without keys send nothing, also after their join, and set no timer", () => {
   const net = resting();
-  const { packets } = net;
   expect(net.nodes.map((node) => node.nextDeadline())).toEqual(new Array(6).fill(Number.POSITIVE_INFINITY));
   net.run(600_000);
-  expect(net.packets).toBe(packets);
+  expect(net.packets).toBe(0);
 });
 
 describe("the first key reaches every member", () => {

@@ -59,9 +59,9 @@ test("some rounds also contact a dead peer or a seed, and all do while no peer l
   expect(outside([10])).toEqual([1, 1]);
 });
 
-test("a new node without keys opens five exchanges, and another one only when it has something", () => {
+test("a new node opens no exchange until it has a key", () => {
   const node = start([1, 2]);
-  expect(roundsUntil(node, 600_000)).toHaveLength(5);
+  expect(roundsUntil(node, 600_000)).toEqual([]);
   expect(node.nextDeadline()).toBe(Number.POSITIVE_INFINITY);
   node.setShared("k", bytes("v"), 600_000);
   expect(roundsUntil(node, 610_000).length).toBeGreaterThan(7);

@@ -72,10 +72,10 @@ describe("an exchange", () => {
     expect(keys.length).toBeGreaterThan(5);
     const [a, b] = pair({ maxPacketBytes: 600 });
     for (const key of keys) b.setShared(key, bytes("v"), 0);
-    // The node that opens an exchange lists the keys.
+    // The node that opens an exchange lists the keys. A node without keys opens none, so `b` begins.
     for (let count = 0; a.roots.join() !== b.roots.join(); count++) {
       expect(count).toBeLessThan(200);
-      expect(Math.max(...exchange(count % 2 === 0 ? [a, b] : [b, a]))).toBeLessThanOrEqual(600);
+      expect(Math.max(...exchange(count % 2 === 0 ? [b, a] : [a, b]))).toBeLessThanOrEqual(600);
     }
     expect(a.sharedEntries()).toHaveLength(keys.length);
   });
