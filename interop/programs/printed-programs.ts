@@ -31,7 +31,7 @@ export function printedPrograms(title: string) {
   const folder = mkdtempSync(join(tmpdir(), `hearsay-${title}-`));
   mkdirSync(join(folder, "node_modules"));
   symlinkSync(root, join(folder, "node_modules/hearsay"));
-  for (const name of ["express", "express-rate-limit", "socket.io"])
+  for (const name of ["express", "express-rate-limit", "socket.io", "socket.io-client"])
     symlinkSync(join(root, "node_modules", name), join(folder, "node_modules", name));
 
   afterAll(async () => {
@@ -50,14 +50,29 @@ export function printedPrograms(title: string) {
     return address;
   }
 
-  function start(file: string, ...args: string[]): Terminal {
+  /** Adds a file to the project of a saved program. */
+  function saveBeside(project: string, file: string, program: string): void {
+    writeFileSync(join(projectOf(project), file), program);
+  }
+
+  function launch(variables: readonly string[], path: string, args: readonly string[]): Terminal {
     // These tests may run in a container, and after a build, which sets NODE_ENV.
-    const node = ["env", "-u", "NODE_ENV", process.execPath, "--disable-warning=HEARSAY_CONTAINER_ALONE"];
-    const terminal = { child: pool.run([...node, join(projectOf(file), file), ...args]), output: "" };
+    const node = ["env", "-u", "NODE_ENV", ...variables, process.execPath, "--disable-warning=HEARSAY_CONTAINER_ALONE"];
+    const terminal = { child: pool.run([...node, path, ...args]), output: "" };
     for (const stream of [terminal.child.stdout!, terminal.child.stderr!])
       stream.on("data", (data) => (terminal.output += data));
     return terminal;
   }
 
-  return { save, start, projectOf };
+  const start = (file: string, ...args: string[]) => launch([], join(projectOf(file), file), args);
+
+  /** Starts a command such as `PORT=3001 node server.mjs alice` with the files of a project. */
+  function startIn(project: string, command: string): Terminal {
+    const words = command.split(" ");
+    if (!words.includes("node")) throw new Error(`the command must start node: ${command}`);
+    const [file, ...args] = words.slice(words.indexOf("node") + 1);
+    return launch(words.slice(0, words.indexOf("node")), join(projectOf(project), file!), args);
+  }
+
+  return { save, saveBeside, start, startIn, projectOf };
 }

@@ -45,7 +45,7 @@ test("events", () => {
   const body = types.match(/export interface (BaseEventMap|\w+Events) \{.*?\n\}/gs)!.join("\n");
   const names = [...body.matchAll(/^ {2}"?([\w-]+)"?: \[/gm)].map(([, name]) => name!);
   expect(names.length).toBeGreaterThan(20);
-  for (const name of names) expect(page("guides/node-events.md"), name).toMatch(new RegExp(`^\\| \`${name}\` `, "m"));
+  for (const name of names) expect(page("guides/members.md"), name).toMatch(new RegExp(`^\\| \`${name}\` `, "m"));
 });
 
 test("error codes", () => {

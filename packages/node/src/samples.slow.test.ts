@@ -46,6 +46,11 @@ function samples(page: string): string[] {
   return [...text.matchAll(/^```js\n(.*?)^```/gms)].map(([, program]) => program!);
 }
 
+/** The samples of a page without the whole programs of the guides, which the tests in `interop/programs` run. */
+function fragments(page: string): string[] {
+  return samples(page).filter((program) => !(page.startsWith("guides/") && program.includes("await run(")));
+}
+
 /**
  * Runs a program with the given imports and free variables.
  * @param results names of the program that are returned
@@ -87,9 +92,7 @@ test("guides/replicated-state.md and counters.md", async () => {
   using _ = vi.spyOn(process, "memoryUsage").mockImplementation(() => {
     throw new Error("EMFILE");
   });
-  // `interop/programs/key-programs.test.ts` runs the whole programs.
-  const fragments = samples("guides/replicated-state.md").filter((program) => !program.includes("await run("));
-  const programs = [...fragments, ...samples("guides/counters.md")];
+  const programs = [...fragments("guides/replicated-state.md"), ...fragments("guides/counters.md")];
   expect(programs.length).toBeGreaterThanOrEqual(6);
   for (const program of programs) {
     await run(program, { node, os, createNode: create, stateFile: join(folder, "b"), console: silent });
@@ -101,7 +104,6 @@ test("guides/replicated-state.md and counters.md", async () => {
 const pages = [
   "reference/options.md",
   "guides/members.md",
-  "guides/node-events.md",
   "agent/configuration.md",
   "guides/user-events-and-queries.md",
   "guides/channels.md",
@@ -120,7 +122,7 @@ test.each(pages)("%s", async (page) => {
   const node = await create({ name: "docs", keys: [key], tags: { role: "web" }, ...zones });
   const signal = AbortSignal.abort();
   const names = { node, createNode: create, NodeError, old: key, os, signal, seeds: [], console: silent };
-  const programs = samples(page);
+  const programs = fragments(page);
   expect(programs.length).toBeGreaterThan(0);
   for (const program of programs) {
     await run(program.replace("timeout: 2000", "timeout: 50"), names);
