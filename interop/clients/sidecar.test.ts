@@ -1,6 +1,6 @@
-/** The examples of docs/start/sidecar-or-library.md, run as printed: Python, Go and shell programs that use the HTTP API of an agent. */
+/** Runs the Python, Go and shell clients in examples/sidecar against an agent that starts as docs/start/does-hearsay-fit.md prints it. */
 import { execFile } from "node:child_process";
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
@@ -19,20 +19,12 @@ import {
 } from "../harness.ts";
 import { Network } from "../network.ts";
 
-const page = readFileSync(fileURLToPath(new URL("../../docs/start/sidecar-or-library.md", import.meta.url)), "utf8");
+const page = readFileSync(fileURLToPath(new URL("../../docs/start/does-hearsay-fit.md", import.meta.url)), "utf8");
 
-/** The code of a section. */
-function example(section: string): string {
-  const [, code] = new RegExp(`^## ${section}\\n.*?^\`\`\`\\w+\\n(.*?)^\`\`\``, "ms").exec(page) ?? [];
-  return code!;
-}
+const example = (name: string) => fileURLToPath(new URL(`../../examples/sidecar/${name}`, import.meta.url));
 
-describe.skipIf(!canNetns)("the examples of the page", () => {
+describe.skipIf(!canNetns)("the clients of a sidecar", () => {
   const folder = mkdtempSync(join(tmpdir(), "hearsay-sidecar-"));
-  const file = (name: string, text: string) => {
-    writeFileSync(join(folder, name), text);
-    return join(folder, name);
-  };
   let network: Network;
   let pool: Pool;
   let agent: Agent;
@@ -69,7 +61,7 @@ describe.skipIf(!canNetns)("the examples of the page", () => {
 
   test("Python: the list of web servers follows the pool", async () => {
     let output = "";
-    const program = pool.run([...agent.host!.enter, "python3", file("servers.py", example("Python"))]);
+    const program = pool.run([...agent.host!.enter, "python3", example("web_servers.py")]);
     for (const stream of [program.stdout!, program.stderr!]) stream.on("data", (text) => (output += text));
     const lastLineIs = (...addresses: readonly string[]) => {
       const line = `[${addresses.map((address) => `'${address}'`).join(", ")}]`;
@@ -101,11 +93,9 @@ describe.skipIf(!canNetns)("the examples of the page", () => {
     const binary = join(folder, "owner");
     // Go first compiles its standard library, which costs less without optimisation, debug information and C.
     const env = { ...process.env, CGO_ENABLED: "0", GOGC: "400" };
-    await promisify(execFile)(
-      "go",
-      ["build", "-gcflags=all=-N -l -dwarf=false", "-o", binary, file("owner.go", example("Go"))],
-      { env },
-    );
+    await promisify(execFile)("go", ["build", "-gcflags=all=-N -l -dwarf=false", "-o", binary, example("owner.go")], {
+      env,
+    });
     // The page's agent has no tag `up` yet, so it owns no key.
     for (let user = 0; user < 10; user++) {
       const [enter, ...args] = [...agent.host!.enter, binary, `user:${user}`];
@@ -124,7 +114,7 @@ describe.skipIf(!canNetns)("the examples of the page", () => {
     const untilUnlisted = () => waitFor(async () => !(await isListed()));
     const server = 'http.createServer((_, response) => response.end()).listen(8080, "127.0.0.1")';
 
-    const startLoop = () => pool.run([...host.enter, "sh", file("check.sh", example("Shell"))]);
+    const startLoop = () => pool.run([...host.enter, "sh", example("check.sh")]);
     const startService = () => pool.run([...host.enter, process.execPath, "-e", server]);
     const [loop, service] = [startLoop(), startService()];
     await untilListed();

@@ -1,14 +1,14 @@
-/** docs/reference/warnings.md explains every condition and process warning. It and docs/agent/troubleshooting.md quote texts as the code writes them. */
+/** docs/reference/warnings.md explains every condition and process warning. It and docs/production/troubleshooting.md quote texts as the code writes them. */
 import { readdirSync, readFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { expect, test } from "vitest";
 
 const root = fileURLToPath(new URL("../..", import.meta.url));
-const page = readFileSync(`${root}docs/agent/troubleshooting.md`, "utf8");
+const page = readFileSync(`${root}docs/production/troubleshooting.md`, "utf8");
 const source = ["core", "mesh", "node", "agent", "features", "fleet"]
   .flatMap((name) => sourcesOf(`${root}packages/${name}/src/`))
   .join("\n");
-const joinErrors = firstCellsOf(page.split(/^## Join errors$/m)[1]!);
+const joinErrors = firstCellsOf(/^### Join errors$(.*?)^#/ms.exec(page)![1]!);
 const signs = firstCellsOf(readFileSync(`${root}docs/reference/warnings.md`, "utf8")).flatMap((cell) =>
   cell.split("<br>"),
 );

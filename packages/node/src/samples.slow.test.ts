@@ -111,7 +111,7 @@ const pages = [
   "guides/sharding.md",
   "production/encryption.md",
   "reference/errors.md",
-  "production/blocked-event-loop.md",
+  "production/overload.md",
   "fleets/rollouts.md",
 ];
 
