@@ -1,10 +1,10 @@
 // @ts-check
 /**
- * Checks the tables and pictures in docs/internals/experiments*.md: runs the commands named there and compares the output byte for byte.
- * The simulator gives the same output for the same seed.
+ * Checks the pictures in docs/internals/experiments.md, and the tables in packages/experiments/tables.md on which its conclusions rest.
+ * Runs their commands and compares the output byte for byte. The simulator gives the same output for the same seed.
  *
  *   node scripts/experiments.mjs                       lists the differences
- *   node scripts/experiments.mjs --write               updates tables and pictures; check the text around them by hand
+ *   node scripts/experiments.mjs --write               updates tables and pictures; check the conclusions by hand
  *   node scripts/experiments.mjs --only churn          runs only commands that contain this word
  *   node scripts/experiments.mjs --list                lists the commands; running them all takes about an hour
  *
@@ -13,7 +13,7 @@
  *
  * Exit codes: 0 no differences, or updated; 1 differences; 64 wrong arguments.
  */
-import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
@@ -23,10 +23,9 @@ import { build } from "./build.mjs";
 /** @typedef {{ command: string, text: string }} Table */
 /** @typedef {{ command: string, file: string, source: string }} Picture */
 
-const pages = readdirSync(join(root, "docs/internals"))
-  .filter((name) => name.startsWith("experiments"))
-  .map((name) => join(root, "docs/internals", name));
-export const readPages = () => pages.map((page) => readFileSync(page, "utf8")).join("\n");
+const tablesFile = join(root, "packages/experiments/tables.md");
+export const readTables = () => readFileSync(tablesFile, "utf8");
+export const readPage = () => readFileSync(join(root, "docs/internals/experiments.md"), "utf8");
 const fence = /^```text (hearsay [^\n]*)\n([\s\S]*?)^```$/gm;
 /** An empty line, unless a further part of the same table follows. */
 const betweenTables = /\n\n(?!.* \(part \d+\)\n)/;
@@ -34,8 +33,7 @@ const image = /^!\[[^\]]*\]\(\.\.\/(pictures\/[^ )]+)(?: "(hearsay [^"]*): ([a-z
 
 async function main() {
   const { write, only, list } = options();
-  const before = readPages();
-  const commands = [...new Set([...tables(before), ...pictures(before)].map(({ command }) => command))];
+  const commands = [...new Set([...tables(readTables()), ...pictures(readPage())].map(({ command }) => command))];
   const chosen = commands.filter((command) => command.includes(only));
   if (list) {
     for (const command of chosen) console.log(command);
@@ -70,7 +68,7 @@ function usage(what) {
   return 64;
 }
 
-/** The tables of the page with their commands. @param {string} text @returns {Table[]} */
+/** The recorded tables with their commands. @param {string} text @returns {Table[]} */
 export function tables(text) {
   return [...text.matchAll(fence)].map(([, command = "", body = ""]) => ({ command, text: body }));
 }
@@ -101,9 +99,8 @@ async function check(command, write) {
     if (code !== 0) return differs(`ended with ${code}`);
     // The output also contains the run time, which varies. Only the tables are compared.
     const parts = output.split(betweenTables).map((part) => part.trimEnd());
-    let differences = 0;
-    for (const page of pages) differences += checkTables(page, command, parts, write);
-    for (const picture of pictures(readPages())) {
+    let differences = checkTables(command, parts, write);
+    for (const picture of pictures(readPage())) {
       if (picture.command === command)
         differences += checkPicture(picture, join(dir, `${args[2]}-${picture.source}.svg`), write);
     }
@@ -113,10 +110,10 @@ async function check(command, write) {
   }
 }
 
-/** @param {string} page @param {string} command @param {string[]} parts @param {boolean} write */
-function checkTables(page, command, parts, write) {
+/** @param {string} command @param {string[]} parts @param {boolean} write */
+function checkTables(command, parts, write) {
   let differences = 0;
-  const text = readFileSync(page, "utf8").replaceAll(fence, (whole, of, body) => {
+  const text = readTables().replaceAll(fence, (whole, of, body) => {
     if (of !== command) return whole;
     const now = body
       .trimEnd()
@@ -131,7 +128,7 @@ function checkTables(page, command, parts, write) {
       });
     return `\`\`\`text ${command}\n${now.join("\n\n")}\n\`\`\``;
   });
-  if (write && differences > 0) writeFileSync(page, text);
+  if (write && differences > 0) writeFileSync(tablesFile, text);
   return differences;
 }
 

@@ -1,6 +1,6 @@
 /**
  * Default settings of heartbeats and of the phi accrual detector, for each failure detector. The measurements behind the values
- * are in docs/internals/experiments-detection.md.
+ * are in docs/internals/experiments.md.
  */
 
 import { type StateConfig, stateDefaults } from "../../../state/protocol/config/config.ts";
