@@ -1,4 +1,4 @@
-/** docs/reference/limits.md has the limits of the code. */
+/** docs/reference/limits.md and SECURITY.md have the limits of the code. */
 
 import { readFileSync } from "node:fs";
 import { streamStepBytes } from "@hearsay/core";
@@ -16,8 +16,8 @@ import { maxRelayFactor } from "../../packages/serf/src/queries/responses.ts";
 import * as wire from "../../packages/wire/src/checks/limits.ts";
 
 const rows = new Map(
-  readFileSync(new URL("../../docs/reference/limits.md", import.meta.url), "utf8")
-    .split("\n")
+  ["docs/reference/limits.md", "SECURITY.md"]
+    .flatMap((page) => readFileSync(new URL(`../../${page}`, import.meta.url), "utf8").split("\n"))
     .filter((line) => line.startsWith("| "))
     .map((line) => line.split(" | "))
     .map(([subject, limit]) => [subject!.slice(2), limit!]),

@@ -16,7 +16,8 @@ const types = ["./api/", "../../features/src/", "../../fleet/src/"]
   .join("");
 
 test("options", () => {
-  const text = page("reference/options.md") + page("reference/memberlist-pools.md");
+  const [, nodeOptions] = /^## interface NodeOptions$(.*?)^## /ms.exec(page("api/node.md"))!;
+  const text = nodeOptions!.replaceAll("?` |", "` |") + page("reference/memberlist-pools.md");
   const options = types.matchAll(
     /export interface (?:Pool|Base|Keys|Detector|Gateway|Memberlist|Identity|\w+Node)Options[^{]*\{(.*?)\n\}/gs,
   );
