@@ -3,7 +3,7 @@ import { Candidates, rendezvous } from "./rendezvous.ts";
 
 const caches = ["cache-1", "cache-2", "cache-3", "cache-4", "bücher"];
 
-/** Results of the Python program in docs/guides/sharding.md. */
+/** Results of the Python program in packages/features/src/ring/README.md. */
 const vectors: readonly (readonly [key: string, ...owners: string[]])[] = [
   ["", "cache-3", "bücher", "cache-4", "cache-2", "cache-1"],
   ["a", "cache-4", "bücher", "cache-3", "cache-2", "cache-1"],

@@ -1,7 +1,7 @@
 /**
  * Rendezvous hashing (highest random weight; Thaler and Ravishankar, 1998): decides which member owns a key. Nodes that know
  * the same members find the same owner, and a member that joins or goes changes the owner of its own keys only. All members,
- * and programs in other languages, must compute the same scores: docs/guides/sharding.md specifies them with test vectors.
+ * and programs in other languages, must compute the same scores. The README of the ring specifies them with test vectors.
  */
 // No named import of `hash`: versions of Node.js without it would fail with a syntax error instead of the message which version
 // is needed.
