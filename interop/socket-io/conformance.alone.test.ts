@@ -9,7 +9,7 @@ import { createAdapter } from "hearsay/socket.io";
 import { Server } from "socket.io";
 import { type Socket as Client, io as connect } from "socket.io-client";
 import { afterEach, describe, expect, test } from "vitest";
-import { closedAddress, loopback } from "../../tests/loopback.ts";
+import { closedAddress, freePort, loopback } from "../../tests/loopback.ts";
 import { isFullTier } from "../../tests/tiers.ts";
 
 const cleanUps: (() => unknown)[] = [];
@@ -197,37 +197,37 @@ test("the only running server asks its own clients and serves its ring, and stay
 test("the samples of docs/guides/socket-io.md", async () => {
   const page = readFileSync(new URL("../../docs/guides/socket-io.md", import.meta.url), "utf8");
   const samples = [...page.matchAll(/^```js\n(.*?)^```/gms)].map(([, text]) => text!.replace(/^import .*/gm, ""));
+  // `interop/programs/guides.test.ts` runs the first server and its clients.
+  const [, , room, worker, recovery, reload, errorListener, ...others] = samples;
+  expect(others).toEqual([]);
+  const run = (program: string, names: Record<string, unknown>) =>
+    new Function(...Object.keys(names), `return (async () => { ${program} })()`)(...Object.values(names));
   const a = await serve({ name: "a" });
-  const node = await createNode({ name: "b", bind: `${loopback}:0`, seeds: [`${loopback}:${a.node.port}`] });
-  const io = new Server(createServer());
-  cleanUps.push(() => io.close().then(() => node.close()));
-  const run = new Function(
-    "io",
-    "createNode",
-    "createAdapter",
-    "optionsFromEnv",
-    "run",
-    `return (async () => { ${samples[0]}${samples[3]} })()`,
-  );
-  await run(
-    io,
-    () => node,
-    createAdapter,
-    () => ({}),
-    () => {},
-  );
-  expect(await io.fetchSockets()).toMatchObject([{ id: a.socket.id }]);
-
+  const join = (name: string) => createNode({ name, bind: `${loopback}:0`, seeds: [`${loopback}:${a.node.port}`] });
   a.socket.join("news");
-  const worker = await createNode({ name: "worker", bind: `${loopback}:0`, seeds: [`${loopback}:${a.node.port}`] });
-  const work = new Function("node", "Server", "createAdapter", `return (async () => { ${samples[2]} })()`);
-  await work(worker, Server, createAdapter);
-  await expect.poll(() => a.heard).toEqual([["report", { id: 7 }]]);
 
-  const rendered: unknown[] = [];
-  a.io.on("connection", (socket) => socket.on("subscribe", (room, answer) => answer(`state of ${room}`)));
-  new Function("socket", "render", samples[1]!)(a.client, (state: unknown) => rendered.push(state));
-  a.client.disconnect().connect();
-  await expect.poll(() => rendered).toEqual(["state of news"]);
-  expect(samples).toHaveLength(4);
+  const node = await join("b");
+  const port = await freePort("0.0.0.0");
+  const names = { Server, createAdapter, node, process: { env: { PORT: String(port) } } };
+  const io: Server = await run(`${recovery}${room}${errorListener} return io;`, names);
+  cleanUps.push(() => io.close().then(() => node.close()));
+  expect(await io.fetchSockets()).toMatchObject([{ id: a.socket.id }]);
+  io.on("connection", (socket) => socket.on("subscribe", (room, answer) => answer(`state of ${room}`)));
+
+  const socket = connect(`http://${loopback}:${port}`, { transports: ["websocket"], reconnection: false });
+  cleanUps.push(() => socket.close());
+  const logged: unknown[] = [];
+  await run(reload!, { socket, console: { log: (state: unknown) => logged.push(state) } });
+  await expect.poll(() => logged).toEqual(["state of news"]);
+  await expect.poll(() => a.heard).toEqual([["joined", socket.id]]);
+
+  const reports: unknown[] = [];
+  socket.on("report", (report) => reports.push(report));
+  socket.io.engine.close();
+  await expect.poll(() => io.of("/").sockets.size).toBe(0);
+  await run(worker!, { Server, createAdapter, createNode: () => join("worker"), optionsFromEnv() {} });
+  await expect.poll(() => a.heard.at(-1)).toEqual(["report", { id: 7 }]);
+  socket.connect();
+  await expect.poll(() => reports).toEqual([{ id: 7 }]);
+  expect([socket.recovered, logged]).toEqual([true, ["state of news"]]);
 });

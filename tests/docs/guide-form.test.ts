@@ -5,6 +5,11 @@ import { expect, test } from "vitest";
 const guides = [
   // One line for each guide.
   "requests",
+  "sharding",
+  "cache",
+  "scheduled-jobs",
+  "rate-limit",
+  "socket-io",
 ];
 
 test.each(guides)("%s.md has at most one table, and no link into a package, before its exact behaviour", (guide) => {

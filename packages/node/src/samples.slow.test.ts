@@ -108,7 +108,6 @@ const pages = [
   "guides/user-events-and-queries.md",
   "guides/channels.md",
   "guides/requests.md",
-  "guides/sharding.md",
   "production/encryption.md",
   "reference/errors.md",
   "production/overload.md",
@@ -279,9 +278,48 @@ test("guides/hand-over.md: a drain saves with the epoch of the load", async () =
   expect(query.mock.calls.map(([, values]) => values)).toEqual([["readme"], ["readme", "> Hello", 7]]);
 });
 
-test("guides/scheduled-jobs.md: a closed job frees its name", async () => {
-  const names = { node: await create(), schedule, database: { query() {} } };
-  for (let i = 0; i < 2; i++) await run(sample("guides/scheduled-jobs.md", "everyMs"), names);
+test("guides/sharding.md: two members split the feeds, and the first forgets the keys that have moved", async () => {
+  const polled: string[] = [];
+  const loops: (() => void)[] = [];
+  const setInterval = (loop: () => void) => loops.push(loop);
+  async function start(name: string) {
+    const node = await create({ name, tags: { role: "web" } });
+    const log = (line: string) => line.startsWith("polling") && polled.push(line);
+    const names = { node, ring: node.ring({ role: "web" }), setInterval, console: { log } };
+    const program = fragments("guides/sharding.md").join("\n");
+    return run<{ profiles: Map<string, object> }>(program, names, "profiles");
+  }
+  const { profiles } = await start("alice");
+  profiles.set("user:1", {}).set("user:2", {});
+  await start("bob");
+  await expect.poll(() => [...profiles.keys()]).toEqual(["user:2"]);
+  for (const loop of loops) loop();
+  expect(polled.sort()).toEqual(["polling news", "polling sport", "polling weather"]);
+});
+
+test("guides/scheduled-jobs.md: the jobs run, the long one stops at its signal, and a closed job frees its name", async () => {
+  const page = "guides/scheduled-jobs.md";
+  const createNode = (options: NodeOptions) => create({ ...options, stateFile: join(folder, options.stateFile!) });
+  const process = { argv: ["node", "jobs.mjs", "alice"] };
+  const { node } = await run<{ node: HearsayNode }>(sample(page, "stateFile"), { createNode, process }, "node");
+  const log = vi.fn();
+  const spy = vi.fn(schedule);
+  const names = { node, schedule: spy, console: { log } };
+
+  /** Stands in for Croner, with a tick each second. */
+  class Cron {
+    nextRun = (after: Date) => new Date((Math.floor(after.getTime() / 1000) + 1) * 1000);
+  }
+  await run(sample(page, "Cron"), { ...names, Cron });
+  await expect.poll(() => log.mock.lastCall?.[0]).toMatch(/^backup of .*\.000Z$/);
+
+  const controller = new AbortController();
+  for (let i = 0; i < 2; i++) {
+    await run(sample(page, "throwIfAborted"), { ...names, setTimeout: () => controller.abort() });
+    await spy.mock.results.at(-1)!.value.close();
+  }
+  const importPages = spy.mock.lastCall![3];
+  await expect(importPages({ time: new Date(), signal: controller.signal })).rejects.toThrow("aborted");
 });
 
 test("guides/recipes.md: a job that must run once finishes an interrupted tick, and no finished one", async () => {

@@ -32,11 +32,17 @@ test("two instances of cache-manager share their entries", async () => {
 
 test("the samples of the manual run", async () => {
   const page = readFileSync(new URL("../../../../../docs/guides/cache.md", import.meta.url), "utf8");
-  const names = { node: a, createCache, createManager, keyvStore, Keyv };
-  for (const [, program] of page.matchAll(/^```js\n(.*?)^```/gms)) {
-    const body = `return (async () => { ${program!.replaceAll(/^import .*/gm, "")} })()`;
-    await new Function(...Object.keys(names), body)(...Object.values(names));
-  }
+  // `interop/programs/guides.alone.test.ts` runs the first program, which defines `users`.
+  const [, ...samples] = Array.from(page.matchAll(/^```js\n(.*?)^```/gms), ([, program]) => program!);
+  const users = createCache(a, { name: "users", maxBytes: 1e6 });
+  const database = { query: vi.fn() };
+  const names = { node: a, users, database, createCache, createManager, keyvStore, Keyv };
+  const body = `return (async () => { ${samples.join("").replaceAll(/^import .*/gm, "")} return renameUser; })()`;
+  const renameUser = await new Function(...Object.keys(names), body)(...Object.values(names));
+  expect(await users.get("7")).toEqual({ name: "Ben" });
+  await renameUser("7", "Benjamin");
+  expect(database.query).toHaveBeenCalledOnce();
+  expect(await users.get("7")).toBeUndefined();
 });
 
 test("Keyv 5 hides a rejected write, unless it has throwOnErrors", async () => {

@@ -7,7 +7,7 @@ import type { AddressInfo } from "node:net";
 import fastifyLimit from "@fastify/rate-limit";
 import express from "express";
 import { rateLimit as expressLimit } from "express-rate-limit";
-import fastify from "fastify";
+import fastify, { type FastifyInstance } from "fastify";
 import type { HearsayNode } from "hearsay";
 import { type ExpressStore, expressStore, fastifyStore } from "hearsay/rate-limit";
 import { afterEach, expect, onTestFinished, test } from "vitest";
@@ -21,32 +21,46 @@ const patient = { timeoutMs: 30_000 };
 const page = readFileSync(new URL("../../../../../docs/guides/rate-limit.md", import.meta.url), "utf8");
 const samples = [...page.matchAll(/^```js\n(.*?)^```/gms)].map(([, code]) => code!.replaceAll(/^import .*/gm, ""));
 
-function runSample(index: number, names: Record<string, unknown>): Promise<void> {
-  return new Function(...Object.keys(names), `return (async () => {${samples[index]}})()`)(...Object.values(names));
+/** Runs the sample with this index, and returns its `app`. `interop/programs/guides.alone.test.ts` runs the first sample. */
+function runSample<App>(index: number, names: Record<string, unknown>): Promise<App> {
+  const body = `return (async () => { ${samples[index]} return app; })()`;
+  return new Function(...Object.keys(names), body)(...Object.values(names));
 }
 
-async function withExpress(node: HearsayNode): Promise<() => Promise<number>> {
+/** Sends a request, and returns its status. */
+type Client = (method: "GET" | "POST", path: string) => Promise<number>;
+
+async function withExpress(node: HearsayNode): Promise<Client> {
+  const store = (_: HearsayNode, options?: object) => expressStore(node, { ...options, ...patient });
   const app = express();
-  await runSample(0, { app, node, rateLimit: expressLimit, expressStore: () => expressStore(node, patient) });
-  const server = app.get("/", (_, response) => response.end()).listen(0, "127.0.0.1");
+  await runSample(1, { app, node, rateLimit: expressLimit, expressStore: store });
+  const server = app.use((_, response) => response.end()).listen(0, "127.0.0.1");
   onTestFinished(() => server.close().closeAllConnections());
   await once(server, "listening");
-  const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}/`;
-  return () => fetch(url).then((response) => response.text().then(() => response.status));
+  const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
+  return (method, path) =>
+    fetch(url + path, { method }).then((response) => response.text().then(() => response.status));
 }
 
-async function withFastify(node: HearsayNode): Promise<() => Promise<number>> {
-  const app = fastify();
-  await runSample(1, { app, node, rateLimit: fastifyLimit, fastifyStore: () => fastifyStore(node, patient) });
-  app.get("/", async () => "");
-  return async () => (await app.inject("/")).statusCode;
+async function withFastify(node: HearsayNode): Promise<Client> {
+  const names = { Fastify: fastify, node, rateLimit: fastifyLimit, fastifyStore: () => fastifyStore(node, patient) };
+  const app = await runSample<FastifyInstance>(2, names);
+  return async (method, url) => (await app.inject({ method, url })).statusCode;
 }
+
+test.each([withExpress, withFastify])("five logins pass, whatever other requests came before (%o)", async (serve) => {
+  const servers = await Promise.all((await nodes.pool(["a", "b"])).map(serve));
+  for (let i = 0; i < 6; i++) await servers[i % 2]!("GET", "/");
+  const statuses: number[] = [];
+  for (let i = 0; i < 6; i++) statuses.push(await servers[i % 2]!("POST", "/login"));
+  expect(statuses).toEqual([200, 200, 200, 200, 200, 429]);
+});
 
 test.each([withExpress, withFastify])("exactly 100 of 600 quick requests pass (%o)", async (serve) => {
   const servers = await Promise.all((await nodes.pool(["a", "b", "c"])).map(serve));
   const statuses: number[] = [];
   const client = async (_: unknown, i: number) => {
-    for (let n = 0; n < 20; n++) statuses.push(await servers[i % 3]!());
+    for (let n = 0; n < 20; n++) statuses.push(await servers[i % 3]!("GET", "/"));
   };
   await Promise.all(Array.from({ length: 30 }, client));
   expect([200, 429].map((status) => statuses.filter((one) => one === status).length)).toEqual([100, 500]);
