@@ -34,7 +34,7 @@ test("there are two", () => {
 
 test.skipIf(!isBuilt)("a server of the program's own, with the node's log on standard error", () => {
   const scrape = `
-    await new Promise((resolve) => server.on("listening", resolve));
+    if (!server.listening) await new Promise((resolve) => server.on("listening", resolve));
     console.log(await (await fetch(\`http://127.0.0.1:\${server.address().port}\`)).text());
     await node.leave();
     process.exit();`;

@@ -72,12 +72,9 @@ function sample(page: string, text: string): string {
 const silent = { log() {}, error() {} };
 
 test("production/dashboard.md", async () => {
-  const program = sample("production/dashboard.md", "createDashboard").replace(
-    "app.listen(3000",
-    "const server = app.listen(0",
-  );
+  const program = sample("production/dashboard.md", "createDashboard").replace("app.listen(3000", "app.listen(0");
   const names = { express, createNode: create, createDashboard, process: { env: { DASHBOARD_TOKEN: "sesame" } } };
-  const { server } = await run<{ server: Server }>(program, { ...names, console: silent }, "server");
+  const { server } = await run<{ server: Server }>(program, { ...names, run() {}, console: silent }, "server");
   onTestFinished(() => void server.close());
   await expect.poll(() => server.listening).toBe(true);
   const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}/admin/pool/v1/self`;
@@ -191,7 +188,7 @@ test("production/health-checks.md", async () => {
   await create({ name: "other", keys: [key] });
   const { node } = await run<{ node: HearsayNode }>(
     sample("production/health-checks.md", "createServer"),
-    { createNode: create, createServer },
+    { createNode: create, createServer, run() {} },
     "node",
   );
   await expect.poll(() => node.health().ready).toBe(true);

@@ -38,7 +38,7 @@ export const rateLimitMetricSpecs: readonly MetricSpec<ReturnType<NodeCounts["nu
   counter(
     "hearsay_rate_limit_keys_left_behind_total",
     "leftBehind",
-    "Rate limit keys that a leave did not move, counted by the leaving node and by one remaining owner.",
+    "Rate limit keys that a leave did not move. The leaving node and one remaining owner both count each key, so a sum over nodes can count it twice.",
   ),
 ];
 
