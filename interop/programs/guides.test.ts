@@ -4,6 +4,11 @@ import { checkFirstProgram } from "./first-programs.ts";
 
 const guides = [
   // One line for each guide.
+  "members",
+  "channels",
+  "counters",
+  "replicated-state",
+  "start-and-shutdown",
   "requests",
   "sharding",
   "scheduled-jobs",

@@ -4,6 +4,11 @@ import { expect, test } from "vitest";
 
 const guides = [
   // One line for each guide.
+  "members",
+  "channels",
+  "counters",
+  "replicated-state",
+  "start-and-shutdown",
   "requests",
   "sharding",
   "cache",

@@ -95,7 +95,7 @@ test("guides/replicated-state.md and counters.md", async () => {
     await run(program, { node, os, createNode: create, stateFile: join(folder, "b"), console: silent });
   }
   expect(node.shared.get("feature/search")).toEqual({ enabled: false });
-  expect([node.counter("jobs-done").value(), node.aggregates()]).toEqual([0n, []]);
+  expect([node.counter("jobs-done").value(), node.aggregates()]).toEqual([0n, ["load"]]);
 });
 
 const pages = [
