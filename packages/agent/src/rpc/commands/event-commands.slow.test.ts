@@ -7,7 +7,7 @@ import { Peer, request } from "../../../test/peer.ts";
 import type { AgentPool } from "../../../test/pool.ts";
 import { RpcServer } from "../server.ts";
 
-/** The limits of docs/reference/limits.md. */
+/** The limits of packages/agent/README.md. */
 const MAX_STREAMS = 64;
 const MAX_QUERIES = 64;
 const MAX_QUERIES_OF_ALL = 512;

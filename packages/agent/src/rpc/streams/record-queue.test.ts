@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { type QueuedRecord, RecordQueue, WaitingBytes } from "./record-queue.ts";
 
-/** The limits of docs/reference/limits.md. */
+/** The limits of packages/agent/README.md. */
 const MAX_RECORDS = 512;
 const MAX_WAITING_BYTES = 4 * 1024 * 1024;
 

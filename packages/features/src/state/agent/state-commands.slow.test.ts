@@ -17,7 +17,7 @@ import type { StateChangeRecord } from "../operations.ts";
 import { STATE_OPERATIONS } from "../operations.ts";
 import type { StateRecord } from "./state-records.ts";
 
-/** The limits of docs/reference/limits.md. */
+/** The limits of packages/agent/README.md. */
 const MAX_WATCHES = 16;
 const MAX_WATCHES_OF_ALL = 256;
 
