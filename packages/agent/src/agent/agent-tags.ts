@@ -1,6 +1,6 @@
 /** Changes the tags of a running agent, one change after another, and keeps its tags file equal to them. */
 
-import type { BaseNode } from "@hearsay/node/api/api";
+import type { BaseNode, Logger } from "@hearsay/node/api/api";
 import { type AgentConfig, ConfigError } from "../config/config.ts";
 import { readTagsFile, TAGS_TWICE, writeTagsFile } from "../config/tags-file.ts";
 
@@ -9,14 +9,16 @@ type Tags = Readonly<Record<string, string>>;
 export class AgentTags {
   readonly #node: BaseNode;
   readonly #currentConfig: () => AgentConfig;
+  readonly #log: Logger;
   readonly #signal: AbortSignal;
   /** Resolves when the latest change has ended. Never rejects. */
   #lastChange: Promise<void> = Promise.resolve();
 
   /** @param signal Fires when the agent closes. */
-  constructor(node: BaseNode, currentConfig: () => AgentConfig, signal: AbortSignal) {
+  constructor(node: BaseNode, currentConfig: () => AgentConfig, log: Logger, signal: AbortSignal) {
     this.#node = node;
     this.#currentConfig = currentConfig;
+    this.#log = log;
     this.#signal = signal;
   }
 
@@ -57,13 +59,24 @@ export class AgentTags {
    */
   async #set(tags: Tags, tagsFile: string | undefined): Promise<void> {
     const before = this.#node.local().tags;
-    if (tagsFile !== undefined) await writeTagsFile(tagsFile, tags);
+    if (tagsFile !== undefined) await this.#write(tagsFile, tags);
     if (sameTags(before, tags)) return;
     try {
       await this.#node.setTags(tags, { signal: this.#signal });
     } catch (error) {
       const refused = !sameTags(this.#node.local().tags, tags);
-      if (refused && tagsFile !== undefined) await writeTagsFile(tagsFile, before);
+      if (refused && tagsFile !== undefined) await this.#write(tagsFile, before);
+      throw error;
+    }
+  }
+
+  /** Logs a failure, because the rejection reaches only the client that asked for the change. */
+  async #write(path: string, tags: Tags): Promise<void> {
+    try {
+      await writeTagsFile(path, tags);
+    } catch (error) {
+      const remedy = `the tags are unchanged, so make ${path} writable and set them again`;
+      this.#log.error({ file: path }, `${(error as Error).message}; ${remedy}`);
       throw error;
     }
   }

@@ -38,13 +38,25 @@ export interface Parts {
 }
 
 export function makeMachine(
-  { settings, features, binding, platform, keyring, recorder, saved }: Parts,
+  { settings, features, binding, platform, logger, keyring, recorder, saved }: Parts,
   ofPool: Pick<SerfOptions, "hasLossyLinks" | "withholdsOldEvents">,
 ): PoolMachine {
   const rng = platform.newRng();
   const { time } = platform.scheduler;
   const context = { features, platform, rng, isEncrypted: isEncrypted(settings, keyring) };
-  const write = (path: string, keys: readonly Uint8Array[]) => writeKeyringFile(path, keys, platform.disk);
+  const write = (path: string, keys: readonly Uint8Array[]) => {
+    try {
+      writeKeyringFile(path, keys, platform.disk);
+    } catch (error) {
+      // The answer to the key query reaches only the member that asked.
+      const remedy = "the change is lost at a restart, so make the file writable and repeat the key operation";
+      logger?.error(
+        { file: path, err: error },
+        `Failed to write keyring file ${path}: ${(error as Error).message}; ${remedy}`,
+      );
+      throw error;
+    }
+  };
   const options = {
     ...ofPool,
     name: settings.name,
