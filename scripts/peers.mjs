@@ -101,8 +101,8 @@ export function missing(peers) {
   if (!findPm2()) lines.push("workers under PM2: CI=true npm test installs it, if npm reaches its registry");
   if (!findLimiters())
     lines.push("versions of rate limiters: CI=true npm test installs them, if npm reaches its registry");
-  if (!findFramework("nestjs") || !findFramework("jest-29") || !findFramework("yarn"))
-    lines.push("Jest, NestJS and Yarn: CI=true npm test installs them, if npm reaches its registry");
+  if (!findFramework("nestjs") || !findFramework("jest-29") || !findFramework("yarn") || !findFramework("loggers"))
+    lines.push("Jest, NestJS, Yarn and loggers: CI=true npm test installs them, if npm reaches its registry");
   return [...lines, ...missingHttpPeers(), ...missingShells()];
 }
 
@@ -190,6 +190,7 @@ const frameworks = {
   nestjs: packagesOfExample("nestjs"),
   "jest-29": ["jest@29.7.0"],
   yarn: ["@yarnpkg/cli-dist@4.19.0"],
+  loggers: ["pino@10.4.0", "winston@3.19.0", "bunyan@2.0.5"],
 };
 /** @param {keyof typeof frameworks} name */
 const frameworkEntry = (name) => `${name}-${shortHash(frameworks[name].join())}`;
@@ -205,7 +206,7 @@ function packagesOfExample(name) {
   return Object.entries({ ...manifest.dependencies, ...manifest.devDependencies }).map((entry) => entry.join("@"));
 }
 
-/** Installs PM2, Yarn, the rate limiters and the frameworks. */
+/** Installs PM2, Yarn, the rate limiters, the loggers and the frameworks. */
 export async function bringNpmPeers() {
   await Promise.all([
     npmInstall(pm2, [pm2]),
@@ -213,6 +214,7 @@ export async function bringNpmPeers() {
     npmInstall(frameworkEntry("nestjs"), frameworks.nestjs),
     npmInstall(frameworkEntry("jest-29"), frameworks["jest-29"]),
     npmInstall(frameworkEntry("yarn"), frameworks.yarn),
+    npmInstall(frameworkEntry("loggers"), frameworks.loggers),
   ]);
 }
 

@@ -440,8 +440,8 @@ export interface BaseNode<Events extends Record<keyof Events, unknown[]> = BaseE
 }
 
 /**
- * A logger with pino's methods; `console` works too. Without one the library logs nothing. Lines about an event of the node
- * have the event's name in `event`.
+ * A logger with pino's methods, such as pino or bunyan. `console` works too, and so do winston and NestJS's `Logger`, which need a
+ * cast. Without a logger the library logs nothing. Lines about an event of the node have the event's name in `event`.
  */
 export interface Logger {
   trace(fields: object, message: string): void;

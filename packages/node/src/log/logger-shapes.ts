@@ -1,0 +1,58 @@
+/** Recognises loggers whose methods differ from pino's `(fields, message)`, and converts the calls for them. */
+
+import type { Logger } from "../api/api.ts";
+
+/** The call of a logger's method: its name and its arguments. */
+export type LoggerCall = readonly [method: string, ...args: unknown[]];
+export type LoggerShape = (level: keyof Logger, fields: object, message: string) => LoggerCall;
+
+/** A logger of an unknown kind is called as pino is. */
+export function shapeOf(logger: object): LoggerShape {
+  if ("groupEnd" in logger && "table" in logger) return consoleCall;
+  if (isWinston(logger)) return (level, fields, message) => [winstonLevel(logger, level), message, fields];
+  if (isNest(logger)) return nestCall;
+  return (level, fields, message) => [level, fields, message];
+}
+
+export function hasMethod(logger: object, name: string): boolean {
+  try {
+    return typeof Reflect.get(logger, name) === "function";
+  } catch {
+    // A strict mock throws for a property that it does not have.
+    return false;
+  }
+}
+
+/** Prints the message alone: the fields repeat what it says. `console.trace` would print a stack. */
+const consoleCall: LoggerShape = (level, _, message) => [level === "trace" ? "debug" : level, `hearsay: ${message}`];
+
+/**
+ * winston defines `error` and `isErrorEnabled` on one prototype (`create-logger.js`). An adapter that inherits from a winston
+ * logger has its own `warn` or `error`, and takes the fields first. The module `winston` is a logger, too.
+ */
+function isWinston(logger: object): boolean {
+  if (!("transports" in logger)) return false;
+  if (hasMethod(logger, "createLogger")) return !hasMethod(logger, "trace");
+  const definesLevel = (object: object) => Object.hasOwn(object, "warn") || Object.hasOwn(object, "error");
+  let owner: object | null = logger;
+  while (owner && !definesLevel(owner)) owner = Object.getPrototypeOf(owner);
+  return owner !== null && Object.hasOwn(owner, "isErrorEnabled") && hasMethod(logger, "pipe");
+}
+
+/** winston's default levels have `silly` for `trace`. Its syslog levels have `warning` for `warn`. */
+function winstonLevel(logger: object, level: keyof Logger): string {
+  if (level === "trace" && !hasMethod(logger, level)) return "silly";
+  return level === "warn" && !hasMethod(logger, level) ? "warning" : level;
+}
+
+/** NestJS's `LoggerService` has `log` and `verbose` in place of `info` and `trace`. */
+function isNest(logger: object): boolean {
+  const has = (name: string) => hasMethod(logger, name);
+  return has("log") && has("verbose") && !has("info") && !has("trace");
+}
+
+const NEST_METHODS = { trace: "verbose", debug: "debug", info: "log", warn: "warn", error: "error" } as const;
+
+/** NestJS would print the fields as a second message. Its `error` takes a stack after the message. */
+const nestCall: LoggerShape = (level, { err }: { err?: { stack?: unknown } }, message) =>
+  level === "error" && typeof err?.stack === "string" ? [level, message, err.stack] : [NEST_METHODS[level], message];
