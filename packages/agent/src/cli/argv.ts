@@ -34,14 +34,28 @@ export function readWords(argv: readonly string[], flags: readonly FlagSpec[], f
     }
     const [, name = "", inline] = /^--?([^=]*)(?:=(.*))?$/s.exec(word)!;
     const flag = flags.find((known) => known.name === name);
-    if (flag === undefined)
-      throw new UsageError(`unknown flag -${name}${suggestion(name, flags, (near) => `-${near}`)}`);
+    if (flag === undefined) throw unknownFlag(name, flags);
     if (flag.value === undefined) given.push([name, switchValue(name, inline)]);
     else if (inline !== undefined) given.push([name, inline]);
     else if (++i < argv.length) given.push([name, argv[i]!]);
     else throw new UsageError(`-${name} requires a value: -${name}=${flag.value}`);
   }
   return { given, args };
+}
+
+/** The agent has Serf's names for these flags. The library and other commands that join a pool have the second ones. */
+const SYNONYMS = [
+  ["node", "name"],
+  ["join", "seeds", "seed"],
+];
+
+function unknownFlag(name: string, flags: readonly FlagSpec[]): UsageError {
+  const names = flags.map((flag) => flag.name);
+  // In other commands these words mean other things, such as the name of a file.
+  const joinsPool = names.includes("join") || names.includes("seeds");
+  const synonyms = joinsPool ? SYNONYMS.find((words) => words.includes(name)) : undefined;
+  const meant = synonyms?.find((word) => names.includes(word)) ?? nearest(name, names);
+  return new UsageError(`unknown flag -${name}${meant === undefined ? "" : `; did you mean -${meant}?`}`);
 }
 
 /**

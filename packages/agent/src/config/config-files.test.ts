@@ -247,7 +247,10 @@ describe("keys", () => {
     ["[]", "contains no keys"],
     ["{}", "must contain a JSON array"],
     ["nonsense", "keyring.json:1:1: keys and strings must be in double quotes"],
-    ['["AAAA"]', "keyring.json:1:2: key 1 must be 16, 24 or 32 bytes long, received 3 bytes"],
+    [
+      '["AAAA"]',
+      "keyring.json:1:2: key 1 must be 16, 24 or 32 bytes long, received 3 bytes after decoding base64; generate a key with: hearsay keygen",
+    ],
   ])("keyring %s", async (content, message) => {
     await expect(load("-keyring-file", put("keyring.json", content))).rejects.toThrow(message);
   });

@@ -60,7 +60,7 @@ test("keys, and errors without a flag", async () => {
   const error = await createNode(nodeOptions(DEFAULT_CONFIG, derived(DEFAULT_CONFIG, ["AAAA"]), silent)).catch(
     (reason: unknown) => reason,
   );
-  expect(inFlagWords(error, DEFAULT_CONFIG)).toMatch(/^-encrypt must .* received 3 bytes$/);
+  expect(inFlagWords(error, DEFAULT_CONFIG)).toMatch(/^-encrypt must .* received 3 bytes .* hearsay keygen$/);
   expect(inFlagWords(error, { ...DEFAULT_CONFIG, keyringFile: "keys.json" })).toMatch(/^-keyring-file must /);
   expect(inFlagWords(new Error("x: y"), DEFAULT_CONFIG)).toBe("x: y");
 });

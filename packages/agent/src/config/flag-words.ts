@@ -1,4 +1,5 @@
 /** Rewrites errors for users of the agent: flags, or keys of configuration files, replace the names of library options. */
+import { ONE_FOR_EACH_ITEM } from "@hearsay/node/network/target";
 import type { AgentConfig, SettingTable } from "./config.ts";
 
 /** A second option in a message, which the first is compared with or requires. */
@@ -9,7 +10,10 @@ export function inFlagWords(error: unknown, config: AgentConfig): string {
   const { message, option } = error as Error & { readonly option?: string };
   const flag = option === undefined ? undefined : flagOf(option, config);
   if (option === undefined || flag === undefined) return message;
-  return flag + afterOption(message, option).replace(OTHER_OPTION, (other) => flagOf(other, config) ?? other);
+  const rest = afterOption(message, option).replace(OTHER_OPTION, (other) => flagOf(other, config) ?? other);
+  return (
+    flag + rest.replace(ONE_FOR_EACH_ITEM, "repeat the flag for each address, or use an array in a configuration file")
+  );
 }
 
 /** The text to put after the flag: ` must be …` if the option is the subject of the message, otherwise `: problem`. */

@@ -90,7 +90,10 @@ test.each([
   [{ HEARSAY_SEEDS: "127.example" }, "HEARSAY_ENCRYPT_KEY: is not set"],
   [{ HEARSAY_SEEDS: "127.0.0.1", HEARSAY_BIND: ":7946-7961" }, "HEARSAY_ENCRYPT_KEY: is not set"],
   [{ HEARSAY_ADVERTISE: "10.0.0.1" }, "HEARSAY_ENCRYPT_KEY: is not set"],
-  [{ HEARSAY_ENCRYPT_KEY: "secret" }, "HEARSAY_ENCRYPT_KEY[0] must be 16, 24 or 32 bytes long, received 4 bytes"],
+  [
+    { HEARSAY_ENCRYPT_KEY: "secret" },
+    "HEARSAY_ENCRYPT_KEY[0] must be 16, 24 or 32 bytes long, received 4 bytes after decoding base64; generate a key with: hearsay keygen",
+  ],
   [{ HEARSAY_SEEDS: "web # the service" }, 'HEARSAY_SEEDS[1] must be an IP address or a host name, received "#"'],
   [{ HEARSAY_NAME: `web HEARSAY_ENCRYPT_KEY=${key}` }, "HEARSAY_NAME contains another variable"],
   [{ HEARSAY_BIND: "127.0.0.1:7949-7946" }, "HEARSAY_BIND must"],

@@ -104,7 +104,7 @@ export function optionError(
   option: string,
   value: unknown,
   rule: string,
-  { hint, cause }: { readonly hint?: string; readonly cause?: unknown } = {},
+  { hint, cause }: { readonly hint?: string | undefined; readonly cause?: unknown } = {},
 ): NodeError {
   const problem = `${option} ${rule}, received ${show(value)}`;
   const details = cause === undefined ? { option } : { option, cause };

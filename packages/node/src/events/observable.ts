@@ -2,7 +2,7 @@
 
 import { type InspectOptions, inspect } from "node:util";
 import type { CallOptions } from "../api/api.ts";
-import { callOptions, lenient } from "../options/call-options.ts";
+import { callOptions, lenient, warnOfListener } from "../options/call-options.ts";
 import { EventStreams } from "./event-stream.ts";
 import { SafeEmitter } from "./safe-emitter.ts";
 
@@ -18,7 +18,8 @@ export abstract class Observable<
   protected abstract readonly kind: string;
   readonly #streams = new EventStreams<Streamed>();
 
-  events(options?: CallOptions): AsyncIterable<Streamed & { readonly dropped: number }> {
+  events(options?: CallOptions, ...ignored: unknown[]): AsyncIterable<Streamed & { readonly dropped: number }> {
+    warnOfListener("events", options, ...ignored);
     return this.#streams.open(callOptions("events", lenient(options)).signal);
   }
 

@@ -43,13 +43,13 @@ test("the message of an error has the place of the key, and not the key", () => 
     "16
     24
     32
-    BAD_KEY keys | keys must be 16, 24 or 32 bytes long, received 0 bytes
-    BAD_KEY keys | keys must be 16, 24 or 32 bytes long, received 15 bytes
-    BAD_KEY keys | keys must be 16, 24 or 32 bytes long, received 17 bytes
-    BAD_KEY keys | keys must be 16, 24 or 32 bytes long, received 23 bytes
-    BAD_KEY keys | keys must be 16, 24 or 32 bytes long, received 31 bytes
-    BAD_KEY keys | keys must be 16, 24 or 32 bytes long, received 33 bytes
-    BAD_KEY keys | keys[1] must be 16, 24 or 32 bytes long, received 17 bytes
+    BAD_KEY keys | keys must be 16, 24 or 32 bytes long, received 0 bytes; generate a key with: hearsay keygen
+    BAD_KEY keys | keys must be 16, 24 or 32 bytes long, received 15 bytes; generate a key with: hearsay keygen
+    BAD_KEY keys | keys must be 16, 24 or 32 bytes long, received 17 bytes; generate a key with: hearsay keygen
+    BAD_KEY keys | keys must be 16, 24 or 32 bytes long, received 23 bytes; generate a key with: hearsay keygen
+    BAD_KEY keys | keys must be 16, 24 or 32 bytes long, received 31 bytes; generate a key with: hearsay keygen
+    BAD_KEY keys | keys must be 16, 24 or 32 bytes long, received 33 bytes; generate a key with: hearsay keygen
+    BAD_KEY keys | keys[1] must be 16, 24 or 32 bytes long, received 17 bytes after decoding base64; generate a key with: hearsay keygen
     BAD_KEY encrypt | encrypt must be an array of Uint8Arrays or base64 strings, primary key first
     BAD_KEY keys | keys[0] must be a Uint8Array or a base64 string; generate a key with: hearsay keygen
     BAD_KEY key | key must be a Uint8Array or a base64 string; generate a key with: hearsay keygen

@@ -3,6 +3,8 @@
 import { types } from "node:util";
 import { NodeError } from "../api/errors.ts";
 
+const KEYGEN = "generate a key with: hearsay keygen";
+
 /** For options that are read after their call has returned, when the caller may have wiped its keys. Invalid keys pass unchanged. */
 export function withCopiedKeys<O extends { readonly keys?: unknown }>(options: O): O {
   if (!Array.isArray(options.keys)) return options;
@@ -22,8 +24,7 @@ export function checkKeys(option: string, keys: unknown): Uint8Array[] {
   return keys.map((key: unknown, i) => {
     const where = `${option}[${i}]`;
     if (key !== undefined && key !== "") return checkKey(option, key, where);
-    const remedy =
-      "if the key comes from an environment variable, set that variable; generate a key with: hearsay keygen";
+    const remedy = `if the key comes from an environment variable, set that variable; ${KEYGEN}`;
     throw new NodeError("BAD_KEY", `${where} is ${key === "" ? "empty" : "undefined"}; ${remedy}`, { option });
   });
 }
@@ -35,7 +36,8 @@ export function checkKeys(option: string, keys: unknown): Uint8Array[] {
 export function checkKey(option: string, key: unknown, where: string = option): Uint8Array {
   const bytes = keyBytes(option, key, where);
   if (bytes.length !== 16 && bytes.length !== 24 && bytes.length !== 32) {
-    const message = `${where} must be 16, 24 or 32 bytes long, received ${bytes.length} bytes`;
+    const received = `${bytes.length} bytes${typeof key === "string" ? " after decoding base64" : ""}`;
+    const message = `${where} must be 16, 24 or 32 bytes long, received ${received}; ${KEYGEN}`;
     throw new NodeError("BAD_KEY", message, { option });
   }
   return bytes;
@@ -48,7 +50,7 @@ export function keyBytes(option: string, key: unknown, where: string = option): 
   if (types.isUint8Array(key)) return Uint8Array.from(key);
   const text = typeof key === "string" ? key.replaceAll(/\s/g, "") : undefined;
   if (text === undefined || !/^[A-Za-z0-9+/_-]*={0,2}$/.test(text)) {
-    const message = `${where} must be a Uint8Array or a base64 string; generate a key with: hearsay keygen`;
+    const message = `${where} must be a Uint8Array or a base64 string; ${KEYGEN}`;
     throw new NodeError("BAD_KEY", message, { option });
   }
   return Uint8Array.from(Buffer.from(text, "base64"));

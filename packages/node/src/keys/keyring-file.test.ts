@@ -36,7 +36,10 @@ describe("reading", () => {
     ['{"keys":[]}', ":1:1: must contain a JSON array"],
     ["[]", ": is empty: Keyring file contains no keys"],
     ["[7]", ":1:2: key 1 must be a Uint8Array or a base64 string"],
-    [`["${base64(1)}", "c2VjcmV0"]`, ":1:50: key 2 must be 16, 24 or 32 bytes long, received 6 bytes"],
+    [
+      `["${base64(1)}", "c2VjcmV0"]`,
+      ":1:50: key 2 must be 16, 24 or 32 bytes long, received 6 bytes after decoding base64; generate a key with: hearsay keygen",
+    ],
     [`["secret!"]`, ":1:2: key 1 must be a Uint8Array or a base64 string"],
     [`["${"A".repeat(70_000)}"]`, ": is larger than 65536 bytes"],
   ])("%.20s", async (text, message) => {

@@ -5,6 +5,7 @@ import { addressBytes, mappedBytes } from "@hearsay/core";
 import { optionError } from "../api/errors.ts";
 import { isLinkLocal, isLoopback, isWildcard } from "./advertise.ts";
 import { plainAddress } from "./sockets.ts";
+import { ONE_FOR_EACH_ITEM } from "./target.ts";
 
 interface AddressRange {
   /** Always in the 16-byte form, so that a range of mapped addresses contains the IPv4 addresses. */
@@ -18,6 +19,8 @@ export function checkRanges(option: string, ranges: unknown): readonly string[] 
   if (!Array.isArray(ranges)) throw optionError(option, ranges, "must be an array of CIDR ranges such as 10.0.0.0/8");
   for (const [i, range] of ranges.entries()) {
     if (typeof range === "string" && rangeOf(range)) continue;
+    if (typeof range === "string" && range.includes(","))
+      throw optionError(`${option}[${i}]`, range, "must be a single CIDR range", { hint: ONE_FOR_EACH_ITEM });
     const isAddress = typeof range === "string" && addressBytes(range.trim()) !== undefined;
     const problem = isAddress
       ? `must include a prefix length, as in ${range.trim()}/${range.includes(":") ? 128 : 32}`

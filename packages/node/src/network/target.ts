@@ -25,7 +25,11 @@ const MAX_RANGE = 256;
 /** The rule that an address breaks, such as "must include a host". */
 interface TargetProblem {
   readonly problem: string;
+  readonly hint?: string;
 }
+
+/** The hint for an item of a list that has several addresses, separated by commas. */
+export const ONE_FOR_EACH_ITEM = "use one array item for each address";
 
 /** DNS names: labels of letters, digits, `-` and `_`, at most 253 characters, with an optional dot at the end. */
 const hostPattern =
@@ -35,6 +39,7 @@ const hostPattern =
 export function parseTarget(text: string): Target | TargetProblem {
   const slash = text.indexOf("/");
   const rest = (slash < 0 ? text : text.slice(slash + 1)).trim();
+  if (rest.includes(",")) return { problem: "must be a single address", hint: ONE_FOR_EACH_ITEM };
   const srv = /^srv:\/{0,2}/i.exec(text.trim());
   if (srv || rest.startsWith("_")) {
     const service = srv ? text.trim().slice(srv[0].length) : rest;

@@ -58,7 +58,7 @@ export function checkSeeds(option: string, seeds: unknown): string[] {
     if (typeof seed !== "string")
       throw optionError(`${option}[${i}]`, seed, "must be a string of the form host[:port]");
     const target = parseTarget(seed);
-    if ("problem" in target) throw optionError(`${option}[${i}]`, seed, target.problem);
+    if ("problem" in target) throw optionError(`${option}[${i}]`, seed, target.problem, { hint: target.hint });
     return seed;
   });
 }

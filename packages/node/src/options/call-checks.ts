@@ -7,7 +7,7 @@ import type { WideScope } from "@hearsay/mesh/peers/scope-names";
 import { encodeTags, type QueryRequest, SerfError } from "@hearsay/serf";
 import { badOption, NodeError, optionError } from "../api/errors.ts";
 import type { QueryOptions, Scope } from "../api/serf-api.ts";
-import { callOptions, checkSignal } from "./call-options.ts";
+import { callOptions, checkSignal, refuseListener } from "./call-options.ts";
 
 /** Longest timeout of a query: ms. */
 const MAX_QUERY_TIMEOUT_MS = 24 * 3600 * 1000;
@@ -64,6 +64,8 @@ export interface QueryToSend extends QueryRequest {
 }
 
 export function checkQuery(name: unknown, payload: unknown, options: QueryOptions): QueryToSend {
+  refuseListener("payload", payload, "must be a string or a Uint8Array");
+  refuseListener("options", options);
   const { filterNodes, filterTags, acks, relayFactor, endEarly, uncheckedPatterns, ...rest } = callOptions(
     "query",
     options,
@@ -177,6 +179,16 @@ export function checkWantedTags(tags: unknown): Readonly<Record<string, string>>
   }
   for (const [tag, value] of Object.entries(tags)) checkText(`tags.${tag}`, value);
   return tags as Readonly<Record<string, string>>;
+}
+
+/** As `checkWantedTags`, for `alive`, whose options are easily mistaken for its first argument. */
+export function checkAliveTags(tags: unknown): Readonly<Record<string, string>> {
+  const { self } = Object(tags);
+  if (typeof self === "boolean")
+    throw optionError("tags.self", self, "must be a string", {
+      hint: `pass { self: ${self} } as the second argument: alive({}, { self: ${self} })`,
+    });
+  return checkWantedTags(tags);
 }
 
 /** Checks a boolean option of a method, which may be undefined. */

@@ -19,6 +19,8 @@ export function callOptions<T extends object>(
   known: readonly string[] = ["signal"],
 ): T & CallOptions {
   if (options === undefined) return {} as T & CallOptions;
+  if (typeof options === "function")
+    throw optionError("options", options, "must be an object", { hint: `${method}() takes no callback` });
   if (typeof options !== "object" || options === null) throw badOption("options", "must be an object");
   for (const [name, value] of Object.entries(options)) {
     if (value === undefined || known.includes(name)) continue;
@@ -28,6 +30,22 @@ export function callOptions<T extends object>(
   }
   checkSignal((options as CallOptions).signal);
   return options;
+}
+
+const READ_STREAM = "read the result with for await";
+
+/**
+ * Refuses a listener in place of an argument of a method that returns a stream.
+ * @throws NodeError BAD_OPTION
+ */
+export function refuseListener(option: string, value: unknown, rule = "must be an object"): void {
+  if (typeof value === "function") throw optionError(option, value, rule, { hint: READ_STREAM });
+}
+
+/** Warns of a listener among arguments that a method with a stream ignores. An error would stop programs that start. */
+export function warnOfListener(method: string, ...ignored: readonly unknown[]): void {
+  if (ignored.some((value) => typeof value === "function"))
+    warnOnce("HEARSAY_UNKNOWN_OPTION", `${method}() never calls the function that it received; ${READ_STREAM}`);
 }
 
 /** For methods that ignore an options argument that is no object, such as the index that `forEach` passes. */

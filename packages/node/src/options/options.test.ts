@@ -190,7 +190,10 @@ describe("one line each, naming the option, the value and what would be right", 
   test("keys, whose values are never shown", () => {
     for (const [key, message] of [
       ["secret!", "keys[0] must be a Uint8Array or a base64 string; generate a key with: hearsay keygen"],
-      ["c2VjcmV0", "keys[0] must be 16, 24 or 32 bytes long, received 6 bytes"],
+      [
+        "c2VjcmV0",
+        "keys[0] must be 16, 24 or 32 bytes long, received 6 bytes after decoding base64; generate a key with: hearsay keygen",
+      ],
     ] as const) {
       const error = refused(() => settingsOf({ keys: [key] }));
       expect(error).toMatchObject({ code: "BAD_KEY", option: "keys", message });

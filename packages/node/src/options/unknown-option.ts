@@ -6,9 +6,10 @@ import { nearest } from "./nearest.ts";
 /** The names of the settings in each option that is an object. */
 export type NestedOptions = Readonly<Record<string, readonly string[]>>;
 
-/** Names that other gossip libraries use. */
+/** Names that other gossip libraries and the manual use, each with a text that begins with the option's name. */
 const foreignNames = new Map([
   ["fanout", "config.gossipNodes"],
+  ["federation", "levels"],
   ["port", 'bind, as in bind: "0.0.0.0:7946"'],
 ]);
 
@@ -27,7 +28,10 @@ export function refuseUnknown(options: object, known: readonly string[], nested:
     const groups = Object.keys(nested).filter((group) => nested[group]!.includes(name));
     // Features inherit their gossip settings from `config`.
     if (groups.includes("config")) return `config.${name}`;
-    return foreignNames.get(name) ?? (groups.map((group) => `${group}.${name}`).join(" or ") || undefined);
+    const meant = foreignNames.get(name);
+    // A raw pool and a device lack some options of a node.
+    if (meant !== undefined && known.includes(meant.split(/\W/)[0]!)) return meant;
+    return groups.map((group) => `${group}.${name}`).join(" or ") || undefined;
   };
   for (const [name, value] of Object.entries(options)) {
     if (value === undefined) continue;

@@ -57,7 +57,12 @@ export function createClient(url: string, options: ClientOptions = {}): UntypedC
       if (type.includes("octet-stream")) return response.blob();
       return type.includes("json") ? response.json() : response.text();
     },
-    stream: (route, input = {}) => streamEvents(send, route, input),
+    stream(route, input = {}, ...ignored: unknown[]) {
+      // The client also runs in browsers, which have no process warnings.
+      if ([input, ...ignored].some((value) => typeof value === "function"))
+        console.warn("hearsay: stream() never calls the function that it received; read the result with for await");
+      return streamEvents(send, route, input);
+    },
   };
 }
 

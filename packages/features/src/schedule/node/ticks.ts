@@ -2,17 +2,24 @@
 
 import { NodeError, optionError } from "@hearsay/node/api/errors";
 import { checkNames, checkSetting } from "@hearsay/node/options/option-checks";
+import { unknownOption } from "@hearsay/node/options/unknown-option";
 import type { ScheduleOptions } from "./schedule-api.ts";
 
 /** Time zones set their clocks back at a full quarter of an hour, by up to two hours. */
 const QUARTER_MS = 900_000;
 const REPEATED_QUARTERS = 8;
 
+const CRON_NEXT = "such as (after) => cron.nextRun(after) with Croner";
+
 /** The first tick after a time, or Infinity. */
 export type NextTick = (after: number) => number;
 
 /** @throws NodeError BAD_OPTION, as does the result */
 export function ticksOf(options: ScheduleOptions): NextTick {
+  if (typeof options !== "object" || options === null)
+    throw optionError("options", options, "must be an object such as { everyMs }, or { next } for a cron expression");
+  if ("cron" in options && options.cron !== undefined)
+    throw unknownOption("options.cron", `options.next, ${CRON_NEXT}`);
   const { everyMs, next } = checkNames("options", options, ["everyMs", "next"]);
   if ((everyMs === undefined) === (next === undefined))
     throw new NodeError("BAD_OPTION", "options must contain exactly one of everyMs and next", { option: "options" });
@@ -20,7 +27,7 @@ export function ticksOf(options: ScheduleOptions): NextTick {
     const ms = Number(checkSetting("everyMs", everyMs, [1, Number.MAX_SAFE_INTEGER, true]));
     return (after) => (Math.floor(after / ms) + 1) * ms;
   }
-  if (typeof next !== "function") throw optionError("next", next, "must be a function");
+  if (typeof next !== "function") throw optionError("next", next, `must be a function, ${CRON_NEXT}`);
   const call = (after: number): unknown => next(new Date(after)) ?? Number.POSITIVE_INFINITY;
   return (after) => {
     if (after === Number.POSITIVE_INFINITY) return after;

@@ -18,6 +18,8 @@ const folder = mkdtempSync(join(tmpdir(), "hearsay-agents-"));
 afterEach(endAgents);
 afterAll(() => rmSync(folder, { recursive: true, force: true }));
 
+const NO_OWN_KEY = "No such key among the agent's own keys; for a shared key, add -shared";
+
 const at = (of: RunningAgent) => `-rpc-addr=${of.rpc}`;
 
 /** Starts agents `n1` … and waits until all see each other. */
@@ -40,8 +42,8 @@ test("a key set at one agent can be read, listed and watched at all others", asy
   for (const each of [b, c]) await expect.poll(() => ok("state", "list", at(each))).toBe('n1  load  {"cpu":0.5}\n');
   await expect.poll(() => ok("state", "list", "-shared", at(c))).toMatch(/^leader {2}.* {2}n2 {2}n2\n$/);
   expect(await ok("state", "get", "-member=n1", "load", at(b))).toBe('{"cpu":0.5}\n');
-  expect(await failure("state", "get", "load", at(b))).toBe('Error reading "load": No such key');
-  expect(await failure("state", "delete", "load", at(b))).toBe('Error deleting "load": No such key');
+  expect(await failure("state", "get", "load", at(b))).toBe(`Error reading "load": ${NO_OWN_KEY}`);
+  expect(await failure("state", "delete", "load", at(b))).toBe(`Error deleting "load": ${NO_OWN_KEY}`);
   await ok("state", "delete", "load", at(a));
   await ok("state", "delete", "-shared", "leader", at(c));
   await expect.poll(() => ok("state", "list", at(b))).toBe("");

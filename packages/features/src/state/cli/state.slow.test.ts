@@ -22,8 +22,8 @@ const file = (name: string, content: string | Uint8Array): string => {
   return path;
 };
 
-test.each(["get", "delete"])("at a terminal, %s of a missing own key mentions -shared", async (verb) => {
-  const typed = (...words: string[]) => stand.run(["state", verb, ...words], { errColumns: 80 });
+test.each(["get", "delete"])("%s of a missing own key mentions -shared", async (verb) => {
+  const typed = (...words: string[]) => stand.run(["state", verb, ...words]);
   expect(await typed("k")).toMatchObject({ code: 1, err: expect.stringContaining("add -shared") });
   expect(await typed("-shared", "k")).toMatchObject({ code: 1, err: expect.stringMatching(/No such key\n$/) });
 });

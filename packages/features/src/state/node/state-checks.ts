@@ -6,7 +6,7 @@
 import { NodeError, optionError, show } from "@hearsay/node/api/errors";
 import type { Scope } from "@hearsay/node/api/serf-api";
 import { checkScope } from "@hearsay/node/options/call-checks";
-import { callOptions, lenient } from "@hearsay/node/options/call-options";
+import { callOptions, lenient, refuseListener, warnOfListener } from "@hearsay/node/options/call-options";
 import { reservedPrefixOf } from "./reserved-keys.ts";
 import type { ScopeOptions, SetOptions, WatchOptions } from "./state-api.ts";
 
@@ -57,10 +57,14 @@ export function checkWatch(
   method: "state.watch" | "shared.watch",
   prefix: unknown,
   options: WatchOptions | undefined,
+  ignored: readonly unknown[],
 ): WatchOptions & { readonly prefix: string } {
+  refuseListener("prefix", prefix, "must be a string");
   const checked = checkPrefix(prefix);
+  refuseListener("options", options);
   const { initial = false, signal } = callOptions(method, options, ["initial", ...scopeOf(method), "signal"]);
   if (typeof initial !== "boolean") throw optionError("initial", initial, "must be a boolean");
+  warnOfListener(method, ...ignored);
   return { prefix: checked, initial, ...(signal ? { signal } : {}) };
 }
 

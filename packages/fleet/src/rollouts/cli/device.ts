@@ -9,6 +9,7 @@ import { parseDuration } from "@hearsay/agent/duration";
 import { AgentLog } from "@hearsay/agent/log/agent-log";
 import { oneLine } from "@hearsay/agent/rpc/commands/join-error";
 import type { Logger } from "@hearsay/node/api/api";
+import { ONE_FOR_EACH_ITEM } from "@hearsay/node/network/target";
 import type { Device } from "../../devices/node/device-api.ts";
 import { commandOptions } from "../agent/rollout-handlers.ts";
 import type { DeviceOptions, RolloutOptions } from "../node/model/rollout-api.ts";
@@ -51,7 +52,8 @@ export async function run({ flags, io }: Call): Promise<number> {
     return device.stats().lastContact === undefined ? 1 : 0;
   } catch (error) {
     if (stop.signal.aborted) return 1;
-    throw new CommandError(`Error running the device: ${oneLine((error as Error).message)}`);
+    const problem = (error as Error).message.replace(ONE_FOR_EACH_ITEM, "repeat the flag -join for each address");
+    throw new CommandError(`Error running the device: ${oneLine(problem)}`);
   }
 }
 

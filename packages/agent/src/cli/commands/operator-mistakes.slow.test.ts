@@ -1,0 +1,48 @@
+/** An operator learns the remedy for a flag in another command's form, and for a file that the agent cannot write. */
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { afterEach, expect, onTestFinished, test } from "vitest";
+import { agent, cli, endAgents, failure } from "../../../test/running-agents.ts";
+
+afterEach(endAgents);
+
+const AGENT = ["agent", "-bind=127.0.0.1:0", "-rpc-addr=127.0.0.1:0"];
+
+test.each([
+  [["agent", "--name", "web-1"], "unknown flag -name; did you mean -node?"],
+  [["agent", "-seeds=a"], "unknown flag -seeds; did you mean -join?"],
+  [["device", "-node=d"], "unknown flag -node; did you mean -name?"],
+  [["shell", "-join=a"], "unknown flag -join; did you mean -seeds?"],
+  [["query", "-name=q"], /unknown flag -name(?!; did)/],
+  [[...AGENT, "-join=a,b"], /-join must be a single address.*; repeat the flag/],
+  [[...AGENT, "-retry-join=a:1,b:2"], /-retry-join must be a single address.*; repeat the flag/],
+  [[...AGENT, "-cidrs-allowed=10.0.0.0/8,fd00::/8"], /-cidrs-allowed must be a single CIDR range.*; repeat the flag/],
+  [["device", "-join=a:1,b:2"], "repeat the flag -join"],
+])("%j", async (words, hint) => {
+  expect(await failure(...words)).toMatch(hint);
+});
+
+test("hearsay join with commas", async () => {
+  const { rpc } = await agent();
+  expect(await failure("join", `-rpc-addr=${rpc}`, "a:1,b:2")).toContain("pass each address separately");
+});
+
+const key = (fill: number) => Buffer.alloc(16, fill).toString("base64");
+
+test.each([
+  ["keyring", [key(1)], ["keys", `-install=${key(2)}`]],
+  ["tags", { role: "web" }, ["tags", "-set=role=db"]],
+])("the agent logs an error if it cannot write its %s file", async (kind, content, command) => {
+  const folder = mkdtempSync(join(tmpdir(), "hearsay-unwritable-"));
+  onTestFinished(() => rmSync(folder, { recursive: true, force: true }));
+  const path = join(folder, "file.json");
+  writeFileSync(path, JSON.stringify(content));
+  const running = await agent(`-${kind}-file=${path}`);
+  rmSync(folder, { recursive: true });
+  expect(await cli(...command, `-rpc-addr=${running.rpc}`).code).toBe(1);
+  const errors = () => running.out.split("\n").filter((line) => line.includes("[ERR]"));
+  await expect.poll(errors).toEqual([expect.stringContaining(`Failed to write ${kind} file`)]);
+  expect(errors()[0]).toContain(path);
+  expect(running.out).not.toContain(key(2));
+});
