@@ -11,7 +11,8 @@ export const refusalTexts: Readonly<Record<RefusalCause, string>> = {
   "other-key":
     "the node name is registered to a different key; choose another name or, if this node's identity file was lost, run hearsay identity forget on the other members",
   revoked: "the identity key has been revoked; restart this node with a new identity file and a new ticket",
-  "not-listed": "the node name is not listed; add this node's public key to memberKeys on the other members",
+  "not-listed":
+    "the node name is not listed; add this node's public key to memberKeys on the other members and restart them (agents: SIGHUP)",
   "no-ticket": "no admission ticket is configured; issue one with hearsay identity issue, and set admissionTicket",
   "ticket-expired": `the admission ticket has expired; ${renew}`,
   "ticket-invalid": `the admission ticket was issued for a different name or key, or by a different authority; ${renew}`,
