@@ -23,8 +23,8 @@ const ofNode = ["base-node", "channels", "disk", "mesh", "msgpack", "node", "nod
 
 test.skipIf(!existsSync(join(dist, "index.js"))).each([
   ["index.js", ofNode],
-  // These two share their own code with `hearsay shell`.
-  ["app.js", [...ofNode, "options-from-env"]],
+  // These two share their own code with `hearsay shell`, and the first with `hearsay rollout wait`.
+  ["app.js", [...ofNode, "follow", "options-from-env"]],
   ["cache.js", ["create-cache", ...ofNode]],
   ["client.js", []],
   ["sim.js", ["channels", "mesh", "msgpack", "protocol", "registry", "settings", "sim"]],
@@ -34,6 +34,7 @@ test.skipIf(!existsSync(join(dist, "index.js"))).each([
   ["dashboard.js", ["agent", "agent-settings", "cli", "client", "http", ...ofNode]],
   ["bin.js", []],
   ["chunks/cli.js", ["settings"]],
+  ["chunks/follow.js", []],
   ["chunks/client.js", ["msgpack", "node-version"]],
 ])("%s", (file, chunks) => {
   expect([...loadedWith(file)].filter((chunk) => chunk !== "rolldown-runtime").sort()).toEqual(chunks.toSorted());

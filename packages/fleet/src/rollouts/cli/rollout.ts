@@ -8,10 +8,9 @@ import { clockText, dateText } from "@hearsay/agent/cli/time-text";
 import { formatDuration, parseDuration } from "@hearsay/agent/duration";
 import type { CallsOf } from "@hearsay/agent/rpc/client/operation-calls";
 import type { RolloutDevices, RolloutFindings, RolloutStartOptions, RolloutStatus } from "../node/model/rollout-api.ts";
+import { followRollout } from "../node/progress/follow.ts";
 import { ROLLOUT_OPERATIONS, type RolloutChange } from "../operations.ts";
 
-/** Time between two looks of `wait`: ms. */
-const LOOK_MS = 1000;
 const EXIT_CODES = { complete: 0, back: 3, stopped: 4 } as const;
 
 const ask = <T>(
@@ -46,25 +45,18 @@ export function wait(call: Call): Promise<number> {
     const first = await rollouts.status({ name });
     if (!first) throw new CommandError(`No roll-out found for ${name}`);
     let line = "";
-    let backAt = Number.POSITIVE_INFINITY;
-    for (let now: RolloutStatus | undefined = first; ; now = await rollouts.status({ name })) {
-      if (now?.version !== first.version || now.from !== first.from) {
-        call.io.err(`Another roll-out of ${name} has replaced this one\n`);
-        return EXIT_CODES.stopped;
-      }
-      const { phase, applyTimeoutMs = 0 } = now;
-      const next = progressText(now);
+    const source = { read: () => rollouts.status({ name }), now: () => performance.now(), pause: sleep };
+    const last = await followRollout(first, source, (status) => {
+      const next = progressText(status);
       if (next !== line) call.io.out(`${clockText(new Date()).slice(0, 8)}  ${printable(next)}\n`);
       line = next;
-      if (phase === "back") backAt = Math.min(backAt, performance.now());
-      const isReturning = phase === "back" && (now.returning ?? 0) > 0;
-      const isLate = performance.now() - backAt > 2 * applyTimeoutMs;
-      if (phase !== "running" && phase !== "paused" && (!isReturning || isLate)) {
-        call.io.out(`\n${text(now)}`);
-        return EXIT_CODES[phase];
-      }
-      await sleep(LOOK_MS);
+    });
+    if (!last) {
+      call.io.err(`Another roll-out of ${name} has replaced this one\n`);
+      return EXIT_CODES.stopped;
     }
+    call.io.out(`\n${text(last)}`);
+    return EXIT_CODES[last.phase];
   });
 }
 
