@@ -15,5 +15,6 @@ const server = new Server({
 });
 
 await server.listen();
+process.on("SIGHUP", () => process.emit("SIGTERM")); // also leave when the terminal closes
 await run(node, { servers: [server.httpServer], cleanup: database.close });
 console.log(`Hocuspocus listens at ${server.httpURL}`);

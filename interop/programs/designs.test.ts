@@ -55,6 +55,8 @@ describe.concurrent("devices", needsUnix("process groups"), () => {
     expect(new Set(boots), demo.output()).toEqual(new Set(["1.0 2.0", "1.0 2.0 3.0 2.0"]));
     expect(demo.linesOf("release-2", "2.0 is complete")).toHaveLength(1);
     expect(demo.linesOf("release-3", "3.0 is rolled back")).toHaveLength(1);
+    // The report follows the canary's return.
+    expect(demo.output().split("3.0 is rolled back")[1]).not.toContain("booted");
   });
 });
 
@@ -63,8 +65,10 @@ describe.concurrent("servers", needsUnix("process groups"), () => {
     test("member-list", async (context) => {
       const demo = start(context, "member-list");
       await demo.endsWith(0);
+      const urls = Array.from(demo.output().matchAll(/GET (\S+): 200 Hello/g), ([, url]) => url);
+      expect(new Set(urls).size).toBe(3);
       expect(demo.linesOf("web-3", "active").join("\n")).toMatch(
-        /active: web-1, web-2, web-3\n.*web-1 has failed.*web-2 has left; active: web-3$/s,
+        new RegExp(`active: ${urls.join(", ")}\n.*web-1 has failed.*web-2 has left; active: ${urls[2]}$`, "s"),
       );
     });
 
@@ -83,7 +87,7 @@ describe.concurrent("servers", needsUnix("process groups"), () => {
     test("signed-pool", async (context) => {
       const demo = start(context, "signed-pool");
       await demo.endsWith(0);
-      expect(demo.linesOf("stranger", "refused: ").join()).toContain("memberKeys");
+      expect(demo.linesOf("stranger", "memberKeys")).toEqual([expect.stringContaining("restart them")]);
       for (const name of ["web-1", "web-2", "web-3"]) {
         const lists = demo.linesOf(name, "members: ");
         expect(lists).toContain("members: web-1, web-2, web-3");

@@ -3,6 +3,7 @@ import { cpSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import { root } from "../../scripts/bootstrap.mjs";
+import { mayEnd } from "../children.ts";
 import { Projects, postAcrossSignal, serve } from "../package/projects.ts";
 
 const projects = new Projects();
@@ -20,16 +21,20 @@ const program = `
   await start();
   server.listen(0, "127.0.0.1", () => console.log("http://127.0.0.1:" + server.address().port));`;
 
-test("an open request uses the node, the peer sees a leave, and the exit code is the framework's", async () => {
-  const folder = await projects.with();
-  cpSync(join(root, "examples/nextjs/lib/hearsay.js"), join(folder, "hearsay.mjs"));
-  writeFileSync(join(folder, "server.mjs"), program);
-  const peer = await serve(folder, ["server.mjs"], { NEXT_MANUAL_SIG_HANDLE: "true" });
-  const leaving = await serve(folder, ["server.mjs"]);
-  expect(await postAcrossSignal(leaving, "/", "SIGTERM")).toBe("alive");
-  await expect.poll(() => leaving.process.exitCode).toBe(143);
-  await expect.poll(() => peer.statuses("/")).toEqual(["alive", "left"]);
+test.for(["SIGTERM", "SIGHUP"] as const)(
+  "%s: an open request uses the node, the peer sees a leave, and the exit code is the framework's",
+  async (signal) => {
+    const folder = await projects.with();
+    cpSync(join(root, "examples/nextjs/lib/hearsay.js"), join(folder, "hearsay.mjs"));
+    writeFileSync(join(folder, "server.mjs"), program);
+    const peer = await serve(folder, ["server.mjs"], { NEXT_MANUAL_SIG_HANDLE: "true" });
+    const leaving = await serve(folder, ["server.mjs"]);
+    mayEnd(leaving.process);
+    expect(await postAcrossSignal(leaving, "/", signal)).toBe("alive");
+    await expect.poll(() => leaving.process.exitCode).toBe(143);
+    await expect.poll(() => peer.statuses("/")).toEqual(["alive", "left"]);
 
-  peer.process.kill("SIGTERM");
-  await expect.poll(() => peer.process.exitCode).toBe(0);
-});
+    peer.process.kill("SIGTERM");
+    await expect.poll(() => peer.process.exitCode).toBe(0);
+  },
+);

@@ -30,7 +30,5 @@ await waitFor(devices, "booted 2.0, self-test passed");
 step("The bad image 3.0 stops at its canary, which returns to 2.0");
 const bad = new Program("release", "release-3", common, ["2.0", "3.0"]);
 await waitFor([bad], /^3\.0 is rolled back/);
-const canaries = devices.filter(({ lines }) => lines.includes("booted 3.0, self-test failed"));
-await waitFor(canaries, "booted 2.0, self-test passed");
 
 await finish();

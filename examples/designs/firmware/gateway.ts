@@ -13,5 +13,6 @@ const node = await createNode({
   stateFile: `${DATA_DIR}/state`,
   files: { folder: `${DATA_DIR}/images` },
 });
+process.on("SIGHUP", () => process.emit("SIGTERM")); // also leave when the terminal closes
 await run(node);
 console.log("ready");

@@ -1,38 +1,65 @@
 // Rolls out firmware in stages, and reports the outcome. The gateways widen or roll back the roll-out by themselves.
 // Any holder of the encryption key can start a roll-out, unless you list operators: docs/fleets/rollouts.md#operators
-import { setTimeout as sleep } from "node:timers/promises";
+import { constants } from "node:os";
 import { createNode } from "hearsay";
-import { optionsFromEnv } from "hearsay/app";
+import { optionsFromEnv, waitForRollout } from "hearsay/app";
 
 const { CANARIES = "3", HEALTHY_FOR_MS = "3600000" } = process.env;
 const [oldVersion, newVersion] = process.argv.slice(2);
 if (!oldVersion || !newVersion) throw new Error("usage: release OLD_VERSION NEW_VERSION");
 
+// A signal ends the wait, and the roll-out continues. The program must still leave the pool: otherwise it counts as a failed
+// member, which can halt the roll-out. A signal may arrive twice, so the listeners stay.
+const stop = new AbortController();
+const { signal } = stop;
+for (const name of ["SIGINT", "SIGTERM", "SIGHUP"] as const) {
+  process.on(name, () => {
+    process.exitCode = 128 + constants.signals[name];
+    stop.abort();
+  });
+}
+
 const node = await createNode(optionsFromEnv());
+
+// Without its warnings, a halted roll-out looks like a slow one.
+let printed: readonly string[] = [];
+async function printNewWarnings(): Promise<void> {
+  const warnings = (await node.rollouts.status("firmware"))?.warnings ?? [];
+  for (const warning of warnings) if (!printed.includes(warning)) console.warn(`warning: ${warning}`);
+  printed = warnings;
+}
+let warningTimer: NodeJS.Timeout | undefined;
+
 try {
-  await node.ready();
-  // A rollback installs the old image again.
+  await node.ready({ signal });
+  // A rollback installs the old image again. The gateways fetch both images from this program after the start, so let it run
+  // until then. A warning names each image that no gateway holds.
   for (const version of [oldVersion, newVersion]) {
-    await node.publishFile(`firmware-${version}.bin`, { name: "firmware", version });
+    await node.publishFile(`firmware-${version}.bin`, { name: "firmware", version, signal });
   }
   await node.rollouts.start("firmware", newVersion, {
     stages: [0.01, 1], // 1 % of the devices, then all
     atLeast: Number(CANARIES),
     forMs: Number(HEALTHY_FOR_MS), // how long each stage must stay healthy
     requireFiles: true,
+    signal,
   });
+  console.log(`${newVersion} has started`);
+  warningTimer = setInterval(() => printNewWarnings().catch(console.error), 1000);
 
-  let status = await node.rollouts.status("firmware");
-  while (status?.phase === "running" || status?.phase === "paused") {
-    await sleep(500);
-    status = await node.rollouts.status("firmware");
-  }
-  if (status?.phase === "complete") {
+  // After a rollback, this call also waits until the devices are back.
+  const { phase, reason, returning, findings } = await waitForRollout(node, "firmware", { signal });
+  if (phase === "complete") {
     console.log(`${newVersion} is complete`);
   } else {
-    console.log(`${newVersion} is ${status?.phase === "back" ? "rolled back" : "stopped"}: ${status?.reason}`);
+    console.log(`${newVersion} is ${phase === "back" ? "rolled back" : "stopped"}: ${reason}`);
+    if (returning) console.warn("warning: not all devices have confirmed the rollback in time");
+    for (const { name, text } of findings?.first ?? []) console.warn(`warning: ${name}: ${text}`);
     process.exitCode = 1;
   }
+} catch (error) {
+  if (!signal.aborted) throw error;
 } finally {
+  clearInterval(warningTimer);
   await node.leave();
 }

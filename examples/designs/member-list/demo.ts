@@ -2,23 +2,36 @@
 import { finish, freeAddress, Program, step, waitFor } from "../processes.ts";
 
 const seed = await freeAddress();
+const http = [await freeAddress(), await freeAddress(), await freeAddress()];
+const [url1, url2, url3] = http.map((address) => `http://${address}`);
+
+function start(index: number, variables = {}): Program {
+  const [HTTP_HOST, HTTP_PORT] = http[index].split(":");
+  return new Program("server", `web-${index + 1}`, { HEARSAY_SEEDS: seed, HTTP_HOST, HTTP_PORT, ...variables });
+}
 
 step("web-1 starts a pool");
-const web1 = new Program("server", "web-1", { HEARSAY_SEEDS: seed, HEARSAY_BIND: seed });
+const web1 = start(0, { HEARSAY_BIND: seed });
 await waitFor([web1], /^ready/);
 
 step("web-2 and web-3 join");
-const web2 = new Program("server", "web-2", { HEARSAY_SEEDS: seed });
-const web3 = new Program("server", "web-3", { HEARSAY_SEEDS: seed });
-await waitFor([web1, web2, web3], /active: web-1, web-2, web-3$/);
+const web2 = start(1);
+const web3 = start(2);
+await waitFor([web1, web2, web3], new RegExp(`active: ${url1}, ${url2}, ${url3}$`));
+
+step("A client calls the listed addresses");
+for (const url of [url1, url2, url3]) {
+  const response = await fetch(url);
+  console.log(`  GET ${url}: ${response.status} ${(await response.text()).trim()}`);
+}
 
 step("web-1, the seed, crashes (SIGKILL)");
 await web1.kill("SIGKILL");
 await waitFor([web2, web3], /^web-1 has failed/);
-await waitFor([web2, web3], /active: web-2, web-3$/);
+await waitFor([web2, web3], new RegExp(`active: ${url2}, ${url3}$`));
 
 step("web-2 leaves (SIGTERM)");
 await web2.kill("SIGTERM");
-await waitFor([web3], "web-2 has left; active: web-3");
+await waitFor([web3], `web-2 has left; active: ${url3}`);
 
 await finish();

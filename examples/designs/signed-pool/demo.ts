@@ -31,7 +31,7 @@ await waitFor([web1, web2], "members: web-1, web-2");
 
 step("A stranger has the pool's encryption key, but its public key is not listed");
 createIdentity("stranger");
-await waitFor([start("stranger")], /^refused: /);
+await waitFor([start("stranger")], /no member has accepted this node/);
 
 step("web-3 joins, and the stranger stays outside");
 await waitFor([web1, web2, start("web-3")], "members: web-1, web-2, web-3");

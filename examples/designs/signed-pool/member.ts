@@ -9,6 +9,8 @@ import { optionsFromEnv, run } from "hearsay/app";
 const { IDENTITY_FILE = "identity.json" } = process.env;
 
 // All members have the same list, with the public key for each HEARSAY_NAME: { "web-1": "…", "web-2": "…" }
+// The list is read once, so running members refuse a newly listed member until they restart.
+// An authority admits new members without a restart: docs/production/signed-claims.md#an-authority
 const memberKeys: Record<string, string> = JSON.parse(await readFile("member-keys.json", "utf8"));
 
 const node = await createNode({
@@ -19,12 +21,8 @@ const node = await createNode({
   listedMembersOnly: true,
 });
 
-// A refused node keeps trying, so `run` does not resolve. The node's health has the reason and the remedy.
-setInterval(() => {
-  const refusal = node.health().reasons.find(({ code }) => code === "refused");
-  if (refusal) console.log(`refused: ${refusal.message}`);
-}, 2000);
-
+process.on("SIGHUP", () => process.emit("SIGTERM")); // also leave when the terminal closes
+// A refused node prints the reason and the remedy as a process warning. It keeps trying, so `run` does not resolve.
 await run(node);
 
 // The node lists a peer only after that peer has signed a challenge with its listed key.

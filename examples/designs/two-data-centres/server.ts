@@ -1,5 +1,6 @@
 // A server that shares a setting, the site's banner, with the servers of all data centres. Each data centre is a zone
 // with its own pool, and only the zones' bridges use the WAN. Type a line to change the banner everywhere.
+// The banner is kept only in memory, so a stop of all servers loses it. The option `stateFile` would keep it.
 // Guide: docs/fleets/federation.md
 import { createInterface } from "node:readline";
 import { createNode } from "hearsay";
@@ -12,13 +13,15 @@ const node = await createNode({
   ...optionsFromEnv(), // HEARSAY_SEEDS names servers of this zone only
   keys: [process.env.HEARSAY_ENCRYPT_KEY!], // all zones need the same key, from: npx hearsay keygen
   tags: { zone: ZONE },
+  // `levels` is the option for a federation: it joins this zone to the others.
   levels: {
     seeds: WAN_SEEDS.split(","), // the same list everywhere, with two bridges of each zone
     bridges: 0, // the zone chooses no further bridges
-    ...(WAN_BIND && { bind: WAN_BIND }), // by default port 8302
+    bind: WAN_BIND, // by default port 8302
   },
 });
 node.on("member-failed", ({ name }) => console.log(`${name} has failed`));
+process.on("SIGHUP", () => process.emit("SIGTERM")); // also leave when the terminal closes
 await run(node);
 
 const allZones = { scope: "all" } as const;

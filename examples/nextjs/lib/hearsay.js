@@ -11,6 +11,7 @@ export function getNode() {
 export async function start() {
   const node = await getNode();
   for (const signal of ["SIGINT", "SIGTERM"]) process.prependOnceListener(signal, () => leaveBeforeExit(node, signal));
+  process.on("SIGHUP", () => process.emit("SIGTERM", "SIGTERM")); // also leave when the terminal closes
   await node.ready();
 }
 
