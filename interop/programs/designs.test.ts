@@ -8,7 +8,7 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { beforeAll, describe, expect, type TestContext, test } from "vitest";
-import { root } from "../../scripts/bootstrap.mjs";
+import { root, run } from "../../scripts/bootstrap.mjs";
 import { bringNode, nodeVersions } from "../../scripts/peers.mjs";
 import { needsUnix } from "../../tests/needs.ts";
 
@@ -123,6 +123,16 @@ describe.concurrent("servers", needsUnix("process groups"), () => {
       expect(demo.output()).toContain("web-2 has ended");
     });
   });
+});
+
+// Only the published types accept `undefined` for an option, so the type check of the sources cannot cover the designs.
+test("the designs compile against the published types, with the strict options of the sources", async () => {
+  const args = [
+    join(root, "node_modules/typescript/bin/tsc"),
+    "-p",
+    join(root, "interop/programs/tsconfig.designs.json"),
+  ];
+  expect(await run(process.execPath, args)).toMatchObject({ code: 0, output: "" });
 });
 
 test("examples/README.md lists all examples", () => {
