@@ -37,7 +37,7 @@ export const limitedTables: ReadonlyMap<string, number> = new Map([
   ["RecentIntents.#intents", 8192], // maxRecentIntents
   ["RpcConnection.#feeds", 1024], // MAX_STOPPED, for a client without open streams
   ["RpcConnection.#stopped", 1024],
-  ["SenderLog.marks", 32], // maxMarks
+  ["SenderLog.#marks", 32], // maxMarks
   ["Shared.counters.drops: fields", 64], // one for each `DropReason`
   ["TokenBucket.#taken", 16], // the peers of one second, in a pool of up to 16 nodes
   ["Tombstones.#byName", 4096], // maxTombstones

@@ -42,10 +42,10 @@ function* brokenBy(sender: Sender, hasTimer: boolean): Iterable<string> {
     const turn = sender.turnOf(log);
     if (i > 0 && logs[i - 1]!.generation >= log.generation) yield "the generations rise";
     if (eras[i] === "before" && turn !== "passed") yield "a process from before the subscription is passed";
-    if (log.certainty === "open" && !log.isEmpty) yield "a log with an open start has no records";
+    if (log.start.isOpen && !log.isEmpty) yield "a log with an open start has no records";
     if (log.known.index < log.last && !log.isEmpty) yield "each held record is known";
     let isUnread = false;
-    for (let index = log.readPlace.index + 1; index <= log.last; index++) isUnread ||= log.record(index)!.isEnd;
+    for (let index = log.readPlace.index + 1; index <= log.last; index++) isUnread ||= log.head(index)!.isEnd;
     if (!isUnread) continue;
     const isHeld = logs.slice(0, i + 1).some((one) => !["passed", "flowing"].includes(sender.turnOf(one)));
     if (!isHeld && sender.start.is === "accepted") yield "a flowing process has no undelivered message";

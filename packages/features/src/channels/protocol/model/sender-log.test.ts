@@ -141,9 +141,9 @@ test("a log can be read again from a position, as far as it is kept", () => {
 });
 
 test("the first record shows the number of a log that begins at an unknown message", () => {
-  const begin = (lacksStart: boolean) => {
+  const begin = (isLate: boolean) => {
     const log = new SenderLog("a", 1, 0, { index: 9, seq: unknownSeq });
-    log.lacksStart = lacksStart;
+    if (isLate) log.start.markLate();
     expect(log.position.seq).toBe(0);
     log.add(10, record(4), 0);
     return [log.readPlace, log.counted];
@@ -155,13 +155,13 @@ test("the first record shows the number of a log that begins at an unknown messa
 });
 
 test("pauses of this node prolong a wait by at most ten seconds", () => {
-  const log = new SenderLog("a", 1, 0);
-  log.notePause(3000);
-  log.gap = { last: 0, to: { index: 2, seq: 0 }, isOffered: true, since: 0, waitMs: 0, pausedMs: 0 };
-  log.notePause(4000);
-  expect([log.pausedMs, log.gap.pausedMs]).toEqual([7000, 4000]);
-  log.notePause(9000);
-  expect([log.pausedMs, log.gap.pausedMs]).toEqual([10_000, 10_000]);
+  const { reception } = new SenderLog("a", 1, 0);
+  reception.notePause(3000);
+  reception.openGap(0, { to: { index: 2, seq: 0 }, isOffered: true, waitMs: 0 }, 0);
+  reception.notePause(4000);
+  expect([reception.pausedMs, reception.gapAfter(0)?.pausedMs]).toEqual([7000, 4000]);
+  reception.notePause(9000);
+  expect([reception.pausedMs, reception.gapAfter(0)?.pausedMs]).toEqual([10_000, 10_000]);
 });
 
 test("messages that are dropped within 100 ms share a mark, also when the list of marks is full", () => {

@@ -31,7 +31,7 @@ function subscribed(isFar = false): Sender {
 
 /** A member reports that it holds the messages of a process up to this one. */
 function know(sender: Sender, generation: number, seq: number): void {
-  sender.log(generation, 0, { index: seq, seq })!.known = { index: seq, seq };
+  sender.log(generation, 0, { index: seq, seq })!.noteKnown(seq, seq);
 }
 
 test.each([
@@ -59,7 +59,7 @@ test.each([
   };
   expect(heldFor(lacksOne)).toBe(is.tailMs);
   // While this node paused, it could not read the answers.
-  expect(heldFor((_, log) => log.notePause(700))).toBe(700 + is.tailMs);
+  expect(heldFor((_, log) => log.reception.notePause(700))).toBe(700 + is.tailMs);
 });
 
 test("messages count as missed once, whether a gap or the end of a process has swallowed them", () => {
@@ -108,7 +108,7 @@ test("only the latest sixteen processes are kept", () => {
 
 test("the start in one process decides about later ones, and about earlier ones if it has published before", () => {
   const sender = new Sender("a");
-  const certainty = (generation: number) => sender.log(generation, 0)?.certainty;
+  const certainty = (generation: number) => sender.log(generation, 0)?.start.certainty;
   expect([4, 6].map(certainty)).toEqual(["open", "open"]);
   sender.log(5, 0);
   sender.propose(5, { index: 2, seq: 2 }, "exact", 0);
@@ -222,7 +222,7 @@ test.each([
   sender.excludeUntil(1000);
   log.add(1, { seq: 1, isEnd: false, bytes: Uint8Array.of(1) }, at);
   log.add(4, { seq: 3, isEnd: true, bytes: Uint8Array.of(3) }, 2000);
-  log.gap = { last: 1, to: { index: 3, seq: 2 }, isOffered: true, since: 2000, waitMs: 1000, pausedMs: 0 };
+  log.reception.openGap(1, { to: { index: 3, seq: 2 }, isOffered: true, waitMs: 1000 }, 2000);
   sender.skipGaps(3000);
   expect(delivered(sender, 3000)).toEqual([expected]);
 });

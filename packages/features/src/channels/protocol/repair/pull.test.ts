@@ -8,7 +8,7 @@ import { Pull } from "./pull.ts";
 /** The holder `a` has answered a first request within 20 ms, and is asked again at 1,000 ms. */
 function asked(link = new OwnLink()) {
   const log = new SenderLog("sender", 1, 0);
-  log.known = { index: 8, seq: 8 };
+  log.noteKnown(8, 8);
   const pull = new Pull(link);
   const arrive = (index: number, reply: boolean, now: number) =>
     pull.onRecords("a", log, { index, reply, records: [{}] } as unknown as Data, now);

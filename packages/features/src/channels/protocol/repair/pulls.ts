@@ -42,12 +42,12 @@ export class Pulls {
     }
     if (log.isComplete) {
       // Without `next`, a holder omits the records that a stream is still bringing.
-      const isStreaming = to === log.sender || now - log.streamedAt < transitMs;
+      const isStreaming = to === log.sender || now - log.reception.streamedAt < transitMs;
       return [isStreaming ? position : upTo(position, log.last + firstWindow)];
     }
     if (isFlowing(log, now)) return [];
     // A gap makes the sender repeat its stream, so a gap between the copies of other members is not reported.
-    if (isStreamer) return [log.isBroken ? position : { ...position, next: 0 }];
+    if (isStreamer) return [log.reception.isBroken ? position : { ...position, next: 0 }];
     if (isRequest) pull.onOffer(to);
     if (!pull.mayAsk(to, now)) return [];
     if (!isRequest) return [upTo(position, log.last + 1)];
@@ -95,9 +95,9 @@ export class Pulls {
    * holder has the next record, all members are asked for it.
    */
   #controls(to: string, log: SenderLog): boolean {
-    const isReceived = log !== this.#senders.own && log.certainty !== "open";
+    const isReceived = log !== this.#senders.own && !log.start.isOpen;
     const obeys = (this.#context.revisionOf(to) ?? 0) >= datedRevision;
-    return isReceived && obeys && log.gap?.last !== log.last;
+    return isReceived && obeys && !log.reception.gapAfter(log.last);
   }
 
   /** Whether the connection that brings a log's records fills this node's link. No connection brings the records of an ended process. */
@@ -107,6 +107,6 @@ export class Pulls {
 }
 
 /** Whether the sender's stream arrives without a gap. The records that the log lacks are then late, not lost. */
-export function isFlowing({ isBroken, flowedAt }: SenderLog, now: number): boolean {
-  return !isBroken && now - flowedAt < transitMs;
+export function isFlowing({ reception }: SenderLog, now: number): boolean {
+  return !reception.isBroken && now - reception.flowedAt < transitMs;
 }

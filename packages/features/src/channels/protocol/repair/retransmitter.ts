@@ -55,9 +55,9 @@ export class Retransmitter {
     }
     let end = next > 0 ? Math.min(next - 1, log.last) : log.last;
     // While a stream reaches this node, it probably reaches the member too. None goes to the sender, which lacks records after a restart.
-    const isUnderWay = now - log.streamedAt < transitMs || isElsewhere(to, this.#context);
+    const isUnderWay = now - log.reception.streamedAt < transitMs || isElsewhere(to, this.#context);
     if (next === 0 && to !== log.sender && isUnderWay) {
-      while (end >= start && now - (log.record(end)?.at ?? Number.NEGATIVE_INFINITY) < transitMs) end--;
+      while (end >= start && now - (log.head(end)?.at ?? Number.NEGATIVE_INFINITY) < transitMs) end--;
     }
     const packets = this.#packets.write(log, start, end, batchPackets, now);
     const last = packets.at(-1);

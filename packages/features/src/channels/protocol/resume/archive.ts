@@ -30,9 +30,7 @@ export class ArchivedLog extends SenderLog {
   }
 
   dateOmitted(marks: Mark[]): void {
-    if (this.marks || marks.length === 0) return;
-    this.marks = marks;
-    this.droppedAt = marks.at(-1)!.until;
+    if (!this.marks && marks.length > 0) this.noteDropped(marks.at(-1)!.until, marks);
   }
 
   /** When the last record was published, or else when the log arrived: ms. */
@@ -60,20 +58,20 @@ export class Archive {
     const { channel, isHeir, start, end, piece } = keep;
     const { sender, generation, index, records } = piece;
     const logs = this.logs.get(channel) ?? [];
-    const continues = (log: SenderLog) => log.start.index <= start.index && start.index <= log.last;
+    const continues = (log: SenderLog) => log.start.place.index <= start.index && start.index <= log.last;
     const ofProcess = logs.filter((log) => log.sender === sender && log.generation === generation);
-    const known = ofProcess.find((log) => log.start.index === start.index) ?? ofProcess.find(continues);
+    const known = ofProcess.find((log) => log.start.place.index === start.index) ?? ofProcess.find(continues);
     if (!known && logs.length >= maxLogs) return undefined;
     const log = known ?? new ArchivedLog(sender, generation, now, start);
     if (known) this.bytes -= log.weight;
     else this.logs.set(channel, [...logs, log].sort(byPlace));
     for (const [i, record] of records.entries()) log.add(index + 1 + i, record, datedAt);
-    if (end.index > log.known.index) log.known = end;
+    log.noteKnown(end.index, end.seq);
     // A log drops only messages that were read.
-    log.rewind({ index: log.last, seq: log.record(log.last)?.seq ?? log.readSeq });
+    log.rewind({ index: log.last, seq: log.head(log.last)?.seq ?? log.readSeq });
     log.isInherited ||= isHeir;
     const marks = keep.marks?.map(({ ageMs, ...place }) => ({ ...place, at: datedAt - ageMs, until: datedAt - ageMs }));
-    log.dateOmitted(marks?.filter((mark) => mark.index < log.start.index) ?? []);
+    log.dateOmitted(marks?.filter((mark) => mark.index < log.start.place.index) ?? []);
     if (log.isComplete) log.awaited = undefined;
     else if (isHeir) log.awaited = { from, marks: marks ?? log.awaited?.marks ?? [] };
     this.bytes += log.weight;

@@ -1,7 +1,8 @@
 /** Cuts logs into the pieces that calls carry. */
 import { utf8Length } from "@hearsay/wire";
+import type { LogPlace } from "../model/log-start.ts";
 import { ageOf } from "../model/packets.ts";
-import { addMark, type LogPlace, type Mark, type SenderLog } from "../model/sender-log.ts";
+import { addMark, type Mark, type SenderLog } from "../model/sender-log.ts";
 import { recordBytes } from "../model/senders.ts";
 import { type Cursor, callOverhead, type Keep, maxSentMarks, type Piece } from "../peers/call-messages.ts";
 import { ageBytes, isSameProcess, recordOverhead } from "../peers/messages.ts";
@@ -28,7 +29,7 @@ const smallBytes = 256;
 
 /** The place of a record, from the one before `first` to `last`. */
 function placeOf(log: SenderLog, index: number): LogPlace {
-  const next = log.record(index + 1);
+  const next = log.head(index + 1);
   return { index, seq: next ? next.seq - 1 : log.position.seq };
 }
 
@@ -59,13 +60,14 @@ function marksOf(log: SenderLog, after: number, upTo: number): Mark[] {
 /** The messages of a span that the log holds, each with the index before it, its weight and its date. */
 export function messagesOf(span: Span) {
   const messages = [];
-  let after = Math.max(span.after, span.log.first - 1);
-  for (let index = after + 1, bytes = 0; index <= span.upTo; index++) {
-    const record = span.log.record(index)!;
-    bytes += record.bytes.length + recordBytes;
-    if (!record.isEnd) continue;
-    messages.push({ span, after, bytes, at: record.at });
-    [after, bytes] = [index, 0];
+  const { log } = span;
+  let after = Math.max(span.after, log.first - 1);
+  for (let index = after + 1; index <= span.upTo; index++) {
+    const { isEnd, at } = log.head(index)!;
+    if (!isEnd) continue;
+    const bytes = log.bytesAfter(after) - log.bytesAfter(index) + (index - after) * recordBytes;
+    messages.push({ span, after, bytes, at });
+    after = index;
   }
   return messages;
 }

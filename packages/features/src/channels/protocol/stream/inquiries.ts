@@ -3,7 +3,7 @@
  * when the sender has restarted, and when a process of the sender has not named the start itself.
  */
 
-import type { LogPlace } from "../model/sender-log.ts";
+import type { LogPlace } from "../model/log-start.ts";
 import type { ChannelContext } from "../model/types.ts";
 import { answerMs, greetEveryMs, type Handshakes } from "../peers/handshakes.ts";
 import { datedRevision } from "../peers/messages.ts";

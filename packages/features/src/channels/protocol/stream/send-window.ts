@@ -214,7 +214,7 @@ export class SendWindow {
   /** Whether a subscriber has confirmed nothing for this time, although it lacks a record of that age. */
   isSilent(name: string, ms: number, now: number): boolean {
     const { held, ackedAt } = this.receiver(name);
-    const lacked = this.#log.record(held + 1);
+    const lacked = this.#log.head(held + 1);
     return now - Math.max(ackedAt, lacked?.at ?? Number.NEGATIVE_INFINITY) >= ms;
   }
 
@@ -278,7 +278,7 @@ export class SendWindow {
     if (this.#pending.length > 0) return;
     for (const name of subscribers) {
       const receiver = this.receiver(name);
-      const oldest = this.#log.record(Math.max(receiver.held + 1, this.#log.first));
+      const oldest = this.#log.head(Math.max(receiver.held + 1, this.#log.first));
       if (!oldest || now - oldest.at < slowMs || !this.#fills(receiver.held, this.#refusedBytes)) continue;
       if (now >= receiver.heldUpSince + periodMs && receiver.heldUpMs < patienceMs)
         [receiver.heldUpSince, receiver.heldUpMs] = [now, 0];

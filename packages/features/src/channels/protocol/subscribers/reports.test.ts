@@ -64,7 +64,7 @@ test("all packets of an answer to a greeting but the last say that more follow",
 test("over several zones, a report also says what the member does, and which of the receiver's messages others have", () => {
   const { sent, reports, names, senders } = setUp(1, { bridges: () => [], now: () => 500 });
   const log = senders.get(names[0]!)!.latest!;
-  log.droppedAt = 100;
+  log.noteDropped(100);
   reports.send(names[0]!, [log.position], { reply: false });
   reports.send("unknown.a", [], { reply: false });
   const part = { isBridge: false, isUser: true };

@@ -97,7 +97,7 @@ test("with each message, other zones learn which earlier ones can be had: from t
     for (let seq = 1; seq <= 4; seq++) log.add(seq, { ...record, seq, ageMs: 500 - seq }, 0);
     while (log.read());
     log.evict(0, { maxMessages: own.keeps, maxBytes: 1000, maxAgeMs: 1000 });
-    if (own.droppedMs) log.droppedAt = -own.droppedMs;
+    if (own.droppedMs) log.noteDropped(-own.droppedMs);
     link.send({ ...packet, ...packetOfSender, sender: "s.home", index: 4 }, 0);
     return offers[0];
   };
