@@ -135,6 +135,7 @@ export interface ChannelNodeOptions {
    * How many messages of [channels](../../../../../docs/guides/channels.md) are kept for members that have missed some. Replaces single settings:
    * `maxMessages` (1,024) and `maxBytes` (4 MiB, also the largest message) of each sender, `maxAgeMs` (600,000), and
    * `maxTotalBytes` (64 MiB) of all channels of this node. Higher: members can be away for longer, at the cost of more memory.
+   * Small messages take up to twice `maxTotalBytes` of live memory, and up to 6 times if each sender has fewer than 64 in a channel.
    */
   readonly channels?: Partial<ChannelSettings>;
 }

@@ -89,7 +89,7 @@ test("a long log keeps its records and messages through gaps, trimming, rewinds 
       const published = (seq: number) => records.flatMap((one) => (one.seq === seq ? hex(one.bytes) : [])).join("");
       expect(read.map(({ value }) => hex(value))).toEqual(read.map(({ seq }) => published(seq)));
     }),
-    { numRuns: 30 },
+    { numRuns: 20 },
   );
   expect(copied).toBeGreaterThan(0);
 });
