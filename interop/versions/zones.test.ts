@@ -78,7 +78,7 @@ it.each([...fullOnly(["0.1.0", firstRelease]), ["0.4.0", fourthRelease]])(
     };
     const replace = async (i: number, isOld: boolean) => {
       await agents[i]!.terminate();
-      // See "Roll back to 0.1.0" in CHANGELOG.md: 0.1.0 crashes if a push/pull lists it as alive while it restores its state file.
+      // See "Roll back" in docs/production/upgrading.md: 0.1.0 crashes if a push/pull lists it as alive while it restores its state file.
       if (isOld && commit === firstRelease)
         for (const other of agents.filter(({ running }) => running))
           await waitFor(async () => (await statusOf(places[i]!.name, other)) === "failed");
