@@ -6,8 +6,8 @@
  *   node bench/thousand.mjs [--n 1000] [--beside 100] [--settle 20] [--limit 600]
  *
  * `--beside` is the size of a pool of memberlist and of one of Hearsay, and `--n` the size of Hearsay alone; 0 skips either. `--settle` is the
- * pause after the start and after the kill, and `--limit` the time for forming a pool: seconds. Ends with 1 if a pool of Hearsay does not
- * form, misses the kill, or fails a living member.
+ * pause after the start and after the kill, and the duration of the measurement at rest. `--limit` is the time for forming a pool. Both are
+ * in seconds. Ends with 1 if a pool of Hearsay does not form, misses the kill, or fails a living member.
  */
 import { randomBytes } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -103,6 +103,7 @@ async function measure(perProcess, open) {
   if (Number.isNaN(formingMs)) return end(forming);
 
   await sleep(settleS * 1000);
+  const coresAtRest = await coresIn(settleS * 1000);
   const memoryMb = sum(pool.map(({ residentMb }) => residentMb));
 
   void pool[0]?.run("say");
@@ -132,6 +133,7 @@ async function measure(perProcess, open) {
   await sleep(settleS * 1000);
   return end({
     ...forming,
+    "at rest: CPU of all processes, % of one core": 100 * coresAtRest,
     "at rest: resident memory of all processes, MB": memoryMb,
     "one message: until all have it, ms": messageMs,
     "one join: until all list it, ms": typical(joinsMs),
