@@ -129,7 +129,10 @@ test("docs/production/metrics.md has a row for each metric", () => {
     return [spec.name, spec.type, labels, spec.help.replaceAll("`", "")];
   });
   expect(rows.map((cells) => cells.slice(1, 5)).sort()).toEqual(inCode.sort());
-  for (const { name } of serfMetricSpecs()) expect(file("docs/production/metrics.md")).toContain(`\`${name}\``);
+});
+
+test("packages/node/README.md names each metric of Serf and memberlist", () => {
+  for (const { name } of serfMetricSpecs()) expect(file("packages/node/README.md")).toContain(`\`${name}\``);
 });
 
 test("the dashboard names only metrics of the code", () => {
