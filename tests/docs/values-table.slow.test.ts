@@ -50,8 +50,8 @@ function wordsFor(received: unknown): string {
   return arrivals.find(([, value]) => isRead(value))?.[0] ?? inspect(received);
 }
 
-/** Sends a value to the other member, and resolves to the table's words for the outcome. */
-type Route = (value: unknown) => Promise<string>;
+/** Sends a value to the other member, and resolves to the table's words for the outcome. The features' types forbid some samples. */
+type Route = (value: never) => Promise<string>;
 
 const wordsForError = (refusal: string) => (error: { code?: string }) =>
   error.code === refusal ? "refused" : String(error);
@@ -114,7 +114,7 @@ test.each(header!.slice(1))("the column %s", async (column) => {
     const [words, remark] = cell.replace("deletes the key", "`undefined`").split(", ");
     warn.mockClear();
     for (const value of samples[row[0]!]!)
-      for (const route of routes) expect(await route(value), inspect(value)).toBe(words);
+      for (const route of routes) expect(await route(value as never), inspect(value)).toBe(words);
     expect(warn, cell).toHaveBeenCalledTimes(remark === "with one warning" ? 1 : 0);
   }
 });
