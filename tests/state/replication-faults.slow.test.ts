@@ -24,6 +24,14 @@ function pool(nodes: number, options: Partial<NetOptions> = {}): Net {
   return new Net({ nodes, seed: 41, tickMs: 50, ...options });
 }
 
+/** A pool whose members hold each other's empty maps. Members exchange these only while some member has a key. */
+function acquaintedPool(nodes: number, options: Partial<NetOptions> = {}): Net {
+  const net = pool(nodes, options);
+  net.nodes[0]!.set("first", bytes("v"), net.now);
+  net.until(() => net.isEqual(), 10_000);
+  return net;
+}
+
 /** Delivers a forged message to a node, which sends its reply to a real member. */
 function forge(net: Net, to: number, parts: Forgery): void {
   net.nodes[to]!.handlePacket(endpointOf(1), forged(parts), net.now);
@@ -229,8 +237,7 @@ describe("a restarted node", () => {
 describe("two nodes under one name", () => {
   // quickwit-oss/chitchat#94: a restarted node stayed in the state twice, with two generations.
   it("cause a bounded number of packets, and the remaining one determines the state", () => {
-    const net = pool(6);
-    net.until(() => net.isEqual(), 10_000);
+    const net = acquaintedPool(6);
     // The second process is the sixth node, with the name of the fifth.
     const twin = net.boot(5, wallStartMs + 500, nameOf(4));
     for (const i of net.up) twin.setPeer(nameOf(i), endpointOf(i), "alive", net.now);
@@ -376,8 +383,7 @@ describe("a flood of writes", () => {
 
 describe("the last live member of a pool", () => {
   it("can delete and write keys after all others have been removed", () => {
-    const net = pool(2, { tickMs: 500, config: { tombstoneGraceMs: 200_000, maxSharedKeys: 100 } });
-    net.until(() => net.isEqual(), 20_000);
+    const net = acquaintedPool(2, { tickMs: 500, config: { tombstoneGraceMs: 200_000, maxSharedKeys: 100 } });
     const [last] = net.nodes;
     net.up.delete(1);
     last!.setPeer(nameOf(1), endpointOf(1), "dead", net.now);

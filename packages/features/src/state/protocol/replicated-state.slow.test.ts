@@ -376,6 +376,7 @@ describe("large pools and values", () => {
   it("one change among 5,000 owners is found with small packets", () => {
     const net = new Net({ nodes: 2, seed: 19, config: { gossipNodes: 0 } });
     const [a, b] = net.nodes;
+    a!.set("first", bytes("v"), net.now);
     net.until(() => net.isEqual(), 5000);
     const endpoint = { address: "10.9.9.9", port: 9 };
     const feed = (i: number, version: number, to: (typeof a)[]) => {
