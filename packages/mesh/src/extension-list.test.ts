@@ -20,3 +20,17 @@ test("the holders of all data are found with a few reads for each peer", () => {
   expect(list.holders(peers)).toEqual(Array.from({ length: count / 3 }, (_, i) => `n${3 * i}`));
   expect(reads).toBeLessThan(4 * count);
 });
+
+test("drops that begin after a calm are read, also from a later extension, in the order of the message types", () => {
+  const list = new ExtensionList();
+  const counts = { full: 0, malformed: 0 };
+  list.add({ label: "high", types: [0xe5], drops: () => counts });
+  list.add({ types: [0xe3] });
+  expect(list.drops()).toEqual({});
+  counts.malformed = 2;
+  list.add({ label: "low", types: [0xe1], drops: () => ({ gap: 1 }) });
+  expect(Object.entries(list.drops())).toEqual([
+    ["low: gap", 1],
+    ["high: malformed", 2],
+  ]);
+});

@@ -63,7 +63,10 @@ export class Lateness {
 
   /** The longest stall that has ended since `at`, within the last minute. */
   longestSince(at: number): number {
-    return Math.max(0, ...this.#between(at, Number.POSITIVE_INFINITY));
+    const stalls = this.#stalls;
+    let longest = 0;
+    for (let i = stalls.length - 1; i >= 0 && stalls[i]!.endedAt >= at; i--) longest = Math.max(longest, stalls[i]!.ms);
+    return longest;
   }
 
   /**
@@ -88,7 +91,8 @@ export class Lateness {
 
   /** The lateness that repeats: the second longest recent stall. 0 in a process that runs on time, and after a single pause. */
   usualMs(now: number): number {
-    if (this.#stalls.length < 2) return 0;
+    // Old stalls stay in the list until the next one, and each packet asks.
+    if (this.#stalls.length < 2 || this.#stalls.at(-2)!.endedAt < now - windowMs) return 0;
     return this.#between(now - windowMs, now).sort((a, b) => b - a)[1] ?? 0;
   }
 

@@ -15,6 +15,8 @@ export class Services {
   readonly inScope: Readonly<Record<Scope, Service[]>> = { zone: [], region: [], all: [] };
   /** The services that have the method `drained`, which runs on every input. */
   readonly draining: Readonly<Record<Scope, Service[]>> = { zone: [], region: [], all: [] };
+  /** The services that have the method `drops`, which runs once a second. */
+  readonly dropping: Service[] = [];
   /** Undefined: the node knows no other zones. */
   otherZones: Service["otherZones"];
   readonly #byName = new Map<string, Service>();
@@ -35,6 +37,7 @@ export class Services {
         this.all.push(opened);
         this.inScope[kind].push(opened);
         if (opened.drained) this.draining[kind].push(opened);
+        if (opened.drops) this.dropping.push(opened);
         this.#byName.set(`${feature.name} ${kind}`, opened);
         this.otherZones ??= opened.otherZones;
       }

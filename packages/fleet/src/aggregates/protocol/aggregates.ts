@@ -81,7 +81,8 @@ export class Aggregates {
   }
 
   /** Number of refusals by reason, of open and closed aggregates. */
-  drops(): Record<string, number> {
+  drops(): Readonly<Record<string, number>> {
+    if (this.#opened === 0) return this.stats;
     const drops = { ...this.stats, ...this.#closedCounts };
     for (const { stats } of this.#all.values()) for (const reason of reasons) drops[reason] += stats[reason];
     return drops;
