@@ -13,6 +13,7 @@ export const parts = {
   "hosts-pauses": "bench/hosts.mjs pauses",
 
   rest: "bench/rest.mjs",
+  "work-counts": "bench/work-counts.mjs",
   memberlist: "bench/run.mjs cluster",
   thousand: "bench/thousand.mjs --n 0",
   crowd: "bench/crowd.mjs --sizes 10000 --warm",
