@@ -53,7 +53,8 @@ function rounded(count, digits) {
 }
 
 async function main() {
-  const versions = Object.keys(releases);
+  // The first release has no test pool.
+  const versions = Object.keys(releases).slice(1);
   const { values: flags } = parseArgs({
     options: { n: { type: "string", default: "40" }, release: { type: "string", default: versions.at(-1) ?? "" } },
   });
