@@ -1,4 +1,4 @@
-/** Judges a run by the tables of docs/guides/hand-over.md, docs/guides/cache.md and docs/guides/scheduled-jobs.md. */
+/** Judges a run by the guarantees in docs/guides/hand-over.md, docs/guides/cache.md and docs/guides/scheduled-jobs.md. */
 import { checkCache } from "./cache.ts";
 import { checkHandOver } from "./hand-over.ts";
 import { checkSchedule } from "./schedule.ts";

@@ -33,7 +33,7 @@ test("settings, with the profiles' numbers", () => {
     value === true ? "on" : value === 24 * 3600 * 1000 ? "24 h" : String(value);
   const rows = page("reference/options.md")
     .split("\n")
-    .filter((line) => line.startsWith("|") && line.split("|").length === 7);
+    .filter((line) => line.startsWith("|") && line.split("|").length === 6);
   for (const key of Object.keys(lanConfig) as (keyof typeof lanConfig)[]) {
     const row = rows.find((line) => line.split("|")[1]!.includes(`\`${key}\``));
     expect(row, key).toBeDefined();
@@ -46,7 +46,14 @@ test("events", () => {
   const body = types.match(/export interface (BaseEventMap|\w+Events) \{.*?\n\}/gs)!.join("\n");
   const names = [...body.matchAll(/^ {2}"?([\w-]+)"?: \[/gm)].map(([, name]) => name!);
   expect(names.length).toBeGreaterThan(20);
-  for (const name of names) expect(page("guides/members.md"), name).toMatch(new RegExp(`^\\| \`${name}\` `, "m"));
+  const [, overview] = /^### Events of a node$(.*?)^#/ms.exec(page("guides/members.md"))!;
+  const meanings = page("api/node.md")
+    .split(/^## /m)
+    .find((text) => text.startsWith("interface NodeEventMap\n"));
+  for (const name of names) {
+    expect(overview, name).toMatch(new RegExp(`^\\| .*\`${name}\``, "m"));
+    expect(meanings, name).toMatch(new RegExp(`^\\| \`${name}\` `, "m"));
+  }
 });
 
 test("error codes", () => {
