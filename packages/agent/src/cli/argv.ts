@@ -43,18 +43,24 @@ export function readWords(argv: readonly string[], flags: readonly FlagSpec[], f
   return { given, args };
 }
 
-/** The agent has Serf's names for these flags. The library and other commands that join a pool have the second ones. */
+/** The agent has Serf's names for these flags, and other commands that join a pool the second. The rest are from other tools. */
 const SYNONYMS = [
-  ["node", "name"],
-  ["join", "seeds", "seed"],
+  ["node", "name", "id"],
+  ["join", "seeds", "seed", "peer", "peers"],
+  ["encrypt", "secret", "password"],
 ];
+
+/** Other tools take an address in parts. */
+const ADDRESS_WORDS = ["port", "p", "host", "hostname", "address", "addr", "listen", "url"];
 
 function unknownFlag(name: string, flags: readonly FlagSpec[]): UsageError {
   const names = flags.map((flag) => flag.name);
   // In other commands these words mean other things, such as the name of a file.
   const joinsPool = names.includes("join") || names.includes("seeds");
   const synonyms = joinsPool ? SYNONYMS.find((words) => words.includes(name)) : undefined;
-  const meant = synonyms?.find((word) => names.includes(word)) ?? nearest(name, names);
+  const addressFlag = ["bind", "rpc-addr"].find((word) => names.includes(word));
+  const address = addressFlag && ADDRESS_WORDS.includes(name) ? `${addressFlag}=HOST:PORT` : undefined;
+  const meant = synonyms?.find((word) => names.includes(word)) ?? address ?? nearest(name, names);
   return new UsageError(`unknown flag -${name}${meant === undefined ? "" : `; did you mean -${meant}?`}`);
 }
 

@@ -2,10 +2,19 @@
 import { readWords } from "./argv.ts";
 import { type CommandSpec, Flags, UsageError } from "./spec.ts";
 
-/** Throws UsageError. */
+/** The name of the first subcommand that ends with a word, such as "state get" for "get". */
+export function subcommandFor(word: string, commands: readonly CommandSpec[]): string | undefined {
+  return commands.flatMap((spec) => spec.verbs ?? []).find((verb) => verb.name.endsWith(` ${word}`))?.name;
+}
+
+/**
+ * Throws UsageError.
+ * @param commands those that the user may have meant instead
+ */
 export function parseCommand(
   spec: CommandSpec,
   argv: readonly string[],
+  commands: readonly CommandSpec[] = [],
 ): { readonly flags: Flags; readonly args: readonly string[] } {
   const { given, args } = readWords(argv, spec.flags, spec.flagsFirst);
   // "bash | zsh | fish" is one argument with three choices.
@@ -15,8 +24,10 @@ export function parseCommand(
   const surplus = args.slice(names.length);
   if (surplus.length > 0 && !spec.args?.endsWith("...")) {
     // The user probably knows commands that accept flags after arguments.
-    const hint = spec.flagsFirst && surplus[0]!.startsWith("-") ? "; flags must come before the first argument" : "";
-    throw new UsageError(`too many arguments: ${surplus.join(" ")}${hint}`);
+    const isLateFlag = spec.flagsFirst && surplus[0]!.startsWith("-");
+    const other = subcommandFor(spec.name, commands);
+    const hint = isLateFlag ? "flags must come before the first argument" : other && `did you mean "${other}"?`;
+    throw new UsageError(`too many arguments: ${surplus.join(" ")}${hint ? `; ${hint}` : ""}`);
   }
   return { flags: new Flags(given), args };
 }

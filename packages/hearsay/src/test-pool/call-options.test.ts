@@ -60,6 +60,11 @@ const methods: readonly (readonly [method: string, options: string, call: Call, 
   ["leave", "signal timeoutMs", (n, o) => n.leave(o), true],
 ];
 
+const usages: Record<string, string> = {
+  "channel.publish": "; use node.channel(name).publish(value)",
+  "channel.subscribe": "; use for await (const { value } of node.channel(name).subscribe())",
+};
+
 test.for(methods)("%s has %s", async ([method, known, call, isLenient]) => {
   await using pool = await createTestPool({ nodes: 1 });
   const warn = vi.spyOn(process, "emitWarning").mockImplementation(() => {});
@@ -69,7 +74,7 @@ test.for(methods)("%s has %s", async ([method, known, call, isLenient]) => {
     (async () => call(pool.nodes[0]!, options as never))().catch((error: Error) => errors.push(error.message));
   await pool.advance("1s");
   expect(warn.mock.calls.map(([text]) => text)).toEqual([
-    `${method}() ignores the unknown option zzzzzzzzzz; valid options: ${known.replaceAll(" ", ", ")}`,
+    `${method}() ignores the unknown option zzzzzzzzzz; valid options: ${known.replaceAll(" ", ", ")}${usages[method] ?? ""}`,
   ]);
-  expect(errors.includes("options must be an object")).toBe(!isLenient);
+  expect(errors.some((text) => String(text).startsWith("options must be an object, received 5; "))).toBe(!isLenient);
 });

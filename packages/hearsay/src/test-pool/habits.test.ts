@@ -1,8 +1,12 @@
 /** Mistakes that come from the habits of other Node.js libraries get a message that names the remedy. */
+import { bindError } from "@hearsay/node/api/errors";
+import { onFreePort } from "@hearsay/node/options/port-range";
 import { afterAll, afterEach, beforeAll, expect, test, vi } from "vitest";
-import { schedule } from "../app.ts";
+import { run, schedule } from "../app.ts";
+import { createCache } from "../cache.ts";
 import { createClient } from "../client.ts";
 import { createDevice, createMemberlist, createNode, type HearsayNode } from "../index.ts";
+import { expressStore } from "../rate-limit.ts";
 import { createTestPool, type TestPool } from "./index.ts";
 
 let pool: TestPool;
@@ -88,6 +92,83 @@ test.each<[string, () => unknown, string]>([
   ["commas in cidrsAllowed", start({ cidrsAllowed: ["10.0.0.0/8,fd00::/8"] }), ONE_EACH],
 ])("%s", async (_, mistake, hint) => {
   await expect(async () => mistake()).rejects.toMatchObject(badOption(hint));
+});
+
+test.each([
+  ["host", "bind"],
+  ["url", "seeds"],
+  ["nodes", "seeds"],
+  ["nodeId", "name"],
+  ["password", "keys"],
+  ["metadata", "tags"],
+  ["cluster", "label"],
+])("the option %s of other libraries", async (name, meant) => {
+  await expect(start({ [name]: "x" })).rejects.toMatchObject(badOption(`option ${name}; did you mean ${meant}`));
+});
+
+const cache = () => createCache(node, { name: "users", maxBytes: 1 << 24 });
+const REQUEST = "use node.request(member.name, handlerName, value)";
+const MILLISECONDS = "pass milliseconds as a number";
+
+test.each<[() => unknown, string, string]>([
+  [() => createNode(7946 as never), "BAD_OPTION", "received 7946; for example, { name"],
+  [() => call(node.channel("c"), "publish", "event", "text"), "BAD_OPTION", "use node.channel(name).publish(value)"],
+  [() => call(node.channel("c"), "subscribe", "event"), "BAD_OPTION", "node.channel(name).subscribe()"],
+  [() => call(node, "request", "greet", {}), "BAD_KEY_NAME", REQUEST],
+  [() => call(node, "request", node.local(), "greet"), "BAD_OPTION", REQUEST],
+  [() => node.request("greet", "bob"), "UNKNOWN_MEMBER", REQUEST],
+  [() => node.request(node.name, "greet"), "NO_HANDLER", "call node.handle(name, handler)"],
+  [() => call(node, "request", "a", "greet", 1, 2000), "BAD_OPTION", "the last argument of request() is { timeoutMs"],
+  [() => call(node, "request", "a", "greet", 1, { timeoutMs: "5s" }), "BAD_OPTION", MILLISECONDS],
+  [() => call(node, "handle", listener), "BAD_KEY_NAME", "use node.handle(name, "],
+  [() => call(node.ring({}), "request", "greet", {}), "BAD_KEY_NAME", "use ring.request(key, "],
+  [() => call(node.shared, "set", "k", 1, "EX", 60), "BAD_OPTION", "use node.shared.set(key, value, { ttl })"],
+  [() => call(node.shared, "set", "k", 1, { ttl: "1h" }), "BAD_OPTION", MILLISECONDS],
+  [() => call(node.counter("n"), "add", "k", 1), "BAD_OPTION", "use node.counter(name).add(amount, { ttl })"],
+  [() => call(cache(), "fetch", "k", {}, listener), "BAD_OPTION", "use cache.fetch(key, "],
+  [() => createCache(node, { max: 1 } as never), "BAD_OPTION", "did you mean options.maxBytes?"],
+  [() => createCache(node, { ttl: 1 } as never), "BAD_OPTION", "valid options: name, maxBytes"],
+  [() => schedule(node, "j", listener as never, {} as never), "BAD_OPTION", "use schedule(node, name, { everyMs }, "],
+  [() => schedule(node, "j", { everyMs: 1 }, Promise.resolve() as never), "BAD_OPTION", "received a promise"],
+  [job({ everyMs: "5s" }), "BAD_OPTION", MILLISECONDS],
+  [() => run(node, 3000 as never), "BAD_OPTION", "use run(node, { servers: [server]"],
+])("wrong arguments %#", async (mistake, code, hint) => {
+  const error = await pool.until((async () => mistake())().catch((thrown) => thrown));
+  expect(error).toMatchObject({ code, message: expect.stringContaining(hint) });
+});
+
+test.each<[() => unknown, string]>([
+  [() => call(node.channel("c"), "publish", "event", { id: 42 }), "use node.channel(name).publish(value)"],
+  [() => call(node.shared, "set", "k", 1, { EX: 60 }), "did you mean ttl, in milliseconds?"],
+])("ignored options %#", async (mistake, hint) => {
+  const warned = vi.spyOn(process, "emitWarning").mockImplementation(() => {});
+  await pool.until(Promise.resolve(mistake()));
+  expect(warned.mock.calls).toMatchObject([[expect.stringContaining(hint), { code: "HEARSAY_UNKNOWN_OPTION" }]]);
+});
+
+test("a URL in place of options is not shown, because it may contain a password", async () => {
+  await expect(createNode("redis://a:secret@b" as never)).rejects.toMatchObject(badOption("received a string; for"));
+});
+
+test("a promise in place of the node of a rate limit", () => {
+  expect(() => expressStore(Promise.resolve(node) as never)).toThrow("the result of await createNode()");
+});
+
+test("minReceivers does not count the node's own subscription", async () => {
+  const channel = node.channel("own");
+  channel.subscribe();
+  const error = channel.publish("x", { minReceivers: 1 }).catch((thrown) => thrown);
+  await pool.advance("40s");
+  expect(await error).toMatchObject({ code: "TIMED_OUT", message: expect.stringContaining("only other members") });
+});
+
+test("a second copy on the default port", async () => {
+  const cause = { code: "EADDRINUSE" };
+  const taken = () => Promise.reject(bindError(cause, "0.0.0.0:7946", "UDP"));
+  const message = expect.stringMatching(/port range .*\.\.\.optionsFromEnv\(\)/);
+  await expect(onFreePort({}, taken)).rejects.toMatchObject({ code: "ADDRESS_IN_USE", option: "bind", cause, message });
+  // An agent always sets the address, and has no such function.
+  await expect(onFreePort({ bind: "0.0.0.0:7946" }, taken)).rejects.not.toMatchObject({ message });
 });
 
 test("commas in a target of join", async () => {

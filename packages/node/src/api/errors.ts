@@ -104,11 +104,26 @@ export function optionError(
   option: string,
   value: unknown,
   rule: string,
-  { hint, cause }: { readonly hint?: string | undefined; readonly cause?: unknown } = {},
+  {
+    hint = durationHint(option, value, rule),
+    cause,
+  }: { readonly hint?: string | undefined; readonly cause?: unknown } = {},
 ): NodeError {
   const problem = `${option} ${rule}, received ${show(value)}`;
   const details = cause === undefined ? { option } : { option, cause };
   return new NodeError("BAD_OPTION", hint === undefined ? problem : `${problem}; ${hint}`, details);
+}
+
+/** The hint for a duration such as "5s" in an option that takes a number. */
+function durationHint(option: string, value: unknown, rule: string): string | undefined {
+  const isDuration = /(Ms|ttl|[tT]imeout|Interval)$/.test(option) && /number|integer| ms\b/.test(rule);
+  return isDuration && typeof value === "string" ? "pass milliseconds as a number, such as 5000 for 5 s" : undefined;
+}
+
+/** The BAD_OPTION error for options that are no object. It omits a string, which may be a token or a URL with a password. */
+export function optionsError(options: unknown, hint: string): NodeError {
+  const received = typeof options === "string" ? "a string" : show(options);
+  return badOption("options", `must be an object, received ${received}; ${hint}`);
 }
 
 /** A BAD_OPTION error without the value: for values that may be secret, and for rules that hold for any value. */
@@ -122,6 +137,7 @@ export function show(value: unknown): string {
   if (typeof value === "string") text = JSON.stringify(value);
   else if (typeof value === "number" || typeof value === "boolean" || value == null) text = String(value);
   else if (typeof value === "function") text = "a function";
+  else if (types.isPromise(value)) text = "a promise";
   else if (types.isUint8Array(value)) text = `${value.length} bytes`;
   else {
     try {

@@ -7,7 +7,9 @@ import { callOptions, lenient } from "./call-options.ts";
 test("an argument that is no object is refused, unless the method is lenient", () => {
   expect(callOptions("ready", undefined)).toEqual({});
   for (const wrong of [5, null] as never[]) {
-    expect(resultText(() => callOptions("ready", wrong))).toBe("BAD_OPTION options | options must be an object");
+    expect(resultText(() => callOptions("ready", wrong))).toBe(
+      `BAD_OPTION options | options must be an object, received ${wrong}; the last argument of ready() is { signal }`,
+    );
     expect(callOptions("join", lenient(wrong))).toEqual({});
   }
   expect(resultText(() => callOptions("ready", { signal: "x" }))).toBe(

@@ -4,28 +4,32 @@
  */
 
 import type { CallOptions } from "../api/api.ts";
-import { badOption, optionError } from "../api/errors.ts";
+import { optionError, optionsError } from "../api/errors.ts";
 import { warnOnce } from "../log/process-warning.ts";
 import { nearest } from "./nearest.ts";
+import { ownNameOf, suggestion } from "./unknown-option.ts";
 
 /**
  * The options as an object with a checked `signal`.
  * @param known the names of all options of the method
+ * @param usage the hint that shows the form of the call, for methods that often get another argument in place of the options
  * @throws NodeError BAD_OPTION
  */
 export function callOptions<T extends object>(
   method: string,
   options: T | undefined,
   known: readonly string[] = ["signal"],
+  usage?: string,
 ): T & CallOptions {
   if (options === undefined) return {} as T & CallOptions;
   if (typeof options === "function")
-    throw optionError("options", options, "must be an object", { hint: `${method}() takes no callback` });
-  if (typeof options !== "object" || options === null) throw badOption("options", "must be an object");
+    throw optionsError(options, `${method}() takes no callback${usage ? `; ${usage}` : ""}`);
+  if (typeof options !== "object" || options === null)
+    throw optionsError(options, usage ?? `the last argument of ${method}() is { ${known.join(", ")} }`);
   for (const [name, value] of Object.entries(options)) {
     if (value === undefined || known.includes(name)) continue;
-    const near = nearest(name, known);
-    const hint = near === undefined ? `; valid options: ${known.join(", ")}` : `; did you mean ${near}?`;
+    const meant = ownNameOf(name, known) ?? nearest(name, known);
+    const hint = suggestion(meant, known) + (usage && meant === undefined ? `; ${usage}` : "");
     warnOnce("HEARSAY_UNKNOWN_OPTION", `${method}() ignores the unknown option ${name}${hint}`);
   }
   checkSignal((options as CallOptions).signal);

@@ -45,10 +45,10 @@ export function checkSetting(
  */
 export function checkNames(option: string, overrides: unknown, known: readonly string[]): Record<string, unknown> {
   if (typeof overrides !== "object" || overrides === null || Array.isArray(overrides))
-    throw optionError(option, overrides, "must be an object");
+    throw optionError(option, overrides, "must be an object", { hint: `valid options: ${known.join(", ")}` });
   const said = Object.entries(overrides).filter(([, value]) => value !== undefined);
   for (const [key] of said) {
-    if (!known.includes(key)) throw unknownOption(`${option}.${key}`, nearestIn(option, key, known));
+    if (!known.includes(key)) throw unknownOption(`${option}.${key}`, nearestIn(option, key, known), known);
   }
   return Object.fromEntries(said);
 }

@@ -235,6 +235,6 @@ test("createMemberlist and createDevice accept the options of pools, and those t
     '"a"',
     '"a"',
     "BAD_OPTION devices | unknown option devices",
-    "BAD_OPTION options | options must be an object",
+    expect.stringMatching(/^BAD_OPTION options \| options must be an object, received .*; for example, \{ name/),
   ]);
 });

@@ -15,7 +15,8 @@ export const takenPortKey = Symbol("takenPort");
  * @throws NodeError BAD_OPTION, ADDRESS_IN_USE, BIND_FAILED, and the errors of `start`
  */
 export async function onFreePort<O extends PoolOptions, T>(options: O, start: (options: O) => Promise<T>): Promise<T> {
-  if (typeof options?.bind !== "string") return start(options);
+  if (options?.bind === undefined) return start(options).catch(explainDefaultPort);
+  if (typeof options.bind !== "string") return start(options);
   const { bind, advertise, seeds, name } = options;
   const range = splitRange(bind.trim());
   if ("problem" in range) throw optionError("bind", bind, range.problem);
@@ -56,4 +57,12 @@ export function withPorts(seed: string, ports: string): string {
   if (!target || "problem" in target || target.kind === "srv" || target.port !== undefined) return seed;
   const host = target.kind === "host" ? target.host : target.address;
   return `${host.includes(":") ? `[${host}]` : host}:${ports}`;
+}
+
+/** The default port is most often held by another copy of the same program. */
+function explainDefaultPort(error: unknown): never {
+  if (!(error instanceof NodeError) || error.code !== "ADDRESS_IN_USE" || error.option !== "bind") throw error;
+  const hint =
+    'to run several copies, use a port range such as bind: "127.0.0.1:7946-7961" with seeds: ["127.0.0.1"], or createNode({ ...optionsFromEnv() })';
+  throw new NodeError(error.code, `${error.message}; ${hint}`, { cause: error.cause, option: "bind" });
 }

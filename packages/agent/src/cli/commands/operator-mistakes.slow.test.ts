@@ -14,6 +14,11 @@ test.each([
   [["agent", "-seeds=a"], "unknown flag -seeds; did you mean -join?"],
   [["device", "-node=d"], "unknown flag -node; did you mean -name?"],
   [["shell", "-join=a"], "unknown flag -join; did you mean -seeds?"],
+  [["agent", "--port", "7001"], "unknown flag -port; did you mean -bind=HOST:PORT?"],
+  [["members", "-host=a"], "unknown flag -host; did you mean -rpc-addr=HOST:PORT?"],
+  [["agent", "-peers=a"], "unknown flag -peers; did you mean -join?"],
+  [["agent", "-secret=a"], "unknown flag -secret; did you mean -encrypt?"],
+  [["publish", "greetings", "hello"], 'too many arguments: hello; did you mean "channel publish"?'],
   [["query", "-name=q"], /unknown flag -name(?!; did)/],
   [[...AGENT, "-join=a,b"], /-join must be a single address.*; repeat the flag/],
   [[...AGENT, "-retry-join=a:1,b:2"], /-retry-join must be a single address.*; repeat the flag/],
@@ -21,6 +26,18 @@ test.each([
   [["device", "-join=a:1,b:2"], "repeat the flag -join"],
 ])("%j", async (words, hint) => {
   expect(await failure(...words)).toMatch(hint);
+});
+
+test.each([
+  ["start", "agent"],
+  ["ls", "members"],
+  ["get", "state get"],
+  ["send", "channel publish"],
+  ["subscribe", "channel listen"],
+])("the command %s of other tools", async (word, meant) => {
+  const running = cli(word);
+  expect(await running.code).toBe(127);
+  expect(running.err).toContain(`did you mean "${meant}"?`);
 });
 
 test("hearsay join with commas", async () => {

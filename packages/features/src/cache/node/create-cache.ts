@@ -40,14 +40,15 @@ export const cacheMetricSpecs: readonly MetricSpec<Caches>[] = [
  * await users.set("42", { name: "Ann" }, { ttl: 60_000 });
  */
 export function createCache<V = unknown>(node: RingApi, options: CacheOptions): Cache<V> {
+  const hint = 'use createCache(node, { name: "users", maxBytes: 64 * 1024 * 1024 })';
   if (typeof node?.ring !== "function")
-    throw new NodeError("BAD_OPTION", "node must be the result of await createNode()", { option: "node" });
+    throw new NodeError("BAD_OPTION", `node must be the result of await createNode(); ${hint}`, { option: "node" });
   checkNames("options", options, ["name", "maxBytes", "majority"]);
   const { name, maxBytes, majority = false } = options;
   if (typeof name !== "string" || name === "" || name.length > MAX_NAME_LENGTH)
-    throw optionError("name", name, `must be a string of 1 to ${MAX_NAME_LENGTH} characters`);
+    throw optionError("name", name, `must be a string of 1 to ${MAX_NAME_LENGTH} characters`, { hint });
   if (!Number.isSafeInteger(maxBytes) || maxBytes < 0)
-    throw optionError("maxBytes", maxBytes, "must be a non-negative integer");
+    throw optionError("maxBytes", maxBytes, "must be a non-negative integer", { hint });
   if (typeof majority !== "boolean") throw optionError("majority", majority, "must be a boolean");
   // The caches are kept at the node, so that two copies of the library share them.
   const host: RingHost & { caches?: Caches } = NodeRing.hostOf(node.ring());

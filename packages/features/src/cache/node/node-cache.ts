@@ -133,10 +133,13 @@ export class NodeCache implements Cache {
   }
 
   async fetch<T>(key: string, load: CacheLoad<T>, options?: CacheFetchOptions): Promise<T> {
-    const given = callOptions("cache.fetch", options, ["ttl", "ttlMs", "signal"]);
+    const usage = "use cache.fetch(key, () => value, { ttl })";
+    const given = callOptions("cache.fetch", options, ["ttl", "ttlMs", "signal"], usage);
     const { signal } = given;
     if (typeof load !== "function")
-      throw new NodeError("BAD_OPTION", `load must be a function, received type ${typeof load}`, { option: "load" });
+      throw new NodeError("BAD_OPTION", `load must be a function, received type ${typeof load}; ${usage}`, {
+        option: "load",
+      });
     const call = { key: checkKey(key), load, ttl: ttlOf(given), signal, encode: this.#encode, count: this.#count };
     return valueIn(await abortable(this.#loads.fetch(call), signal, "fetch")) as T;
   }

@@ -69,5 +69,6 @@ function counterFor(port: CounterPort, name: string): Counter {
 /** @throws NodeError BAD_OPTION */
 function checkAmount(amount: unknown): number {
   if (Number.isSafeInteger(amount)) return amount as number;
-  throw optionError("amount", amount, "must be a safe integer");
+  const hint = typeof amount === "number" ? undefined : "use node.counter(name).add(1, { ttl })";
+  throw optionError("amount", amount, "must be a safe integer", { hint });
 }

@@ -38,6 +38,7 @@ export class Limiter {
     checkNames("options", options, ["tags", "prefix", "timeoutMs"]);
     this.#timeoutMs = Number(checkSetting("timeoutMs", options.timeoutMs ?? DEFAULT_TIMEOUT_MS, [1, MAX_DELAY_MS]));
     this.prefix = options.prefix ?? "";
+    if (typeof node?.ring !== "function") throw new TypeError("node must be the result of await createNode()");
     const ring = node.ring(options.tags) as NodeRing;
     this.host = NodeRing.hostOf(ring);
     this.host.rateLimitCounts ??= new NodeCounts(this.host);

@@ -14,7 +14,7 @@ import { HandlerQueue, isOver, type Queued, type Refusal } from "./handler-queue
 import { durationLimits, type HandlerTime, HandlerTimes } from "./handler-times.ts";
 import { decodeHeaders, encodeHeaders, type Headers } from "./headers.ts";
 import type { HandlerRegistration, RequestContext, RequestHandler, RequestOptions } from "./request-api.ts";
-import { checkHandlerName, describeThrown, encodeLimited, failureOf } from "./request-errors.ts";
+import { checkHandlerName, describeThrown, encodeLimited, failureOf, REQUEST_USAGE } from "./request-errors.ts";
 import type { RequestPort } from "./request-service.ts";
 import { decodeValue } from "./value-codec.ts";
 
@@ -168,8 +168,9 @@ export class NodeRequests {
   }
 
   handle(name: string, handler: RequestHandler): HandlerRegistration {
-    checkHandlerName(name);
-    if (typeof handler !== "function") throw optionError("handler", handler, "must be a function");
+    const hint = "use node.handle(name, (value) => reply)";
+    checkHandlerName(name, hint);
+    if (typeof handler !== "function") throw optionError("handler", handler, "must be a function", { hint });
     this.requireOpen();
     if (this.handlers.has(name))
       throw new NodeError("ALREADY_OPEN", `this node already has a handler named ${show(name)}; close it first`);
@@ -185,8 +186,8 @@ export class NodeRequests {
   request(to: string, name: string, value: unknown, options?: RequestOptions): Promise<unknown> {
     return new Promise((resolve, reject) => {
       const { timeoutMs, signal, headers } = requestOptions("request", options);
-      if (typeof to !== "string") throw optionError("member", to, "must be a member name");
-      checkHandlerName(name);
+      if (typeof to !== "string") throw optionError("member", to, "must be a member name", { hint: REQUEST_USAGE });
+      checkHandlerName(name, REQUEST_USAGE);
       const bytes = encodeLimited(value, this.binary.has(name));
       this.requireOpen();
       throwIfAborted(signal, "the request");

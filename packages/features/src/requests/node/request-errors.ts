@@ -9,8 +9,10 @@ const MAX_VALUE_BYTES = 4 * 1024 * 1024;
 /** Space for the codec's own bytes, so that a `Buffer` of 4 MiB fits. */
 const CODEC_BYTES = 1024;
 
+export const REQUEST_USAGE = "use node.request(member.name, handlerName, value)";
+
 const failures: Readonly<Record<Exclude<Outcome, "replied">, readonly [NodeErrorCode, string]>> = {
-  unknown: ["UNKNOWN_MEMBER", "no member has this name"],
+  unknown: ["UNKNOWN_MEMBER", `no member has this name; ${REQUEST_USAGE} with a member of node.alive()`],
   gone: ["MEMBER_GONE", "the member has failed or left"],
   leaving: ["MEMBER_GONE", "the member is leaving"],
   old: [
@@ -20,7 +22,10 @@ const failures: Readonly<Record<Exclude<Outcome, "replied">, readonly [NodeError
   unreachable: ["UNREACHABLE", "the member cannot be reached over TCP on its gossip port"],
   unsent: ["UNREACHABLE", "the connection closed before the request was sent; try again"],
   crowded: ["OVERLOADED", "this node or the member has too many connections in use; try again later"],
-  "no-handler": ["NO_HANDLER", "the member has no handler with this name"],
+  "no-handler": [
+    "NO_HANDLER",
+    "the member has no handler with this name; call node.handle(name, handler) on that member",
+  ],
   overloaded: ["OVERLOADED", "the member is too busy to start this request in time; try again later"],
   full: ["OVERLOADED", "this node has too many open requests or unsent bytes; try again later"],
   threw: ["HANDLER_FAILED", "the handler threw"],
@@ -45,11 +50,12 @@ export function describeThrown(error: unknown): (string | undefined)[] {
   return [message, code].map((part) => (typeof part === "string" ? part.slice(0, 1024) : undefined));
 }
 
-export function checkHandlerName(name: unknown): void {
+/** @param usage the hint that shows the form of the call */
+export function checkHandlerName(name: unknown, usage: string): void {
   if (typeof name === "string" && name !== "" && Buffer.byteLength(name) <= MAX_NAME_BYTES) return;
   throw new NodeError(
     "BAD_KEY_NAME",
-    `the handler name must be a string of 1 to ${MAX_NAME_BYTES} bytes, received ${show(name)}`,
+    `the handler name must be a string of 1 to ${MAX_NAME_BYTES} bytes, received ${show(name)}; ${usage}`,
   );
 }
 

@@ -20,7 +20,10 @@ export function checkKeyName(key: unknown): string {
 
 /** @throws NodeError BAD_OPTION */
 export function checkWrite(method: string, options: SetOptions | undefined): SetOptions {
-  const { signal, ttlMs, ttl = ttlMs } = callOptions(method, options, ["ttl", "ttlMs", ...scopeOf(method), "signal"]);
+  const known = ["ttl", "ttlMs", ...scopeOf(method), "signal"];
+  const form = method === "counter.add" ? "counter(name).add(amount" : `${method}(key, value`;
+  const usage = typeof options === "object" ? undefined : `use node.${form}, { ttl }), with ttl in milliseconds`;
+  const { signal, ttlMs, ttl = ttlMs } = callOptions(method, options, known, usage);
   if (ttl !== undefined && !(Number.isInteger(ttl) && ttl >= 1 && ttl <= MAX_TTL_MS)) {
     const problem = `must be an integer from 1 to ${MAX_TTL_MS} (milliseconds)`;
     throw optionError(Object.is(ttl, ttlMs) ? "ttlMs" : "ttl", ttl, problem);
