@@ -136,10 +136,14 @@ await pool.advance(SETTLE_S * 1000);
 rows.push(await change("A crash", idle, () => pool.crash(pool.nodes.indexOf(takeNewest()))));
 
 const write = (/** @type {string} */ value) => void newest().shared.set("key", value);
-write("first");
-await pool.advance(SETTLE_S * 1000);
+const firstKey = await workOf(SETTLE_S, () => write("first"));
+requireKnown("The first key", (node) => node.shared.get("key") === "first");
 const withKey = await idleSecond("An idle second with a shared key");
-rows.push(withKey, await change("A write", withKey, write, (node, value) => node.shared.get("key") === value));
+rows.push(
+  { title: "The first key", ...shareOf(firstKey, withKey, SETTLE_S) },
+  withKey,
+  await change("A write", withKey, write, (node, value) => node.shared.get("key") === value),
+);
 
 console.log(JSON.stringify(rows));
 await pool.close();
