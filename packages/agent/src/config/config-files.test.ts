@@ -246,6 +246,8 @@ describe("keys", () => {
   test.each([
     ["[]", "contains no keys"],
     ["{}", "must contain a JSON array"],
+    // The output of `hearsay keygen`.
+    [`${KEY}\n`, 'must contain a JSON array of keys, such as ["KEY"]'],
     ["nonsense", "keyring.json:1:1: keys and strings must be in double quotes"],
     [
       '["AAAA"]',

@@ -61,7 +61,10 @@ async function readJson(path: string, disk: Disk): Promise<JsonFile> {
     }
   } catch (error) {
     if (error instanceof NodeError) throw error;
-    if (error instanceof TextFileError) throw new NodeError("KEYRING_FILE", `keyringFile: ${error.message}`, DETAILS);
+    if (error instanceof TextFileError) {
+      const remedy = 'the file must contain a JSON array of keys, such as ["KEY"]';
+      throw new NodeError("KEYRING_FILE", `keyringFile: ${error.message}; ${remedy}`, DETAILS);
+    }
     const code = systemCode(error);
     if (code === "ENOENT")
       throw refusal(path, "does not exist; create it with a JSON array of one or more keys", error);
