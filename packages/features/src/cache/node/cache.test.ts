@@ -141,8 +141,10 @@ test("a ttl can be a text for Keyv, and refused arguments and collections warn o
   expect(await read(0, ["k"])).toEqual([undefined]);
   expect(await all(["1m", "2m"].map((ttl) => codeOf(store.set("k", 1, ttl))))).toEqual(["BAD_OPTION", "BAD_OPTION"]);
   await all([caches[0].set("a", [{ roles: new Set([1]) }]), caches[0].fetch("b", () => new Map())]);
+  await all([caches[0].set("c", Promise.resolve(1))]);
   expect(warn.mock.calls.map(([text]) => text)).toEqual([
     expect.stringContaining('ttl must be at least 1 ms, or undefined for no expiry, received "1m"'),
     expect.stringContaining("a Set or a Map"),
+    expect.stringContaining("await the value"),
   ]);
 });

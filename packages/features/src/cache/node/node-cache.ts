@@ -1,5 +1,6 @@
 /** The public calls of a cache: checks their arguments, and encodes values. */
 
+import { types } from "node:util";
 import type { HealthReason } from "@hearsay/node/api/api";
 import { abortable, NodeError, optionError, show } from "@hearsay/node/api/errors";
 import { warnOnce } from "@hearsay/node/log/process-warning";
@@ -152,6 +153,11 @@ export class NodeCache implements Cache {
 
   readonly #encode = (value: unknown): string | undefined => {
     const text = textOf(value);
+    if (types.isPromise(value))
+      warnOnce(
+        "HEARSAY_NOT_CACHED",
+        `a value for the cache ${show(this.name)} is a promise, which is read back as {}; await the value before set()`,
+      );
     if (typeof value === "object" && text?.includes("{}") && hasCollection(value))
       warnOnce(
         "HEARSAY_NOT_CACHED",
