@@ -11,7 +11,8 @@ import { type OpenStatusSource, statusSourceMethod } from "./progress/status-sou
 /**
  * Resolves with the status when the latest roll-out of a name has ended: its `phase` is `complete`, `stopped` or `back`. A paused or
  * halted roll-out has not ended. After a rollback, the call also waits until the members and devices are back, for at most twice
- * `applyTimeoutMs`; `returning` is above 0 if that time has run out. `signal` ends only the wait.
+ * `applyTimeoutMs`; `returning` is above 0 if that time has run out. The call does not wait for a member or device that has
+ * failed; `findings` names these. `signal` ends only the wait.
  * @throws NodeError ROLLOUT (the roll-out does not exist, or was replaced or removed), BAD_KEY_NAME, BAD_OPTION, UNSUPPORTED, LEFT, CLOSED, ABORTED
  * @example
  * const { phase, reason } = await waitForRollout(node, "settings", { signal: AbortSignal.timeout(3_600_000) });
