@@ -27,16 +27,22 @@ export function hasMethod(logger: object, name: string): boolean {
 const consoleCall: LoggerShape = (level, _, message) => [level === "trace" ? "debug" : level, `hearsay: ${message}`];
 
 /**
- * winston defines `error` and `isErrorEnabled` on one prototype (`create-logger.js`). An adapter that inherits from a winston
- * logger has its own `warn` or `error`, and takes the fields first. The module `winston` is a logger, too.
+ * Whether `warn` and `error` come from the object or prototype that defines a library's own method. A subclass or a proxy that
+ * replaces them may be an adapter, which takes the fields first.
  */
+function hasOriginalLevels(logger: object, libraryMethod: string): boolean {
+  let owner: object | null = logger;
+  while (owner && !Object.hasOwn(owner, libraryMethod)) owner = Object.getPrototypeOf(owner);
+  return ["warn", "error"].every((level) => owner && Reflect.get(logger, level) === ownValue(owner, level));
+}
+
+const ownValue = (object: object, name: string): unknown => Object.getOwnPropertyDescriptor(object, name)?.value;
+
+/** winston defines `error` and `isErrorEnabled` on one prototype (`create-logger.js`). The module `winston` is a logger, too. */
 function isWinston(logger: object): boolean {
   if (!("transports" in logger)) return false;
   if (hasMethod(logger, "createLogger")) return !hasMethod(logger, "trace");
-  const definesLevel = (object: object) => Object.hasOwn(object, "warn") || Object.hasOwn(object, "error");
-  let owner: object | null = logger;
-  while (owner && !definesLevel(owner)) owner = Object.getPrototypeOf(owner);
-  return owner !== null && Object.hasOwn(owner, "isErrorEnabled") && hasMethod(logger, "pipe");
+  return hasMethod(logger, "pipe") && hasOriginalLevels(logger, "isErrorEnabled");
 }
 
 /** winston's default levels have `silly` for `trace`. Its syslog levels have `warning` for `warn`. */
@@ -48,7 +54,8 @@ function winstonLevel(logger: object, level: keyof Logger): string {
 /** NestJS's `LoggerService` has `log` and `verbose` in place of `info` and `trace`. */
 function isNest(logger: object): boolean {
   const has = (name: string) => hasMethod(logger, name);
-  return has("log") && has("verbose") && !has("info") && !has("trace");
+  const hasNestMethods = has("log") && has("verbose") && !has("info") && !has("trace");
+  return hasNestMethods && hasOriginalLevels(logger, "verbose");
 }
 
 const NEST_METHODS = { trace: "verbose", debug: "debug", info: "log", warn: "warn", error: "error" } as const;

@@ -32,7 +32,7 @@ test.each([undefined, null, false])("the logger %s is off, without a warning", (
 
 test.each([
   [true, "true"],
-  ["info", '"info"'],
+  ["https://user:secret@logs", "a string"],
   [console.log, "a function"],
   [{ level: "info", token: "secret" }, "an object without logging methods"],
 ])("the logger %o is ignored with one warning", (option, received) => {
@@ -48,33 +48,70 @@ const fail = () => {
   throw new Error("the pipe is closed");
 };
 
-test.each([
-  ["throws", fail, "has failed (the pipe is closed)"],
-  ["rejects", async () => fail(), "has failed (the pipe is closed)"],
-  ["lacks them", undefined, "is not a function"],
-])("warnings and errors become process warnings, once each, if the logger %s", async (_, method, problem) => {
-  const warnings = recordWarnings();
+/** The lines that `console.error` prints from now on. */
+function recordConsole(): string[] {
+  const lines: string[] = [];
+  vi.spyOn(console, "error").mockImplementation((line) => void lines.push(line));
+  return lines;
+}
+
+/** Logs twice at each level, through a logger that has `method` for all levels but `info`. */
+async function logTwice(method: unknown): Promise<void> {
   const info = vi.fn();
   const quiet = quietLogger({ trace: method, debug: method, info, warn: method, error: method })!;
   for (const level of [...levels, ...levels]) quiet[level]({}, `text of ${level}`);
   await Promise.resolve();
   expect(info.mock.calls).toEqual(new Array(2).fill([{}, "text of info"]));
-  expect(warnings).toEqual(
-    ["warn", "error"].map((at) => `HEARSAY_LOGGER logger.${at} ${problem}, so this line was not logged: text of ${at}`),
-  );
+}
+
+const rescued = (prefix: string, problem: string) =>
+  ["warn", "error"].map((at) => `${prefix} logger.${at} ${problem}, so this line was not logged: text of ${at}`);
+
+test("warnings and errors become process warnings, once each, if the logger lacks their methods", async () => {
+  const warnings = recordWarnings();
+  await logTwice(undefined);
+  expect(warnings).toEqual(rescued("HEARSAY_LOGGER", "is not a function"));
 });
 
-test("a failing logger causes a bounded number of process warnings", () => {
-  const warnings = recordWarnings();
+// A listener of process warnings could call the failing logger, and so end the process.
+test.each([
+  ["throws", fail],
+  ["rejects", async () => fail()],
+])("warnings and errors are printed once each, without an event, if the logger %s", async (_, method) => {
+  const [warnings, printed] = [recordWarnings(), recordConsole()];
+  await logTwice(method);
+  expect(printed).toEqual(rescued("[HEARSAY_LOGGER] HearsayWarning:", "has failed (the pipe is closed)"));
+  expect(warnings).toEqual([]);
+});
+
+test("a console that fails like the logger throws nothing at the node", () => {
+  const printed = vi.spyOn(console, "error").mockImplementation(fail);
+  quietLogger({ warn: fail })!.warn({}, "text");
+  expect(printed).toHaveBeenCalledOnce();
+});
+
+test("a failing logger causes a bounded number of lines", () => {
+  const printed = recordConsole();
   const quiet = quietLogger({ warn: fail })!;
   for (let i = 0; i < 2 * MAX_WARNINGS; i++) quiet.warn({}, `line ${i}`);
-  expect(warnings).toHaveLength(MAX_WARNINGS);
+  expect(printed).toHaveLength(MAX_WARNINGS);
 });
+
+/** The prototypes by which the two libraries are recognised. Their methods take the message first. */
+const winston = { transports: [], pipe: fail, isErrorEnabled: fail, warn: fail, error: fail };
+const nest = { log: fail, verbose: fail, warn: fail, error: fail };
+const heirOf = (prototype: object, warn: Logger["warn"]) => Object.assign(Object.create(prototype), { warn });
+const proxyOf = (prototype: object, warn: Logger["warn"]) =>
+  new Proxy(Object.create(prototype), { get: (target, name) => (name === "warn" ? warn : target[name]) });
 
 test.each<[string, (warn: Logger["warn"]) => object]>([
   ["only warn", (warn) => ({ warn })],
   ["transports", (warn) => ({ warn, error: warn, transports: [] })],
   ["NestJS's methods beside pino's", (warn) => ({ warn, info: warn, log: fail, verbose: fail })],
+  ["its own warn on top of winston", (warn) => heirOf(winston, warn)],
+  ["its own warn on top of NestJS", (warn) => heirOf(nest, warn)],
+  ["a proxy around winston", (warn) => proxyOf(winston, warn)],
+  ["a proxy around NestJS", (warn) => proxyOf(nest, warn)],
   ["a function as its object", (warn) => Object.assign(() => {}, { warn })],
   ["a method for every name", (warn) => new Proxy({}, { get: () => warn })],
   ["an error for other names", (warn) => new Proxy({}, { get: (_, name) => (name === "warn" ? warn : fail()) })],

@@ -21,19 +21,20 @@ export function quietLogger(option: unknown): Logger | undefined {
   }
   const shape = shapeOf(logger);
   const rescued = new Set<string>();
-  /** Turns a warning or an error that the logger has not taken into a process warning, once for each text. */
-  const rescue = (level: keyof Logger, message: string, problem: string) => {
-    if ((level !== "warn" && level !== "error") || rescued.has(message) || rescued.size >= MAX_WARNINGS) return;
-    rescued.add(message);
-    emitWarning("HEARSAY_LOGGER", `logger.${level} ${problem}, so this line was not logged: ${message}`);
-  };
   const line = (level: keyof Logger) => (fields: object, message: string) => {
+    /** Reports a warning or an error that the logger has not taken, once for each text. */
+    const rescue = (problem: string, report: (text: string) => void) => {
+      if ((level !== "warn" && level !== "error") || rescued.has(message) || rescued.size >= MAX_WARNINGS) return;
+      rescued.add(message);
+      report(`logger.${level} ${problem}, so this line was not logged: ${message}`);
+    };
     const onError = (error: unknown) =>
-      rescue(level, message, `has failed (${types.isNativeError(error) ? error.message : show(error)})`);
+      rescue(`has failed (${types.isNativeError(error) ? error.message : show(error)})`, printWarning);
     try {
       const [name, ...args] = shape(level, fields, message);
       const method: unknown = Reflect.get(logger, name);
-      if (typeof method !== "function") return rescue(level, message, "is not a function");
+      if (typeof method !== "function")
+        return rescue("is not a function", (text) => emitWarning("HEARSAY_LOGGER", text));
       const result: unknown = Reflect.apply(method, logger, args);
       if (types.isPromise(result)) result.catch(onError);
     } catch (error) {
@@ -43,11 +44,24 @@ export function quietLogger(option: unknown): Logger | undefined {
   return { trace: line("trace"), debug: line("debug"), info: line("info"), warn: line("warn"), error: line("error") };
 }
 
-/** The warning omits the content of an object, which may be a logger's configuration with a token. */
+/** Emits no event `warning`: the program's listener may pass it to the failing logger, whose error would then end the process. */
+function printWarning(text: string): void {
+  try {
+    console.error(`[HEARSAY_LOGGER] HearsayWarning: ${text}`);
+  } catch {
+    // The program has redirected the console to the failing logger.
+  }
+}
+
 function warnOfIgnoredLogger(option: unknown): void {
-  const received = typeof option === "object" ? "an object without logging methods" : show(option);
   warnOnce(
     "HEARSAY_LOGGER",
-    `logger must be console, or an object with methods such as warn(fields, message), received ${received}; the option is ignored`,
+    `logger must be console, or an object with methods such as warn(fields, message), received ${describe(option)}; the option is ignored`,
   );
+}
+
+/** Omits the content of an object or a string, which may be a logger's configuration with a token. */
+function describe(option: unknown): string {
+  if (typeof option === "object") return "an object without logging methods";
+  return typeof option === "string" ? "a string" : show(option);
 }
