@@ -143,16 +143,27 @@ describe.each([undefined, "rooms"] as const)("routing %s", (routing) => {
     expect(late.isKicked).toBe(false);
   });
 
-  test("a server that was cut off while another closed gets that server's calls, or is told", async () => {
+  /** What a client hears, and the servers report, if its server is cut off until this long after the sender's stop. */
+  async function outcomeOfCut(afterStopMs: number) {
     const cluster = await startCluster({ routing });
     const client = await cluster.client(1, ["room"]);
     cluster.pool.partition([1]);
     cluster.servers[0]!.emit("said", 1);
     await cluster.pool.until(cluster.stop(0));
+    await cluster.pool.advance(afterStopMs);
     cluster.pool.heal();
     await cluster.pool.advance("1m");
-    const outcome = [client.heard, cluster.errors.map(({ code }) => code)];
-    expect(outcome).toEqual(routing ? [[], ["MESSAGES_MISSED"]] : [[1], []]);
+    return [client.heard, cluster.errors.map(({ code }) => code)];
+  }
+
+  test("a server that was cut off while another closed gets that server's calls, or is told", async () => {
+    const [heard, told] = [
+      [[1], []],
+      [[], ["MESSAGES_MISSED"]],
+    ];
+    // If the cut ends at once, TCP may still retransmit the call.
+    expect(routing ? [heard, told] : [heard]).toContainEqual(await outcomeOfCut(0));
+    expect(await outcomeOfCut(3000)).toEqual(routing ? told : heard);
   });
 
   test("a server that closes while it is cut off reports that its last calls may be lost", async () => {
