@@ -233,9 +233,10 @@ export class Exchange implements PeerEvents {
       Array.from(peers.all.values(), (peer) => peers.stop.unless(() => isSkipped(peer), confirm(peer))),
     );
     // A server that has had a link learns of its loss from a server that has confirmed the calls.
+    // A server that has only just joined has had no time to link.
+    const silentSince = Math.min(end, peers.now()) - SILENCE_MS;
     const unaware = [...peers.all.values()].find(
-      ({ status, hello, downSince }) =>
-        status === "alive" && (!isConfirmed || (!hello && downSince < end - SILENCE_MS)),
+      ({ status, hello, downSince }) => status === "alive" && (!isConfirmed || (!hello && downSince < silentSince)),
     );
     if (hasNewCalls && (unaware || (!isConfirmed && this.#host.awaitsJoin()))) {
       const name = unaware?.name ?? "the pool";

@@ -214,7 +214,8 @@ describe.each([...fullOnly(undefined), "rooms"] as const)("routing %s", (routing
     expect((await client.connect(1)).recovered).toBe(false);
   });
 
-  const seeds = range(Number(process.env.SEEDS ?? (isFullTier ? 20 : 1)));
+  // With seed 4, a server learns of a restarted server while it closes.
+  const seeds = [...new Set([...range(Number(process.env.SEEDS ?? (isFullTier ? 20 : 1))), 4])];
   test.each(seeds.flatMap((seed) => [false, true].map((hasFaults) => ({ seed, hasFaults }))))(
     "random moves and restarts lose, double and reorder nothing: seed $seed, faults $hasFaults",
     async ({ seed, hasFaults }) => {
