@@ -15,7 +15,7 @@ describe("bulk writes into a map that holds keys already", () => {
   ])("$written into $there are everywhere within 10 s", ({ there, written }) => {
     const net = new Net({ nodes: 4, seed: 11, tickMs: 50 });
     write(net, 0, there);
-    net.until(() => net.isEqual(), 60_000);
+    net.until(() => net.nodes.every((node) => node.sharedEntries().length === there), 60_000);
     net.run(20_000);
     write(net, there, written);
     const ms = net.until(() => net.isEqual(), 60_000);
