@@ -15,7 +15,7 @@ export const parts = {
   rest: "bench/rest.mjs",
   "work-counts": "bench/work-counts.mjs",
   memberlist: "bench/run.mjs cluster",
-  thousand: "bench/thousand.mjs --n 0",
+  thousand: "bench/thousand.mjs --beside 1000 --n 0 --limit 420",
   crowd: "bench/crowd.mjs --sizes 10000 --warm",
   "crowd-1000": "bench/crowd.mjs --sizes 1000",
   "pool-costs": "bench/pool-costs.mjs",

@@ -6,7 +6,7 @@ import { flagOf } from "./plan-flags.ts";
 /** Columns to use when the output is not a terminal. */
 export const DEFAULT_COLUMNS = 120;
 /** The largest pools that have run on real sockets (`bench/README.md`): of real nodes, and of played members around one real node. */
-const LARGEST_RUN = { real: 2000, played: 10_000 } as const;
+const LARGEST_RUN = { real: 1000, played: 10_000 } as const;
 const LABEL_COLUMNS = 10;
 /** The summary mentions the pause of a push/pull from this length on: ms. */
 const NOTABLE_PAUSE_MS = 50;
@@ -66,7 +66,9 @@ function answerLines(plan: Plan, columns: number): string[] {
     ...(zones && { Zones: zonesText(zones) }),
     News: newsText(plan, allKnowMs("userEvent")!),
     Verdict: `${members} know of a crashed process after ${crash}, and of a lost machine after ${loss}.`,
-    Tested: `${grouped(LARGEST_RUN.real)} real members have run together, and one real member among ${grouped(LARGEST_RUN.played)} played ones.`,
+    Tested:
+      `${grouped(LARGEST_RUN.real)} real members have run together on one machine, where they need about one core at rest. ` +
+      `One real member has run among ${grouped(LARGEST_RUN.played)} played ones.`,
   };
   return Object.entries(answers).flatMap(([label, text]) =>
     wrap(text, columns - LABEL_COLUMNS).map((line, i) => (i === 0 ? `${label}:` : "").padEnd(LABEL_COLUMNS) + line),
