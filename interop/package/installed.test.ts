@@ -74,7 +74,7 @@ test("a copy of the package's designs compiles, and the signed pool runs", async
   symlinkSync(join(root, "node_modules/@types"), join(folder, "node_modules/@types"));
   expect(await run(folder, node, join(root, "node_modules/typescript/bin/tsc"))).toBe("");
   const output = await run(folder, node, "dist/signed-pool/demo.js");
-  expect(output).toMatch(/stranger +\| refused: /);
+  expect(output).toMatch(/stranger +\| .*no member has accepted this node/);
   expect(output).toMatch(/web-3 +\| members: web-1, web-2, web-3$/m);
 });
 
