@@ -44,8 +44,12 @@ export class Mirror {
   #droppedEvents = 0;
   #droppedOthers = 0;
   #lines: LogLine[] = [];
+  /** The sum of the node's counts of dropped input, and whether it has changed since the last batch. */
+  #dropCount = 0;
+  #hasNewDrops = false;
 
   get empty(): boolean {
+    if (this.#hasNewDrops) return false;
     return this.#changed.size + this.#coordinates.size + this.#events.length + this.#lines.length === 0;
   }
 
@@ -53,6 +57,14 @@ export class Mirror {
   change(name: string): void {
     this.#changed.delete(name);
     this.#changed.add(name);
+  }
+
+  /** Returns whether the counts of dropped input have changed. Normal drops have no event that would bring the counts along. */
+  noteDrops(drops: Readonly<Record<string, number>>): boolean {
+    const count = Object.values(drops).reduce((sum, one) => sum + one, 0);
+    this.#hasNewDrops ||= count !== this.#dropCount;
+    this.#dropCount = count;
+    return this.#hasNewDrops;
   }
 
   /** Marks the coordinate of a member as changed. */
@@ -117,6 +129,7 @@ export class Mirror {
       unmetPool: source.unmetPool,
       reasons: source.reasons,
     };
+    this.#hasNewDrops = false;
     this.#changed.clear();
     this.#coordinates.clear();
     this.#events = [];

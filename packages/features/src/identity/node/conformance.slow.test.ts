@@ -56,6 +56,10 @@ describe.each(variants)("$where", (variant) => {
     await nodes.start("b", { signedClaims: "enforce", seeds: [at(strict)] });
     await until(() => (strict.stats().drops["claims: other-key"] ?? 0) > 0);
     expect(strict.member("b")).toBeUndefined();
+    // The count of a later drop arrives too, although the lone node has no event to report with it.
+    const count = strict.stats().drops["claims: other-key"]!;
+    await nodes.start("b", { signedClaims: "enforce", seeds: [at(strict)] });
+    await until(() => strict.stats().drops["claims: other-key"]! > count);
   });
 
   here("the authority revokes a key at all members, and for later starts", async () => {
