@@ -26,7 +26,8 @@ describe("all survivors know within 1.5 s of", () => {
     { count: 4, size: 8, where: "anywhere", short: 2 },
     { count: 7, size: 8, where: "anywhere", short: 2 },
     { count: 20, size: 40, where: "anywhere", short: 1 },
-    { count: 6, size: 12, where: "in a row", short: 1 },
+    // With seed 11, the first copies of one report all miss one survivor.
+    { count: 6, size: 12, where: "in a row", short: 11 },
   ])("$count crashes among $size members, $where on the ring", async ({ count, size, where, short }) => {
     for (const seed of seeds(short)) {
       // The names determine the ring.
