@@ -9,9 +9,10 @@ export type LoggerShape = (level: keyof Logger, fields: object, message: string)
 /** A logger of an unknown kind is called as pino is. */
 export function shapeOf(logger: object): LoggerShape {
   if ("groupEnd" in logger && "table" in logger) return consoleCall;
+  if (declaresTwoParameters(logger)) return pinoCall;
   if (isWinston(logger)) return (level, fields, message) => [winstonLevel(logger, level), message, fields];
   if (isNest(logger)) return nestCall;
-  return (level, fields, message) => [level, fields, message];
+  return pinoCall;
 }
 
 export function hasMethod(logger: object, name: string): boolean {
@@ -21,6 +22,14 @@ export function hasMethod(logger: object, name: string): boolean {
     // A strict mock throws for a property that it does not have.
     return false;
   }
+}
+
+const pinoCall: LoggerShape = (level, fields, message) => [level, fields, message];
+
+/** The methods of winston and NestJS declare at most one parameter. A method with two may be an adapter, which takes the fields first. */
+function declaresTwoParameters(logger: object): boolean {
+  const levels = ["debug", "info", "warn", "error"];
+  return levels.some((level) => hasMethod(logger, level) && Reflect.get(logger, level).length >= 2);
 }
 
 /** Prints the message alone: the fields repeat what it says. `console.trace` would print a stack. */

@@ -123,6 +123,22 @@ test.each<[string, (warn: Logger["warn"]) => object]>([
   expect(warn.mock.contexts[0] === logger).toBe(true);
 });
 
+test.each<[string, (info: Logger["info"]) => object]>([
+  ["winston", (info) => Object.assign(Object.create(winston), { info })],
+  ["a copy of winston's module", (info) => ({ ...winston, createLogger: fail, info })],
+])("an adapter for info alone, on top of %s, gets the fields first", (_, make) => {
+  const calls: unknown[][] = [];
+  quietLogger(make((fields, message) => void calls.push([fields, message])))!.info({ n: 1 }, "text");
+  expect(calls).toEqual([[{ n: 1 }, "text"]]);
+});
+
+test("an adapter that defines all of NestJS's methods gets the fields first", () => {
+  const calls: unknown[][] = [];
+  const warn = (fields: object, message: string) => void calls.push([fields, message]);
+  quietLogger({ ...nest, warn })!.warn({ n: 1 }, "text");
+  expect(calls).toEqual([[{ n: 1 }, "text"]]);
+});
+
 test("a taken name is a process warning, once, unless the program learns of it otherwise", () => {
   const warned = vi.spyOn(process, "emitWarning").mockImplementation(() => {});
   const conflict = { name: "quiet", own: true, held: "10.0.0.1:1", claimed: "10.0.0.2:1" };
