@@ -4,11 +4,8 @@ import { expect } from "vitest";
 import { type Client, range, startCluster } from "./cluster.ts";
 
 const BYTES_PER_MS = 1000;
-/**
- * The time limit assumes that TCP can fill the link, so losses must be rare. Each loss halves a connection's window (RFC 5681).
- * At a round trip of 150 ms, two losses within seconds leave a window that carries less than the steady load.
- */
-const LOSS = 0.00001;
+/** With more loss, TCP cannot fill such a link at a round trip of 150 ms (Mathis, Semke, Mahdavi, Ott 1997, equation 3). */
+const LOSS = 0.0001;
 const STEP_MS = 100;
 const PAUSE_MS = 3000;
 const LARGE_BYTES = 2_000_000;
