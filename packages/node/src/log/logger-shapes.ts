@@ -1,5 +1,6 @@
 /** Recognises loggers whose methods differ from pino's `(fields, message)`, and converts the calls for them. */
 
+import { types } from "node:util";
 import type { Logger } from "../api/api.ts";
 
 /** The call of a logger's method: its name and its arguments. */
@@ -8,6 +9,15 @@ export type LoggerShape = (level: keyof Logger, fields: object, message: string)
 
 /** A logger of an unknown kind is called as pino is. */
 export function shapeOf(logger: object): LoggerShape {
+  try {
+    return recognise(logger);
+  } catch {
+    // A proxy, such as a mock or a remote object, may throw when it is inspected.
+    return pinoCall;
+  }
+}
+
+function recognise(logger: object): LoggerShape {
   if ("groupEnd" in logger && "table" in logger) return consoleCall;
   if (declaresTwoParameters(logger)) return pinoCall;
   if (isWinston(logger)) return (level, fields, message) => [winstonLevel(logger, level), message, fields];
@@ -26,23 +36,29 @@ export function hasMethod(logger: object, name: string): boolean {
 
 const pinoCall: LoggerShape = (level, fields, message) => [level, fields, message];
 
+/** pino's levels without `trace`, which neither winston nor NestJS has. */
+const COMMON_LEVELS = ["debug", "info", "warn", "error"];
+
 /** The methods of winston and NestJS declare at most one parameter. A method with two may be an adapter, which takes the fields first. */
 function declaresTwoParameters(logger: object): boolean {
-  const levels = ["debug", "info", "warn", "error"];
-  return levels.some((level) => hasMethod(logger, level) && Reflect.get(logger, level).length >= 2);
+  return COMMON_LEVELS.some((level) => {
+    const count: unknown = hasMethod(logger, level) && Reflect.get(logger, level).length;
+    // A remote method's `length` is another remote method, which a comparison would call.
+    return typeof count === "number" && count >= 2;
+  });
 }
 
 /** Prints the message alone: the fields repeat what it says. `console.trace` would print a stack. */
 const consoleCall: LoggerShape = (level, _, message) => [level === "trace" ? "debug" : level, `hearsay: ${message}`];
 
 /**
- * Whether `warn` and `error` come from the object or prototype that defines a library's own method. A subclass or a proxy that
- * replaces them may be an adapter, which takes the fields first.
+ * Whether the logging methods come from the object or prototype that defines a library's own method. A subclass or a proxy that
+ * replaces one of them may be an adapter, which takes the fields first.
  */
 function hasOriginalLevels(logger: object, libraryMethod: string): boolean {
   let owner: object | null = logger;
   while (owner && !Object.hasOwn(owner, libraryMethod)) owner = Object.getPrototypeOf(owner);
-  return ["warn", "error"].every((level) => owner && Reflect.get(logger, level) === ownValue(owner, level));
+  return COMMON_LEVELS.every((level) => owner && Reflect.get(logger, level) === ownValue(owner, level));
 }
 
 const ownValue = (object: object, name: string): unknown => Object.getOwnPropertyDescriptor(object, name)?.value;
@@ -50,7 +66,7 @@ const ownValue = (object: object, name: string): unknown => Object.getOwnPropert
 /** winston defines `error` and `isErrorEnabled` on one prototype (`create-logger.js`). The module `winston` is a logger, too. */
 function isWinston(logger: object): boolean {
   if (!("transports" in logger)) return false;
-  if (hasMethod(logger, "createLogger")) return !hasMethod(logger, "trace");
+  if (hasMethod(logger, "createLogger")) return !hasMethod(logger, "trace") && !types.isProxy(logger);
   return hasMethod(logger, "pipe") && hasOriginalLevels(logger, "isErrorEnabled");
 }
 
@@ -60,8 +76,9 @@ function winstonLevel(logger: object, level: keyof Logger): string {
   return level === "warn" && !hasMethod(logger, level) ? "warning" : level;
 }
 
-/** NestJS's `LoggerService` has `log` and `verbose` in place of `info` and `trace`. */
+/** NestJS's `LoggerService` has `log` and `verbose` in place of `info` and `trace`. Its loggers are never object literals. */
 function isNest(logger: object): boolean {
+  if (Object.getPrototypeOf(logger) === Object.prototype) return false;
   const has = (name: string) => hasMethod(logger, name);
   const hasNestMethods = has("log") && has("verbose") && !has("info") && !has("trace");
   return hasNestMethods && hasOriginalLevels(logger, "verbose");

@@ -123,19 +123,50 @@ test.each<[string, (warn: Logger["warn"]) => object]>([
   expect(warn.mock.contexts[0] === logger).toBe(true);
 });
 
+const winstonModule = { ...winston, createLogger: fail };
+
 test.each<[string, (info: Logger["info"]) => object]>([
   ["winston", (info) => Object.assign(Object.create(winston), { info })],
-  ["a copy of winston's module", (info) => ({ ...winston, createLogger: fail, info })],
+  ["a copy of winston's module", (info) => ({ ...winstonModule, info })],
 ])("an adapter for info alone, on top of %s, gets the fields first", (_, make) => {
   const calls: unknown[][] = [];
   quietLogger(make((fields, message) => void calls.push([fields, message])))!.info({ n: 1 }, "text");
   expect(calls).toEqual([[{ n: 1 }, "text"]]);
 });
 
-test("an adapter that defines all of NestJS's methods gets the fields first", () => {
+test("an adapter class that defines all of NestJS's methods gets the fields first", () => {
   const calls: unknown[][] = [];
   const warn = (fields: object, message: string) => void calls.push([fields, message]);
-  quietLogger({ ...nest, warn })!.warn({ n: 1 }, "text");
+  quietLogger(Object.create({ ...nest, warn }))!.warn({ n: 1 }, "text");
+  expect(calls).toEqual([[{ n: 1 }, "text"]]);
+});
+
+test.each<[string, keyof Logger, (method: Logger["warn"]) => object]>([
+  ["on top of winston", "info", (info) => Object.assign(Object.create(winston), { info })],
+  ["on top of NestJS", "debug", (debug) => Object.assign(Object.create(nest), { debug })],
+  ["in a proxy around winston's module", "warn", (warn) => proxyOf(winstonModule, warn)],
+  ["in an object literal with NestJS's methods", "warn", (warn) => ({ ...nest, warn })],
+])("a method with rest parameters %s gets the fields first", (_, level, make) => {
+  const calls: unknown[][] = [];
+  quietLogger(make((...args) => void calls.push(args)))![level]({ n: 1 }, "text");
+  expect(calls).toEqual([[{ n: 1 }, "text"]]);
+});
+
+/** A function whose every property is that function, as in Comlink's remote objects. */
+function chainable(method: Logger["warn"]): object {
+  const proxy: object = new Proxy(method, { get: () => proxy });
+  return proxy;
+}
+
+test.each<[string, (warn: Logger["warn"]) => object]>([
+  ["is a chainable proxy", chainable],
+  ["has a chainable proxy as its method", (warn) => ({ warn: chainable(warn) })],
+  ["has a method whose properties throw", (warn) => ({ warn: new Proxy(warn, { get: fail }) })],
+  ["throws for the operator in", (warn) => new Proxy({ warn }, { has: fail })],
+  ["hides its prototype", (warn) => new Proxy(Object.create({ ...nest, warn }), { getPrototypeOf: fail })],
+])("a logger that %s cannot be inspected, and gets the fields first", (_, make) => {
+  const calls: unknown[][] = [];
+  quietLogger(make((...args) => void calls.push(args)))!.warn({ n: 1 }, "text");
   expect(calls).toEqual([[{ n: 1 }, "text"]]);
 });
 
