@@ -124,32 +124,40 @@ test.each<[string, (warn: Logger["warn"]) => object]>([
 });
 
 const winstonModule = { ...winston, createLogger: fail };
+type MakeLogger = (method: Logger["warn"]) => object;
 
-test.each<[string, (info: Logger["info"]) => object]>([
-  ["winston", (info) => Object.assign(Object.create(winston), { info })],
-  ["a copy of winston's module", (info) => ({ ...winstonModule, info })],
-])("an adapter for info alone, on top of %s, gets the fields first", (_, make) => {
+/** The calls that one line causes. The logger's method declares no parameter. */
+function callsOf(make: MakeLogger, level: keyof Logger = "warn"): unknown[][] {
   const calls: unknown[][] = [];
-  quietLogger(make((fields, message) => void calls.push([fields, message])))!.info({ n: 1 }, "text");
-  expect(calls).toEqual([[{ n: 1 }, "text"]]);
+  quietLogger(make((...args) => void calls.push(args)))![level]({ n: 1 }, "text");
+  return calls;
+}
+
+// The tests of adapters prove nothing unless the libraries' stand-ins are recognised.
+test.each<[string, MakeLogger, unknown[]]>([
+  ["winston", (warn) => Object.create({ ...winston, warn }), ["text", { n: 1 }]],
+  ["winston's module", (warn) => ({ ...winstonModule, warn }), ["text", { n: 1 }]],
+  ["NestJS", (warn) => Object.create({ ...nest, warn }), ["text"]],
+])("%s gets the message first", (_, make, args) => {
+  expect(callsOf(make)).toEqual([args]);
 });
 
-test("an adapter class that defines all of NestJS's methods gets the fields first", () => {
-  const calls: unknown[][] = [];
-  const warn = (fields: object, message: string) => void calls.push([fields, message]);
-  quietLogger(Object.create({ ...nest, warn }))!.warn({ n: 1 }, "text");
-  expect(calls).toEqual([[{ n: 1 }, "text"]]);
+test.each<[string, keyof Logger, MakeLogger]>([
+  ["on top of winston", "info", (info) => Object.assign(Object.create(winston), { info })],
+  ["in a copy of winston's module", "info", (info) => ({ ...winstonModule, info })],
+  ["in a class with NestJS's methods", "warn", (warn) => Object.create({ ...nest, warn })],
+])("a method with two parameters %s gets the fields first", (_, level, make) => {
+  const withTwoParameters: MakeLogger = (method) => make((fields, message) => method(fields, message));
+  expect(callsOf(withTwoParameters, level)).toEqual([[{ n: 1 }, "text"]]);
 });
 
-test.each<[string, keyof Logger, (method: Logger["warn"]) => object]>([
+test.each<[string, keyof Logger, MakeLogger]>([
   ["on top of winston", "info", (info) => Object.assign(Object.create(winston), { info })],
   ["on top of NestJS", "debug", (debug) => Object.assign(Object.create(nest), { debug })],
   ["in a proxy around winston's module", "warn", (warn) => proxyOf(winstonModule, warn)],
   ["in an object literal with NestJS's methods", "warn", (warn) => ({ ...nest, warn })],
 ])("a method with rest parameters %s gets the fields first", (_, level, make) => {
-  const calls: unknown[][] = [];
-  quietLogger(make((...args) => void calls.push(args)))![level]({ n: 1 }, "text");
-  expect(calls).toEqual([[{ n: 1 }, "text"]]);
+  expect(callsOf(make, level)).toEqual([[{ n: 1 }, "text"]]);
 });
 
 /** A function whose every property is that function, as in Comlink's remote objects. */
@@ -158,16 +166,14 @@ function chainable(method: Logger["warn"]): object {
   return proxy;
 }
 
-test.each<[string, (warn: Logger["warn"]) => object]>([
+test.each<[string, MakeLogger]>([
   ["is a chainable proxy", chainable],
   ["has a chainable proxy as its method", (warn) => ({ warn: chainable(warn) })],
   ["has a method whose properties throw", (warn) => ({ warn: new Proxy(warn, { get: fail }) })],
   ["throws for the operator in", (warn) => new Proxy({ warn }, { has: fail })],
   ["hides its prototype", (warn) => new Proxy(Object.create({ ...nest, warn }), { getPrototypeOf: fail })],
 ])("a logger that %s cannot be inspected, and gets the fields first", (_, make) => {
-  const calls: unknown[][] = [];
-  quietLogger(make((...args) => void calls.push(args)))!.warn({ n: 1 }, "text");
-  expect(calls).toEqual([[{ n: 1 }, "text"]]);
+  expect(callsOf(make)).toEqual([[{ n: 1 }, "text"]]);
 });
 
 test("a taken name is a process warning, once, unless the program learns of it otherwise", () => {
