@@ -66,6 +66,7 @@ const ownValue = (object: object, name: string): unknown => Object.getOwnPropert
 /** winston defines `error` and `isErrorEnabled` on one prototype (`create-logger.js`). The module `winston` is a logger, too. */
 function isWinston(logger: object): boolean {
   if (!("transports" in logger)) return false;
+  // The module has no `trace`. An added `trace` or a proxy indicates an adapter.
   if (hasMethod(logger, "createLogger")) return !hasMethod(logger, "trace") && !types.isProxy(logger);
   return hasMethod(logger, "pipe") && hasOriginalLevels(logger, "isErrorEnabled");
 }
@@ -76,8 +77,9 @@ function winstonLevel(logger: object, level: keyof Logger): string {
   return level === "warn" && !hasMethod(logger, level) ? "warning" : level;
 }
 
-/** NestJS's `LoggerService` has `log` and `verbose` in place of `info` and `trace`. Its loggers are never object literals. */
+/** NestJS's `LoggerService` has `log` and `verbose` in place of `info` and `trace`. */
 function isNest(logger: object): boolean {
+  // NestJS's own loggers are classes. An object literal may be an adapter, which takes the fields first.
   if (Object.getPrototypeOf(logger) === Object.prototype) return false;
   const has = (name: string) => hasMethod(logger, name);
   const hasNestMethods = has("log") && has("verbose") && !has("info") && !has("trace");
