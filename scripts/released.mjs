@@ -34,6 +34,8 @@ export const ninthRelease = "02cf5814715259ae2996b1dec12e2e49f72a377f";
 export const tenthRelease = "b9430ec6e9ee530a6c10a9d01a23da61e3f33baa";
 /** The eleventh release. */
 export const eleventhRelease = "d22445dd19c7c65825c2f6c938f6aaa804a21797";
+/** The twelfth release. */
+export const twelfthRelease = "b90243f5c3ca17062f0da657eb02e56f5274c134";
 /** The commits of all releases by their versions, oldest first.
  *  @type {Readonly<Record<string, string>>} */
 export const releases = {
@@ -48,20 +50,23 @@ export const releases = {
   "0.9.0": ninthRelease,
   "0.10.0": tenthRelease,
   "0.11.0": eleventhRelease,
+  "0.12.0": twelfthRelease,
 };
 /** Versions and commits for tests that loop over releases: the first and the last, or all with `FULL=true`. */
 export const testedReleases = Object.entries(releases).filter(
   (_, i, all) => process.env.FULL === "true" || i === 0 || i === all.length - 1,
 );
-/** The only releases that CI builds. Most fallbacks for old members apply to 0.4.0. */
-const builtInCi = [firstRelease, fourthRelease, ...Object.values(releases).slice(-1)];
+/** The releases that CI compares with the checkout. Most fallbacks for old members apply to 0.4.0. */
+const comparedInCi = [firstRelease, fourthRelease, ...Object.values(releases).slice(-1)];
+/** The only releases that CI builds. 0.11.0 is the last one without packet copies, and two files test their fallbacks with it. */
+const builtInCi = [...comparedInCi, eleventhRelease];
 /** The time limit of a hook that builds several releases on a busy machine. */
 export const buildTimeoutMs = 1_800_000;
 
 /** Whether the current tier tests a release. For tests that take as many releases as their tier builds.
  *  @param {string} commit */
 export function isInTier(commit) {
-  return process.env.FULL === "true" || builtInCi.includes(commit);
+  return process.env.FULL === "true" || comparedInCi.includes(commit);
 }
 
 /** Builds releases one after the other, and returns the paths of their checkouts.
