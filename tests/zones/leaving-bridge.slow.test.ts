@@ -36,6 +36,23 @@ test.each([
   expect(await durationOf(pool, pool.nodes[0]!.leave(options))).toBeLessThan(limitMs);
 });
 
+test("new channels do not prolong a leave, and the bridge confirms no message that it could lose", async () => {
+  const pool = await federation();
+  const publish = (name: string) => pool.nodes[1]!.channel(name, { scope: "all" }).publish("hello");
+  await pool.until(publish("before"));
+  let [hasLeft, confirmed] = [false, 0];
+  void pool.nodes[0]!.leave().then(() => (hasLeft = true));
+  for (let user = 0; user < 40; user++) {
+    await pool.advance(100);
+    publish(`user/${user}`).then(
+      () => confirmed++,
+      () => {},
+    );
+    if (user < 30) expect(confirmed).toBe(0);
+  }
+  expect(hasLeft).toBe(true);
+});
+
 test("a bridge without a message does not wait", async () => {
   const pool = await federation();
   await pool.until(room(pool, 0).subscribe().ready);
