@@ -165,7 +165,10 @@ export interface Machine<Event> {
   pollTransmit(out: Transmit): boolean;
   /** The next stream to open, or undefined. */
   pollStream(): StreamRequest | undefined;
-  /** The id of a `watch` stream or a connection that the machine no longer needs, or undefined. The driver closes it without a report. */
+  /**
+   * The id of a stream or a connection that the machine no longer needs, or undefined. The driver closes it without a report. It may
+   * let a stream of the kind `user` run to its end instead, and the machine then ignores the report.
+   */
   pollStreamClose?(): number | undefined;
   /** The next late reply to an accepted stream, or undefined. */
   pollStreamAnswer?(): StreamAnswer | undefined;

@@ -53,8 +53,8 @@ export class Echoes {
       to: scope.peers.find(to)!.endpoint,
       timeoutMs: dialMs,
       payload: () => encodePath({ kind: PathKind.echo, to, padding }),
-      onEnd: (reply, now) => {
-        const result = this.#resultOf(reply, beganAt);
+      onEnd: (reply, now, failure) => {
+        const result = failure === "aborted" ? "unknown" : this.#resultOf(reply, beganAt);
         this.#running.delete(to);
         for (const listener of listeners) listener(result, now);
       },

@@ -39,7 +39,7 @@ export async function handOver(levels: Levels, scope: WideScope, context: HandOv
       handover()?.end();
     }
     if (outcome === "done" || commands.closed) return;
-    if (isOver && outcome === "running") context.onTimeout();
+    if (isOver && outcome !== "lost") context.onTimeout();
     if (isOver) break;
     await nextCheck(time);
   }
