@@ -105,3 +105,29 @@ it("is over at once in a pool without capable members", () => {
   handoff.start(0);
   expect([handoff.isOver(0), handoff.hasPeer]).toEqual([true, false]);
 });
+
+it("begins again after a restart of the receiver, with another member if there is one", () => {
+  handoff.start(0);
+  handoff.onRestart("b", 10);
+  expect([handoff.receiver, handoff.progressAt(10)]).toEqual(["a", 0]);
+  handoff.onRestart("a", 20);
+  expect([asked.at(-1), handoff.progressAt(20)]).toEqual(["b", 20]);
+});
+
+it("gives up at the fourth restart of a receiver, whatever the earlier process has confirmed", () => {
+  candidates = [peer("a")];
+  handoff.start(0);
+  for (const now of [10, 20, 30]) handoff.onRestart("a", now);
+  expect([handoff.isOver(30), handoff.isPending]).toEqual([false, true]);
+  held = { state: true, counters: true };
+  handoff.onRestart("a", 40);
+  expect([handoff.isOver(40), handoff.isPending, handoff.isDone, handoff.hasPeer]).toEqual([true, false, false, true]);
+  expect(handoff.nextDeadline()).toBe(Number.POSITIVE_INFINITY);
+});
+
+it("takes the new process of a leaving member for one that stays", () => {
+  handoff.avoid("a");
+  handoff.onRestart("a", 0);
+  handoff.start(0);
+  expect(handoff.receiver).toBe("a");
+});

@@ -124,6 +124,16 @@ test("a watch that the machine no longer needs is closed without a report, also 
   expect(a.machine.replies).toEqual([]);
 });
 
+test("a stream of a user message that the machine no longer needs is closed without a report, too", async () => {
+  const [a, b] = [await rig(), await holder()];
+  a.driver.run(() => a.machine.toDial.push(dial(1, b.at, { kind: "user", reply: true, timeoutMs: 600_000 })));
+  await until(() => b.driver.inbound.held.open === 1);
+  a.driver.run(() => a.machine.toClose.push(1));
+  await until(() => b.driver.inbound.held.open === 0);
+  await turns();
+  expect(a.machine.ends).toEqual([]);
+});
+
 test("a peer that does not read or close delays the stop only a little", async () => {
   const b = await holder();
   b.machine.notice = Uint8Array.of(1, 7);

@@ -129,6 +129,23 @@ test("pauses of either side, and packet loss, are no fault", () => {
   }
 });
 
+test("a dial-back that the news of a restart has aborted is no fault", () => {
+  const pool = new Pool(["a", "b"]);
+  // The first member learns of a restart right after each request that it has accepted.
+  const { machine } = pool.nodes[0]!;
+  const accept = machine.handleStreamRequest.bind(machine);
+  let aborted = 0;
+  machine.handleStreamRequest = (from, message, now) => {
+    const reply = accept(from, message, now);
+    if (reply.later !== undefined) aborted++;
+    machine.run(now, () => machine.scope.endProcess("b"));
+    return reply;
+  };
+  pool.world.run(30_000);
+  expect(aborted).toBeGreaterThan(2);
+  expect(pool.verdictsOf(pool.nodes[1]!)).toEqual([]);
+});
+
 test("a member makes one check at its start, in a pool of any size", () => {
   for (const size of [3, 30]) {
     const opened = (prefix: string) => {

@@ -35,6 +35,22 @@ test.each(cases)("a survey counts its witnesses when $when", ({ when: _, closed,
   expect(surveys).toEqual([expected]);
 });
 
+test("an echo that the news of a restart has aborted is no failure", () => {
+  const pool = new Pool({ seed: 1 });
+  for (const name of "ab") pool.add({ name });
+  pool.join(pool.nodes[1]!, pool.nodes[0]!);
+  pool.world.run(3000);
+  const results: string[] = [];
+  pool.world.act(pool.nodes[0]!, ({ scope }, now) =>
+    scope.run(now, () => {
+      scope.get(Witnesses).echoes.send("b", (result) => results.push(result));
+      scope.endProcess("b");
+    }),
+  );
+  pool.world.run(11_000);
+  expect(results).toEqual(["unknown"]);
+});
+
 test("messages are decoded as they were encoded, and no bytes make the decoder throw", () => {
   const messages: PathMessage[] = [
     { kind: PathKind.echo, to: "bücher", padding: new Uint8Array(2000) },
