@@ -9,7 +9,13 @@ test.each([
   { place: "another zone", nodes: ["eu", "us"].map(inZone), options: { scope: "all" } as const },
 ])("a leave beside a crash loop in $place ends at the fourth restart, with a warning", async ({ nodes, options }) => {
   const warnings: string[] = [];
-  const logger = { debug: ignore, info: ignore, warn: (_: object, text: string) => warnings.push(text), error: ignore };
+  const logger = {
+    trace: ignore,
+    debug: ignore,
+    info: ignore,
+    warn: (_: object, text: string) => warnings.push(text),
+    error: ignore,
+  };
   await using pool = await createTestPool({ nodes: nodes.with(0, { ...nodes[0], logger }) });
   const leaver = pool.nodes[0]!;
   await pool.advance("10s");

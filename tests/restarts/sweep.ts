@@ -105,7 +105,11 @@ export class Stage {
     const warnings: string[] = [];
     const warn = (_: object, text: string) => void warnings.push(text);
     this.#warnings.set(index, warnings);
-    return { logger: { debug() {}, info() {}, warn, error: warn }, ...setUps[this.restart.setUp], ...options };
+    return {
+      logger: { trace: ignore, debug: ignore, info: ignore, warn, error: warn },
+      ...setUps[this.restart.setUp],
+      ...options,
+    };
   }
 
   #runTimers(): void {
