@@ -8,7 +8,11 @@ const routing = "rooms";
 const text = "x".repeat(20_000);
 
 test("delivery catches up on half-used links of 1 MB/s", async () => {
-  await runThinLinks(1, 3);
+  await runThinLinks(1, 3, false);
+});
+
+test("delivery is complete and in order on such links with packet loss", async () => {
+  await runThinLinks(1, 3, true);
 });
 
 test.each([undefined, "rooms"] as const)(

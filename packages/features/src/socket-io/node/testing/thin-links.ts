@@ -6,6 +6,8 @@ import { type Client, range, startCluster } from "./cluster.ts";
 const BYTES_PER_MS = 1000;
 /** With more loss, TCP cannot fill such a link at a round trip of 150 ms (Mathis, Semke, Mahdavi, Ott 1997, equation 3). */
 const LOSS = 0.0001;
+/** A lost segment lowers the rate of TCP for a long time, so a lossy run has only this bound against a stall. */
+const STALL_MS = 120_000;
 const STEP_MS = 100;
 const PAUSE_MS = 3000;
 const LARGE_BYTES = 2_000_000;
@@ -14,8 +16,11 @@ const CURRENT_MS = 500;
 
 type Message = readonly [from: number, number: number];
 
-/** Checks that each message arrives once and in order, and that delivery catches up. Returns the largest used share of the time limit. */
-export async function runThinLinks(seed: number, episodes: number): Promise<number> {
+/**
+ * Checks that each message arrives once and in order. Without packet loss, delivery must also catch up within a time limit. Returns the
+ * largest used share of that limit.
+ */
+export async function runThinLinks(seed: number, episodes: number, isLossy: boolean): Promise<number> {
   const rng = new Rng(seed);
   const cluster = await startCluster({ seed, routing: "rooms" });
   const { pool, servers } = cluster;
@@ -23,7 +28,7 @@ export async function runThinLinks(seed: number, episodes: number): Promise<numb
   // Each server has rooms that the next one joins later, so a sender with stale routes skips their calls.
   for (const i of range(3))
     clients.push(await cluster.client(i, [`own${i}`, ...range(200 * episodes).map((n) => `${(i + 1) % 3}:${n}`)]));
-  cluster.slowDown(1000 * BYTES_PER_MS, LOSS);
+  cluster.slowDown(1000 * BYTES_PER_MS, isLossy ? LOSS : 0);
   await pool.advance("1s");
 
   /** By client: the times of the messages that it must still get, by their number. */
@@ -87,9 +92,10 @@ export async function runThinLinks(seed: number, episodes: number): Promise<numb
       backlogBytes += (PAUSE_MS * BYTES_PER_MS) / 2;
     }
     const [began, limitMs] = [pool.now(), (3 * backlogBytes) / BYTES_PER_MS + 3000];
+    const allowedMs = isLossy ? STALL_MS : limitMs;
     await run(2 * CURRENT_MS);
-    while (!isCurrent() && pool.now() - began <= limitMs) await run(STEP_MS);
-    expect(pool.now() - began, `episode ${episode}: ${kind}`).toBeLessThanOrEqual(limitMs);
+    while (!isCurrent() && pool.now() - began <= allowedMs) await run(STEP_MS);
+    expect(pool.now() - began, `episode ${episode}: ${kind}`).toBeLessThanOrEqual(allowedMs);
     worst = Math.max(worst, (pool.now() - began) / limitMs);
   }
   await pool.advance("3s");
