@@ -1,8 +1,10 @@
 /** Channels of all zones, in whole nodes. */
 
+import type { ChannelMessage } from "hearsay";
 import { createTestPool } from "hearsay/testing";
 import { afterEach, describe, expect, test } from "vitest";
 import { freePort, loopback } from "../../../../../tests/loopback.ts";
+import { fullOnly } from "../../../../../tests/tiers.ts";
 import { Nodes, outcome, variants } from "../../../../node/src/testing/variants.ts";
 
 test("a message for other zones waits while their zone has no bridge, with a warning", async () => {
@@ -28,6 +30,49 @@ test("a message for other zones waits while their zone has no bridge, with a war
   await pool.until(both, "1m");
   await pool.advance("2m");
   expect(warnings).toHaveLength(1);
+});
+
+/** Node 3 subscribes while it is cut off. Node 2 of the other zone publishes in several processes. Returns the values with their `missed`. */
+async function subscribeBehindCut(seed: number, restarts: number, downMs = 3000): Promise<number[][]> {
+  const channels = { maxAgeMs: 60_000 };
+  // Only the first node of each zone is a bridge.
+  const nodes = ["eu", "us", "eu", "us"].map((zone) => ({ tags: { zone }, levels: { bridges: 0 }, channels }));
+  const pool = await createTestPool({ seed, nodes });
+  const channel = (i: number) => pool.nodes[i]!.channel<number>("news", { scope: "all" });
+  await pool.until(channel(1).subscribe().ready);
+  await pool.advance("8s");
+  pool.partition([3]);
+  const subscription = channel(3).subscribe();
+  const received: ChannelMessage<number>[] = [];
+  const reading = (async () => {
+    for await (const message of subscription) received.push(message);
+  })();
+  await pool.until(subscription.ready);
+  await pool.advance("1s");
+  await pool.until(channel(2).publish(0));
+  for (let value = 1; value <= restarts; value++) {
+    pool.crash(2);
+    await pool.advance(downMs);
+    await pool.until((await pool.restart(2)).ready());
+    await pool.until(channel(2).publish(value));
+  }
+  pool.heal();
+  await pool.advance("25s");
+  await pool.close();
+  await reading;
+  return received.map(({ value, missed }) => [value, missed]);
+}
+
+describe("a subscription that begins behind a cut", () => {
+  test.each([1, 2])("gets the earlier processes of a sender in another zone: %i restarts", async (restarts) => {
+    const all = Array.from({ length: restarts + 1 }, (_, value) => [value, 0]);
+    for (const seed of [1, 2, 3, ...fullOnly(4, 5, 6, 7, 8)])
+      expect(await subscribeBehindCut(seed, restarts)).toEqual(all);
+  });
+
+  test("counts an earlier process whose messages have expired", async () => {
+    for (const seed of [1, 2]) expect(await subscribeBehindCut(seed, 1, 70_000)).toEqual([[1, 1]]);
+  });
 });
 
 describe.each(variants)("$where", (variant) => {

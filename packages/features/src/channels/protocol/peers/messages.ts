@@ -97,8 +97,8 @@ export interface Data {
   readonly reply: boolean;
   readonly records: readonly ChannelRecord[];
   /**
-   * Over several zones: time since the latest record before `first` was published, by this process or an earlier one whose messages were
-   * all dropped: ms. 0: there was none.
+   * Over several zones: time since the latest record before `first` was published, by this process or an earlier one: ms. 0: there was
+   * none. Members up to 0.12.0 count an earlier process only if they have dropped all its messages.
    */
   readonly droppedMs?: number;
   /** Whether it has arrived as a run. */
