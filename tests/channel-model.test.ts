@@ -1,4 +1,4 @@
-/** The limits of the two cases in which the model of channels excuses a wrong `missed`. */
+/** The limits of the cases in which the model of channels excuses a wrong `missed` or an old message. */
 import { expect, test } from "vitest";
 import { breachesOf, type Publication } from "./channel-model.ts";
 
@@ -10,10 +10,12 @@ interface Case {
   readonly held?: string;
   readonly received: string;
   readonly spansZones?: boolean;
+  /** The processes after whose start the sender's clock was set back. */
+  readonly setBack?: string;
 }
 
 /** The values of `missed` that the model accepts for the last received message. */
-function acceptedCounts({ old, owed, held = "", received, spansZones = false }: Case): number[] {
+function acceptedCounts({ old, owed, held = "", received, spansZones = false, setBack = "" }: Case): number[] {
   const publish = (names: string | undefined, from: number): Publication[] =>
     (names?.split(" ") ?? []).map((name, i) => {
       return { name, process: name[0]!, calledAt: from + i, settledAt: from + i, isResolved: true };
@@ -31,7 +33,8 @@ function acceptedCounts({ old, owed, held = "", received, spansZones = false }: 
     const hasHolder = ({ name }: Publication) => held.includes(name);
     const times = { begunAt: 10_000, readyAt: 10_000 };
     const stream = { ...times, isOpen: false, spansZones, retained: 1, publications, deliveries, hasHolder };
-    return [...breachesOf(stream)].length === 0;
+    const precedesClockStep = ({ process }: Publication) => setBack.includes(process);
+    return [...breachesOf({ ...stream, precedesClockStep })].length === 0;
   });
 }
 
@@ -56,3 +59,11 @@ test.each<[string, Case, number[]]>([
     [1],
   ],
 ])("%s", (_, history, counts) => expect(acceptedCounts(history)).toEqual(counts));
+
+test.each<[string, Partial<Case>, number[]]>([
+  ["between zones, after its sender's clock was set back", { spansZones: true, setBack: "a" }, [0]],
+  ["not with a right clock", { spansZones: true }, []],
+  ["not in one zone", { setBack: "a" }, []],
+])("an old message may arrive: %s", (_, circumstances, counts) => {
+  expect(acceptedCounts({ old: "a1", owed: "b1", received: "a1", ...circumstances })).toEqual(counts);
+});

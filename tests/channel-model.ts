@@ -41,6 +41,8 @@ export interface Stream<D extends Delivery = Delivery> {
   /** The calls of all processes of the sender, in order. */
   readonly publications: readonly Publication[];
   readonly deliveries: readonly D[];
+  /** Whether the message's process has ended, and the sender's clock was set back since that process started. */
+  precedesClockStep?(message: Publication): boolean;
   /**
    * Whether the message's own process, or a reachable subscriber that has received it, runs at this delivery or else at the end.
    * @param mustReach the message's own process counts only if it is reachable, too
@@ -65,7 +67,9 @@ export interface Breach {
 
 export function* breachesOf<D extends Delivery>(stream: Stream<D>): Iterable<Breach> {
   const { publications, hasHolder } = stream;
-  const isAllowed = (message: Publication) => message.settledAt >= stream.begunAt - EARLY_MS;
+  // Between zones, only the sender's clock orders its processes, so an ended process can pass for a later one.
+  const mayPassForNew = (message: Publication) => stream.spansZones && stream.precedesClockStep?.(message) === true;
+  const isAllowed = (message: Publication) => message.settledAt >= stream.begunAt - EARLY_MS || mayPassForNew(message);
   const isOwed = (message: Publication) => message.isResolved && message.calledAt > stream.readyAt;
   const isRetained = (message: Publication, at: number) =>
     (publications[publications.indexOf(message) + stream.retained]?.calledAt ?? Number.POSITIVE_INFINITY) > at;

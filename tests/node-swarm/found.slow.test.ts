@@ -35,6 +35,59 @@ test.each([8000, 16_000])("a gateway whose last device returns to another one af
   }),
 );
 
+test("a subscription that begins behind a cut gets the earlier process of a sender in another zone", () =>
+  expectNoViolation({
+    seed: 200283,
+    nodes: [
+      { name: "n0", zone: "eu" },
+      { name: "n1", zone: "us", subscribes: true },
+      { name: "n2", zone: "eu" },
+      { name: "n3", zone: "us" },
+    ],
+    devices: [],
+    steps: [
+      { do: "wait", ms: 4000 },
+      { do: "wait", ms: 3000 },
+      { do: "publish", on: "n0", scope: "all", count: 1, bytes: 40000 },
+      { do: "wait", ms: 9000 },
+      { do: "wait", ms: 1000 },
+      { do: "partition", side: ["n3"] },
+      { do: "subscribe", on: "n3", scope: "all" },
+      { do: "wait", ms: 4000 },
+      { do: "publish", on: "n0", scope: "all", count: 3, bytes: 2000 },
+      { do: "wait", ms: 1000 },
+      { do: "stop", on: "n0", by: "power-cut" },
+      { do: "wait", ms: 3000 },
+      { do: "start", on: "n0" },
+      { do: "wait", ms: 300 },
+      { do: "publish", on: "n0", scope: "all", count: 6, bytes: 5000 },
+      { do: "wait", ms: 1 },
+      { do: "partition", side: ["n0"] },
+      { do: "wait", ms: 9000 },
+    ],
+  }));
+
+test("a new subscription of all zones may get an old message of a sender whose clock was set back", () =>
+  expectNoViolation({
+    seed: 118367,
+    nodes: [
+      { name: "n0", zone: "eu" },
+      { name: "n2", zone: "eu", subscribes: true },
+      { name: "n4", zone: "eu" },
+    ],
+    devices: [],
+    steps: [
+      { do: "publish", on: "n0", scope: "all", count: 1, bytes: 0 },
+      { do: "wait", ms: 9000 },
+      { do: "stop", on: "n0", by: "crash" },
+      { do: "stop", on: "n2", by: "leave" },
+      { do: "start", on: "n0" },
+      { do: "start", on: "n2" },
+      { do: "clock", on: "n0", offsetMs: -330000 },
+      { do: "wait", ms: 3000 },
+    ],
+  }));
+
 test("in the mode observe, a member that has not answered is asked for its proof again", () =>
   expectNoViolation({
     seed: 82,

@@ -1,9 +1,5 @@
 /** The seeds that are known to break a promise today, by the kind of violation. */
 export const knownFailures: Readonly<Record<string, readonly number[]>> = {
-  // A sender restarts with its clock set back. In a channel of several zones, a new subscriber takes its earlier processes for later ones.
-  "channels: old": [118367],
-  // A subscription of several zones begins while its member is cut off, and a sender of another zone restarts. The earlier process is skipped.
-  "channels: skipped": [200283],
   // 186 and 254: the only holder is paused, and is declared dead before its first answer. A wait for such members would harm cold starts.
   // 339: the only holder is paused, and two joiners find only each other. 545, 645 and 689 have the cause below.
   "starts: lacks a ready member's data": [12000186, 12000254, 12000339, 12000545, 12000645, 12000689],

@@ -383,6 +383,7 @@ class Run implements Context {
     else if (fault.do === "stop") this.#stop(machine, place, fault.by, fault.timeoutMs);
     else if (fault.do === "clock") {
       pool.setClock(place, this.#downtimeMs + fault.offsetMs);
+      if (fault.offsetMs < machine.clockOffsetMs) machine.clockSetBackAt = pool.now();
       machine.clockOffsetMs = fault.offsetMs;
     } else if (fault.do === "link") {
       const { do: _, on: __, ...link } = fault;

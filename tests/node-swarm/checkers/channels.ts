@@ -172,6 +172,10 @@ export class ChannelChecker implements Checker {
       publications: this.#messages.filter((one) => isHeard && one.sender.machine === sender && one.scope === scope),
       deliveries: readings.filter(({ from }) => from === senderName(sender, scope)),
       hasHolder,
+      precedesClockStep: (publication) => {
+        const { ending, startedAt } = (publication as Message).sender;
+        return ending !== undefined && startedAt <= (sender.clockSetBackAt ?? Number.NEGATIVE_INFINITY);
+      },
     };
   }
 
