@@ -3,6 +3,7 @@ import type { HearsayNode } from "hearsay";
 import type { TestPool } from "hearsay/testing";
 import { describe, expect, test } from "vitest";
 import type { MemoryPool } from "../../packages/hearsay/src/test-pool/test-pool.ts";
+import { fullOnly } from "../tiers.ts";
 import { keyPool, maps } from "./key-pool.ts";
 
 const megabit = { bytesPerSecond: 125_000 };
@@ -236,3 +237,16 @@ test("keys that a member has deleted behind a cut go when the member returns", a
     expect(pool.nodes.map((node) => countAt(node, "state"))).toEqual([0, 0, 0]);
   }
 });
+
+test.each(["45s", ...fullOnly("-45s")])(
+  "expiring keys cause no keys-behind beside a clock that is %s off",
+  async (offset) => {
+    const { pool, writer } = await keyPool(3);
+    pool.setClock(1, offset);
+    for (let i = 0; i < 200; i++) {
+      await writer.shared.set(`code/${i}`, 1, { ttl: 120_000 });
+      await pool.advance("3s");
+      expect(pool.nodes.map(isBehind)).toEqual([false, false, false]);
+    }
+  },
+);
