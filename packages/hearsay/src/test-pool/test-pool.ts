@@ -23,6 +23,7 @@ import type {
   UnusableOption,
 } from "./api.ts";
 import { MemoryDisk } from "./memory-disk.ts";
+import { watchedDisk } from "./real-disk.ts";
 import { SimulatedDriver, type SimulatedWorld } from "./simulated-driver.ts";
 import { SimulatedHost } from "./simulated-host.ts";
 import { nextTurn, VirtualTime } from "./virtual-time.ts";
@@ -106,7 +107,7 @@ export class MemoryPool implements TestPool {
     const losses = new Rng(seed).fork("losses");
     // A key that follows from the seed must not reach the real disk.
     const randomBytes = (length: number) => Uint8Array.from({ length }, () => keys.below(256));
-    this.#platform = { ...seededPlatform(seed), ...(hasDisks && { randomBytes }), maxSmallPool };
+    this.#platform = { ...seededPlatform(seed), disk: watchedDisk, ...(hasDisks && { randomBytes }), maxSmallPool };
     const passes = ({ address }: Endpoint, bytes: number) =>
       this.#byAddress.get(address)?.passes(bytes, () => losses.float()) ?? true;
     this.world.network.filter = (from, to, bytes) => passes(from.endpoint, bytes) && passes(to.endpoint, bytes);
