@@ -2,7 +2,7 @@
  * The queries that this node sends: those of the application, key operations, and votes on a name conflict. Each is broadcast,
  * and also handled by this node itself. They differ in the receiver of the responses (`QuerySink`).
  */
-import { emptyBytes, type Rng, type Swim } from "@hearsay/core";
+import { emptyBytes, type MemberView, type Rng, type Swim } from "@hearsay/core";
 import { encodeUtf8 } from "@hearsay/wire";
 import type { SerfConfig } from "../model/config.ts";
 import { SerfError } from "../model/errors.ts";
@@ -26,7 +26,7 @@ interface OutgoingQueriesParts {
   readonly config: SerfConfig;
   readonly gossipIntervalMs: number;
   readonly rng: Rng;
-  readonly swim: Pick<Swim, "addr" | "aliveCount" | "endpoint" | "members">;
+  readonly swim: Pick<Swim, "addr" | "aliveCount" | "endpoint" | "member" | "members">;
   readonly queries: Queries;
   readonly keyGuard?: KeyGuard | undefined;
   /** Largest message that a packet can carry: bytes. */
@@ -160,7 +160,8 @@ export class OutgoingQueries {
     const payload = sink.signed?.(plain.message);
     const { query, message } = payload ? buildQuery({ ...request, payload }, stamp, limits) : plain;
     const relayed = query.relayFactor > 0;
-    const asked = { lTime, id, deadline: now + timeoutMs, alive, relayed, ...this.#expectation(request) };
+    const isAlive = (member: string) => isLiving(swim.member(member));
+    const asked = { lTime, id, deadline: now + timeoutMs, alive, isAlive, relayed, ...this.#expectation(request) };
     const ticket = this.#asked.add(asked, sink);
     sink.onAsked?.(ticket);
     queries.handleOwn(query, message, now);
@@ -182,10 +183,11 @@ export class OutgoingQueries {
 
   /** Names of the members that the detector holds alive or suspect, this node included. */
   #aliveNames(): string[] {
-    const names: string[] = [];
-    for (const { name, state } of this.#parts.swim.members()) {
-      if (state === "alive" || state === "suspect") names.push(name);
-    }
-    return names;
+    const living = this.#parts.swim.members().filter(isLiving);
+    return living.map(({ name }) => name);
   }
+}
+
+function isLiving(member: MemberView | undefined): boolean {
+  return member?.state === "alive" || member?.state === "suspect";
 }
