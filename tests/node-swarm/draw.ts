@@ -1,6 +1,6 @@
 /**
  * Draws the history of a seed. Each seed leaves out some kinds of calls and faults, so that the others meet more often (Groce et al.,
- * "Swarm Testing", ISSTA 2012). A change of this file changes the meaning of the seeds in `known-failures.ts`.
+ * "Swarm Testing", ISSTA 2012). A change of this file changes the meaning of the seeds in `seed-tiers.ts`.
  */
 import { Dice } from "./dice.ts";
 import { AGED_SEEDS, drawAgedHistory } from "./draw-aged.ts";

@@ -6,7 +6,6 @@ import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
 import type { Violation } from "./checker.ts";
 import { drawHistory } from "./draw.ts";
-import { isKnown } from "./known-failures.ts";
 import { runHistory } from "./run.ts";
 import { shrink, testOf } from "./shrink.ts";
 
@@ -23,7 +22,7 @@ From 11000001 on, signed counters meet power cuts. From 11100001 on, a federatio
 From 12000001 on, members leave, crash and pause while joiners fetch.
 From 13000001 on, only TCP passes.
 From 20000001 on, pools recover from crash loops, lost machines, slow starts, long partitions and wrong clocks.
-Exit codes: 0 no violations, or only known ones; 1 violations; 64 wrong arguments`;
+Exit codes: 0 no violations; 1 violations; 64 wrong arguments`;
 
 interface Result {
   readonly violations: readonly Violation[];
@@ -66,12 +65,12 @@ async function runOne(seed: number, trace: boolean): Promise<boolean> {
   }
   if (violations.length === 0 && trace) await runHistory(history, { trace: console.log });
   console.log(`seed ${seed}: ${violations.length} violations`);
-  return violations.some(({ kind }) => !isKnown(seed, kind));
+  return violations.length > 0;
 }
 
 /** Resolves to whether a seed fails. */
 async function runRange(from: number, to: number, step: number, jobs: number): Promise<boolean> {
-  const totals = { failed: 0, known: 0, cpuMs: 0 };
+  const totals = { failed: 0, cpuMs: 0 };
   let next = from;
   const work = async () => {
     let child = startWorker();
@@ -81,18 +80,16 @@ async function runRange(from: number, to: number, step: number, jobs: number): P
       child.process.send(seed);
       const [result] = (await Promise.race([once(child.process, "message"), child.ended])) as [Result];
       if (child.process.exitCode !== null || child.process.signalCode !== null) child = startWorker();
-      for (const { kind, text } of result.violations)
-        console.log(`seed ${seed}: ${kind}${isKnown(seed, kind) ? " (known)" : ""}: ${text.slice(0, 1200)}`);
+      for (const { kind, text } of result.violations) console.log(`seed ${seed}: ${kind}: ${text.slice(0, 1200)}`);
       totals.cpuMs += result.cpuMs;
-      if (result.violations.some(({ kind }) => !isKnown(seed, kind))) totals.failed++;
-      else if (result.violations.length > 0) totals.known++;
+      if (result.violations.length > 0) totals.failed++;
     }
     child.process.disconnect();
   };
   const count = Math.floor((to - from) / step) + 1;
   await Promise.all(Array.from({ length: Math.min(jobs, count) }, work));
   const cost = `${Math.round(totals.cpuMs / count)} ms of CPU time for each`;
-  console.log(`${count} seeds, ${cost}: ${totals.failed} fail, and ${totals.known} more have known failures`);
+  console.log(`${count} seeds, ${cost}: ${totals.failed} fail`);
   return totals.failed > 0;
 }
 

@@ -2,7 +2,6 @@
 import { expect, test } from "vitest";
 import { fixedSeeds, seedShift } from "../seeds.ts";
 import { drawHistory } from "./draw.ts";
-import { knownFailures } from "./known-failures.ts";
 import { runHistory } from "./run.ts";
 import { shrink, testOf } from "./shrink.ts";
 
@@ -15,9 +14,7 @@ export function testSeeds(seeds: readonly number[]): void {
   test.each(seeds.map((seed) => seedOffset + seed))("seed %i", async (seed) => {
     const history = drawHistory(seed);
     const { violations } = await runHistory(history);
-    const known = Object.keys(knownFailures).filter((kind) => knownFailures[kind]!.includes(seed));
-    const fresh = violations.find(({ kind }) => !known.includes(kind));
-    if (fresh) expect.fail(`${fresh.text}\n\n${testOf(await shrink(history, fresh.kind), fresh.kind)}`);
-    expect(violations.map(({ kind }) => kind).sort(), "remove this seed from known-failures.ts").toEqual(known.sort());
+    const [first] = violations;
+    if (first) expect.fail(`${first.text}\n\n${testOf(await shrink(history, first.kind), first.kind)}`);
   });
 }

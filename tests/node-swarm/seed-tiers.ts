@@ -47,7 +47,8 @@ const series: readonly Series[] = [
   // In 2 and 4, a sender becomes a bridge just after a subscription has begun.
   { base: ZONE_DEPLOY_SEEDS, last: 40, inCi: [2, 4] },
   // In 15 and 17, the last holder hands its data to one of several joiners. In 186, it is declared dead during a pause.
-  { base: START_SEEDS, last: 300, inCi: [2, 13, 15, 17, 186] },
+  // In 339, two joiners find only each other.
+  { base: START_SEEDS, last: 300, inCi: [2, 13, 15, 17, 186, 339] },
   // In 19 and 59, TCP holds a query back during a partition.
   { base: WITHOUT_UDP_SEEDS, last: 100, inCi: [1, 2, 3, 19, 59] },
   // These fail if a merge deletes keys that a peer merely lacks, or if flap damping outlasts a crash loop by minutes.

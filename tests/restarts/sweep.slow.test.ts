@@ -1,4 +1,4 @@
-/** The restart sweep. The full tier plays each story with each set-up, ending and instant. CI plays each story once with each ending. */
+/** The restart sweep. The full tier plays each story with each set-up, ending and instant. CI plays each story twice. */
 import { describe, test } from "vitest";
 import { isFullTier } from "../tiers.ts";
 import { dataStories } from "./data-stories.ts";
@@ -18,10 +18,10 @@ const whole: Restart[] = (Object.keys(setUps) as Restart["setUp"][]).flatMap((se
   ),
 );
 
+/** A late kill finds stale confirmations, and an early power cut finds streams that never end. */
 const short: Restart[] = [
   { setUp: "no files", ending: "kill", instant: 11, gapMs: 0 },
-  { setUp: "state files", ending: "power cut", instant: 0, gapMs: 300 },
-  { setUp: "signed claims", ending: "leave", instant: 6, gapMs: 1000 },
+  { setUp: "signed claims", ending: "power cut", instant: 0, gapMs: 300 },
 ];
 
 describe.each(Object.entries(stories))("%s restarts", (_, story) => {
