@@ -80,7 +80,7 @@ export interface AggregateEstimate {
   readonly exchanges: number;
   /**
    * Number of members that take part: those present when the epoch began, except those that left before their first
-   * exchange. 1 ... twice the number of members that this node knows.
+   * exchange. 1 ... the number of members that this node knows.
    */
   readonly count: number;
   readonly sum: number;

@@ -37,9 +37,9 @@ function estimateOf(numbers: Partial<PartialAggregate>, inputs: Partial<Estimate
   return outcomeOf(aggregate, all).estimate;
 }
 
-test("the count is that of the initiators, from 1 to twice the known members, or that of the random samples", () => {
+test("the count is that of the initiators, from 1 to the known members, or that of the random samples", () => {
   const counted = (mass: number) => estimateOf({ initiators: [{ id: 1, share: mass }] });
-  expect([1 / 50, 1 / 200, 1 / 201, 2].map((mass) => counted(mass).count)).toEqual([50, 200, 200, 1]);
+  expect([1 / 50, 1 / 200, 1 / 201, 2].map((mass) => counted(mass).count)).toEqual([50, 100, 100, 1]);
   expect(counted(1 / 50)).toMatchObject({ sum: 250, countedBy: "averaged", countError: 0 });
   const sampled = estimateOf({ smallest: Array(18).fill(0.1) as number[] });
   // 17 / 1.8, with an error of 1 / sqrt(16).
@@ -54,6 +54,12 @@ test("the errors grow with the members that have left", () => {
   expect(estimateOf(numbers, { gone: 2 })).toMatchObject({ meanError: (2 * 2) / 50, countError: 2 / 50 });
   expect(estimateOf(numbers, { gone: 1000 })).toMatchObject({ meanError: 1, countError: 1 });
   expect(estimateOf({ initiators, first: 0, second: 0 }, { gone: 2 }).meanError).toBe(0);
+});
+
+test("members that were counted beyond the known ones raise the error, as members that have left do", () => {
+  const errorAt = (counted: number, gone: number) =>
+    estimateOf({ initiators: [{ id: 1, share: 1 / counted }] }, { gone }).countError;
+  expect([errorAt(100, 0), errorAt(110, 0), errorAt(110, 4), errorAt(110, 20)]).toEqual([0, 0.1, 0.1, 0.2]);
 });
 
 test("a quantile is within the range of the values", () => {

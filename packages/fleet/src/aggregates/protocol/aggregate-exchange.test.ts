@@ -245,14 +245,14 @@ describe("each epoch", () => {
       return [exchanges, meanError < 1, members];
     };
     run(6500);
-    expect(ask(1, 6, 6500)).toEqual([6, true, 22]);
+    expect(ask(1, 6, 6500)).toEqual([6, true, 11]);
     peers.length = 1;
     run(57_000);
-    expect(ask(2, 5, 57_000)).toEqual([5, false, 4]);
+    expect(ask(2, 5, 57_000)).toEqual([5, false, 2]);
     peers.push("p1");
-    expect(ask(2, 6, 57_000)).toEqual([6, true, 6]);
+    expect(ask(2, 6, 57_000)).toEqual([6, true, 3]);
     peers.length = 1;
-    expect(ask(2, 7, 57_000)).toEqual([7, true, 6]);
+    expect(ask(2, 7, 57_000)).toEqual([7, true, 3]);
   });
 
   it("forgets what was announced in the one before", () => {

@@ -175,7 +175,7 @@ describe("a forged partial aggregate", () => {
     expect(Math.max(...found.map((x) => x.max))).toBe(1);
   });
 
-  it("cannot make the count exceed twice the known members, or fall to 0", () => {
+  it("cannot make the count exceed the known members, or fall to 0", () => {
     const net = new AggregateNet({ size: 50, value, settings: light });
     net.runTo(1, 10);
     const tiny = Array.from({ length: 8 }, (_, id) => ({ id, share: 1e-200 }));
@@ -183,7 +183,7 @@ describe("a forged partial aggregate", () => {
     net.runTo(2, 1);
     for (const x of net.estimates()) {
       expect(x.count).toBeGreaterThanOrEqual(1);
-      expect(x.count).toBeLessThanOrEqual(100);
+      expect(x.count).toBeLessThanOrEqual(50);
       expect(Number.isFinite(x.sum)).toBe(true);
     }
     net.runTo(3, 1);
