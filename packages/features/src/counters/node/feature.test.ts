@@ -8,6 +8,7 @@ import { CounterError, type CounterErrorCode } from "../protocol/counter-errors.
 import { maxCounterNameBytes } from "../protocol/counter-limits.ts";
 import type { CounterApi } from "./counter-api.ts";
 import { CounterCalls } from "./counter-calls.ts";
+import { CounterWarnings } from "./counter-warnings.ts";
 import { countersFeature } from "./feature.ts";
 
 const scopes = ["zone", "region", "all"] as const;
@@ -19,7 +20,7 @@ function setUp(store?: object) {
     const contribution = (writer: string) => (writer === "me" ? 5n : 0n);
     const instances = { names: () => ["n", "m"], value: () => BigInt(i), contribution };
     const { host } = fakeHost({ add: note, delete: note, instances }, scope);
-    return new CounterCalls(host.scope, new StateCalls(host, store as never));
+    return new CounterCalls(host.scope, new StateCalls(host, store as never), new CounterWarnings(host));
   });
   const port = (_: unknown, scope: Scope) => ports[scopes.indexOf(scope)];
   const host = { settings: { place: { zone: "eu-1", region: "eu" } }, port };
@@ -81,6 +82,10 @@ test.each<[CounterErrorCode, string]>([
     throw cause;
   };
   const { host } = fakeHost({ add });
-  const added = new CounterCalls(host.scope, new StateCalls(host, undefined)).add("n", 1, undefined);
+  const added = new CounterCalls(host.scope, new StateCalls(host, undefined), new CounterWarnings(host)).add(
+    "n",
+    1,
+    undefined,
+  );
   await expect(added).rejects.toMatchObject({ name: "NodeError", code, message: "why", cause });
 });

@@ -15,6 +15,7 @@ import type { Counter, CounterApi } from "./counter-api.ts";
 import { CounterCalls, type CounterPort } from "./counter-calls.ts";
 import { counterLogFormat } from "./counter-log.ts";
 import { counterTables } from "./counter-tables.ts";
+import { CounterWarnings } from "./counter-warnings.ts";
 import * as mirror from "./mirror.ts";
 
 /** Generations that can begin in the same millisecond and still differ. */
@@ -34,7 +35,7 @@ export const countersFeature: Feature<CounterCalls | undefined, CounterPort | un
   },
   open(host) {
     const state = host.service(stateFeature);
-    return state && new CounterCalls(host.scope, state);
+    return state && new CounterCalls(host.scope, state, new CounterWarnings(host));
   },
   mirror,
   api(host, inZone): ApiPart<CounterApi> {

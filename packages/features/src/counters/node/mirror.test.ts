@@ -50,7 +50,7 @@ test("counts that have turned out to be false are replaced, and only new ones ar
   sync();
   expect([main.counters.value("n"), main.counters.contribution("x", "n")]).toEqual([5n, 5n]);
   counters.merge(counted(6, 2));
-  expect(mirror.take()).toEqual([{ ...counted(6, 2), from: 1 }]);
+  expect(mirror.take().generations).toEqual([{ ...counted(6, 2), from: 1 }]);
 });
 
 test("counters of several zones are sent from their first use on", () => {
@@ -59,7 +59,7 @@ test("counters of several zones are sent from their first use on", () => {
   expect(mirror.isDue()).toBe(false);
   source.table = new CounterTable({ writer: "w", counterGeneration: 1 });
   source.table.add("n", 2);
-  expect([mirror.isDue(), mirror.take()]).toEqual([true, [source.table.deltaOf(source.table.ownId, 0)]]);
+  expect([mirror.isDue(), mirror.take().generations]).toEqual([true, [source.table.deltaOf(source.table.ownId, 0)]]);
 });
 
 test("additions arrive after the copy has dropped all counters of their generation before the worker", () => {
@@ -71,4 +71,18 @@ test("additions arrive after the copy has dropped all counters of their generati
   counters.add("n", 5);
   sync();
   expect(main.counters.value("n")).toBe(5n);
+});
+
+test("the copy of an idle node drops a deleted counter with the worker, before the deletion's record ends", () => {
+  const { mirror, main, counters, sync } = pair();
+  const { table } = main.counters as CounterInstances;
+  counters.add("deleted", 1);
+  sync();
+  main.report!();
+  for (const one of [table, counters]) one.isVoid = (name) => name === "deleted";
+  counters.drop();
+  expect(mirror.isDue()).toBe(true);
+  sync();
+  main.report!();
+  expect([table.names(), mirror.isDue()]).toEqual([[], false]);
 });

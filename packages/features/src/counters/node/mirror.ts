@@ -12,9 +12,15 @@ const DROP_EVERY_MS = 60_000;
 /** Maximum number of generations whose sent version is kept. Any other generation is sent whole when it changes. */
 const MAX_REPORTED = 8192;
 
+interface CounterBatch {
+  readonly generations: readonly GenerationDelta[];
+  /** The worker has removed counts that would return with the end of their deletion's record. The copy must remove them, too. */
+  readonly hasErased: boolean;
+}
+
 export const collect = (source: Pick<CounterCalls, "table">) => new SentGenerations(source);
 
-export function copy(link: Link): (CounterPort & Copy<readonly GenerationDelta[]>) | undefined {
+export function copy(link: Link): (CounterPort & Copy<CounterBatch>) | undefined {
   const { kind, name } = link.scope;
   const state = link.port(stateFeature, kind);
   if (!state) return undefined;
@@ -31,7 +37,8 @@ export function copy(link: Link): (CounterPort & Copy<readonly GenerationDelta[]
     counters,
     add: calls.add,
     delete: calls.delete,
-    apply(generations) {
+    apply({ generations, hasErased }) {
+      if (hasErased) droppedAt = 0;
       for (const generation of generations) {
         if (generation.replaces) table.replace(generation);
         // The copy may have dropped a generation before the worker, so an apparent gap has only void tallies.
@@ -49,22 +56,30 @@ export function copy(link: Link): (CounterPort & Copy<readonly GenerationDelta[]
 }
 
 /** Collects the generations that have changed since the last batch. */
-class SentGenerations implements Collector<GenerationDelta[]> {
+class SentGenerations implements Collector<CounterBatch> {
   readonly #source: Pick<CounterCalls, "table">;
   /** The sent versions. A generation whose contents were replaced is another object. */
   readonly #reported = new Map<CounterGeneration, number>();
   #changes = 0;
+  #erasures = 0;
 
   constructor(source: Pick<CounterCalls, "table">) {
     this.#source = source;
   }
 
   isDue(): boolean {
-    return (this.#source.table?.changes ?? 0) !== this.#changes;
+    const { table } = this.#source;
+    return table !== undefined && (table.changes !== this.#changes || table.erasures !== this.#erasures);
   }
 
-  take(): GenerationDelta[] {
+  take(): CounterBatch {
     const table = this.#source.table!;
+    const hasErased = table.erasures !== this.#erasures;
+    this.#erasures = table.erasures;
+    return { generations: this.#takeGenerations(table), hasErased };
+  }
+
+  #takeGenerations(table: CounterTable): GenerationDelta[] {
     const changed = table.changedSince(this.#changes);
     this.#changes = table.changes;
     return changed.flatMap((generation) => {

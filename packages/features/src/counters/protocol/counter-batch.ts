@@ -99,17 +99,28 @@ export function batchOf(
       deltas.push(one);
       left -= signedDeltaBytes(one);
     }
-    const delta = signed ? undefined : table.deltaOf(id, version, maxItems);
+    const delta = signed ? undefined : deltaForPeer(table, id, version, maxItems);
     if (delta === undefined) continue;
-    let count = fitting(delta, left);
-    // A receiver takes no new generation from void tallies alone, and would see a gap before the next part.
-    while (count < delta.tallies.length && (count === 0 || table.isVoid(delta.tallies[count - 1]!.counter))) count++;
-    const [part] = cut(delta, count);
+    // A whole generation may begin with a void tally, which must not travel alone.
+    const [part] = cut(delta, Math.min(delta.tallies.length, Math.max(2, fitting(delta, left))));
     generations.push(part);
     if (part.to < table.versionOf(id)) return upTo(done, part.to);
     left -= bytesOf(part);
   }
   return upTo(have.length, 0);
+}
+
+/**
+ * Like `CounterTable.deltaOf`, but a whole generation begins with at most one void tally. A receiver takes no new generation from a
+ * part with only void tallies, and would see a gap before the next part. The one tally tells it why the contents differ (`DropLag`).
+ */
+export function deltaForPeer(table: CounterTable, id: string, from: number, most: number): GenerationDelta | undefined {
+  if (from > 0) return table.deltaOf(id, from, most);
+  const whole = table.deltaOf(id, 0);
+  if (whole === undefined) return undefined;
+  const firstLive = whole.tallies.findIndex(({ counter }) => !table.isVoid(counter));
+  const tallies = whole.tallies.slice(firstLive < 0 ? -1 : Math.max(0, firstLive - 1));
+  return cut({ ...whole, tallies }, Math.min(most, tallies.length))[0];
 }
 
 /** Number of tallies that fit, the oldest first. */

@@ -86,11 +86,13 @@ export class CounterDigests {
   /**
    * The versions above which this node lacks changes of the digest's sender (`wanted`), and the reverse (`newer`).
    * @param startFor where to start with a generation that has the same version on both sides, but other contents
+   * @param waitsForDrops whether to skip such a generation while a drop of void instances may explain the difference
    */
   compare(
     { first, last, have, contents, rest }: Digest,
     proofs: CounterProofs | undefined,
     startFor: (version: number) => number,
+    waitsForDrops = true,
   ): Record<"wanted" | "newer", IdVersion[]> {
     const table = this.#table;
     const wanted: IdVersion[] = [];
@@ -101,6 +103,8 @@ export class CounterDigests {
       if (version > ours || (needed < ours && version !== ours)) wanted.push({ id, version: needed });
       if (version < ours) newer.push({ id, version });
       if (version !== ours || contents[i] === table.contentOf(id)) return;
+      // Counts that lack their proofs may be false, so they never wait.
+      if (waitsForDrops && needed === ours && table.mayDifferByDrop(id)) return;
       const conflict = { id, version: startFor(version) };
       wanted.push(conflict);
       newer.push(conflict);

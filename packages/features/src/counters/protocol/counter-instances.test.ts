@@ -1,6 +1,7 @@
 /** Counters that are deleted or expire, on the table whose counters only grow. */
 import { expect, test } from "vitest";
-import { CounterInstances, decodeDeletion, deletionKey, encodeDeletion } from "./counter-instances.ts";
+import { decodeDeletion, deletionKey, encodeDeletion } from "./counter-deletions.ts";
+import { CounterInstances } from "./counter-instances.ts";
 import { instanceName, largestTime, parseInstance } from "./counter-names.ts";
 import { CounterTable } from "./counter-table.ts";
 
@@ -46,7 +47,7 @@ test("the deletion of a counter concerns no other", () => {
   expect([counters.value("hits"), counters.value("misses"), counters.names()]).toEqual([0n, 3n, ["misses"]]);
 });
 
-test("a counter with a time to live ends at its time, and is removed six minutes later", () => {
+test("a counter with a time to live ends at its time, and is removed at the first full minute after six more", () => {
   const { clock, table, counters, add } = setUp();
   add(1, 500);
   // Later additions neither prolong it nor need a time to live.
@@ -58,7 +59,7 @@ test("a counter with a time to live ends at its time, and is removed six minutes
   expect([counters.value("hits"), counters.names(), table.drop()]).toEqual([0n, [], 0]);
   add(7);
   expect(counters.value("hits")).toBe(7n);
-  clock.now = 1500 + 6 * 60_000 - 1;
+  clock.now = 7 * 60_000 - 1;
   expect(table.drop()).toBe(0);
   clock.now++;
   expect([table.drop(), counters.value("hits")]).toEqual([1, 7n]);

@@ -7,8 +7,12 @@ export const firstReleaseCounters = 1_024;
 export const historyRevision = 5;
 /** Maximum number of generations in the table of a member of an earlier revision. */
 export const earlierGenerations = 65_536;
-/** How long a deletion is kept: ms, 7 days. A member or state file that was away for longer brings the counter back. */
+/** The full life of a deletion's record: ms, 7 days. A member or state file that was away for longer brings the counter back. */
 export const deletionKeptMs = 7 * 24 * 3600 * 1000;
+/** Interval between drops of void instances: ms. Each member drops them when its wall clock passes a multiple of it. */
+export const dropEveryMs = 60_000;
+/** Time that an expired instance stays in the table, hidden, since clocks may differ by 5 minutes: ms. */
+export const graceMs = 6 * 60 * 1000;
 /** Longest name of a writer, which is a member name: bytes. */
 export const maxWriterBytes = 255;
 /** Number of buckets into which generations are divided by the first digits of their ids. */

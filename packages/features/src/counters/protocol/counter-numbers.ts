@@ -35,6 +35,17 @@ export class CounterNumbers {
     return this.#ends.reduce((count, end) => (end > wallMs ? count + 1 : count), 0);
   }
 
+  /** Number of instances that expire after this time, beyond one for each counter: wall-clock ms. */
+  countDuplicates(wallMs: number): number {
+    let duplicates = 0;
+    for (const names of this.#instances.values()) {
+      if (names.size === 1) continue;
+      const unexpired = [...names].filter((name) => this.#ends[this.#numbers.get(name)!]! > wallMs);
+      duplicates += Math.max(0, unexpired.length - 1);
+    }
+    return duplicates;
+  }
+
   find(name: string): number | undefined {
     return this.#numbers.get(name);
   }

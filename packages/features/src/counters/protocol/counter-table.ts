@@ -16,12 +16,13 @@
 import { utf8Length } from "@hearsay/wire";
 import { CounterError } from "./counter-errors.ts";
 import { CounterGeneration, type GenerationDelta, generationId } from "./counter-generation.ts";
-import { deletionKeptMs, maxWriterBytes } from "./counter-limits.ts";
+import { maxWriterBytes } from "./counter-limits.ts";
 import { parseInstance } from "./counter-names.ts";
 import { CounterNumbers } from "./counter-numbers.ts";
 import { decodeGenerations, encodeGenerations } from "./counter-snapshot.ts";
-import type { NumberedTally, Tally } from "./counter-tallies.ts";
+import type { Tally } from "./counter-tallies.ts";
 import { GenerationBuckets } from "./generation-buckets.ts";
+import { keepLatest, separateVersions } from "./tally-versions.ts";
 
 const none: Tally = { plus: 0, minus: 0, version: 0 };
 /** Maximum number of tallies in one piece of a saved file. */
@@ -68,9 +69,16 @@ export class CounterTable {
   readonly #generations = new GenerationBuckets();
   /** Whether an instance is refused from other members, because `drop` has removed it or would remove it. */
   isVoid: (name: string) => boolean = () => false;
+  /** Whether an earlier copy of the table could bring back this void instance. */
+  mayReturn: (name: string) => boolean = () => true;
+  /** Called when the tallies of void instances were dropped from generations, or refused for them. */
+  onVoid: (ids: readonly string[], names: readonly string[]) => void = () => {};
+  /** Whether a peer's copy of a generation can have other contents only because one side has dropped void instances first. */
+  mayDifferByDrop: (id: string) => boolean = () => false;
   /** Called when the table is full. Returns whether it has dropped instances. */
   makeRoom: () => boolean = () => false;
   #dropCount = 0;
+  #tallyCount = 0;
   /** How often counts were removed that an earlier copy of the table could bring back. */
   erasures = 0;
   readonly #numbers: CounterNumbers;
@@ -142,7 +150,7 @@ export class CounterTable {
       );
     const before = this.#own.checksum();
     this.#own.version++;
-    this.#own.put(number, this.#numbers.hashes[number]!, { ...tally, [side]: sum, version: this.#own.version });
+    this.#put(this.#own, number, { ...tally, [side]: sum, version: this.#own.version });
     this.#generations.onChange(this.#own, before);
     this.#totals[number]! += BigInt(amount);
   }
@@ -170,6 +178,29 @@ export class CounterTable {
   /** Number of instances that expire after this time: wall-clock ms. */
   countUnexpired(wallMs: number): number {
     return this.#numbers.countUnexpired(wallMs);
+  }
+
+  /** See `CounterNumbers.countDuplicates`. */
+  countDuplicates(wallMs: number): number {
+    return this.#numbers.countDuplicates(wallMs);
+  }
+
+  /** Number of tallies in all generations. */
+  get tallyCount(): number {
+    return this.#tallyCount;
+  }
+
+  /** Whether a generation has a tally of an instance that passes the test. */
+  hasTallyOf(id: string, test: (name: string) => boolean): boolean {
+    for (const { counter } of this.#generations.get(id)?.tallies.all() ?? [])
+      if (test(this.#numbers.nameOf(counter))) return true;
+    return false;
+  }
+
+  /** Whether this process has added to an instance. */
+  hasOwnTally(name: string): boolean {
+    const number = this.#numbers.find(name) ?? -1;
+    return this.#ownIds.some((id) => this.#generations.get(id)?.tallies.get(number) !== undefined);
   }
 
   has(counter: string): boolean {
@@ -242,10 +273,13 @@ export class CounterTable {
     if (gone.length === 0) return 0;
     this.#dropCount++;
     const numbers = new Set(gone.map((name) => this.#numbers.find(name)!));
-    if (gone.map(parseInstance).some(({ born, end }) => end - born > deletionKeptMs)) this.erasures++;
+    if (gone.some(this.mayReturn)) this.erasures++;
     const createdAt = [...numbers].reduce((first, number) => Math.min(first, this.#createdAt[number]!), this.changes);
+    const { changes } = this;
     const holders = this.changedSince(createdAt);
     for (const one of holders) this.#dropFrom(one, numbers);
+    const changed = this.changedSince(changes).map(({ id }) => id);
+    this.onVoid(changed, gone);
     this.#generations.delete(holders.filter(({ tallies }) => tallies.size === 0));
     for (const number of numbers) this.#numbers.remove(number);
     return gone.length;
@@ -295,19 +329,22 @@ export class CounterTable {
 
   /** Merges a delta from another member. Merging is idempotent and independent of the order. */
   merge(received: GenerationDelta): MergeOutcome {
-    const tallies = received.tallies.filter(({ counter }) => this.has(counter) || !this.isVoid(counter));
-    const delta = tallies.length === received.tallies.length ? received : { ...received, tallies };
+    const unknown = received.tallies.map(({ counter }) => counter).filter((name) => !this.has(name));
+    const refused = new Set(unknown.filter((name) => this.isVoid(name)));
+    const tallies = received.tallies.filter(({ counter }) => !refused.has(counter));
+    const delta = { ...received, tallies };
     const known = this.#generations.get(delta.id);
     if (delta.from > (known?.version ?? 0)) return "gap";
     if (!known && this.#generations.size >= withReserve(this.limits.maxGenerations)) return "full";
     // Merge all tallies or none: if one were omitted while the version rose, it would never be sent again.
-    const fresh = new Set(delta.tallies.map(({ counter }) => counter).filter((name) => !this.has(name)));
+    const fresh = new Set(unknown.filter((name) => !refused.has(name)));
     if (this.size + fresh.size > this.limits.maxCounters && this.makeRoom()) return this.merge(received);
     if (this.size + fresh.size > withReserve(this.limits.maxCounters)) return "full";
     if (!known && tallies.length === 0) return "known";
     const own = this.#own;
     const ownContent = own.content;
     const counterGeneration = known ?? this.#admit(delta.id, delta.writer);
+    if (refused.size > 0) this.onVoid([delta.id], [...refused]);
     if (!this.#mergeTallies(counterGeneration, delta)) return "known";
     if (!known) counterGeneration.tallies.trim();
     if (counterGeneration !== own) return "news";
@@ -319,12 +356,15 @@ export class CounterTable {
   raises({ id, to, tallies }: GenerationDelta): boolean {
     const known = this.#generations.get(id);
     if (known === undefined || to > known.version) return true;
-    return tallies.some(({ counter, plus, minus }) => {
-      const number = this.#numbers.find(counter);
-      if (number === undefined) return !this.isVoid(counter);
-      const tally = known.tallies.get(number) ?? none;
-      return plus > tally.plus || minus > tally.minus;
-    });
+    return tallies.some((tally) => this.isRaisedBy(id, tally));
+  }
+
+  /** Whether merging a tally would change the counts of a generation. */
+  isRaisedBy(id: string, { counter, plus, minus }: GenerationDelta["tallies"][number]): boolean {
+    const number = this.#numbers.find(counter);
+    if (number === undefined) return !this.isVoid(counter);
+    const tally = this.#generations.get(id)?.tallies.get(number) ?? none;
+    return plus > tally.plus || minus > tally.minus;
   }
 
   /** Replaces the contents and the writer of a generation. Its proofs remain. */
@@ -334,6 +374,7 @@ export class CounterTable {
     if (former !== undefined) {
       for (const { counter, plus, minus } of former.tallies.all())
         this.#totals[counter]! += BigInt(minus) - BigInt(plus);
+      this.#tallyCount -= former.tallies.size;
       this.#generations.delete([former]);
       this.erasures++;
     }
@@ -391,26 +432,37 @@ export class CounterTable {
     const before = counterGeneration.checksum();
     let grew = to > counterGeneration.version;
     let latest = counterGeneration.version;
+    let mayShareVersion = false;
     for (const received of tallies) {
       const number = this.#numberOf(received.counter);
       const { plus, minus, version } = counterGeneration.tallies.get(number) ?? none;
-      latest = Math.max(latest, received.version);
-      if (received.plus <= plus && received.minus <= minus && received.version <= version) continue;
+      const isVersionNew = received.version > latest;
+      // Known counts with a version that this node has passed are no news: a peer's `keepLatest` has raised that version.
+      if (received.plus <= plus && received.minus <= minus && !isVersionNew) continue;
+      if (isVersionNew) latest = received.version;
+      else mayShareVersion = true;
       const most = {
         plus: Math.max(plus, received.plus),
         minus: Math.max(minus, received.minus),
         version: Math.max(version, received.version),
       };
-      counterGeneration.put(number, this.#numbers.hashes[number]!, most);
+      this.#put(counterGeneration, number, most);
       this.#totals[number]! += BigInt(most.plus - plus - (most.minus - minus));
       grew = true;
     }
     counterGeneration.version = Math.max(counterGeneration.version, to);
     // If the latest tally belongs to a void counter, it is missing here. Finding the latest remaining one takes a pass
     // over all tallies.
-    if (latest !== counterGeneration.version) keepLatest(counterGeneration, this.#numbers.hashes);
+    if (latest !== counterGeneration.version) keepLatest(counterGeneration);
+    if (mayShareVersion) separateVersions(counterGeneration);
     if (grew) this.#generations.onChange(counterGeneration, before);
     return grew;
+  }
+
+  #put(counterGeneration: CounterGeneration, number: number, tally: Tally): void {
+    const { size } = counterGeneration.tallies;
+    counterGeneration.put(number, this.#numbers.hashes[number]!, tally);
+    this.#tallyCount += counterGeneration.tallies.size - size;
   }
 
   #dropFrom(counterGeneration: CounterGeneration, gone: ReadonlySet<number>): void {
@@ -418,7 +470,8 @@ export class CounterTable {
     const { size } = counterGeneration.tallies;
     counterGeneration.remove(gone, this.#numbers.hashes);
     if (counterGeneration.tallies.size === size) return;
-    keepLatest(counterGeneration, this.#numbers.hashes);
+    this.#tallyCount -= size - counterGeneration.tallies.size;
+    keepLatest(counterGeneration);
     this.#generations.onChange(counterGeneration, before);
     if (counterGeneration.tallies.size > 0) return;
     if (counterGeneration === this.#own) this.#startGeneration(counterGeneration.version);
@@ -458,16 +511,4 @@ export class CounterTable {
     this.#createdAt[number] = this.changes;
     return number;
   }
-}
-
-/**
- * Ensures that the version of a generation is that of its latest tally, after the latest one was removed. The contents
- * do not change.
- */
-function keepLatest(counterGeneration: CounterGeneration, hashes: readonly number[]): void {
-  let latest: NumberedTally | undefined;
-  for (const tally of counterGeneration.tallies.all()) if (tally.version >= (latest?.version ?? 0)) latest = tally;
-  if (latest === undefined || latest.version === counterGeneration.version) return;
-  const { counter, ...tally } = latest;
-  counterGeneration.put(counter, hashes[counter]!, { ...tally, version: counterGeneration.version });
 }
