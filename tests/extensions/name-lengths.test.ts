@@ -1,6 +1,6 @@
 import { Rng } from "@hearsay/core";
 import { Channels } from "@hearsay/features/channels/protocol/channels";
-import { CounterTable } from "@hearsay/features/counters/protocol/counter-table";
+import { CounterTable } from "@hearsay/features/counters/protocol/table/counter-table";
 import { checkKey } from "@hearsay/features/state/protocol/config/config";
 import { checkName } from "@hearsay/fleet/aggregates/protocol/aggregate-codec";
 import { expect, test } from "vitest";

@@ -1,7 +1,7 @@
 /** The range of each setting: both ends are accepted, and nothing beyond. */
 import { Rng } from "@hearsay/core";
 import { CounterSync } from "@hearsay/features/counters/protocol/counter-sync";
-import { CounterTable } from "@hearsay/features/counters/protocol/counter-table";
+import { CounterTable } from "@hearsay/features/counters/protocol/table/counter-table";
 import { phiSettings } from "@hearsay/features/detectors/protocol/phi/phi-config";
 import { checkedConfig, checkedTtl } from "@hearsay/features/state/protocol/config/config";
 import { flowSettings } from "@hearsay/features/state/protocol/config/flow-config";

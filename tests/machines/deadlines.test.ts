@@ -5,7 +5,7 @@
 import { Rng } from "@hearsay/core";
 import { Channels } from "@hearsay/features/channels/protocol/channels";
 import { CounterSync } from "@hearsay/features/counters/protocol/counter-sync";
-import { CounterTable } from "@hearsay/features/counters/protocol/counter-table";
+import { CounterTable } from "@hearsay/features/counters/protocol/table/counter-table";
 import { ReplicatedState } from "@hearsay/features/state/protocol/replicated-state";
 import { Aggregates } from "@hearsay/fleet/aggregates/protocol/aggregates";
 import { expect, test } from "vitest";

@@ -15,7 +15,7 @@ import {
 import { type ExtendedNode, ExtendedPool } from "@hearsay/sim";
 import { describe, expect, it } from "vitest";
 import { alwaysAccepted } from "../../packages/core/src/claims/incarnations.ts";
-import { encodeCounterMessage } from "../../packages/features/src/counters/protocol/counter-codec.ts";
+import { encodeCounterMessage } from "../../packages/features/src/counters/protocol/table/counter-codec.ts";
 import { encodeReports } from "../../packages/features/src/detectors/protocol/crash/messages.ts";
 import { encodeClaimMessage } from "../../packages/features/src/identity/protocol/messages.ts";
 import { encodeClaim, noNonce, signedBytes } from "../../packages/features/src/identity/protocol/signed-claim.ts";

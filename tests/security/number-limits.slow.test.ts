@@ -13,8 +13,8 @@ import {
   maxGeneration,
   maxIndex,
 } from "../../packages/features/src/channels/protocol/peers/messages.ts";
-import { encodeCounterMessage, maxVersion } from "../../packages/features/src/counters/protocol/counter-codec.ts";
-import { CounterTable } from "../../packages/features/src/counters/protocol/counter-table.ts";
+import { encodeCounterMessage, maxVersion } from "../../packages/features/src/counters/protocol/table/counter-codec.ts";
+import { CounterTable } from "../../packages/features/src/counters/protocol/table/counter-table.ts";
 import { encodeReports } from "../../packages/features/src/detectors/protocol/crash/messages.ts";
 import { maxCounter } from "../../packages/features/src/state/protocol/config/config.ts";
 import { forged } from "../../packages/features/src/state/protocol/testing/forge.ts";

@@ -1,6 +1,7 @@
 /** The limit on processes that have counted, also beside a member of an earlier revision. */
-import { generationId } from "@hearsay/features/counters/protocol/counter-generation";
+
 import { Counters } from "@hearsay/features/counters/protocol/extension";
+import { generationId } from "@hearsay/features/counters/protocol/table/counter-generation";
 import type { Facade } from "@hearsay/sim/facade";
 import { expect, test } from "vitest";
 import { Network } from "../machine-network.ts";

@@ -1,13 +1,13 @@
 /** Runs the anti-entropy of counters as a node of the world. Bulk transfers use streams, as in a whole node. */
 import type { Codec, Endpoint, StreamMessage, StreamReply, StreamRequest } from "@hearsay/core";
 import type { CounterStreams, OnReply } from "@hearsay/features/counters/protocol/counter-bulk";
+import type { CounterSync } from "@hearsay/features/counters/protocol/counter-sync";
+import { streamTimeoutMs } from "@hearsay/features/counters/protocol/extension";
 import {
   type CounterMessage,
   decodeCounterMessage,
   encodeCounterMessage,
-} from "@hearsay/features/counters/protocol/counter-codec";
-import type { CounterSync } from "@hearsay/features/counters/protocol/counter-sync";
-import { streamTimeoutMs } from "@hearsay/features/counters/protocol/extension";
+} from "@hearsay/features/counters/protocol/table/counter-codec";
 import { indexOf } from "@hearsay/sim/world/node-endpoint";
 import { nameOf, type SharedMemberList, TransportAdapter } from "../tools/transport-adapter.ts";
 

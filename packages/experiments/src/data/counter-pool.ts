@@ -4,7 +4,7 @@
  */
 import { Rng } from "@hearsay/core";
 import { CounterSync, type CounterSyncSettings } from "@hearsay/features/counters/protocol/counter-sync";
-import { CounterTable } from "@hearsay/features/counters/protocol/counter-table";
+import { CounterTable } from "@hearsay/features/counters/protocol/table/counter-table";
 import type { SimNode } from "@hearsay/sim/world/sim-node";
 import { World } from "@hearsay/sim/world/world";
 import { nameOf, SharedMemberList } from "../tools/transport-adapter.ts";

@@ -8,7 +8,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { realDisk } from "@hearsay/node/disk/disk";
 import { afterAll, afterEach, beforeEach, expect, test, vi } from "vitest";
-import { CounterTable } from "../protocol/counter-table.ts";
+import { CounterTable } from "../protocol/table/counter-table.ts";
 import { CounterLog, readCounterLog } from "./counter-log.ts";
 
 /** The free bytes of the disk, and the rules of its system. */

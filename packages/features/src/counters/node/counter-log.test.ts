@@ -17,7 +17,7 @@ import { join } from "node:path";
 import { realDisk } from "@hearsay/node/disk/disk";
 import { afterAll, expect, test, vi } from "vitest";
 import type { LogOwner } from "../../state/node/table-log.ts";
-import { CounterTable } from "../protocol/counter-table.ts";
+import { CounterTable } from "../protocol/table/counter-table.ts";
 import { CounterLog, readCounterLog } from "./counter-log.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "hearsay-counts-"));

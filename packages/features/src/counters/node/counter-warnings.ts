@@ -2,7 +2,7 @@
 
 import type { Host } from "@hearsay/node/port/feature";
 import type { StateExtensionEvent } from "../../state/protocol/extension.ts";
-import { counterOfDeletionKey } from "../protocol/counter-deletions.ts";
+import { counterOfDeletionKey } from "../protocol/endings/counter-deletions.ts";
 import { Counters, type SplitTotalsEvent } from "../protocol/extension.ts";
 
 export type CounterEvent = StateExtensionEvent | SplitTotalsEvent;

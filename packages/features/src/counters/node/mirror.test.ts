@@ -1,7 +1,7 @@
 /** Tests both sides of the mirror of counters: the changes that the worker collects, and the copy in the main thread. */
 import { expect, test } from "vitest";
-import type { CounterInstances } from "../protocol/counter-instances.ts";
-import { CounterTable } from "../protocol/counter-table.ts";
+import type { CounterInstances } from "../protocol/endings/counter-instances.ts";
+import { CounterTable } from "../protocol/table/counter-table.ts";
 import { collect, copy } from "./mirror.ts";
 
 function pair() {

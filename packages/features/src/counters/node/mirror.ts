@@ -2,9 +2,9 @@
 
 import type { Collector, Copy, Link } from "@hearsay/node/port/feature";
 import { stateFeature } from "../../state/node/feature.ts";
-import type { CounterGeneration, GenerationDelta } from "../protocol/counter-generation.ts";
-import { CounterInstances } from "../protocol/counter-instances.ts";
-import { CounterTable } from "../protocol/counter-table.ts";
+import { CounterInstances } from "../protocol/endings/counter-instances.ts";
+import type { CounterGeneration, GenerationDelta } from "../protocol/table/counter-generation.ts";
+import { CounterTable } from "../protocol/table/counter-table.ts";
 import type { CounterCalls, CounterPort } from "./counter-calls.ts";
 
 /** Time between two removals of deleted and expired counters: ms. */

@@ -1,6 +1,6 @@
 /** Tracks which buckets a fetch or a handoff has still to copy. A bucket with the same checksum on both sides is complete. */
-import type { CounterMessage } from "./counter-codec.ts";
-import type { CounterTable } from "./counter-table.ts";
+import type { CounterMessage } from "./table/counter-codec.ts";
+import type { CounterTable } from "./table/counter-table.ts";
 
 export abstract class BucketCheck {
   abstract readonly direction: "pull" | "push";

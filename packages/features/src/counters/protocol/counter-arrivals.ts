@@ -2,7 +2,7 @@
  * Notes the long generations that arrive slowly, in batches. Each peer that learns of a missing generation pushes all of it. So a node
  * behind a thin link asks no further peer for such a generation, and ends the pushes that only repeat it.
  */
-import { bucketOf } from "./generation-buckets.ts";
+import { bucketOf } from "./table/generation-buckets.ts";
 
 /** A generation that has been arriving for this time is slow: ms. */
 const slowMs = 2000;

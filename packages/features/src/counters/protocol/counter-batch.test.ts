@@ -1,8 +1,8 @@
 import { Rng } from "@hearsay/core";
 import { expect, test } from "vitest";
 import { DeltaBatch } from "./counter-batch.ts";
-import { encodeCounterMessage } from "./counter-codec.ts";
-import type { GenerationDelta } from "./counter-generation.ts";
+import { encodeCounterMessage } from "./table/counter-codec.ts";
+import type { GenerationDelta } from "./table/counter-generation.ts";
 
 test("no packet is larger than its limit, and nothing is missing between packets", () => {
   const rng = new Rng(1);

@@ -10,9 +10,9 @@ import {
   maxItems,
   signedDeltaBytes,
   tallyBytes,
-} from "./counter-codec.ts";
-import type { GenerationDelta, SignedDelta } from "./counter-generation.ts";
-import type { CounterTable } from "./counter-table.ts";
+} from "./table/counter-codec.ts";
+import type { GenerationDelta, SignedDelta } from "./table/counter-generation.ts";
+import type { CounterTable } from "./table/counter-table.ts";
 
 /** Bytes of a message in addition to its generations. */
 const headBytes = 8;

@@ -2,10 +2,11 @@
  * Digests of a counter table, and their comparison. A page lists all generations in a range of ids. A partial digest lists only the
  * recently changed generations of a bucket, with one checksum for the rest, so its size does not depend on the age of the pool.
  */
-import { type Digest, type IdVersion, idVersionBytes } from "./counter-codec.ts";
+
 import type { CounterProofs } from "./counter-proofs.ts";
-import type { CounterTable } from "./counter-table.ts";
-import { boundsOf, bucketOf, idBeside } from "./generation-buckets.ts";
+import { type Digest, type IdVersion, idVersionBytes } from "./table/counter-codec.ts";
+import type { CounterTable } from "./table/counter-table.ts";
+import { boundsOf, bucketOf, idBeside } from "./table/generation-buckets.ts";
 
 /** Number of rounds for which a changed generation is listed. */
 const recentRounds = 60;

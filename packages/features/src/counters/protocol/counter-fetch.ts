@@ -4,9 +4,9 @@
  * generation counts, so that the check also ends while members keep counting.
  */
 import { BucketCheck } from "./bucket-check.ts";
-import type { CounterMessage, Digest } from "./counter-codec.ts";
-import type { GenerationDelta } from "./counter-generation.ts";
-import { boundsOf, bucketOf } from "./generation-buckets.ts";
+import type { CounterMessage, Digest } from "./table/counter-codec.ts";
+import type { GenerationDelta } from "./table/counter-generation.ts";
+import { boundsOf, bucketOf } from "./table/generation-buckets.ts";
 
 /** While more listed generations of a bucket are missing, further lists of it are ignored. */
 const maxListed = 1024;

@@ -3,9 +3,9 @@
  * transfers confirms generations by its digests, and the usual exchange (`counter-sync.ts`) sends the missing ones.
  */
 import { BucketCheck } from "./bucket-check.ts";
-import type { CounterMessage, Digest } from "./counter-codec.ts";
-import type { CounterTable } from "./counter-table.ts";
-import { bucketOf } from "./generation-buckets.ts";
+import type { CounterMessage, Digest } from "./table/counter-codec.ts";
+import type { CounterTable } from "./table/counter-table.ts";
+import { bucketOf } from "./table/generation-buckets.ts";
 
 export class CounterHandoff extends BucketCheck {
   readonly direction = "push";

@@ -1,7 +1,7 @@
 import { describe, expect, it } from "vitest";
-import { decodeCounterMessage, encodeCounterMessage } from "./counter-codec.ts";
-import type { GenerationDelta } from "./counter-generation.ts";
-import { CounterTable } from "./counter-table.ts";
+import { decodeCounterMessage, encodeCounterMessage } from "./table/counter-codec.ts";
+import type { GenerationDelta } from "./table/counter-generation.ts";
+import { CounterTable } from "./table/counter-table.ts";
 import { CounterNet } from "./testing/counter-net.ts";
 
 /** A forged delta of a generation: it claims an addition to "x", at the given version. */

@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { CounterTable } from "./counter-table.ts";
+import { CounterTable } from "./table/counter-table.ts";
 import { CounterNet } from "./testing/counter-net.ts";
 
 const limits = { maxCounters: 20_000 };

@@ -1,12 +1,12 @@
 /** Small parts of the counters: numbers of names, packets of signed changes, and the confirmations of a handover. */
 import { expect, test } from "vitest";
 import { packSigned } from "./counter-batch.ts";
-import { encodeCounterMessage } from "./counter-codec.ts";
-import type { SignedDelta } from "./counter-generation.ts";
 import { CounterHandoff } from "./counter-handoff.ts";
-import { instanceName } from "./counter-names.ts";
-import { CounterNumbers } from "./counter-numbers.ts";
-import { CounterTable } from "./counter-table.ts";
+import { encodeCounterMessage } from "./table/counter-codec.ts";
+import type { SignedDelta } from "./table/counter-generation.ts";
+import { instanceName } from "./table/counter-names.ts";
+import { CounterNumbers } from "./table/counter-numbers.ts";
+import { CounterTable } from "./table/counter-table.ts";
 
 test("the number of a removed counter is used again, and its name is forgotten", () => {
   const numbers = new CounterNumbers(3);

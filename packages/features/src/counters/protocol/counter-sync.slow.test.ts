@@ -1,10 +1,10 @@
 import { Rng } from "@hearsay/core";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { type CounterMessage, decodeCounterMessage, encodeCounterMessage } from "./counter-codec.ts";
-import type { GenerationDelta } from "./counter-generation.ts";
 import { CounterSync } from "./counter-sync.ts";
-import { CounterTable } from "./counter-table.ts";
+import { type CounterMessage, decodeCounterMessage, encodeCounterMessage } from "./table/counter-codec.ts";
+import type { GenerationDelta } from "./table/counter-generation.ts";
+import { CounterTable } from "./table/counter-table.ts";
 import { CounterNet } from "./testing/counter-net.ts";
 
 describe("the messages", () => {

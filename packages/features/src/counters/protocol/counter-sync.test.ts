@@ -1,8 +1,8 @@
 import { Rng } from "@hearsay/core";
 import { expect, test } from "vitest";
-import { encodeCounterMessage } from "./counter-codec.ts";
 import { CounterSync } from "./counter-sync.ts";
-import { CounterTable } from "./counter-table.ts";
+import { encodeCounterMessage } from "./table/counter-codec.ts";
+import { CounterTable } from "./table/counter-table.ts";
 
 test("a late answer shortens the digests for half a minute", () => {
   let now = 0;

@@ -1,9 +1,9 @@
 /** Fetch and handoff by packets alone, as with members of earlier revisions. */
 import { Rng } from "@hearsay/core";
 import { expect, test } from "vitest";
-import { generationId } from "./counter-generation.ts";
 import { CounterSync } from "./counter-sync.ts";
-import { CounterTable } from "./counter-table.ts";
+import { generationId } from "./table/counter-generation.ts";
+import { CounterTable } from "./table/counter-table.ts";
 
 function pair(processes: number, maxGenerations = 65_536) {
   const old = new CounterSync(new CounterTable({ writer: "old", counterGeneration: 1 }), new Rng(1), 0);

@@ -2,9 +2,9 @@
  * Detects totals that stay split in a pool with signed claims. A node that holds a generation's signed counts refuses higher unsigned
  * counts. Usually their signed copy follows within seconds. It never follows if the counts are forged, or if their signatures are lost.
  */
-import type { GenerationDelta } from "./counter-generation.ts";
-import { parseInstance } from "./counter-names.ts";
-import type { CounterTable } from "./counter-table.ts";
+import type { GenerationDelta } from "./table/counter-generation.ts";
+import { parseInstance } from "./table/counter-names.ts";
+import type { CounterTable } from "./table/counter-table.ts";
 
 /** A count that is refused for this time splits the total. After as long without a refusal, the split has ended: ms. */
 const lastingMs = 60_000;

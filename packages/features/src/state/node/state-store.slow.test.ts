@@ -9,7 +9,7 @@ import { systemTime } from "@hearsay/node/time/scheduler";
 import { afterAll, afterEach, expect, test, vi } from "vitest";
 import { fileVersion } from "../../../../node/src/testing/file-version.ts";
 import { counterLogFormat } from "../../counters/node/counter-log.ts";
-import { CounterTable } from "../../counters/protocol/counter-table.ts";
+import { CounterTable } from "../../counters/protocol/table/counter-table.ts";
 import { ReplicatedState } from "../protocol/replicated-state.ts";
 import { readStateFile, writeStateFile } from "./state-file.ts";
 import type { StateSettings } from "./state-options.ts";

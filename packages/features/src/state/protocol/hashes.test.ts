@@ -4,7 +4,7 @@ import { expect, test } from "vitest";
 import { Senders } from "../../channels/protocol/model/senders.ts";
 import type { ChannelContext } from "../../channels/protocol/model/types.ts";
 import { firstFor } from "../../channels/protocol/zones/remote-bridges.ts";
-import { CounterTable } from "../../counters/protocol/counter-table.ts";
+import { CounterTable } from "../../counters/protocol/table/counter-table.ts";
 import { leafOf } from "./codec/hash-tree.ts";
 import { generationHash } from "./maps/process-generations.ts";
 import { ReplicatedState } from "./replicated-state.ts";

@@ -2,7 +2,7 @@
 import { Rng } from "@hearsay/core";
 import { describe, expect, it } from "vitest";
 import { CounterSync } from "../../counters/protocol/counter-sync.ts";
-import { CounterTable } from "../../counters/protocol/counter-table.ts";
+import { CounterTable } from "../../counters/protocol/table/counter-table.ts";
 import { leafOf } from "./codec/hash-tree.ts";
 import { type StateConfig, stateDefaults } from "./config/config.ts";
 import { SharedMap } from "./maps/shared-map.ts";

@@ -2,7 +2,7 @@
 import { Rng } from "@hearsay/core";
 import type { Attestor } from "@hearsay/mesh/model/attestor";
 import { CounterSync, type CounterSyncSettings, type CounterSyncStats } from "../counter-sync.ts";
-import { type CounterLimits, CounterTable } from "../counter-table.ts";
+import { type CounterLimits, CounterTable } from "../table/counter-table.ts";
 
 export interface CounterNetOptions {
   readonly size: number;

@@ -1,7 +1,7 @@
 import { Rng } from "@hearsay/core";
 import { expect, test } from "vitest";
 import { CounterSync } from "../../../counters/protocol/counter-sync.ts";
-import { CounterTable } from "../../../counters/protocol/counter-table.ts";
+import { CounterTable } from "../../../counters/protocol/table/counter-table.ts";
 import { endpointOf } from "../testing/net.ts";
 import { Peers } from "./peers.ts";
 

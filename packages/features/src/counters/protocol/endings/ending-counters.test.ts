@@ -3,8 +3,8 @@ import { Rng } from "@hearsay/core";
 import { Capability } from "@hearsay/mesh/peers/capabilities";
 import { CapablePeers } from "@hearsay/mesh/peers/capable-peers";
 import { expect, test } from "vitest";
-import { ReplicatedState } from "../../state/protocol/replicated-state.ts";
-import { CounterTable } from "./counter-table.ts";
+import { ReplicatedState } from "../../../state/protocol/replicated-state.ts";
+import { CounterTable } from "../table/counter-table.ts";
 import { EndingCounters } from "./ending-counters.ts";
 
 function setUp() {

@@ -16,11 +16,11 @@
  * members regard expired instances as void.
  */
 import { utf8Length } from "@hearsay/wire";
+import { CounterError } from "../table/counter-errors.ts";
+import { dropEveryMs, graceMs, maxCounterNameBytes } from "../table/counter-limits.ts";
+import { type CounterInstance, instanceName, parseInstance } from "../table/counter-names.ts";
+import type { CounterTable } from "../table/counter-table.ts";
 import { decodeDeletion, deletionKey } from "./counter-deletions.ts";
-import { CounterError } from "./counter-errors.ts";
-import { dropEveryMs, graceMs, maxCounterNameBytes } from "./counter-limits.ts";
-import { type CounterInstance, instanceName, parseInstance } from "./counter-names.ts";
-import type { CounterTable } from "./counter-table.ts";
 import { type ExactAllowance, stepAround } from "./instance-times.ts";
 
 /** After a search of a full table has freed fewer places than this, the next search waits for that time: ms. */

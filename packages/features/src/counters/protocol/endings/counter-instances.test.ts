@@ -1,9 +1,9 @@
 /** Counters that are deleted or expire, on the table whose counters only grow. */
 import { expect, test } from "vitest";
+import { instanceName, largestTime, parseInstance } from "../table/counter-names.ts";
+import { CounterTable } from "../table/counter-table.ts";
 import { decodeDeletion, deletionKey, encodeDeletion } from "./counter-deletions.ts";
 import { CounterInstances } from "./counter-instances.ts";
-import { instanceName, largestTime, parseInstance } from "./counter-names.ts";
-import { CounterTable } from "./counter-table.ts";
 
 function setUp() {
   const clock = { now: 1000 };

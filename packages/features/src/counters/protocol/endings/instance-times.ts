@@ -3,7 +3,7 @@
  * times, and each of these duplicates takes a place in the table. Times that are rounded to a step give them one name, but the counter
  * then ends up to a step late. So times are exact until the duplicates could exceed a budget.
  */
-import type { CounterTable } from "./counter-table.ts";
+import type { CounterTable } from "../table/counter-table.ts";
 
 /** Places that duplicates may take. Beside 10,000 counters, the table then stays below the 80 % at which health warns. */
 const duplicateBudget = 3072;

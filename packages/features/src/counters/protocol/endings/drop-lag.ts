@@ -2,8 +2,9 @@
  * Tells a lag between the drops of two members from a conflict. Both show as one version of a generation with two contents. A conflict
  * is repaired by a copy of the whole generation. That copy is futile if the receiver refuses the differing tallies as void.
  */
+
+import { dropEveryMs } from "../table/counter-limits.ts";
 import type { CounterInstances } from "./counter-instances.ts";
-import { dropEveryMs } from "./counter-limits.ts";
 
 /** The difference between two clocks that causes no futile copy: ms. Below half of `dropEveryMs`, so that conflicts have time left. */
 const skewMs = 20_000;

@@ -1,9 +1,9 @@
 import { Rng } from "@hearsay/core";
 import { CapablePeers } from "@hearsay/mesh/peers/capable-peers";
 import { expect, test } from "vitest";
-import { ReplicatedState } from "../../state/protocol/replicated-state.ts";
+import { ReplicatedState } from "../../../state/protocol/replicated-state.ts";
+import { CounterTable } from "../table/counter-table.ts";
 import { deletionKey } from "./counter-deletions.ts";
-import { CounterTable } from "./counter-table.ts";
 import { EndingCounters } from "./ending-counters.ts";
 
 const [minute, day] = [60_000, 86_400_000];

@@ -3,9 +3,9 @@
  * missed the deletion void its instances, so a long life is safer. But records take the places of the program's keys, and no call frees them.
  */
 import { FixedReader, FixedWriter } from "@hearsay/wire";
-import type { ReplicatedState } from "../../state/protocol/replicated-state.ts";
-import { deletionKeptMs, graceMs } from "./counter-limits.ts";
-import { largestTime } from "./counter-names.ts";
+import type { ReplicatedState } from "../../../state/protocol/replicated-state.ts";
+import { deletionKeptMs, graceMs } from "../table/counter-limits.ts";
+import { largestTime } from "../table/counter-names.ts";
 
 /** Prefix of the shared keys that hold deletions. Reserved for counters. */
 const deletionPrefix = "\0counter/";

@@ -1,7 +1,7 @@
 import fc from "fast-check";
 import { expect, test } from "vitest";
-import { instanceName } from "./counter-names.ts";
-import { CounterTable } from "./counter-table.ts";
+import { instanceName } from "../table/counter-names.ts";
+import { CounterTable } from "../table/counter-table.ts";
 import { ExactAllowance, stepAround } from "./instance-times.ts";
 
 const fullMinute = 1_800_000_000_000;

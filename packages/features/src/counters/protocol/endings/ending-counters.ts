@@ -6,14 +6,14 @@
 
 import { Capability } from "@hearsay/mesh/peers/capabilities";
 import type { CapablePeers } from "@hearsay/mesh/peers/capable-peers";
-import { StateError } from "../../state/protocol/config/errors.ts";
-import type { ReplicatedState } from "../../state/protocol/replicated-state.ts";
+import { StateError } from "../../../state/protocol/config/errors.ts";
+import type { ReplicatedState } from "../../../state/protocol/replicated-state.ts";
+import { CounterError } from "../table/counter-errors.ts";
+import { dropEveryMs, firstReleaseCounters } from "../table/counter-limits.ts";
+import { parseInstance } from "../table/counter-names.ts";
+import type { CounterTable } from "../table/counter-table.ts";
 import { DeletionRecords, decodeDeletion, encodeDeletion, watermarkKey } from "./counter-deletions.ts";
-import { CounterError } from "./counter-errors.ts";
 import { CounterInstances } from "./counter-instances.ts";
-import { dropEveryMs, firstReleaseCounters } from "./counter-limits.ts";
-import { parseInstance } from "./counter-names.ts";
-import type { CounterTable } from "./counter-table.ts";
 import { DropLag } from "./drop-lag.ts";
 import { ExactAllowance } from "./instance-times.ts";
 
