@@ -296,6 +296,18 @@ describe("a status time of this node from before a restart", () => {
 });
 
 describe("the status times of a peer", () => {
+  it("do not turn the time of a return into that of a leave", () => {
+    const { membership, bring } = setUp();
+    bring("a", "left");
+    const listed = () => membership.leftNames([membership.members.find("a")]);
+    membership.applyKnownThere("a", 10, 0);
+    expect(listed()).toEqual(["a"]);
+    membership.applyKnownThere("a", 12, 0);
+    expect(listed()).toEqual([]);
+    membership.applyLeftThere("a", 14, 0);
+    expect(listed()).toEqual(["a"]);
+  });
+
   it("do not cancel a leave that both nodes know", () => {
     const { membership, status, bring } = setUp();
     bring("a", "leaving");

@@ -69,7 +69,7 @@ export class Membership {
   readonly #listener: MembershipListener;
   /** Pending prunes: members to be erased, and the earliest time of that: ms. Infinity: as soon as the member has left. */
   readonly #prunes = new Map<number, number>();
-  /** Left members whose join intent has arrived since; the detector has not reported them alive yet. */
+  /** Left members whose later join is known, by its intent or from a peer's state; the detector has not reported them alive yet. */
   readonly #returning = new Set<number>();
   #flaps = 0;
   /** This node's own leave has begun: leave intents that name it are true. */
@@ -103,7 +103,7 @@ export class Membership {
   }
 
   /**
-   * The list of left members for this node's push/pull state. It omits members whose join intent has arrived since they left:
+   * The list of left members for this node's push/pull state. It omits members that have joined again since they left:
    * their status time is that of the join. A peer that does not know such a member would take it for leaving at that time, and
    * never correct that.
    */
@@ -178,10 +178,7 @@ export class Membership {
    * the same time, the join wins in either order of arrival: only a node that is present sends one.
    */
   applyJoin(name: string, lTime: number, now: number): boolean {
-    const outcome = this.#join(name, lTime, Status.leaving, now);
-    const id = this.members.find(name);
-    if (outcome && id >= 0 && this.members.status(id) === Status.left) this.#returning.add(id);
-    return outcome;
+    return this.#join(name, lTime, Status.leaving, now);
   }
 
   /**
@@ -335,6 +332,7 @@ export class Membership {
     const id = this.#admit("join", name, lTime, tieFor, now);
     if (typeof id === "boolean") return id;
     this.members.setStatusLTime(id, lTime);
+    if (this.members.status(id) === Status.left) this.#returning.add(id);
     if (this.members.status(id) === Status.leaving && !this.#isOurLeave(name)) {
       this.members.setPresent(id, Status.alive, now);
       this.#prunes.delete(id);
