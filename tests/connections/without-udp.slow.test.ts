@@ -3,6 +3,7 @@ import type { HearsayNode } from "hearsay";
 import { createTestPool, type TestNodeOptions } from "hearsay/testing";
 import { expect, onTestFinished, test } from "vitest";
 import type { MemoryPool } from "../../packages/hearsay/src/test-pool/test-pool.ts";
+import { fullOnly } from "../tiers.ts";
 
 /** Whether UDP passes from one node to another. */
 type Passes = (from: number, to: number) => boolean;
@@ -192,4 +193,19 @@ test("with enforced claims, the warning of a joiner names UDP", async () => {
   const { pool } = await start(2, never, (i) => ({ ...options, logger: i === 1 ? { ...logger, warn } : logger }));
   await pool.advance("30s");
   expect(warnings.join("\n")).toMatch(/"enforce" needs UDP/);
+});
+
+test.each([1, ...fullOnly(2, 3, 4, 5)])("members that restart in pairs are not listed as leaving: %i", async (seed) => {
+  await using pool = await createTestPool({ seed, nodes: 8 });
+  for (const i of pool.nodes.keys()) pool.setLink(i, { blocksUdp: true });
+  await pool.advance("8s");
+  for (const first of [0, 2, 4, 6]) {
+    const pair = [first, first + 1];
+    await pool.until(Promise.all(pair.map((i) => pool.nodes[i]!.leave().then(() => pool.nodes[i]!.close()))));
+    await pool.advance(300);
+    for (const i of pair) await pool.restart(i);
+    await pool.until(Promise.all(pair.map((i) => pool.nodes[i]!.ready())));
+  }
+  await pool.advance("5s");
+  expect(pool.nodes.map((node) => node.alive().length)).toEqual(pool.nodes.map(() => 7));
 });
