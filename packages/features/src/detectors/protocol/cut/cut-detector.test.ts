@@ -1,7 +1,7 @@
 /** Twelve members with the cut detector in virtual time. Complete nodes are in `sim/src/pools/cut-pool.slow.test.ts`. */
 import { type Alive, Rng } from "@hearsay/core";
 import { CapablePeers } from "@hearsay/mesh/peers/capable-peers";
-import { beforeEach, expect, test } from "vitest";
+import { beforeEach, describe, expect, test } from "vitest";
 import { CutDetector } from "./cut-detector.ts";
 
 const names = Array.from({ length: 12 }, (_, i) => `n${i}`);
@@ -204,4 +204,59 @@ test("a removed member returns at once if it uses another detector now, or was f
   cluster.run(30_000);
   cluster.reap();
   expect(others.some((name) => cluster.nodes.get(name)!.isOut(subject))).toBe(false);
+});
+
+describe("a restart", () => {
+  const restart = (at = others) => {
+    for (const name of at) cluster.nodes.get(name)!.onRestart(subject, cluster.now);
+  };
+  const removals = (ms: number) => cluster.run(ms).filter((line) => line.includes(`removes ${subject}`));
+  /** The subject's machine is off for this time. */
+  function powerOff(ms: number): void {
+    cluster.isLost = cutOff(subject);
+    fail();
+    expect(removals(ms)).toEqual([]);
+    cluster.isLost = () => false;
+  }
+
+  test.each([3900, 4010, 5900])("after %i ms ends the reports about the earlier process, each time", (ms) => {
+    for (let i = 0; i < 3; i++) {
+      powerOff(ms);
+      restart();
+      expect(removals(1000)).toEqual([]);
+    }
+    expect(cluster.run(60_000)).toEqual([]);
+  });
+
+  test("ends the reports that were still on their way", () => {
+    powerOff(4020);
+    restart(others.slice(0, 5));
+    cluster.run(60);
+    restart(others.slice(5));
+    expect(removals(30_000)).toEqual([]);
+  });
+
+  test("applies the new process's claim, which has waited for the verdict", () => {
+    powerOff(5000);
+    expect(cluster.claim(2)).not.toContain(false);
+    restart();
+    expect(cluster.log.filter((line) => line.includes("accepts"))).toHaveLength(others.length);
+  });
+
+  test.each([1000, 3000, 5000])("every %i ms does not save a member that answers no check", (ms) => {
+    cluster.isLost = cutOff(subject);
+    fail();
+    const removed: string[] = [];
+    while (cluster.now < 12_000) {
+      removed.push(...removals(ms));
+      restart();
+    }
+    // These are its ten observers. SWIM's gossip informs any other member.
+    expect(removed.length).toBeGreaterThanOrEqual(10);
+  });
+
+  test("of a member that no observer doubts causes no check", () => {
+    restart();
+    expect(others.map((name) => cluster.nodes.get(name)!.nextDeadline())).toEqual(others.map(() => Infinity));
+  });
 });

@@ -132,12 +132,16 @@ export class CutRule {
     return [...(this.#cases.get(subject)?.reached.keys() ?? [])];
   }
 
+  hasReports(subject: string): boolean {
+    return this.#cases.has(subject);
+  }
+
   /** Whether the subject has L reports or more. */
   isUnstable(subject: string): boolean {
     return this.#cases.get(subject)?.isUnstable ?? false;
   }
 
-  /** The subject is dead, has left, or has refuted with a higher incarnation. */
+  /** The subject is dead, has left, has restarted, or has refuted with a higher incarnation. */
   drop(subject: string): void {
     this.#cases.delete(subject);
   }

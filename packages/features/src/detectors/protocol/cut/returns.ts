@@ -65,10 +65,12 @@ export class Returns {
     });
   }
 
-  /** The member was not removed: its observers have reached it in time. */
-  keep(name: string): void {
+  /** The member was not removed: its observers have reached it in time, or it has restarted. Returns the claim that was kept. */
+  keep(name: string): Alive | undefined {
     const removed = this.#removed.get(name);
-    if (removed) removed.hasReturned = true;
+    if (!removed || removed.hasReturned) return undefined;
+    removed.hasReturned = true;
+    return removed.claim;
   }
 
   /** The member does not use this detector any more, or is forgotten. */

@@ -68,6 +68,10 @@ export class SubjectChecks {
     return true;
   }
 
+  has(name: string): boolean {
+    return this.#checks.has(name);
+  }
+
   stop(name: string): void {
     this.#checks.delete(name);
   }
