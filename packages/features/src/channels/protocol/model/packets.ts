@@ -82,7 +82,7 @@ export function divide<T>(items: Iterable<T>, space: number, bytesOf: (item: T) 
 }
 
 /** See `Data.droppedMs`. */
-export function droppedMs({ droppedAt }: SenderLog, now: number): number {
+export function droppedMs({ droppedAt }: Pick<SenderLog, "droppedAt">, now: number): number {
   return droppedAt === Number.NEGATIVE_INFINITY ? 0 : Math.max(1, ageOf(droppedAt, now));
 }
 
