@@ -1,30 +1,17 @@
 /** Signed counters and channels of all zones through restarts, in test pools in which some members run 0.11.0. */
-import { createRequire } from "node:module";
-import { join } from "node:path";
-import { expect, onTestFinished, test, vi } from "vitest";
-import * as present from "../../packages/hearsay/src/node.ts";
-import { eleventhRelease, released } from "../../scripts/released.mjs";
+import { test } from "vitest";
+import { eleventhRelease } from "../../scripts/released.mjs";
 import { expectCountsWithoutProofs, expectSavedCountsToStay } from "../../tests/identity/power-cut-stories.ts";
 import {
   expectDeliveryAfterRestart,
   expectDeployWithoutLoss,
   expectPromptFirstMessages,
 } from "../../tests/zones/deploy-stories.ts";
+import { withRelease } from "./older-members.ts";
 
-/** Runs a story in which the test pool starts the members with these names from the release. */
-async function withOlder(names: readonly string[], story: () => Promise<void>): Promise<void> {
-  const path = join(await released(eleventhRelease), "packages/hearsay/dist/node.js");
-  const older: typeof present = createRequire(import.meta.url)(path);
-  const createOlder = vi.fn(older.createNodeOn);
-  const { createNodeOn } = present;
-  const spy = vi.spyOn(present, "createNodeOn").mockImplementation((platform, options) => {
-    const create = names.includes(options?.name ?? "") ? createOlder : createNodeOn;
-    return create(platform, options);
-  });
-  onTestFinished(() => spy.mockRestore());
-  await story();
-  expect(createOlder).toHaveBeenCalled();
-}
+/** Runs a story in which the members with these names run 0.11.0. */
+const withOlder = (names: readonly string[], story: () => Promise<void>) =>
+  withRelease(eleventhRelease, (name) => names.includes(name), story);
 
 test("a writer takes its unsaved counts from older peers", () =>
   withOlder(["neighbour", "witness"], expectCountsWithoutProofs));
