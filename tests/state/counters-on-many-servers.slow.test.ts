@@ -80,18 +80,6 @@ describe.each(scopes)("in the scope %s", (scope) => {
   });
 });
 
-test("the counts of a new process arrive although it has deleted its first counters", async () => {
-  const { pool, counter, totals } = await counterPool(2);
-  await pool.advance("5s");
-  for (const order of range(100)) {
-    await counter(0, `order/${order}`).add();
-    await counter(0, `order/${order}`).delete();
-  }
-  await counter(0, "orders").add(100);
-  await pool.advance("5s");
-  expect(totals("orders")).toEqual([100, 100]);
-});
-
 test("many counters that one server each creates end within a second of their ttl", async () => {
   const { pool, counter } = await counterPool(3);
   for (const batch of range(4)) {

@@ -3,6 +3,7 @@ import { expect, test } from "vitest";
 import { CounterSync } from "./counter-sync.ts";
 import { encodeCounterMessage } from "./table/counter-codec.ts";
 import { CounterTable } from "./table/counter-table.ts";
+import { CounterNet } from "./testing/counter-net.ts";
 
 test("a late answer shortens the digests for half a minute", () => {
   let now = 0;
@@ -34,4 +35,13 @@ test("a late answer shortens the digests for half a minute", () => {
   expect(digestBytes(10_000, 500)).toBeLessThan(0.6 * usual);
   expect(digestBytes(39_000, 10)).toBeLessThan(0.6 * usual);
   expect(digestBytes(41_000, 10)).toBeGreaterThan(0.9 * usual);
+});
+
+test("the counts of a new process arrive although its first counters, which fill several packets, are void", () => {
+  const net = new CounterNet({ size: 2 });
+  for (const at of [0, 1]) net.table(at).isVoid = (name) => name.startsWith("deleted/");
+  for (let i = 0; i < 100; i++) net.table(0).add(`deleted/${i}`, 1);
+  net.table(0).add("orders", 100);
+  net.run(3);
+  expect(net.values("orders")).toEqual(new Set([100n]));
 });

@@ -34,14 +34,16 @@ test("in any order of additions, deletions, drops and exchanges", () => {
     const { ownId } = writer;
     writer.add("a", 1);
     for (const one of steps) {
-      if ("add" in one) writer.add(one.add, 1);
+      if ("add" in one) writer.add(writer.isVoid(one.add) ? "b" : one.add, 1);
       else if ("hears" in one) deleted[one.hears]!.add(one.of);
       else if ("drops" in one) tables[one.drops]!.drop();
-      else if (one.to > 0) {
+      else {
         const to = tables[one.to]!;
         copy(tables[one.from]!, to, ownId, one.isConflict ? 0 : to.versionOf(ownId), one.most);
       }
     }
+    // A raised version that returns to the writer is no sign of a second writer.
+    expect(writer.ownId).toBe(ownId);
     for (const table of tables.slice(1)) {
       copy(writer, table, ownId, table.versionOf(ownId));
       expect([table.value("a"), table.value("b")]).toEqual([writer.value("a"), writer.value("b")]);
