@@ -56,7 +56,9 @@ class Page {
   head(index: number): Head {
     const i = 3 * (index - this.#first);
     const offset = this.#offsetOf(index);
-    return { offset, isEnd: this.#numbers[i]! > 2 * offset, at: this.#numbers[i + 1]!, seq: this.#numbers[i + 2]! };
+    // The array holds doubles. Without `trunc`, V8 would box `seq` in all records and messages, and compile their code again.
+    const seq = Math.trunc(this.#numbers[i + 2]!);
+    return { offset, isEnd: this.#numbers[i]! > 2 * offset, at: this.#numbers[i + 1]!, seq };
   }
 
   /** The record, with a view of the page as its payload. */
