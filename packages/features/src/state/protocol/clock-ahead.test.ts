@@ -75,6 +75,7 @@ test("a clock that is not set does not lower the generation", () => {
 
 test.each([
   [-40_000, true],
+  [-31_000, true],
   [-400 * 86_400_000, true],
   [-20_000, false],
   [0, false],
@@ -88,4 +89,15 @@ test.each([
   expect(net.nodes[0]!.counters.drops.has("clock-behind")).toBe(isDropped);
   const events = net.events[0]!.filter((event) => event.type === "clock-behind");
   expect(events).toMatchObject(isDropped ? [{ writer: "node-1" }] : []);
+});
+
+test.each([-2000, 2000])("a joiner whose clock is off by %i ms fetches expiring keys without a report", (offsetMs) => {
+  const net = new Net({ nodes: 2, nonMembers: true });
+  net.setWall(1, offsetMs);
+  for (let ttlMs = 5000; ttlMs <= 15_000; ttlMs += 250) net.nodes[0]!.setShared(`${ttlMs}`, bytes("x"), net.now, ttlMs);
+  net.run(10_000);
+  net.introduceAll();
+  net.run(2500);
+  expect(net.nodes[1]!.getShared("15000")).toBeDefined();
+  for (const { counters } of net.nodes) expect([...counters.drops.keys()]).toEqual([]);
 });

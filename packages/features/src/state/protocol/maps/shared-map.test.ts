@@ -128,8 +128,8 @@ describe("SharedMap", () => {
   });
 });
 
-it("a key that has expired for its sender shows a wrong clock only if over a second is left here", () => {
-  const tombstone = write("k", 0, { ttlMs: 5000, value: null });
-  const outcomes = [3999, 4000, 4999].map((wallMs) => map().apply(tombstone, wallMs));
+it("a key that has expired for its sender shows a wrong clock only if over five seconds are left here", () => {
+  const tombstone = write("k", 0, { ttlMs: 9000, value: null });
+  const outcomes = [3999, 4000, 8999].map((wallMs) => map().apply(tombstone, wallMs));
   expect(outcomes).toEqual(["clock-drift", "stale", "stale"]);
 });
