@@ -8,17 +8,20 @@ import type { HashTree } from "../packages/features/src/state/protocol/codec/has
 
 /** Tables that may grow up to a limit, because they are cleaned only there. The limit is the most entries of one instance. */
 export const limitedTables: ReadonlyMap<string, number> = new Map([
+  ["Absences.#ends", 64], // MAX_ENDED
   ["AnswerableQueries.#waiting", 16_384], // maxOpenAnswers
   ["ChangeLog.#names", 2 * 4096], // KEPT_CHANGES
   ["ChannelLog.#messages", 2 * 16_384], // MAX_MESSAGES, and as many slots of dropped messages
   ["Checks.#checks", 1024], // maxChecked
   ["Checks.#names", 1024],
+  ["ClosedChannels.#places", 16_384], // maxClosed
   ["ClosedChannels.#places[].marks", 32], // maxMarks
   ["DeletionRecord.#byId", 16_384], // maxDeletions
   ["DeletionRecord.#lines", 16_384],
   ["DeletionRecord.tree", 16_384],
   ["CounterDigests.#recent", 64], // bucketCount
   ["CounterDigests.#recent[]", 256], // maxRecent
+  ["CounterNumbers.#free", 16_384], // maxCounters; new counters take these numbers first
   ["CounterSync.#pulled", 64], // bucketCount
   ["CounterTransfers.#told", 64], // maxTold
   ["EvidenceLog.#byName", 4096], // maxNames

@@ -1,5 +1,6 @@
 /** The contract between a running history and its checkers. A checker makes the calls of one feature, and holds the docs' promises. */
 import type { Device, HearsayNode, Ring, RolloutOptions } from "hearsay";
+import type { ScheduledJob } from "hearsay/app";
 import type { Cache } from "hearsay/cache";
 import type { ExpressStore } from "hearsay/rate-limit";
 import type { TestPool } from "hearsay/testing";
@@ -64,6 +65,8 @@ export interface Process<Api = HearsayNode> {
   readyAt?: number;
   /** Set when it begins to end. */
   ending?: Ending;
+  /** The option `timeoutMs` of its leave. */
+  leaveTimeoutMs?: number | undefined;
 }
 
 export interface Context {
@@ -81,6 +84,8 @@ export interface Context {
   /** The time on a right wall clock: that of the pool, plus all downtimes. */
   readonly wallNow: number;
   readonly library: OwnerLibrary;
+  /** The jobs that `library` has scheduled. */
+  readonly jobs: readonly ScheduledJob[];
   createStore(node: HearsayNode, options: { timeoutMs?: number }): ExpressStore;
   report(kind: string, text: string): void;
   /** Whether no fault lies between two nodes now, and the first one knows that the second one is alive. */
@@ -99,6 +104,8 @@ export interface Context {
   ): Promise<{ readonly value: T } | undefined>;
   /** Resolves after this virtual time, at the next step or check of the history. */
   sleep(ms: number): Promise<void>;
+  /** Takes a further step after the recovery. */
+  take(step: Step): Promise<void>;
   /** Adds a line to the trace. */
   note(text: string): void;
 }
@@ -125,10 +132,16 @@ export interface Checker {
   check?(): void;
   /** The step `measure`: the pool is at rest, and has forgotten its guests. */
   measure?(): void;
+  /** The step `end-period`. */
+  onPeriodEnd?(): void;
   /** All faults have ended for good, and all nodes run. */
   onHealed?(): void;
   /** The promises that hold eventually, and do not hold yet. */
   unmet?(): Iterable<Violation> | AsyncIterable<Violation>;
+  /** The pool has recovered, and no promise is broken. The checkers take their turns in the order of their list. */
+  afterRecovery?(): Promise<void>;
+  /** The history is over, and its nodes have not closed yet. */
+  onFinish?(): void;
 }
 
 /** The processes that are in the pool of this one, itself included. */

@@ -13,6 +13,7 @@ import { drawPowerCutHistory, POWER_CUT_SEEDS } from "./draw-power-cuts.ts";
 import { drawRecoveryHistory, RECOVERY_SEEDS } from "./draw-recovery.ts";
 import { drawRepairHistory, REPAIR_SEEDS } from "./draw-repairs.ts";
 import { drawReunionHistory, REUNION_SEEDS } from "./draw-reunions.ts";
+import { drawShopHistory, SHOP_SEEDS } from "./draw-shop.ts";
 import { drawStartHistory, START_SEEDS } from "./draw-starts.ts";
 import { drawHistoryWithoutUdp, WITHOUT_UDP_SEEDS } from "./draw-without-udp.ts";
 import { drawWriteHistory, WRITE_SEEDS } from "./draw-writes.ts";
@@ -34,6 +35,7 @@ type Kind = () => { readonly now: readonly Step[]; readonly later?: readonly Ste
 
 export function drawHistory(seed: number): History {
   if (seed > RECOVERY_SEEDS) return drawRecoveryHistory(seed);
+  if (seed > SHOP_SEEDS) return drawShopHistory(seed);
   if (seed > WITHOUT_UDP_SEEDS) return drawHistoryWithoutUdp(seed, drawHistory);
   if (seed > START_SEEDS) return drawStartHistory(seed);
   if (seed > ZONE_DEPLOY_SEEDS) return drawZoneDeployHistory(seed);

@@ -2,6 +2,7 @@
 
 import type { Part } from "../owner-model/facts.ts";
 import type { OwnerCall } from "../owner-model/program.ts";
+import type { SampleName } from "./samples.ts";
 
 export type Scope = "zone" | "all";
 
@@ -11,6 +12,8 @@ export interface NodeSpec {
   readonly zone?: string;
   /** The delay of its link in each direction. Distance is no fault, so the delay lasts through the recovery. */
   readonly delayMs?: number;
+  /** Its wall clock minus the right time. Clocks always differ, so the offset lasts through the recovery. */
+  readonly clockOffsetMs?: number;
   readonly hasStateFile?: boolean;
   /** Its state file begins with the additions of this many former processes. */
   readonly formerProcesses?: number;
@@ -122,6 +125,8 @@ export type Step =
   | { readonly do: "downtime"; readonly ms: number }
   // Ends the partition and all cuts.
   | { readonly do: "heal" }
+  // Measures the costs of the period since the last such step.
+  | { readonly do: "end-period" }
   // Ends all faults, waits until the pool has forgotten its guests, and measures the tables of the first node.
   | { readonly do: "measure" };
 
@@ -157,6 +162,15 @@ export interface SteadyWrites {
   readonly bytes: number;
 }
 
+/** The program of a pool in ordinary use. */
+export interface ShopLoad {
+  readonly samples: readonly SampleName[];
+  /** In the whole pool. */
+  readonly ordersPerSecond: number;
+  /** The number of counters for each minute, in the sample `minutes`. */
+  readonly routes: number;
+}
+
 export interface History {
   /** Determines the randomness of the nodes and of the network. */
   readonly seed: number;
@@ -187,6 +201,8 @@ export interface History {
   readonly starts?: { readonly fetchMs: number };
   /** The nodes write until all faults have ended, and use no other feature. */
   readonly writes?: SteadyWrites;
+  /** The nodes run these samples until the last step. Their lifetimes are short. */
+  readonly shop?: ShopLoad;
   readonly nodes: readonly NodeSpec[];
   readonly devices: readonly DeviceSpec[];
   readonly steps: readonly Step[];

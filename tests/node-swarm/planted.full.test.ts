@@ -8,6 +8,7 @@ import { cases, historyOf, isCaught, losesWrites, restart, set, wait } from "./p
 import { eventCases } from "./planted-events.ts";
 import { furtherOwnerCases, mainOwnerCases } from "./planted-owners.ts";
 import { furtherRecoveryCases, mainRecoveryCases } from "./planted-recovery.ts";
+import { useCases } from "./planted-use.ts";
 import { runHistory } from "./run.ts";
 import { seedOffset } from "./seed-tests.ts";
 import { shrink, testOf } from "./shrink.ts";
@@ -21,6 +22,7 @@ const all = [
   ...furtherOwnerCases,
   ...mainRecoveryCases,
   ...furtherRecoveryCases,
+  ...useCases,
 ];
 
 test.each(all)("%s", async (...planted) => {

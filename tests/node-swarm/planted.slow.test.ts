@@ -5,11 +5,12 @@ import { cases, isCaught } from "./planted.ts";
 import { eventCases } from "./planted-events.ts";
 import { mainOwnerCases } from "./planted-owners.ts";
 import { mainRecoveryCases } from "./planted-recovery.ts";
+import { useCases } from "./planted-use.ts";
 import { seedOffset } from "./seed-tests.ts";
 
 fixedSeeds();
 
 // The histories force their bugs to show, so any seed will do. `planted.full.test.ts` checks that with further seeds.
-test.each([...cases, ...eventCases, ...mainOwnerCases, ...mainRecoveryCases])("%s", async (...planted) => {
+test.each([...cases, ...eventCases, ...mainOwnerCases, ...mainRecoveryCases, ...useCases])("%s", async (...planted) => {
   expect(await isCaught(planted, seedOffset + 1)).toBe(true);
 });

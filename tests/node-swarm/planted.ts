@@ -4,10 +4,14 @@ import type { ExpressStore } from "hearsay/rate-limit";
 import { expect } from "vitest";
 import { EARLY_MS } from "../channel-model.ts";
 import { type History, RESET, type Step } from "./history.ts";
-import { type RunOptions, runHistory } from "./run.ts";
+import { type Outcome, type RunOptions, runHistory } from "./run.ts";
 
 type Plant = (node: HearsayNode) => void;
-export type Case = [kind: string, plant: Plant | RunOptions, history: History];
+/** A bug inside the product, which all nodes have until the mock is restored. */
+export interface SourceBug {
+  spy(): { mockRestore(): void };
+}
+export type Case = [kind: string, plant: Plant | RunOptions | SourceBug, history: History];
 
 /** Replaces a method. The replacement receives the real one. */
 export function patch<T extends object, K extends keyof T>(
@@ -426,6 +430,13 @@ export const cases: Case[] = [
 /** Runs a history without and with its bug. Resolves to whether the checker reports the bug. */
 export async function isCaught([kind, plant, history]: Case, seed: number): Promise<boolean> {
   expect((await runHistory({ ...history, seed })).violations, `seed ${seed} without the bug`).toEqual([]);
-  const { violations } = await runHistory({ ...history, seed }, typeof plant === "function" ? { plant } : plant);
+  const { violations } = await runWith(plant, { ...history, seed });
   return violations.some((one) => one.kind === kind);
+}
+
+function runWith(plant: Case[1], history: History): Promise<Outcome> {
+  if (typeof plant === "function") return runHistory(history, { plant });
+  if (!("spy" in plant)) return runHistory(history, plant);
+  const mock = plant.spy();
+  return runHistory(history).finally(() => mock.mockRestore());
 }

@@ -1,7 +1,7 @@
 /** Runs a history in a test pool: makes its calls and faults, ends all faults, and waits until the checkers are satisfied. */
 import { createHash } from "node:crypto";
 import type { Device, HearsayNode, Logger } from "hearsay";
-import { schedule } from "hearsay/app";
+import { type ScheduledJob, schedule } from "hearsay/app";
 import { createCache } from "hearsay/cache";
 import { type ExpressStore, expressStore } from "hearsay/rate-limit";
 import type { TestLink, TestNodeOptions, TestPool } from "hearsay/testing";
@@ -14,8 +14,11 @@ import { ChannelChecker } from "./checkers/channels.ts";
 import { EventChecker } from "./checkers/events.ts";
 import { FileChecker } from "./checkers/files.ts";
 import { FirmwareChecker } from "./checkers/firmware.ts";
+import { GrowthChecker } from "./checkers/growth.ts";
 import { IdleServerChecker } from "./checkers/idle-servers.ts";
+import { LeaveChecker } from "./checkers/leaves.ts";
 import { ListenerChecker } from "./checkers/listeners.ts";
+import { MalformedChecker } from "./checkers/malformed.ts";
 import { MemberChecker } from "./checkers/members.ts";
 import { FORGET_MS, forgetful, MemoryChecker } from "./checkers/memory.ts";
 import { OldCounterChecker } from "./checkers/old-counters.ts";
@@ -26,9 +29,11 @@ import { RateLimitChecker } from "./checkers/rate-limits.ts";
 import { RecoveryChecker } from "./checkers/recovery.ts";
 import { RepairChecker } from "./checkers/repairs.ts";
 import { RequestChecker } from "./checkers/requests.ts";
+import { RestChecker } from "./checkers/rest.ts";
 import { RestartChecker } from "./checkers/restarts.ts";
 import { RingChecker } from "./checkers/rings.ts";
 import { RolloutChecker } from "./checkers/rollouts.ts";
+import { ORDER_MS, SampleChecker } from "./checkers/samples.ts";
 import { SharedDataChecker } from "./checkers/shared-data.ts";
 import { StartChecker } from "./checkers/starts.ts";
 import { SteadyWriteChecker, WRITE_MS } from "./checkers/steady-writes.ts";
@@ -71,6 +76,7 @@ export const runHistory = (history: History, options: RunOptions = {}): Promise<
 class Run implements Context {
   readonly history: History;
   readonly library: OwnerLibrary;
+  readonly jobs: ScheduledJob[] = [];
   pool!: TestPool;
   nodes: Process[] = [];
   devices: Process<Device>[] = [];
@@ -102,7 +108,15 @@ class Run implements Context {
   constructor(history: History, options: RunOptions) {
     this.history = history;
     this.#options = options;
-    this.library = { createCache, schedule, ...options.library };
+    const library = { createCache, schedule, ...options.library };
+    this.library = {
+      ...library,
+      schedule: (...args) => {
+        const job = library.schedule(...args);
+        this.jobs.push(job);
+        return job;
+      },
+    };
     const fresh = () => ({ warnings: [], pausedUntil: 0, turnMs: 0, slowUntil: 0, clockOffsetMs: 0, fullUntil: 0 });
     for (const spec of history.nodes) this.#machines.set(spec.name, { name: spec.name, spec, ...fresh() });
     const zone = history.nodes.find(({ isGateway }) => isGateway)?.zone;
@@ -130,8 +144,13 @@ class Run implements Context {
       (history.starts && StartChecker) ??
       (history.repairs && RepairChecker) ??
       (history.hasOnlyEvents && EventChecker);
-    const several = history.servers ? [IdleServerChecker, OldKeyChecker] : usual;
-    this.#checkers = [MemberChecker, ...(only ? [only] : several), RecoveryChecker].map((Kind) => new Kind(this));
+    const several =
+      (history.servers && [IdleServerChecker, OldKeyChecker]) ??
+      (history.shop && [SampleChecker, GrowthChecker]) ??
+      usual;
+    // The last leave ends the pool's rest, so `LeaveChecker` follows `RestChecker`.
+    const always = [RecoveryChecker, MalformedChecker, RestChecker, LeaveChecker];
+    this.#checkers = [MemberChecker, ...(only ? [only] : several), ...always].map((Kind) => new Kind(this));
   }
 
   async play(): Promise<Outcome> {
@@ -145,16 +164,18 @@ class Run implements Context {
     });
     if (lacksUdp) await this.#joinWithoutUdp(residents.slice(1));
     this.#beganAt = this.pool.now();
-    this.#nextPlace = residents.length;
+    for (const machine of residents) this.#setClock(this.#nextPlace++, machine);
     try {
       for (const [i, machine] of residents.entries()) this.#onStart(machine, this.pool.nodes[i]!, this.#beganAt);
       for (const machine of this.#machines.values()) if (machine.device) this.#start(machine);
       // Bridges connect the zones, and members learn who takes part in roll-outs.
       await this.#wait(3000);
-      for (const step of steps) await this.#take(step);
+      for (const step of steps) await this.take(step);
       await this.#heal();
       for (const checker of this.#checkers) checker.onHealed?.();
       await this.#settle();
+      for (const checker of this.#checkers) if (this.#violations.size === 0) await checker.afterRecovery?.();
+      for (const checker of this.#checkers) checker.onFinish?.();
       this.note(`packets: ${this.nodes.map(({ api }) => api.stats().packetsSent)}`);
     } catch (error) {
       this.report("exception", error instanceof Error ? `${error.stack}` : String(error));
@@ -251,8 +272,8 @@ class Run implements Context {
 
   #optionsOf(machine: Machine): TestNodeOptions {
     const { name, zone, hasStateFile, isGateway, formerProcesses } = machine.spec;
-    const { signedClaims, keptMessages, hostGraceMs, age, servers } = this.history;
-    const short = has(this.history, "measure") || (age ?? servers)?.isForgetful ? forgetful : undefined;
+    const { signedClaims, keptMessages, hostGraceMs, age, servers, shop } = this.history;
+    const short = shop || has(this.history, "measure") || (age ?? servers)?.isForgetful ? forgetful : undefined;
     return {
       name,
       ...this.#commonOptions(machine),
@@ -260,6 +281,8 @@ class Run implements Context {
       ...(zone && { tags: { zone }, levels: { bridges: 1 } }),
       ...(hasStateFile && { stateFile: STATE_FILE }),
       ...(age && { state: { ...short?.state, ...agedLimits } }),
+      // The tombstone of a key with a `ttl` lasts this long.
+      ...(shop && { state: { ...forgetful.state, maxDriftMs: agedLimits.maxDriftMs } }),
       ...(age && formerProcesses && { disk: { [`${STATE_FILE}.log`]: counterHistory(formerProcesses, age.counters) } }),
       ...(isGateway && { devices: true }),
       ...(signedClaims && { signedClaims, identityFile: IDENTITY_FILE }),
@@ -282,7 +305,7 @@ class Run implements Context {
     };
   }
 
-  async #take(step: Step): Promise<void> {
+  async take(step: Step): Promise<void> {
     if (step.do === "wait") return this.#wait(step.ms);
     this.note(JSON.stringify(step));
     if (["partition", "link", "cut", "pause", "turn"].includes(step.do) || (step.do === "stop" && step.by !== "leave"))
@@ -299,7 +322,8 @@ class Run implements Context {
       await this.#heal();
       await this.#wait(FORGET_MS);
       for (const checker of this.#checkers) checker.measure?.();
-    } else if (step.do === "downtime") await this.#passDowntime(step.ms);
+    } else if (step.do === "end-period") for (const checker of this.#checkers) checker.onPeriodEnd?.();
+    else if (step.do === "downtime") await this.#passDowntime(step.ms);
     else {
       const machine = this.#machines.get(step.on);
       if (!machine) return;
@@ -325,8 +349,9 @@ class Run implements Context {
 
   async #wait(ms: number): Promise<void> {
     const end = this.pool.now() + ms;
+    const checkMs = (this.history.writes && WRITE_MS) ?? (this.history.shop && ORDER_MS) ?? CHECK_MS;
     do {
-      await this.pool.advance(Math.min(end - this.pool.now(), this.history.writes ? WRITE_MS : CHECK_MS));
+      await this.pool.advance(Math.min(end - this.pool.now(), checkMs));
       const now = this.pool.now();
       if (this.#isDisturbed) this.disturbedAt = now;
       for (const { until, wake } of this.#sleepers) if (until <= now) wake();
@@ -382,8 +407,8 @@ class Run implements Context {
     else if (place === undefined) return;
     else if (fault.do === "stop") this.#stop(machine, place, fault.by, fault.timeoutMs);
     else if (fault.do === "clock") {
-      pool.setClock(place, this.#downtimeMs + fault.offsetMs);
       if (fault.offsetMs < machine.clockOffsetMs) machine.clockSetBackAt = pool.now();
+      this.#setClock(place, machine, fault.offsetMs);
       machine.clockOffsetMs = fault.offsetMs;
     } else if (fault.do === "link") {
       const { do: _, on: __, ...link } = fault;
@@ -407,6 +432,10 @@ class Run implements Context {
       pool.pause(place, fault.ms);
       machine.pausedUntil = pool.now() + fault.ms + 1;
     }
+  }
+
+  #setClock(place: number | Device, { spec }: Machine, faultMs = 0): void {
+    this.pool.setClock(place, this.#downtimeMs + (spec.clockOffsetMs ?? 0) + faultMs);
   }
 
   #applyLink(machine: Machine): void {
@@ -446,7 +475,7 @@ class Run implements Context {
         for (const checker of this.#checkers) checker.onDeviceStart?.(process);
       } else {
         const booting = typeof place === "number" ? pool.restart(place) : pool.add(this.#optionsOf(machine));
-        if (place === undefined) pool.setClock(this.#nextPlace++, this.#downtimeMs);
+        if (place === undefined) this.#setClock(this.#nextPlace++, machine);
         this.#onStart(machine, await booting, startedAt);
       }
     };
@@ -492,6 +521,7 @@ class Run implements Context {
     // A paused process can only be killed.
     const ending = by !== "power-cut" && machine.pausedUntil > this.pool.now() ? "crash" : by;
     process.ending = ending;
+    process.leaveTimeoutMs = timeoutMs;
     machine.pausedUntil = 0;
     this.nodes = this.nodes.filter((one) => one !== process);
     this.devices = this.devices.filter((one) => one !== process);

@@ -20,7 +20,12 @@ export async function shrink(
   };
   for (let before: History | undefined; before !== best; ) {
     before = best;
-    for (let size = Math.ceil(best.steps.length / 2); size >= 1; size = size === 1 ? 0 : Math.ceil(size / 2))
+    // The periods of a shop are compared with each other, so its steps stay.
+    for (
+      let size = history.shop ? 0 : Math.ceil(best.steps.length / 2);
+      size >= 1;
+      size = size === 1 ? 0 : Math.ceil(size / 2)
+    )
       for (let at = 0; at < best.steps.length; )
         if (!(await attempt({ ...best, steps: best.steps.toSpliced(at, size) }))) at += size;
     for (let at = 0, candidate: History | undefined; (candidate = simplerPools(best)[at]); )
@@ -31,7 +36,14 @@ export async function shrink(
 
 /** The history without one of its machines or settings. */
 function simplerPools(history: History): History[] {
-  const { nodes, devices, steps, owners } = history;
+  const { nodes, devices, steps, owners, shop } = history;
+  if (shop) {
+    const names = shop.samples.length > 1 ? shop.samples : [];
+    return names.map((name) => ({
+      ...history,
+      shop: { ...shop, samples: shop.samples.filter((one) => one !== name) },
+    }));
+  }
   const isUsed = (name: string) => steps.some((step) => "on" in step && step.on === name);
   const withNodes = (changed: readonly NodeSpec[]) => ({ ...history, nodes: changed });
   const needsZones = steps.some((step) => "scope" in step && step.scope === "all");

@@ -1,7 +1,7 @@
 /** Memory (docs/reference/limits.md): after members have come and gone, the tables of a node return to their size. */
 import type { TestNodeOptions } from "hearsay/testing";
 import { exceededLimits, limitedTables, tableSizes } from "../../table-sizes.ts";
-import type { Checker, Context } from "../checker.ts";
+import type { Checker, Context, Process } from "../checker.ts";
 
 const KEEP_MS = 40_000;
 /** Settings with which a pool forgets its guests within `FORGET_MS` instead of a day. */
@@ -16,6 +16,10 @@ export const FORGET_MS = 90_000;
 
 /** The classes of the test pool itself, and of tables that its nodes share. */
 const shared = /^(World|SimNode|VirtualTime|Scheduler|MemoryDisk|NameTable|SeenPeers)\b/;
+
+/** The sizes of a process's tables. */
+export const tablesOf = ({ api, handles }: Process): Map<string, number> =>
+  tableSizes([api, handles], (value) => shared.test(value.constructor?.name ?? ""));
 
 export class MemoryChecker implements Checker {
   readonly #run: Context;
@@ -41,8 +45,9 @@ export class MemoryChecker implements Checker {
 
   /** A table leaks if it has grown twice in a row. One increase can be chance, or the first use of the table. */
   measure(): void {
-    const { name, api, handles } = this.#run.started[0]!;
-    const latest = tableSizes([api, handles], (value) => shared.test(value.constructor?.name ?? ""));
+    const first = this.#run.started[0]!;
+    const { name } = first;
+    const latest = tablesOf(first);
     for (const text of exceededLimits(latest, this.#limits)) this.#run.report("memory: limit", `${text} on ${name}`);
     this.#sizes.push(latest);
     if (this.#sizes.length < 3) return;

@@ -1,0 +1,33 @@
+/** After the recovery, a pool without calls returns to the traffic of an idle pool. */
+import { type Checker, type Context, RECOVERY_MS } from "../checker.ts";
+import { meterTraffic } from "../traffic.ts";
+
+/** The time over which the traffic is averaged: ms. */
+const WINDOW_MS = 10_000;
+/** The most that an idle member sends: bytes a second. Probes take 220. Data, zones, encryption and copies over TCP add up to 500. */
+const IDLE_MEMBER = 1000;
+/** The same for the check-ins of one device, with their answers. */
+const IDLE_DEVICE = 150;
+
+export class RestChecker implements Checker {
+  readonly #run: Context;
+
+  constructor(run: Context) {
+    this.#run = run;
+  }
+
+  async afterRecovery(): Promise<void> {
+    const run = this.#run;
+    // Each tick of a job writes a shared key.
+    for (const job of run.jobs) void job.close();
+    const limit = IDLE_MEMBER + Math.round((IDLE_DEVICE * run.devices.length) / run.nodes.length);
+    const rates: number[] = [];
+    while (rates.length * WINDOW_MS < RECOVERY_MS) {
+      const rate = meterTraffic(run);
+      await run.take({ do: "wait", ms: WINDOW_MS });
+      rates.push(rate());
+      if (rate() <= limit) return;
+    }
+    run.report("rest: traffic", `a member sends ${rates.join(", ")} bytes a second instead of at most ${limit}`);
+  }
+}
