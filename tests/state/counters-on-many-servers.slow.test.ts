@@ -60,7 +60,7 @@ describe.each(scopes)("in the scope %s", (scope) => {
     const without = await bytesDuring(() => takeOrders(0, false));
     const withDeletions = await bytesDuring(() => takeOrders(50, true));
     expect([totals("orders"), malformed()]).toEqual([[100, 100, 100, 100], []]);
-    // Two members may copy a generation once in each direction, before both have seen a void tally of it.
+    // Two members may copy a generation once in each direction, before both have seen a void tally of it. A slowed copy is not due yet.
     expect(withDeletions - without).toBeLessThan(2 * creation);
   });
 
@@ -93,6 +93,14 @@ test("many counters that one server each creates end within a second of their tt
   expect(pool.nodes[0]!.counters()).toHaveLength(0);
 });
 
+test("a burst of counters that last until a deadline ends at that deadline", async () => {
+  const { pool, counter } = await counterPool(3);
+  await pool.advance(1234);
+  for (const user of range(1500)) await counter(1, `quota/${user}`).add(1, { ttl: minute - 1234 });
+  await pool.advance(minute - 234);
+  expect(pool.nodes[1]!.counters()).toHaveLength(0);
+});
+
 test("a member whose clock was an hour ahead gets its counters back while others keep deleting", async () => {
   const { pool, counter, totals } = await counterPool(2);
   await counter(0, "quota").add(7, { ttl: 30 * minute });
@@ -109,6 +117,28 @@ test("a member whose clock was an hour ahead gets its counters back while others
   }
   expect(totals("quota")).toEqual([7, 7]);
 });
+
+test.each([false, true])(
+  "a clock that is far ahead costs the other members no counts (deletions: %s)",
+  async (isDeleting) => {
+    const { pool, counter, totals } = await counterPool(5);
+    pool.setClock(4, "15m");
+    const wrong: string[] = [];
+    for (const second of range(180)) {
+      const server = second % 4;
+      await counter(server, `requests/${second}`).add(1, { ttl: 3 * minute });
+      await counter(server, "lasting").add();
+      if (isDeleting && second % 5 === 0) {
+        await counter(server, `job/${second}`).add();
+        await counter(server, `job/${second}`).delete();
+      }
+      await pool.advance("1s");
+      const earlier = `requests/${second - 15}`;
+      if (second >= 15 && totals(earlier).slice(0, 4).includes(0)) wrong.push(earlier);
+    }
+    expect(wrong).toEqual([]);
+  },
+);
 
 test("the gauge of entries grows with each process that adds to a counter, and falls when the counter is dropped", async () => {
   const { pool, counter } = await counterPool(2);

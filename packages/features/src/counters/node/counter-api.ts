@@ -16,7 +16,7 @@ export interface Counter {
    * at once. An addition that was under way when the process died may count or not.
    * @param options `ttl`: the counter ends on all members this long after its first `add`: ms. Use it for counters for each
    * minute or user. For an existing counter it has no effect. Members whose clocks differ end the counter at different moments. If members
-   * create thousands of counters together, these can end up to 10 s late.
+   * create hundreds of counters within seconds, those with a `ttl` of whole seconds can end up to 10 s late.
    * @throws NodeError BAD_OPTION (amount, ttl), OLD_MEMBER (`ttl`: see `delete`), COUNTER_OVERFLOW (the additions of this
    * process would exceed 2^53 - 1), TOO_MANY_COUNTERS, STATE_FILE (the addition counts but could not be written), UNSUPPORTED,
    * LEFT, CLOSED, ABORTED

@@ -87,7 +87,7 @@ export class CounterDigests {
   /**
    * The versions above which this node lacks changes of the digest's sender (`wanted`), and the reverse (`newer`).
    * @param startFor where to start with a generation that has the same version on both sides, but other contents
-   * @param waitsForDrops whether to skip such a generation while a drop of void instances may explain the difference
+   * @param waitsForDrops whether the table's judge may skip such a generation
    */
   compare(
     { first, last, have, contents, rest }: Digest,
@@ -105,7 +105,7 @@ export class CounterDigests {
       if (version < ours) newer.push({ id, version });
       if (version !== ours || contents[i] === table.contentOf(id)) return;
       // Counts that lack their proofs may be false, so they never wait.
-      if (waitsForDrops && needed === ours && table.mayDifferByDrop(id)) return;
+      if (waitsForDrops && needed === ours && table.judge?.skipsRepair(id, contents[i]!)) return;
       const conflict = { id, version: startFor(version) };
       wanted.push(conflict);
       newer.push(conflict);

@@ -24,13 +24,18 @@ function setUp(ownKeys: number) {
   return { table, counters, remove, removeMany };
 }
 
-test.each([0, 600, 900])("beside %i keys, records last a week until they take half of the other places", (keys) => {
+test.each([0, 600, 800])("beside %i keys, records last a week until they take half of the other places", (keys) => {
   const { counters, removeMany } = setUp(keys);
   const room = 1000 - keys;
   const lives = removeMany(0.7 * room);
   expect(lives.filter((ms) => ms === 7 * day)).toHaveLength(room / 2 + 1);
   expect(lives[0.52 * room]).toBeCloseTo((7 * day) / 4, -2);
   expect([lives.at(-1), counters.deletions.areCrowded]).toEqual([6 * minute, true]);
+});
+
+test("few records in a map that the program has nearly filled last a week", () => {
+  const { counters, removeMany } = setUp(950);
+  expect([new Set(removeMany(50)), counters.deletions.areCrowded]).toEqual([new Set([7 * day]), false]);
 });
 
 test("a further deletion does not shorten the counter's record", () => {

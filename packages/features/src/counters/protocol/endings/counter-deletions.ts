@@ -14,7 +14,9 @@ export const watermarkKey = deletionPrefix;
 
 /** Records crowd the shared map when they take more than this share of the places that other keys leave. */
 const crowdedShare = 0.5;
-/** Each further such share halves the life of a new record. The shortest life is reached at about 0.6. */
+/** The records' room counts as at least this share of the map. With less, the other keys crowd the map, and health warns of them. */
+const leastRoom = 0.2;
+/** Beyond `crowdedShare`, each such share of that room halves the life of a new record. The shortest life is reached at about 0.6. */
 const halvingShare = 0.01;
 
 /** Name of the shared key that holds the time of the counter's deletion. */
@@ -80,7 +82,8 @@ export class DeletionRecords {
   /** The records' share of the places that other keys leave. */
   get #share(): number {
     const records = this.#state.countShared(deletionPrefix) - (this.#state.getShared(watermarkKey) ? 1 : 0);
-    const free = Math.max(0, this.#state.config.maxSharedKeys - this.#state.countShared());
-    return records === 0 ? 0 : records / (records + free);
+    const { maxSharedKeys } = this.#state.config;
+    const otherKeys = this.#state.countShared() - records;
+    return records / Math.max(maxSharedKeys - otherKeys, leastRoom * maxSharedKeys);
   }
 }

@@ -21,7 +21,7 @@ import { dropEveryMs, graceMs, maxCounterNameBytes } from "../table/counter-limi
 import { type CounterInstance, instanceName, parseInstance } from "../table/counter-names.ts";
 import type { CounterTable } from "../table/counter-table.ts";
 import { decodeDeletion, deletionKey } from "./counter-deletions.ts";
-import { type ExactAllowance, stepAround } from "./instance-times.ts";
+import { type ExactAllowance, isWholeSeconds, stepAround } from "./instance-times.ts";
 
 /** After a search of a full table has freed fewer places than this, the next search waits for that time: ms. */
 const manyPlaces = 1024;
@@ -72,7 +72,8 @@ export class CounterInstances {
     const deletedAt = this.deletedAt(counter);
     if (ttlMs === undefined && deletedAt === 0) return counter;
     const now = this.#wallMs();
-    const [first, last] = allowance?.take(now) === false ? stepAround(Math.floor(now), ttlMs) : [now, now];
+    const isExact = !isWholeSeconds(ttlMs) || (allowance?.take(now) ?? true);
+    const [first, last] = isExact ? [now, now] : stepAround(Math.floor(now), ttlMs);
     const name = instanceName(
       counter,
       Math.max(first, deletedAt + 1),
@@ -102,15 +103,18 @@ export class CounterInstances {
   }
 
   /**
-   * Whether the table may remove and refuse an instance, because no member counts it any more. Members drop at different moments of an
-   * interval. They must drop the same instances, so the interval's start decides.
+   * Whether the table may remove and refuse an instance, because no member counts it any more.
    * @param wallMs the clock of the member that decides; default: this node's
-   * @param watermark of that member
    */
-  isVoid(name: string, wallMs = this.#wallMs(), watermark = this.watermark): boolean {
+  isVoid(name: string, wallMs = this.#wallMs()): boolean {
     const instance = parseInstance(name);
-    const intervalStart = wallMs - (wallMs % dropEveryMs);
-    return instance.end <= Math.max(intervalStart - graceMs, watermark) || this.#isDeleted(instance);
+    return instance.end <= Math.max(voidUpTo(wallMs), this.watermark) || this.#isDeleted(instance);
+  }
+
+  /** Whether a deletion or the watermark voids an instance before its grace time has ended. */
+  isEndedEarly(name: string, watermark = this.watermark): boolean {
+    const instance = parseInstance(name);
+    return instance.end > voidUpTo(this.#wallMs()) && (instance.end <= watermark || this.#isDeleted(instance));
   }
 
   isDeleted(name: string): boolean {
@@ -145,4 +149,12 @@ export class CounterInstances {
       .filter((name) => this.#isValid(parseInstance(name)))
       .sort();
   }
+}
+
+/**
+ * The latest expiry whose grace time has ended: wall-clock ms. Members drop at different moments of an interval. They must drop the same
+ * instances, so the interval's start decides.
+ */
+function voidUpTo(wallMs: number): number {
+  return wallMs - (wallMs % dropEveryMs) - graceMs;
 }

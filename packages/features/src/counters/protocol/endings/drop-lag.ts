@@ -1,51 +1,90 @@
 /**
  * Tells a lag between the drops of two members from a conflict. Both show as one version of a generation with two contents. A conflict
  * is repaired by a copy of the whole generation. That copy is futile if the receiver refuses the differing tallies as void.
+ *
+ * The minute's drop of expired instances is recognised exactly, because the content hash is a sum. After a deletion or a watermark, each
+ * member holds another part of the void tallies. A conflict could hide behind such a difference, so its copies are only slowed down.
  */
-
 import { dropEveryMs } from "../table/counter-limits.ts";
+import type { ConflictJudge, Removal } from "../table/counter-table.ts";
 import type { CounterInstances } from "./counter-instances.ts";
 
-/** The difference between two clocks that causes no futile copy: ms. Below half of `dropEveryMs`, so that conflicts have time left. */
-const skewMs = 20_000;
+/** How much later than this node a peer hears of a deletion or follows a watermark, at most: ms. */
+const delayMs = 20_000;
+/** The wait between two slowed copies of a generation, for each of its tallies: ms. That allows about 1 kB a second. */
+const waitPerTallyMs = 50;
+/** After a copy has restored a count, no copy is slowed down for this time: ms. */
+const alertMs = 2 * dropEveryMs;
 
-export class DropLag {
+/** All times are wall-clock ms. */
+export class DropLag implements ConflictJudge {
   readonly #instances: CounterInstances;
-  /** By id of a generation: until when a peer may hold tallies that this node has dropped or refused. Wall-clock ms. */
-  readonly #heldUntil = new Map<string, number>();
-  /** Until this time each difference is a conflict: wall-clock ms. */
-  #doubtsUntil = 0;
+  readonly #wallMs: () => number;
+  readonly #highestWatermark: () => number;
+  /** By id of a generation: the part of its content hash that the latest drop has removed. */
+  readonly #dropped = new Map<string, number>();
+  /** By id: until when peers may hold another part of the void tallies. */
+  readonly #unevenUntil = new Map<string, number>();
+  /** By id: when the next slowed copy is due, and when the difference was last seen. */
+  readonly #waits = new Map<string, { dueAt: number; seenAt: number }>();
+  #alertUntil = 0;
 
-  constructor(instances: CounterInstances) {
+  /** @param highestWatermark of any member; this node may not have followed it yet */
+  constructor(instances: CounterInstances, wallMs: () => number, highestWatermark: () => number) {
     this.#instances = instances;
+    this.#wallMs = wallMs;
+    this.#highestWatermark = highestWatermark;
   }
 
-  /** This node has dropped or refused the tallies of these void instances in these generations. */
-  onVoid(ids: readonly string[], names: readonly string[], wallMs: number): void {
+  /** Called before the drop of each interval. */
+  onInterval(isClockSetBack: boolean): void {
+    const now = this.#wallMs();
+    this.#dropped.clear();
+    for (const [id, until] of this.#unevenUntil) if (until <= now || isClockSetBack) this.#unevenUntil.delete(id);
+    for (const [id, { seenAt }] of this.#waits) if (Math.abs(now - seenAt) > delayMs) this.#waits.delete(id);
+    // A clock that was ahead may have dropped live counters.
+    if (isClockSetBack) this.onRepaired();
+  }
+
+  onRemoved(removals: readonly Removal[], names: readonly string[]): void {
+    const isUneven = names.some((name) => this.#instances.isEndedEarly(name));
     // A peer that hears of a deletion just after its drop keeps the instance until the next drop.
-    const lagMs = names.some((name) => this.#instances.isDeleted(name)) ? dropEveryMs + skewMs : skewMs;
-    for (const id of ids) this.#heldUntil.set(id, Math.max(wallMs + lagMs, this.#heldUntil.get(id) ?? 0));
+    const until = this.#wallMs() + dropEveryMs + delayMs;
+    for (const { id, content } of removals) {
+      if (content !== 0) this.#dropped.set(id, content);
+      if (isUneven) this.#unevenUntil.set(id, until);
+    }
   }
 
-  /** A clock that was ahead may have dropped live counters, which only the repair of conflicts restores. */
-  onClockSetBack(wallMs: number): void {
-    this.#heldUntil.clear();
-    this.#doubtsUntil = wallMs + skewMs;
+  onRepaired(): void {
+    this.#alertUntil = this.#wallMs() + alertMs;
   }
 
-  forgetEnded(wallMs: number): void {
-    for (const [id, until] of this.#heldUntil) if (until <= wallMs) this.#heldUntil.delete(id);
-  }
-
-  /**
-   * Whether this node or a peer may have dropped tallies of the generation before the other did.
-   * @param watermark the highest watermark of any member, which this node may not have followed yet
-   */
-  explainsDifference(id: string, wallMs: number, watermark: number): boolean {
-    if (wallMs < this.#doubtsUntil) return false;
-    if (wallMs < (this.#heldUntil.get(id) ?? 0)) return true;
+  skipsRepair(id: string, theirContent: number): boolean {
+    const now = this.#wallMs();
     const instances = this.#instances;
-    const peersWatermark = watermark <= wallMs + skewMs ? watermark : 0;
-    return instances.table.hasTallyOf(id, (name) => instances.isVoid(name, wallMs + skewMs, peersWatermark));
+    const { table } = instances;
+    const theirSurplus = (theirContent - table.contentOf(id)) >>> 0;
+    if (theirSurplus === this.#dropped.get(id)) return true;
+    const isUneven = now < (this.#unevenUntil.get(id) ?? 0) || this.#holdsEndedEarly(id, now);
+    if (isUneven && now >= this.#alertUntil) return this.#waitsForCopy(id, now);
+    const nextDrop = table.contentOfSome(id, (name) => instances.isVoid(name, now + dropEveryMs));
+    return (theirSurplus + nextDrop) >>> 0 === 0;
+  }
+
+  #holdsEndedEarly(id: string, now: number): boolean {
+    const highest = this.#highestWatermark();
+    // The watermark of a clock that is far ahead would cover all live counters.
+    const watermark = highest <= now + delayMs ? highest : 0;
+    return this.#instances.table.contentOfSome(id, (name) => this.#instances.isEndedEarly(name, watermark)) !== 0;
+  }
+
+  #waitsForCopy(id: string, now: number): boolean {
+    const waitMs = waitPerTallyMs * this.#instances.table.generation(id)!.tallies.size;
+    const known = this.#waits.get(id);
+    const dueAt = known && now - known.seenAt <= delayMs ? known.dueAt : now + waitMs;
+    const isDue = now >= dueAt;
+    this.#waits.set(id, { dueAt: isDue ? now + waitMs : dueAt, seenAt: now });
+    return !isDue;
   }
 }

@@ -46,13 +46,15 @@ export class EndingCounters {
     );
     this.deletions = new DeletionRecords(state);
     this.#allowance = new ExactAllowance(table, members);
-    this.#lag = new DropLag(this.instances);
+    this.#lag = new DropLag(
+      this.instances,
+      () => this.#wallMs,
+      () => this.#highestWatermark,
+    );
     // If one member kept void counters and others dropped them, every exchange would find a difference.
     table.isVoid = (name) => this.#oldMember === undefined && this.instances.isVoid(name);
     table.mayReturn = (name) => this.#outlastsItsDeletion(name);
-    table.onVoid = (ids, names) => this.#lag.onVoid(ids, names, this.#wallMs);
-    table.mayDifferByDrop = (id) =>
-      this.#oldMember === undefined && this.#lag.explainsDifference(id, this.#wallMs, this.#highestWatermark);
+    table.judge = this.#lag;
     table.makeRoom = () => this.#knowsWatermark && this.instances.dropExpired();
   }
 
@@ -106,8 +108,7 @@ export class EndingCounters {
     const interval = Math.floor(this.#wallMs / dropEveryMs);
     if (interval === this.#droppedIn) return;
     // The previous interval recurs after a small correction of the clock, which cannot have dropped a live counter.
-    if (interval < this.#droppedIn - 1) this.#lag.onClockSetBack(this.#wallMs);
-    this.#lag.forgetEnded(this.#wallMs);
+    this.#lag.onInterval(interval < this.#droppedIn - 1);
     this.#droppedIn = interval;
     this.instances.table.drop();
   }

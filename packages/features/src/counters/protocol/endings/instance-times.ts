@@ -17,6 +17,11 @@ const leadShare = 0.25;
 /** The first and the last moment that count as the time of a creation: wall-clock ms. */
 export type Step = readonly [first: number, last: number];
 
+/** A ttl with a fraction of a second is usually computed from a deadline. It differs between members, so rounding would gain nothing. */
+export function isWholeSeconds(ttlMs = 0): boolean {
+  return ttlMs % 1000 === 0;
+}
+
 /** @param ttlMs undefined: the counter does not expire */
 export function stepAround(wallMs: number, ttlMs: number | undefined): Step {
   const stepMs = Math.min(longestStepMs, Math.ceil((ttlMs ?? Number.POSITIVE_INFINITY) / stepsInTtl));

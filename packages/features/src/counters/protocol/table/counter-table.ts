@@ -59,6 +59,21 @@ export interface CounterOptions extends Partial<CounterLimits> {
  */
 export type MergeOutcome = "news" | "known" | "gap" | "full" | "own";
 
+/** Tallies that a generation has lost to a drop. `content`: their part of its content hash; 0 for tallies that a merge has refused. */
+export interface Removal {
+  readonly id: string;
+  readonly content: number;
+}
+
+/** Decides whether to repair a conflict: one version of a generation with different contents on two members. */
+export interface ConflictJudge {
+  /** @param names the void instances whose tallies were removed */
+  onRemoved(removals: readonly Removal[], names: readonly string[]): void;
+  /** A merge has restored a count that this table lacked in spite of its version. */
+  onRepaired(): void;
+  skipsRepair(id: string, theirContent: number): boolean;
+}
+
 export class CounterTable {
   readonly limits: CounterLimits;
   /** Name of this node. */
@@ -71,10 +86,8 @@ export class CounterTable {
   isVoid: (name: string) => boolean = () => false;
   /** Whether an earlier copy of the table could bring back this void instance. */
   mayReturn: (name: string) => boolean = () => true;
-  /** Called when the tallies of void instances were dropped from generations, or refused for them. */
-  onVoid: (ids: readonly string[], names: readonly string[]) => void = () => {};
-  /** Whether a peer's copy of a generation can have other contents only because one side has dropped void instances first. */
-  mayDifferByDrop: (id: string) => boolean = () => false;
+  /** Undefined: each conflict is repaired at once. */
+  judge: ConflictJudge | undefined;
   /** Called when the table is full. Returns whether it has dropped instances. */
   makeRoom: () => boolean = () => false;
   #dropCount = 0;
@@ -190,11 +203,10 @@ export class CounterTable {
     return this.#tallyCount;
   }
 
-  /** Whether a generation has a tally of an instance that passes the test. */
-  hasTallyOf(id: string, test: (name: string) => boolean): boolean {
-    for (const { counter } of this.#generations.get(id)?.tallies.all() ?? [])
-      if (test(this.#numbers.nameOf(counter))) return true;
-    return false;
+  /** The part of a generation's content hash that the instances which pass the test contribute. */
+  contentOfSome(id: string, test: (name: string) => boolean): number {
+    const isChosen = (number: number) => test(this.#numbers.nameOf(number));
+    return this.#generations.get(id)?.contentOfSome(isChosen, this.#numbers.hashes) ?? 0;
   }
 
   /** Whether this process has added to an instance. */
@@ -275,11 +287,9 @@ export class CounterTable {
     const numbers = new Set(gone.map((name) => this.#numbers.find(name)!));
     if (gone.some(this.mayReturn)) this.erasures++;
     const createdAt = [...numbers].reduce((first, number) => Math.min(first, this.#createdAt[number]!), this.changes);
-    const { changes } = this;
     const holders = this.changedSince(createdAt);
-    for (const one of holders) this.#dropFrom(one, numbers);
-    const changed = this.changedSince(changes).map(({ id }) => id);
-    this.onVoid(changed, gone);
+    const removals = holders.flatMap((one) => this.#dropFrom(one, numbers) ?? []);
+    this.judge?.onRemoved(removals, gone);
     this.#generations.delete(holders.filter(({ tallies }) => tallies.size === 0));
     for (const number of numbers) this.#numbers.remove(number);
     return gone.length;
@@ -344,7 +354,7 @@ export class CounterTable {
     const own = this.#own;
     const ownContent = own.content;
     const counterGeneration = known ?? this.#admit(delta.id, delta.writer);
-    if (refused.size > 0) this.onVoid([delta.id], [...refused]);
+    if (refused.size > 0) this.judge?.onRemoved([{ id: delta.id, content: 0 }], [...refused]);
     if (!this.#mergeTallies(counterGeneration, delta)) return "known";
     if (!known) counterGeneration.tallies.trim();
     if (counterGeneration !== own) return "news";
@@ -441,6 +451,7 @@ export class CounterTable {
       if (received.plus <= plus && received.minus <= minus && !isVersionNew) continue;
       if (isVersionNew) latest = received.version;
       else mayShareVersion = true;
+      if (received.version <= counterGeneration.version && !this.isVoid(received.counter)) this.judge?.onRepaired();
       const most = {
         plus: Math.max(plus, received.plus),
         minus: Math.max(minus, received.minus),
@@ -465,17 +476,20 @@ export class CounterTable {
     this.#tallyCount += counterGeneration.tallies.size - size;
   }
 
-  #dropFrom(counterGeneration: CounterGeneration, gone: ReadonlySet<number>): void {
+  #dropFrom(counterGeneration: CounterGeneration, gone: ReadonlySet<number>): Removal | undefined {
     const before = counterGeneration.checksum();
+    const { id, content } = counterGeneration;
     const { size } = counterGeneration.tallies;
     counterGeneration.remove(gone, this.#numbers.hashes);
-    if (counterGeneration.tallies.size === size) return;
+    if (counterGeneration.tallies.size === size) return undefined;
     this.#tallyCount -= size - counterGeneration.tallies.size;
     keepLatest(counterGeneration);
     this.#generations.onChange(counterGeneration, before);
-    if (counterGeneration.tallies.size > 0) return;
-    if (counterGeneration === this.#own) this.#startGeneration(counterGeneration.version);
-    this.#ownIds = this.#ownIds.filter((id) => id !== counterGeneration.id);
+    if (counterGeneration.tallies.size === 0) {
+      if (counterGeneration === this.#own) this.#startGeneration(counterGeneration.version);
+      this.#ownIds = this.#ownIds.filter((one) => one !== id);
+    }
+    return { id, content: (content - counterGeneration.content) >>> 0 };
   }
 
   /**
