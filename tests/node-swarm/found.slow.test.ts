@@ -417,3 +417,10 @@ test("known fault: the handover of a later subscriber makes a resumed subscripti
 
 test("known fault: onMissed counts too many messages after a step of the clock", () =>
   expectKnownFault("channels: false missed", { ...drawHistory(70_035), seed: 1 }));
+
+// The later processes are otherwise offered to the bridge in each round, and refused.
+test("a new bridge takes the messages of all earlier processes of a sender", () => expectNoViolation(drawHistory(95)));
+
+// Only the sender, a bridge too, holds its earlier process's messages. Its answer to a hello names no start in them, so each round offers them again.
+test("known fault: a new bridge keeps refusing the messages of another bridge's earlier process", () =>
+  expectKnownFault("rest: traffic", drawHistory(359)));
