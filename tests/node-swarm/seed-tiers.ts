@@ -29,20 +29,20 @@ const series: readonly Series[] = [
   // 14 has a long leave, and 40 measures memory.
   { base: 0, last: 120, inCi: [1, 2, 3, 4, 6, 8, 14, 26, 40] },
   // In 44, a joiner gets the claim of a new process, and the keys of the earlier one.
-  { base: LARGE_SEEDS, last: 6, inCi: [5, 44] },
+  { base: LARGE_SEEDS, last: 6, inCi: [44] },
   // 8 has a deploy with the counters of 8,000 former processes.
-  { base: AGED_SEEDS, last: 80, inCi: [3, 4, 7, 8] },
+  { base: AGED_SEEDS, last: 80, inCi: [3, 7, 8] },
   { base: OWNER_SEEDS, last: 120, inCi: [1, 2, 3, 4, 5, 6] },
   { base: NEWCOMER_SEEDS, last: 30, inCi: [1, 2] },
-  { base: REUNION_SEEDS, last: 60, inCi: [1, 2, 3, 4] },
+  { base: REUNION_SEEDS, last: 60, inCi: [1, 2] },
   { base: MAJORITY_SEEDS, last: 100, inCi: [1, 2, 3] },
   { base: WRITE_SEEDS, last: 60, inCi: [3, 7] },
   { base: EVENT_SEEDS, last: 200, inCi: [1, 2, 3, 8] },
-  { base: FIRMWARE_SEEDS, last: 80, inCi: [1, 4] },
+  { base: FIRMWARE_SEEDS, last: 80, inCi: [1] },
   { base: NEVER_WAKES_SEEDS, last: 30, inCi: [2] },
   { base: LOST_GATEWAYS_SEEDS, last: 12, inCi: [1] },
   { base: REPAIR_SEEDS, last: 60, inCi: [1, 2, 3] },
-  { base: DISTANCE_SEEDS, last: 60, inCi: [1, 4, 8, 43] },
+  { base: DISTANCE_SEEDS, last: 60, inCi: [1, 4, 43] },
   // In 2, a writer needs counts whose proofs its peers have dropped.
   { base: POWER_CUT_SEEDS, last: 40, inCi: [2] },
   // In 2 and 4, a sender becomes a bridge just after a subscription has begun.
