@@ -42,7 +42,7 @@ describe.each(scopes)("in the scope %s", (scope) => {
     expect(withDrops - 5 * atRest).toBeLessThan(creation / 5);
   });
 
-  test("deletions neither delay other counts nor cause repeated copies of the table", async () => {
+  test("deletions neither delay other counts nor cause a copy of the table in each round", async () => {
     const { pool, counter, totals, bytesDuring, malformed } = await counterPool(4, scope);
     const creation = await bytesDuring(async () => {
       for (const i of range(3000)) await counter(i % 4, `customer/${i}`).add();
@@ -60,8 +60,8 @@ describe.each(scopes)("in the scope %s", (scope) => {
     const without = await bytesDuring(() => takeOrders(0, false));
     const withDeletions = await bytesDuring(() => takeOrders(50, true));
     expect([totals("orders"), malformed()]).toEqual([[100, 100, 100, 100], []]);
-    // Two members may copy a generation once in each direction, before both have seen a void tally of it. A slowed copy is not due yet.
-    expect(withDeletions - without).toBeLessThan(2 * creation);
+    // Two members may copy a generation in each direction before both have seen a void tally of it, and again after 15 s.
+    expect(withDeletions - without).toBeLessThan(4 * creation);
   });
 
   test("records of deletions leave room in the shared map, and health says when they crowd it", async () => {

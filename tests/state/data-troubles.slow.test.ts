@@ -113,3 +113,16 @@ test("both members report keys that a wrong clock keeps apart", async () => {
   await pool.advance("4m");
   expect(pool.nodes.flatMap(reasons)).toEqual([]);
 });
+
+test.each([10, 3000])(
+  "keys of %i bytes expire before they arrive, because the reader's clock is ahead",
+  async (bytes) => {
+    await using pool = await start({}, {});
+    pool.setClock(1, 3000);
+    for (let i = 0; i < 10; i++) {
+      await pool.nodes[0]!.shared.set(`key/${i}`, new Uint8Array(bytes), { ttl: 2000 });
+      await pool.advance("1s");
+    }
+    expect(pool.nodes.flatMap(reasons)).toContainEqual(expect.stringMatching(/^data-refused .*clock/));
+  },
+);

@@ -13,6 +13,10 @@ import type { CounterInstances } from "./counter-instances.ts";
 const delayMs = 20_000;
 /** The wait between two slowed copies of a generation, for each of its tallies: ms. That allows about 1 kB a second. */
 const waitPerTallyMs = 50;
+/** The longest such wait, which is also the longest delay of a repair: ms. */
+const longestWaitMs = 15_000;
+/** A difference that was not seen for this time has ended, and so has its wait: ms. */
+const endedMs = 5000;
 /** After a copy has restored a count, no copy is slowed down for this time: ms. */
 const alertMs = 2 * dropEveryMs;
 
@@ -41,7 +45,7 @@ export class DropLag implements ConflictJudge {
     const now = this.#wallMs();
     this.#dropped.clear();
     for (const [id, until] of this.#unevenUntil) if (until <= now || isClockSetBack) this.#unevenUntil.delete(id);
-    for (const [id, { seenAt }] of this.#waits) if (Math.abs(now - seenAt) > delayMs) this.#waits.delete(id);
+    for (const [id, { seenAt }] of this.#waits) if (Math.abs(now - seenAt) > endedMs) this.#waits.delete(id);
     // A clock that was ahead may have dropped live counters.
     if (isClockSetBack) this.onRepaired();
   }
@@ -80,9 +84,10 @@ export class DropLag implements ConflictJudge {
   }
 
   #waitsForCopy(id: string, now: number): boolean {
-    const waitMs = waitPerTallyMs * this.#instances.table.generation(id)!.tallies.size;
+    const { tallies } = this.#instances.table.generation(id)!;
+    const waitMs = Math.min(longestWaitMs, waitPerTallyMs * tallies.size);
     const known = this.#waits.get(id);
-    const dueAt = known && now - known.seenAt <= delayMs ? known.dueAt : now + waitMs;
+    const dueAt = known && now - known.seenAt <= endedMs ? known.dueAt : now + waitMs;
     const isDue = now >= dueAt;
     this.#waits.set(id, { dueAt: isDue ? now + waitMs : dueAt, seenAt: now });
     return !isDue;
