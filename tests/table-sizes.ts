@@ -34,6 +34,7 @@ export const limitedTables: ReadonlyMap<string, number> = new Map([
   ["Lateness.#stalls", 1201], // keptMs / minStallMs
   ["Lateness.#stalls[]: fields", 2],
   ["MessageQueue: unused slots", 256], // in a queue of up to 256 messages
+  ["NameCache.names", 2048], // nameCacheSlots
   ["OwnLink.#roundTrips", 256], // maxHolders
   ["OwnList.#log", 2 * 2 + 64], // `compact`, for a node with up to two subscriptions
   ["RateLimiter.#causes", 1000], // defaultMaxCauses
@@ -42,6 +43,9 @@ export const limitedTables: ReadonlyMap<string, number> = new Map([
   ["RpcConnection.#stopped", 1024],
   ["SenderLog.#marks", 32], // maxMarks
   ["Shared.counters.drops: fields", 64], // one for each `DropReason`
+  ["Table.#recent", 256], // MAX_CHANGES of the cache
+  ["Table.#released.keys", 256],
+  ["Table.#released.keys[]", 2], // a hash and a version
   ["TokenBucket.#taken", 16], // the peers of one second, in a pool of up to 16 nodes
   ["Tombstones.#byName", 4096], // maxTombstones
   ["Vivaldi.#shown.vec", 8], // dimensions; a copy that exists only at times
