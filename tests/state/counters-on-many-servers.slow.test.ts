@@ -31,7 +31,7 @@ describe.each(scopes)("in the scope %s", (scope) => {
     };
     const creation = await bytesDuring(create);
     await skipMinutes(5);
-    const entries = () => metricOf(pool.nodes[0]!, "hearsay_counter_entries");
+    const entries = () => metricOf(pool.nodes[0]!, "hearsay_counters_entries");
     const atRest = await bytesDuring(() => pool.advance("30s"));
     expect(entries()).toBe(2000);
     const withDrops = await bytesDuring(async () => {
@@ -142,7 +142,7 @@ test.each([false, true])(
 
 test("the gauge of entries grows with each process that adds to a counter, and falls when the counter is dropped", async () => {
   const { pool, counter } = await counterPool(2);
-  const entries = () => metricOf(pool.nodes[0]!, "hearsay_counter_entries");
+  const entries = () => metricOf(pool.nodes[0]!, "hearsay_counters_entries");
   for (const processes of [1, 2, 3]) {
     for (const name of ["a", "b", "a"]) await counter(1, name).add();
     await pool.advance("5s");

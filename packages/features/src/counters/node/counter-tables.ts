@@ -13,7 +13,7 @@ export const counterTables: FeatureTables = {
   measures: noCounts,
   metrics: (): MetricSpec<NodeNumbers<typeof noCounts>>[] => [
     {
-      name: "hearsay_counter_entries",
+      name: "hearsay_counters_entries",
       type: "gauge",
       help: "Counts that this node keeps in all scopes: one for each counter and each process that has added to it.",
       read: ({ measures }) => measures.zoneCounts + measures.regionCounts + measures.allZonesCounts,
