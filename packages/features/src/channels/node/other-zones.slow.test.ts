@@ -75,6 +75,28 @@ describe("a subscription that begins behind a cut", () => {
   });
 });
 
+test("a new message does not wait for an earlier process whose messages have expired", async () => {
+  const channels = { maxAgeMs: 3000 };
+  const nodes = ["eu", "us", "eu", "us"].map((zone) => ({ tags: { zone }, levels: { bridges: 0 }, channels }));
+  await using pool = await createTestPool({ nodes });
+  const channel = (i: number) => pool.nodes[i]!.channel("news", { scope: "all" });
+  const [subscription] = [3, 1, 0].map((i) => channel(i).subscribe());
+  await pool.advance("12s");
+  pool.partition([1, 3]);
+  await pool.advance("1s");
+  // The restart rejects this call.
+  channel(2)
+    .publish("expires")
+    .catch(() => {});
+  await pool.advance("4s");
+  await pool.until((await pool.restart(2)).ready());
+  pool.heal();
+  await pool.advance("3s");
+  await pool.until(channel(2).publish("new"));
+  const { value } = await pool.until(subscription!.next(), "1s");
+  expect(value).toMatchObject({ value: "new", missed: 1 });
+});
+
 describe.each(variants)("$where", (variant) => {
   const here = test.skipIf(variant.missing);
   const nodes = new Nodes(variant);
