@@ -20,6 +20,11 @@ function tally(...answers: readonly (readonly [from: string, payload: Uint8Array
 }
 
 describe("a key operation", () => {
+  it("counts no more responses than nodes if a new member has answered", () => {
+    const result = tally(["new", done], ["n1", done], ["n2", done], ["n3", done]);
+    expect(result).toMatchObject({ nodes: 4, responses: 4, silent: [] });
+  });
+
   it("succeeds when all nodes report success", () => {
     expect(tally(["n1", done], ["n2", done], ["n3", done])).toEqual({
       nodes: 3,

@@ -44,8 +44,9 @@ export class KeyTally implements QuerySink {
   }
 
   onDone(): void {
-    const nodes = this.#alive.size;
     const responses = this.#heard.size;
+    // A member that has joined during the operation may have answered, too.
+    const nodes = Math.max(this.#alive.size, responses);
     const silent = [...this.#alive].filter((name) => !this.#heard.has(name)).sort();
     this.#onResult({
       nodes,
