@@ -199,3 +199,28 @@ test("a source's leave does not end the wait for a silent member", async () => {
   await pool.advance("8s");
   expect(codes(node)).toContain("syncing");
 });
+
+test.each(["leaves", "crashes"])("a joiner is synced if its only source %s just after the fetch", async (ending) => {
+  const delayMs = 50;
+  async function join() {
+    const pool = await createTestPool(1);
+    await pool.nodes[0]!.shared.set("key", 1);
+    await pool.advance("3s");
+    pool.setLink(0, { delayMs });
+    const joiner = await pool.add();
+    return { pool, joiner, addedAt: pool.now(), [Symbol.asyncDispose]: () => pool.close() };
+  }
+  await using calm = await join();
+  await calm.pool.until(calm.joiner.ready());
+  const startMs = calm.pool.now() - calm.addedAt;
+
+  // The same start again. The source ends while the joiner's last question is on its way.
+  await using second = await join();
+  const { pool, joiner } = second;
+  await pool.advance(startMs - 1.5 * delayMs);
+  expect([joiner.shared.get("key"), codes(joiner)]).toEqual([1, ["syncing"]]);
+  if (ending === "leaves") void pool.nodes[0]!.leave();
+  else pool.crash(0);
+  await pool.until(joiner.ready(), "15s");
+  expect(codes(joiner)).not.toContain("not-synced");
+});
