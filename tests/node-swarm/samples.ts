@@ -62,7 +62,7 @@ export const samples = {
     };
   },
 
-  /** The same, with `delete`. Each deletion is recorded for seven days, so the names are those of users, not of orders. */
+  /** The same, with `delete`. Each deletion is recorded for seven days, so the counters are named after users, not orders. */
   carts: ({ run, anyServer, expect }) => ({
     async onOrder({ api }, order) {
       const cart = `cart/${order % (2 * USERS)}`;

@@ -10,7 +10,7 @@ import { tablesOf } from "./memory.ts";
 
 /** A smaller rise from one period to the next can be chance: a share of the cost, and one entry for each replaced server. */
 const LEAST_RISE = { share: 0.1, entries: REPLACED };
-/** The traffic of a later period may be this many times that of the first, in which no data has expired yet. */
+/** The traffic of a later period may be this many times the traffic of the first period, in which no data has expired yet. */
 const MOST_TRAFFIC = 2;
 /** A joiner's download includes what its subscriptions bring within this time after it is ready: ms. */
 const JOIN_MS = 1000;

@@ -296,7 +296,7 @@ describe("a status time of this node from before a restart", () => {
 });
 
 describe("the status times of a peer", () => {
-  it("do not turn the time of a return into that of a leave", () => {
+  it("do not turn the time of a return into the time of a leave", () => {
     const { membership, bring } = setUp();
     bring("a", "left");
     const listed = () => membership.leftNames([membership.members.find("a")]);
