@@ -200,13 +200,17 @@ test("a source's leave does not end the wait for a silent member", async () => {
   expect(codes(node)).toContain("syncing");
 });
 
-test.each(["leaves", "crashes"])("a joiner is synced if its only source %s just after the fetch", async (ending) => {
+test.each([
+  ["leaves", 1],
+  ["crashes", 1],
+  ["is cut off", 4],
+])("a joiner is synced if its source %s just after the fetch: %i holders", async (ending, holders) => {
   const delayMs = 50;
   async function join() {
-    const pool = await createTestPool(1);
+    const pool = await createTestPool(holders);
     await pool.nodes[0]!.shared.set("key", 1);
     await pool.advance("3s");
-    pool.setLink(0, { delayMs });
+    for (let i = 0; i < holders; i++) pool.setLink(i, { delayMs });
     const joiner = await pool.add();
     return { pool, joiner, addedAt: pool.now(), [Symbol.asyncDispose]: () => pool.close() };
   }
@@ -220,7 +224,8 @@ test.each(["leaves", "crashes"])("a joiner is synced if its only source %s just 
   await pool.advance(startMs - 1.5 * delayMs);
   expect([joiner.shared.get("key"), codes(joiner)]).toEqual([1, ["syncing"]]);
   if (ending === "leaves") void pool.nodes[0]!.leave();
-  else pool.crash(0);
+  else if (ending === "crashes") pool.crash(0);
+  else pool.partition([holders]);
   await pool.until(joiner.ready(), "15s");
   expect(codes(joiner)).not.toContain("not-synced");
 });

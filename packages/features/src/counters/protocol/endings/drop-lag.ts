@@ -13,7 +13,7 @@ import type { CounterInstances } from "./counter-instances.ts";
 const delayMs = 20_000;
 /** The wait between two slowed copies of a generation, for each of its tallies: ms. That allows about 1 kB a second. */
 const waitPerTallyMs = 50;
-/** The longest such wait, which is also the longest delay of a repair: ms. */
+/** The longest such wait: ms. */
 const longestWaitMs = 15_000;
 /** A difference that was not seen for this time has ended, and so has its wait: ms. */
 const endedMs = 5000;
