@@ -421,6 +421,8 @@ test("known fault: onMissed counts too many messages after a step of the clock",
 // The later processes are otherwise offered to the bridge in each round, and refused.
 test("a new bridge takes the messages of all earlier processes of a sender", () => expectNoViolation(drawHistory(95)));
 
-// Only the sender, a bridge too, holds its earlier process's messages. Its answer to a hello names no start in them, so each round offers them again.
-test("known fault: a new bridge keeps refusing the messages of another bridge's earlier process", () =>
-  expectKnownFault("rest: traffic", drawHistory(359)));
+// The sender's answer to a hello names no start in its earlier processes, so each offer of their messages causes an inquiry.
+test.each([359, 443])(
+  "the rounds end although a new bridge refuses another bridge's earlier process: seed %i",
+  (seed) => expectNoViolation(drawHistory(seed)),
+);
