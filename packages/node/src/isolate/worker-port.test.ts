@@ -157,7 +157,7 @@ test("a batch is applied before its events are reported, and the next one is req
   batch({ coordinates: [["a", coordinate]] });
   const counts = { id: "00000000000000aa", writer: "a", from: 0, to: 1 };
   const generations = [{ ...counts, tallies: [{ counter: "n", plus: 5, minus: 0, version: 1 }] }];
-  batch({ mirrors: { "counters zone": generations } });
+  batch({ mirrors: { "counters zone": { generations, hasErased: false } } });
   const { counters } = port.portOf("counters", "zone") as CounterPort;
   expect([counters.value("n"), counters.contribution("a", "n")]).toEqual([5n, 5n]);
   batch({ forgotten: ["a"], evidence: [["a", []]] });
