@@ -8,6 +8,8 @@ import { type Checker, type Context, type Process, turnMsSince, zoneOf } from ".
 const LONGEST_MS = 30_000;
 /** The longest leave in a pool without faults and without running handlers: ms. A bridge needs 3 s of it. */
 const CALM_MS = 5000;
+/** Among distant members, the hand-overs and confirmations of a leave add up to this many round trips. */
+const CALM_ROUND_TRIPS = 10;
 /** Interval between the orders of a program that keeps working: ms. */
 const WORK_MS = 250;
 /** The number of the leaver's peers that keep working, too. */
@@ -48,11 +50,12 @@ export class LeaveChecker implements Checker {
     const others = zoneOf(run.nodes, leaver).filter((other) => other !== leaver);
     const servers = [leaver, ...others.slice(0, BUSY_PEERS)];
     await this.#work(servers);
-    const end = run.pool.now() + CALM_MS;
+    const limitMs = CALM_MS + CALM_ROUND_TRIPS * (run.history.roundTripMs ?? 0);
+    const end = run.pool.now() + limitMs;
     await run.take({ do: "stop", on: leaver.machine.name, by: "leave" });
     while (this.#leaves.has(leaver) && run.pool.now() < end) await this.#work(servers);
     if (this.#leaves.has(leaver))
-      run.report("leaves: waits for new work", `the leave of ${leaver.name} has not ended within ${CALM_MS} ms`);
+      run.report("leaves: waits for new work", `the leave of ${leaver.name} has not ended within ${limitMs} ms`);
   }
 
   /** Each server uses a new channel, counter and key. A full table or the leave may refuse these calls. */
