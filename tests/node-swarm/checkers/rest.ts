@@ -6,7 +6,10 @@ import { meterTraffic } from "../traffic.ts";
 const WINDOW_MS = 10_000;
 /** The most that an idle member sends: bytes a second. Probes take 220. Data, zones, encryption and copies over TCP add up to 500. */
 const IDLE_MEMBER = 1000;
-/** The same for the check-ins of one device, with their answers. */
+/** Beyond the timeout of a ping, each probe of an idle member also asks three peers and opens a stream: further bytes a second. */
+const INDIRECT_PROBES = 1000;
+const PING_TIMEOUT_MS = 500;
+/** The traffic of the check-ins of one device, with their answers: bytes a second. */
 const IDLE_DEVICE = 150;
 
 export class RestChecker implements Checker {
@@ -20,7 +23,8 @@ export class RestChecker implements Checker {
     const run = this.#run;
     // Each tick of a job writes a shared key.
     for (const job of run.jobs) void job.close();
-    const limit = IDLE_MEMBER + Math.round((IDLE_DEVICE * run.devices.length) / run.nodes.length);
+    const ofProbes = (run.history.roundTripMs ?? 0) > PING_TIMEOUT_MS ? INDIRECT_PROBES : 0;
+    const limit = IDLE_MEMBER + ofProbes + Math.round((IDLE_DEVICE * run.devices.length) / run.nodes.length);
     const rates: number[] = [];
     while (rates.length * WINDOW_MS < RECOVERY_MS) {
       const rate = meterTraffic(run);
