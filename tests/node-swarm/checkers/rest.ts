@@ -24,7 +24,10 @@ export class RestChecker implements Checker {
     // Each tick of a job writes a shared key.
     for (const job of run.jobs) void job.close();
     const ofProbes = (run.history.roundTripMs ?? 0) > PING_TIMEOUT_MS ? INDIRECT_PROBES : 0;
-    const limit = IDLE_MEMBER + ofProbes + Math.round((IDLE_DEVICE * run.devices.length) / run.nodes.length);
+    // Without UDP, each keepalive also travels as a copy over TCP.
+    const { lacksUdp, hostGraceMs } = run.history;
+    const ofMember = lacksUdp && hostGraceMs ? 2 * IDLE_MEMBER : IDLE_MEMBER;
+    const limit = ofMember + ofProbes + Math.round((IDLE_DEVICE * run.devices.length) / run.nodes.length);
     const rates: number[] = [];
     while (rates.length * WINDOW_MS < RECOVERY_MS) {
       const rate = meterTraffic(run);
