@@ -1,4 +1,4 @@
-/** Restarts that the sweep does not play: those of a crash loop, and those that strike only with some seeds. */
+/** Restarts that the sweep does not play: crash loops, and restarts that cause a fault only with some seeds. */
 import { createTestPool } from "hearsay/testing";
 import { expect, test } from "vitest";
 import { valueFor } from "../node-swarm/checker.ts";
