@@ -3,6 +3,7 @@
 import type { HealthReason } from "@hearsay/node/api/api";
 import { warnOnce } from "@hearsay/node/log/process-warning";
 import type { ApiHost } from "@hearsay/node/port/feature";
+import { Alarm } from "@hearsay/node/time/alarm";
 
 /** Shortest time between two warnings: ms. */
 const REPEAT_MS = 60_000;
@@ -39,11 +40,14 @@ export class Losses {
   #count = 0;
   #logged = 0;
   /** Set for a minute after each warning. */
-  #timer: unknown;
+  readonly #quietMinute: Alarm;
+  /** `end` was called in the minute after a warning. That minute never ends, so only `flush` can warn again. */
+  #isMuted = false;
   #hasWarnedProcess = false;
 
   constructor(host: Pick<ApiHost, "node" | "logger">) {
     this.#host = host;
+    this.#quietMinute = new Alarm(host.node.scheduler.time);
   }
 
   add(loss: Loss): void {
@@ -52,7 +56,7 @@ export class Losses {
     this.#latest = loss;
     this.#latestAt = now;
     this.#count += loss.count;
-    if (this.#timer === undefined) this.#warn();
+    if (!this.#quietMinute.isSet && !this.#isMuted) this.#warn();
   }
 
   reasons(): HealthReason[] {
@@ -62,21 +66,22 @@ export class Losses {
 
   /** Logs the losses since the last warning at once. */
   flush(): void {
-    this.end();
+    this.#quietMinute.clear();
+    this.#isMuted = false;
     this.#warn();
   }
 
   end(): void {
-    if (this.#timer !== undefined) this.#host.node.scheduler.time.clearTimer(this.#timer);
+    if (this.#quietMinute.isSet) this.#isMuted = true;
+    this.#quietMinute.clear();
   }
 
   readonly #warn = (): void => {
-    this.#timer = undefined;
     if (this.#count === this.#logged) return;
-    const { node, logger } = this.#host;
+    const { logger } = this.#host;
     const loss = this.#latest!;
     this.#logged = this.#count;
-    this.#timer = node.scheduler.time.setTimer(this.#warn, REPEAT_MS);
+    this.#quietMinute.set(REPEAT_MS, this.#warn);
     const fields = { messages: this.#count, member: loss.from, channel: loss.name, cause: loss.cause };
     logger?.warn({ condition: "messages-lost", ...fields }, this.#text(loss));
     // The Socket.IO adapter has its own event and process warning.

@@ -12,8 +12,9 @@ import { isDiskTrouble } from "@hearsay/node/disk/replace-file";
 import { ConditionLog, duration } from "@hearsay/node/log/condition-log";
 import { rootCause } from "@hearsay/node/log/data-troubles";
 import type { Host } from "@hearsay/node/port/feature";
+import { Alarm } from "@hearsay/node/time/alarm";
 import { within } from "@hearsay/node/time/pause";
-import { MAX_DELAY_MS, type TimeSource } from "@hearsay/node/time/scheduler";
+import type { TimeSource } from "@hearsay/node/time/scheduler";
 import { StateError } from "../protocol/config/errors.ts";
 import type { ReplicatedState } from "../protocol/replicated-state.ts";
 import type { SavedGeneration, SavedTable } from "./generation-lines.ts";
@@ -70,7 +71,7 @@ export class StateStore {
   /** Undefined until the state file was written for the first time. If the disk is full, that can be long after the start. */
   #log: TableLog | undefined;
   #beginning: Promise<void> | undefined;
-  #timer: unknown;
+  readonly #nextSave: Alarm;
   #savedChecksum = "";
   /** Time of the restored file: wall-clock ms. */
   #savedMs = 0;
@@ -155,6 +156,7 @@ export class StateStore {
   ) {
     this.#disk = disk;
     this.#time = time;
+    this.#nextSave = new Alarm(time);
     this.lastGeneration = lastGeneration;
     this.#path = path;
     this.#logPath = `${path}.log`;
@@ -190,7 +192,7 @@ export class StateStore {
   }
 
   #saveLater(): void {
-    this.#timer = this.#time.setTimer(() => this.#saveChanges(), Math.min(this.#intervalMs, MAX_DELAY_MS));
+    this.#nextSave.set(this.#intervalMs, () => this.#saveChanges());
   }
 
   /** Writes the state file first: it includes the log of the last run, which is then emptied. */
@@ -266,7 +268,7 @@ export class StateStore {
   }
 
   async #close(): Promise<void> {
-    this.#time.clearTimer(this.#timer);
+    this.#nextSave.clear();
     try {
       // The log comes first, because it is short and its additions were confirmed to callers. If that fails, the state file may
       // still save them.
