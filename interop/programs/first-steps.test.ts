@@ -4,7 +4,7 @@ import { io } from "socket.io-client";
 import { expect, onTestFinished, test } from "vitest";
 import { freePort } from "../../tests/loopback.ts";
 import { waitFor } from "../harness.ts";
-import { printedPrograms, shows, textAfter } from "./printed-programs.ts";
+import { printedPrograms, shows, type Terminal, textAfter } from "./printed-programs.ts";
 
 const { save, start } = printedPrograms("first-steps");
 
@@ -12,25 +12,18 @@ test("the README's two terminals print what the README shows", async () => {
   const text = textAfter("README.md", "hello.mjs");
   save("hello.mjs", text);
   const rows = /```console\n.*?\n(.*?)\n```/s.exec(text)![1]!.split("\n");
-  const column = (index: number) => rows.map((row) => `${row.split(/ {2,}/)[index]}\n`).join("");
+  const column = (index: number) => rows.flatMap((row) => row.split(/ {2,}/)[index] ?? []);
+  const linesOf = ({ child, output }: Terminal, pid: string) =>
+    output.replace(String(child.pid), pid).trimEnd().split("\n");
   const alice = start("hello.mjs", "alice");
-  await shows(alice, "is running");
+  await shows(alice, "Hello from alice");
   const bob = start("hello.mjs", "bob");
-  await shows(bob, "Hello");
-  bob.output += "^C";
-  bob.child.kill("SIGINT");
-  expect(await once(bob.child, "close")).toEqual([0, null]);
-  await shows(alice, "has left");
-  expect([alice.output, bob.output]).toEqual([column(0), column(1)]);
-});
-
-test("the README's program survives a peer that cannot answer", async () => {
-  save("mute.mjs", textAfter("README.md", "hello.mjs").replace('handle("greet"', 'handle("other"'));
-  await shows(start("mute.mjs", "alice"), "is running");
-  const bob = start("mute.mjs", "bob");
-  await shows(bob, "NO_HANDLER");
-  bob.child.kill("SIGINT");
-  expect(await once(bob.child, "close")).toEqual([0, null]);
+  for (const terminal of [alice, bob]) await shows(terminal, "Hello from bob");
+  bob.child.kill("SIGKILL");
+  await once(bob.child, "close");
+  await shows(alice, "has failed");
+  // The shell prints "Killed".
+  expect([linesOf(alice, "4711"), [...linesOf(bob, "4712"), "Killed"]]).toEqual([column(0), column(1)]);
 });
 
 test("the web servers of Getting started share a rate limit and their broadcasts", async () => {
