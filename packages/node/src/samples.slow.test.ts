@@ -1,6 +1,6 @@
 /** Runs the JavaScript samples of the manual unchanged, with nodes on loopback. */
 
-import { mkdtempSync, readFileSync, rmSync } from "node:fs";
+import { mkdirSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
 import type { Server } from "node:http";
 import type { AddressInfo } from "node:net";
 import os from "node:os";
@@ -298,7 +298,8 @@ test("guides/scheduled-jobs.md: the jobs run, the long one stops at its signal, 
   const page = "guides/scheduled-jobs.md";
   const createNode = (options: NodeOptions) => create({ ...options, stateFile: join(folder, options.stateFile!) });
   const process = { argv: ["node", "jobs.mjs", "alice"] };
-  const { node } = await run<{ node: HearsayNode }>(sample(page, "stateFile"), { createNode, process }, "node");
+  const mkdir = (path: string, options: object) => mkdirSync(join(folder, path), options);
+  const { node } = await run<{ node: HearsayNode }>(sample(page, "stateFile"), { createNode, mkdir, process }, "node");
   const log = vi.fn();
   const spy = vi.fn(schedule);
   const names = { node, schedule: spy, console: { log } };

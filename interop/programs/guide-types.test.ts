@@ -1,0 +1,100 @@
+/**
+ * Compiles the samples of the README and of the guides' first parts as strict TypeScript, against the declarations in `dist`.
+ * The same run of the compiler checks the common errors of docs/guides/typescript.md, and their cures.
+ */
+import { spawnSync } from "node:child_process";
+import { mkdirSync, mkdtempSync, readdirSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { dirname, join } from "node:path";
+import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import { root } from "../../scripts/bootstrap.mjs";
+import { findFramework } from "../../scripts/peers.mjs";
+import { needs } from "../../tests/needs.ts";
+import { firstPartOf, guides, modulesOf, READERS_DECLARATIONS, read, samplesOf } from "./guide-types.ts";
+
+const [nestjs, loggers] = [findFramework("nestjs"), findFramework("loggers")];
+
+/** The names that the table of common errors uses. */
+const GIVEN = `
+  import type { Logger } from "@nestjs/common";
+  import { createNode, type HearsayNode, NodeError } from "hearsay";
+  import { createCache, createTypedCache } from "hearsay/cache";
+  import type winston from "winston";
+  interface Order { id: number }
+  interface User { born: Date }
+  declare const node: HearsayNode, order: Order, error: unknown, winstonLogger: winston.Logger, nestLogger: Logger;
+`;
+
+const DATES_IN_CACHES = `
+  const options = { name: "users", maxBytes: 0 };
+  const promised: Date | undefined = (await createCache<User>(node, options).get("1"))?.born;
+  const returned: string | undefined = (await createTypedCache<User>(node, options).get("1"))?.born;
+`;
+
+const rows = read("docs/guides/typescript.md").matchAll(/^\| `(.*?)` \| (.*?) \| `(.*?)` \|$/gm);
+const commonErrors = Array.from(rows, ([, wrong, message, cure], index) => ({
+  wrong: wrong!,
+  message: message!,
+  cure: cure!.replaceAll("\\|", "|"),
+  index,
+}));
+
+function createProject(folder: string): void {
+  const link = (name: string, target: string) => {
+    const path = join(folder, "node_modules", name);
+    mkdirSync(dirname(path), { recursive: true });
+    symlinkSync(target, path, "junction");
+  };
+  const linkFrom = (owner: string, ...names: string[]) => {
+    for (const name of names) link(name, join(owner, "node_modules", name));
+  };
+  link("hearsay", root);
+  linkFrom(root, "@types", "@fastify", "fastify", "express-rate-limit", "cache-manager", "keyv");
+  linkFrom(root, "socket.io", "socket.io-client");
+  linkFrom(nestjs!, "@nestjs");
+  linkFrom(loggers!, "winston");
+
+  const compilerOptions = { module: "nodenext", types: ["node"], strict: true, skipLibCheck: true, noEmit: true };
+  const files = [
+    ["package.json", JSON.stringify({ type: "module" })],
+    ["tsconfig.json", JSON.stringify({ compilerOptions })],
+    ["reader.d.ts", READERS_DECLARATIONS],
+    ["readme.ts", samplesOf(read("README.md"))[0]!],
+    ["dates-in-caches.ts", GIVEN + DATES_IN_CACHES],
+    ...Object.keys(guides).flatMap(modulesOf),
+    ...commonErrors.map(({ wrong, index }) => [`wrong-${index}.ts`, GIVEN + wrong]),
+    ...commonErrors.map(({ cure, index }) => [`cure-${index}.ts`, GIVEN + cure]),
+  ];
+  for (const [file, text] of files) writeFileSync(join(folder, file!), text!);
+}
+
+test("each guide with a first part is compiled, and links the page on TypeScript", () => {
+  const names = readdirSync(join(root, "docs/guides")).map((file) => file.replace(/\.md$/, ""));
+  const withFirstPart = names.filter((name) => read(`docs/guides/${name}.md`).includes("\n## Exact behaviour\n"));
+  expect(Object.keys(guides).sort()).toEqual(withFirstPart.sort());
+  expect(withFirstPart.filter((guide) => !firstPartOf(guide).includes("](typescript.md)"))).toEqual([]);
+});
+
+describe("strict TypeScript", needs("NestJS and the loggers", nestjs !== undefined && loggers !== undefined), () => {
+  let folder = "";
+  /** The compiler's messages. Each begins with its file's name. */
+  let errors: string[] = [];
+
+  beforeAll(() => {
+    folder = mkdtempSync(join(tmpdir(), "hearsay-guide-types-"));
+    createProject(folder);
+    const command = [join(root, "node_modules/typescript/bin/tsc"), "--pretty", "false"];
+    const { stdout, stderr } = spawnSync(process.execPath, command, { cwd: folder, encoding: "utf8" });
+    errors = (stdout + stderr).split(/^(?=\S)/m).filter((error) => error !== "");
+  });
+  afterAll(() => rmSync(folder, { recursive: true }));
+
+  test("the samples and the cures compile", () => {
+    expect(commonErrors.length).toBeGreaterThanOrEqual(7);
+    expect(errors.filter((error) => !error.startsWith("wrong-"))).toEqual([]);
+  });
+
+  test.each(commonErrors)("$wrong is refused with the page's message", ({ message, index }) => {
+    expect(errors.filter((error) => error.startsWith(`wrong-${index}.ts`)).join("")).toContain(message);
+  });
+});
