@@ -47,3 +47,14 @@ test("an unknown option is ignored with a warning, once", () => {
     warn.mockRestore();
   }
 });
+
+test("an object of another kind gets one warning, with the form of the call or its options", () => {
+  using warn = vi.spyOn(process, "emitWarning").mockImplementation(() => {});
+  const other = Object.fromEntries([..."abcdef"].map((name) => [name, 1]));
+  callOptions("run", other, ["servers"], "use run(node, { servers: [server] })");
+  callOptions("leave", new Uint8Array(100), ["signal", "timeoutMs"]);
+  expect(warn.mock.calls.map(([text]) => text)).toEqual([
+    "run() ignores 6 unknown options, such as a; use run(node, { servers: [server] })",
+    "leave() ignores 100 unknown options, such as 0; valid options: signal, timeoutMs",
+  ]);
+});

@@ -9,6 +9,9 @@ import { warnOnce } from "../log/process-warning.ts";
 import { nearest } from "./nearest.ts";
 import { ownNameOf, suggestion } from "./unknown-option.ts";
 
+/** Most unknown options of one call that get a warning each. An argument with more is another kind of object, such as a server. */
+const MAX_NAMED = 5;
+
 /**
  * The options as an object with a checked `signal`.
  * @param known the names of all options of the method
@@ -26,14 +29,26 @@ export function callOptions<T extends object>(
     throw optionsError(options, `${method}() takes no callback${usage ? `; ${usage}` : ""}`);
   if (typeof options !== "object" || options === null)
     throw optionsError(options, usage ?? `the last argument of ${method}() is { ${known.join(", ")} }`);
+  const unknown: string[] = [];
   for (const [name, value] of Object.entries(options)) {
-    if (value === undefined || known.includes(name)) continue;
+    if (value !== undefined && !known.includes(name)) unknown.push(name);
+  }
+  warnOfUnknown(method, unknown, known, usage);
+  checkSignal((options as CallOptions).signal);
+  return options;
+}
+
+function warnOfUnknown(method: string, unknown: readonly string[], known: readonly string[], usage?: string): void {
+  if (unknown.length > MAX_NAMED) {
+    const problem = `${method}() ignores ${unknown.length} unknown options, such as ${unknown[0]}`;
+    warnOnce("HEARSAY_UNKNOWN_OPTION", problem + (usage ? `; ${usage}` : suggestion(undefined, known)));
+    return;
+  }
+  for (const name of unknown) {
     const meant = ownNameOf(name, known) ?? nearest(name, known);
     const hint = suggestion(meant, known) + (usage && meant === undefined ? `; ${usage}` : "");
     warnOnce("HEARSAY_UNKNOWN_OPTION", `${method}() ignores the unknown option ${name}${hint}`);
   }
-  checkSignal((options as CallOptions).signal);
-  return options;
 }
 
 const READ_STREAM = "read the result with for await";
