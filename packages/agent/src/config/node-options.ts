@@ -1,6 +1,8 @@
 /** Converts the agent's settings to the options of a node. */
+
 import type { Logger } from "@hearsay/node/api/api";
 import type { BaseOptions } from "@hearsay/node/api/options-api";
+import { isBarePort } from "@hearsay/node/network/target";
 import { checkInterface } from "../discovery/interfaces.ts";
 import { type AgentConfig, ConfigError, valueIn } from "./config.ts";
 
@@ -53,7 +55,7 @@ function settingOptions(config: AgentConfig): BaseOptions {
  */
 export function bindAddress({ bind, interfaceName }: AgentConfig): string {
   const whole = withPort(bind);
-  if (interfaceName === undefined) return whole;
+  if (interfaceName === undefined || isBarePort(bind)) return whole;
   const [, host = "", port = ""] = /^(.*):(\d*)$/.exec(whole) ?? [];
   try {
     const own = checkInterface(host.replace(/^\[(.*)\]$/, "$1"), interfaceName);
@@ -65,6 +67,8 @@ export function bindAddress({ bind, interfaceName }: AgentConfig): string {
 
 /** Adds the default port 7946 if the address has none. As in Serf, `advertise` does not follow the bind port. */
 export function withPort(address: string): string {
+  // The node refuses a bare port, and quotes it as the user typed it.
+  if (isBarePort(address)) return address;
   const hasPort = address.startsWith("[") ? /\]:\d+$/.test(address) : /^[^:]*:\d+$/.test(address);
   return hasPort || /[^:]:$/.test(address) ? address : `${bracketed(address)}:${GOSSIP_PORT}`;
 }

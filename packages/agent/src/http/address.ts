@@ -1,8 +1,10 @@
 /** Reads and checks the settings `http_addr` and `http_token`. `hearsay validate` uses it too, without loading the server. */
+
 import type { LookupAddress } from "node:dns";
 import { lookup } from "node:dns/promises";
 import { isIPv6 } from "node:net";
 import { listenAddress } from "@hearsay/node/network/sockets";
+import { barePortRule, isBarePort } from "@hearsay/node/network/target";
 import { ConfigError } from "../config/config.ts";
 import { isLoopback } from "../rpc-exposure.ts";
 
@@ -33,6 +35,7 @@ export async function httpEndpoint(
 
 /** Accepts `host`, `host:port`, `v6`, `[v6]` and `[v6]:port`. */
 function parseHttpAddress(text: string): { readonly host: string; readonly port: number } {
+  if (isBarePort(text)) throw new ConfigError(`-http-addr ${barePortRule(text, "127.0.0.1")}, received "${text}"`);
   if (isIPv6(text)) return { host: text, port: DEFAULT_PORT };
   const [, bracketed, plain, portText] = /^(?:\[([^\]]+)\]|([^:[\]]+))(?::(\d{1,5}))?$/.exec(text) ?? [];
   const host = bracketed ?? plain;

@@ -35,11 +35,22 @@ export const ONE_FOR_EACH_ITEM = "use one array item for each address";
 const hostPattern =
   /^(?=.{1,254}$)([a-z0-9_]([a-z0-9_-]{0,61}[a-z0-9_])?\.)*[a-z0-9_]([a-z0-9_-]{0,61}[a-z0-9_])?\.?$/i;
 
+/** Whether an address is only a port. The system's resolver would read it as a host: 7946 is 0.0.31.10. */
+export function isBarePort(text: string): boolean {
+  return /^[1-9]\d{0,4}$/.test(text.trim());
+}
+
+/** The rule that a bare port breaks. @param host an example */
+export function barePortRule(port: string, host: string): string {
+  return `must be HOST:PORT, such as ${host}:${port.trim()}`;
+}
+
 /** Parses the target of a join. A name before a slash is allowed, as in memberlist, but has no effect. */
 export function parseTarget(text: string): Target | TargetProblem {
   const slash = text.indexOf("/");
   const rest = (slash < 0 ? text : text.slice(slash + 1)).trim();
   if (rest.includes(",")) return { problem: "must be a single address", hint: ONE_FOR_EACH_ITEM };
+  if (isBarePort(text)) return { problem: barePortRule(text, "127.0.0.1") };
   const srv = /^srv:\/{0,2}/i.exec(text.trim());
   if (srv || rest.startsWith("_")) {
     const service = srv ? text.trim().slice(srv[0].length) : rest;

@@ -2,11 +2,12 @@
 
 import { addressBytes, addressText } from "@hearsay/core";
 import { optionError } from "../api/errors.ts";
-import { parseTarget, splitHostPort, splitRange } from "../network/target.ts";
+import { barePortRule, isBarePort, parseTarget, splitHostPort, splitRange } from "../network/target.ts";
 
 export function checkBind(option: string, bind: unknown, defaultPort: number): { host: string; port: number } {
   const rule = `must be a string such as "0.0.0.0:${defaultPort}" or "[::]:${defaultPort}"`;
   if (typeof bind !== "string") throw optionError(option, bind, rule);
+  if (isBarePort(bind)) throw optionError(option, bind, barePortRule(bind, "0.0.0.0"));
   const split = splitHostPort(bind.trim());
   if ("problem" in split) throw optionError(option, bind, split.problem);
   const host = split.host === "" ? "0.0.0.0" : split.host;
@@ -24,6 +25,7 @@ export function checkBindRange(option: string, bind: unknown, defaultPort: numbe
 
 export function checkAdvertise(option: string, advertise: unknown): { host: string; port: number | undefined } {
   if (typeof advertise !== "string") throw optionError(option, advertise, "must be a string of the form host[:port]");
+  if (isBarePort(advertise)) throw optionError(option, advertise, barePortRule(advertise, "10.0.0.5"));
   const split = splitHostPort(advertise.trim());
   if ("problem" in split) throw optionError(option, advertise, split.problem);
   if (split.host === "") throw optionError(option, advertise, "must include a host");
@@ -42,7 +44,8 @@ export function checkAdvertise(option: string, advertise: unknown): { host: stri
 function plainHost(option: string, value: string, host: string, examples: string): string {
   const target = parseTarget(host.includes(":") ? `[${host}]` : host);
   if ("problem" in target) {
-    throw optionError(option, value, target.problem, {
+    // The value has a port, so a number before the colon is no bare port.
+    throw optionError(option, value, isBarePort(host) ? "must be a valid IP address" : target.problem, {
       hint: `use an address such as ${examples}, with an optional port`,
     });
   }
