@@ -105,3 +105,31 @@ test("a node that is its own seed warns only of a seed that rejects it", async (
   await other.close();
   expect(await warningsOf(options)).toEqual([]);
 });
+
+test("under the permission model of Node.js, the error about a file names the flag", async () => {
+  const folder = mkdtempSync(join(tmpdir(), "hearsay-permission-"));
+  onTestFinished(() => rmSync(folder, { recursive: true, force: true }));
+  const flags = process.allowedNodeEnvironmentFlags;
+  const model = [flags.has("--permission") ? "--permission" : "--experimental-permission", "--allow-fs-read=*"];
+  if (flags.has("--allow-net")) model.push("--allow-net");
+  const errorOf = async (option: string, ...allowed: string[]) => {
+    const program = `
+      import { createNode } from "${library}";
+      const options = ${JSON.stringify({ bind, [option]: join(folder, option) })};
+      await createNode(options).catch((error) => console.log(error.message));
+      process.exit();`;
+    const args = [...model, ...allowed, "--input-type=module", "-e", program];
+    return (await promisify(execFile)(process.execPath, args)).stdout;
+  };
+  const remedy = "because Node.js runs with --permission; to save files, start Node.js without that flag";
+  expect(await errorOf("stateFile")).toContain(remedy);
+  expect(await errorOf("snapshotPath")).toContain(remedy);
+  expect(await errorOf("stateFile", "--allow-fs-write=*")).toContain(remedy);
+});
+
+test("a server in place of the options of run warns once, with the right form", async () => {
+  const work = `
+    const { run } = await import("${new URL("app.js", library)}");
+    await run(node, (await import("node:http")).createServer())`;
+  expect(await warningsOf({}, work)).toEqual([expect.stringContaining("use run(node, { servers: [server]")]);
+});

@@ -6,12 +6,14 @@
  *
  * On Windows, Node.js has no sockets in folders. There the lock is a named pipe, whose name follows from the folder's path.
  */
+
 import { createHash, randomBytes } from "node:crypto";
 import { type FileHandle, link, open, realpath, rename, rm, symlink } from "node:fs/promises";
 import { connect, createServer, type Server } from "node:net";
 import { basename, dirname, join } from "node:path";
 import { systemCode } from "../api/errors.ts";
 import { warnOnce } from "../log/process-warning.ts";
+import { fileCode } from "./file-problem.ts";
 
 /** Name of the lock in its folder. */
 export const lockName = "lock";
@@ -56,7 +58,7 @@ export class FolderLock {
     } catch (error) {
       if (platform === "win32" && systemCode(error) === "EADDRINUSE") return undefined;
       await end(server);
-      const text = `${folder} cannot be locked (${systemCode(error)}); make sure that no other node uses this folder`;
+      const text = `${folder} cannot be locked (${fileCode(error)}); make sure that no other node uses this folder`;
       warnOnce("HEARSAY_FOLDER_NOT_LOCKED", text);
       return new FolderLock(place, undefined);
     } finally {

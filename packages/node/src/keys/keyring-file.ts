@@ -6,6 +6,7 @@
 import { threadId } from "node:worker_threads";
 import { NodeError, systemCode } from "../api/errors.ts";
 import { type Disk, realDisk } from "../disk/disk.ts";
+import { fileCode } from "../disk/file-problem.ts";
 import { JsonFile } from "../disk/json-file.ts";
 import { replaceFileSync } from "../disk/replace-file.ts";
 import { TextFileError } from "../disk/text-file.ts";
@@ -68,7 +69,7 @@ async function readJson(path: string, disk: Disk): Promise<JsonFile> {
     const code = systemCode(error);
     if (code === "ENOENT")
       throw refusal(path, "does not exist; create it with a JSON array of one or more keys", error);
-    throw refusal(path, `cannot be read (${code ?? String(error)})`, error);
+    throw refusal(path, `cannot be read (${fileCode(error)})`, error);
   }
 }
 

@@ -6,6 +6,7 @@
 import type { Logger } from "@hearsay/node/api/api";
 import { NodeError, systemCode } from "@hearsay/node/api/errors";
 import { type Disk, realDisk } from "@hearsay/node/disk/disk";
+import { fileCode } from "@hearsay/node/disk/file-problem";
 import { JsonFile } from "@hearsay/node/disk/json-file";
 import { isDiskTrouble, replaceFile } from "@hearsay/node/disk/replace-file";
 import { TextFileError } from "@hearsay/node/disk/text-file";
@@ -65,7 +66,7 @@ export async function readIdentity(path: string, disk = realDisk): Promise<Ident
   } catch (error) {
     if (systemCode(error) === "ENOENT") return undefined;
     if (error instanceof TextFileError) throw new NodeError("IDENTITY_FILE", `identityFile: ${error.message}`, DETAILS);
-    throw refusal(path, `cannot be read (${systemCode(error) ?? String(error)})`, error);
+    throw refusal(path, `cannot be read (${fileCode(error)})`, error);
   }
   const { publicKey, privateKey, start } = (json.value ?? {}) as Partial<Record<keyof Identity, unknown>>;
   if (typeof publicKey !== "string" || typeof privateKey !== "string" || !isKeyPair({ publicKey, privateKey })) {
@@ -114,7 +115,7 @@ async function save(
 }
 
 const notWritten = (path: string, error: unknown): NodeError =>
-  refusal(path, `cannot be written (${systemCode(error) ?? String(error)})`, error);
+  refusal(path, `cannot be written (${fileCode(error)})`, error);
 
 function refusal(path: string, problem: string, cause?: unknown): NodeError {
   const details = cause === undefined ? DETAILS : { ...DETAILS, cause };

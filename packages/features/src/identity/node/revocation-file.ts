@@ -6,6 +6,7 @@
 import type { Logger } from "@hearsay/node/api/api";
 import { systemCode } from "@hearsay/node/api/errors";
 import type { Disk } from "@hearsay/node/disk/disk";
+import { fileCode } from "@hearsay/node/disk/file-problem";
 import { JsonFile } from "@hearsay/node/disk/json-file";
 import { replaceFile } from "@hearsay/node/disk/replace-file";
 import { revocationBytesOf, revocationText } from "./authority.ts";
@@ -33,7 +34,7 @@ export class RevocationFile {
       texts = JsonFile.parse(await disk.readFile(path), path).value;
       if (!Array.isArray(texts)) throw new Error("expected an array");
     } catch (error) {
-      const reason = systemCode(error) ?? (error as Error).message;
+      const reason = systemCode(error) === undefined ? (error as Error).message : fileCode(error);
       if (reason !== "ENOENT")
         logger?.warn(
           { path, err: error },
@@ -70,7 +71,7 @@ export class RevocationFile {
         disk: this.#disk,
       });
     } catch (error) {
-      const reason = systemCode(error) ?? String(error);
+      const reason = fileCode(error);
       this.#logger?.warn(
         { path: this.#path, err: error },
         `${this.#path} cannot be written (${reason}); after a restart this node will fetch the revoked keys from other members`,

@@ -4,6 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { NodeError, systemCode } from "@hearsay/node/api/errors";
 import { type Disk, type DiskFile, exact } from "@hearsay/node/disk/disk";
+import { fileCode } from "@hearsay/node/disk/file-problem";
 import { type FolderLock, lockName } from "@hearsay/node/disk/folder-lock";
 import { chunkBytesFor, chunkLength, type Manifest, maxFileBytes } from "../protocol/manifest.ts";
 import { leafHash, merkleRoot } from "../protocol/merkle.ts";
@@ -147,7 +148,7 @@ export class FileStore {
     const copy = await scratchFile(this.folder, this.#disk);
     try {
       const source = await this.#disk.open(path, "r").catch((error: unknown) => {
-        throw new NodeError("FILE_STORAGE", `${path} cannot be read (${systemCode(error) ?? String(error)})`, {
+        throw new NodeError("FILE_STORAGE", `${path} cannot be read (${fileCode(error)})`, {
           cause: error,
         });
       });
@@ -311,6 +312,6 @@ export function storageError(folder: string, error: unknown): unknown {
   const code = systemCode(error);
   if (code === undefined || error instanceof NodeError) return error;
   const isFull = code === "ENOSPC" || code === "EDQUOT";
-  const problem = isFull ? "the disk is full; free some space" : `cannot be read or written (${code})`;
+  const problem = isFull ? "the disk is full; free some space" : `cannot be read or written (${fileCode(error)})`;
   return new NodeError("FILE_STORAGE", `${folder}: ${problem}`, { cause: error });
 }
