@@ -70,6 +70,11 @@ function counterFor(port: CounterPort, name: string): Counter {
 /** @throws NodeError BAD_OPTION */
 function checkAmount(amount: unknown): number {
   if (Number.isSafeInteger(amount)) return amount as number;
-  const hint = typeof amount === "number" ? undefined : "use node.counter(name).add(1, { ttl })";
-  throw optionError("amount", amount, "must be a safe integer", { hint });
+  throw optionError("amount", amount, "must be a safe integer", { hint: amountHint(amount) });
+}
+
+function amountHint(amount: unknown): string | undefined {
+  if (typeof amount === "number") return undefined;
+  // `value()` returns a bigint.
+  return typeof amount === "bigint" ? "convert it with Number()" : "use node.counter(name).add(1, { ttl })";
 }
