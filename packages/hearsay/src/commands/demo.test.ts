@@ -79,3 +79,13 @@ test("Ctrl-C is its normal end, except with -once", async () => {
   expect(await demo(interrupt)).toEqual([0, ""]);
   expect(await demo(interrupt, "-once")).toEqual([130, ""]);
 });
+
+test.each([
+  [[], true],
+  [["-once"], false],
+])("as lines with the flags %j, the demo says how to end it: %s", async (flags, saysIt) => {
+  vi.spyOn(DemoPool.prototype, "start").mockRejectedValue(new DemoError("no agent"));
+  let out = "";
+  await main(["demo", "-lines", ...flags], { out: (text: string) => void (out += text), err() {}, env: {} });
+  expect(/Ctrl-C.*-once/.test(out)).toBe(saysIt);
+});

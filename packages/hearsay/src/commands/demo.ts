@@ -16,6 +16,8 @@ export async function run({ flags, io }: Call): Promise<number> {
   const pool = new DemoPool(["alice", "bob", "carol", "dave", "erin"], process.argv[1]!);
   using lab = await LabServer.open(0);
   const view = isLive ? new ScreenView(pool, lab.url, process.stdout) : new LineView(pool, lab.url, io.out);
+  // The live view says this in its last row.
+  if (!once && !isLive) view.say("The demo repeats until Ctrl-C. With -once, it ends after one round.");
 
   // However this process ends, restore the terminal and stop all agents.
   const cleanUp = () => {

@@ -16,8 +16,7 @@ export class LineView implements DemoView {
     pool.onEvent(({ viewer, member, type }) => {
       // One step of the story reports the twenty joins of the start.
       if (this.#round === 0 && type === "member-join") return;
-      const [word, status] = EVENT_WORDS[type] ?? [type, undefined];
-      this.#line(`    ${viewer.padEnd(6)} ${member} ${word}${status === undefined ? "" : ` (now ${status})`}`);
+      this.#line(`    ${viewer} sees: ${member} ${EVENT_WORDS[type]?.[0] ?? type}`);
     });
   }
 

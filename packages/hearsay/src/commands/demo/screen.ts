@@ -225,10 +225,16 @@ function statusCell(viewer: DemoAgent, member: DemoAgent, width: number): Piece 
   return [`${sign} ${status === "none" ? "" : status}`.padEnd(width), style];
 }
 
+/** Breaks a line into rows that all have its indent. */
+function wrapIndented(line: string, width: number): readonly string[] {
+  const text = line.trimStart();
+  return wrap(text, width, " ".repeat(line.length - text.length));
+}
+
 /** The summary of an explanation, and its last steps as far as there are rows for them. */
 function shorten(lines: readonly string[], rows: number, width: number): readonly string[] {
   const gap = lines.indexOf("");
-  const head = lines.slice(0, gap < 0 ? lines.length : gap).flatMap((line) => wrap(line, width));
+  const head = lines.slice(0, gap < 0 ? lines.length : gap).flatMap((line) => wrapIndented(line, width));
   const steps = lines.slice(gap < 0 ? lines.length : gap + 1).filter((line) => line.startsWith("  "));
   const left = rows - head.length;
   if (left < 2) return head.slice(0, rows);

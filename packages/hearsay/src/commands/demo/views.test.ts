@@ -100,3 +100,14 @@ test.each([
   expect(vi.getTimerCount()).toBe(0);
   await expect(`${frames.join(`\n${"=".repeat(columns)}\n`)}`).toMatchFileSnapshot(`views-${columns}.txt`);
 });
+
+test("a long reason keeps its indent in every row", () => {
+  let frame = "";
+  const out = { columns: 100, rows: 40, write: (text: string) => void (frame = text) } as unknown as NodeJS.WriteStream;
+  const view = new ScreenView(pool as unknown as DemoPool, lab, out);
+  view.explain("hearsay why carol", ["carol  failed", `  ${"reason ".repeat(30).trim()}`]);
+  vi.advanceTimersByTime(100);
+  const rows = frame.split("\r\n").filter((row) => row.includes("reason"));
+  view.close();
+  expect(rows.map((row) => row.indexOf("reason"))).toEqual([3, 3, 3]);
+});
