@@ -5,8 +5,8 @@ import { flagOf } from "./plan-flags.ts";
 
 /** Columns to use when the output is not a terminal. */
 export const DEFAULT_COLUMNS = 120;
-/** The largest pools that have run on real sockets (`bench/README.md`): of real nodes, and of played members around one real node. */
-const LARGEST_RUN = { real: 1000, played: 10_000 } as const;
+/** The largest pools that have run on real sockets (`bench/README.md`): of real nodes, and of imitated members around one real node. */
+const LARGEST_RUN = { real: 1000, imitated: 10_000 } as const;
 const LABEL_COLUMNS = 10;
 /** The summary mentions the pause of a push/pull from this length on: ms. */
 const NOTABLE_PAUSE_MS = 50;
@@ -65,10 +65,10 @@ function answerLines(plan: Plan, columns: number): string[] {
     Memory: memoryText(plan),
     ...(zones && { Zones: zonesText(zones) }),
     News: newsText(plan, allKnowMs("userEvent")!),
-    Verdict: `${members} know of a crashed process after ${crash}, and of a lost machine after ${loss}.`,
+    Verdict: `${members} know of a crashed process after ${crash}, and of a lost machine after ${loss}. The prediction omits CPU time, so a real pool takes longer.`,
     Tested:
       `${grouped(LARGEST_RUN.real)} real members have run together on one machine, where they need about one core at rest. ` +
-      `One real member has run among ${grouped(LARGEST_RUN.played)} played ones.`,
+      `One real member has run among ${grouped(LARGEST_RUN.imitated)} imitated ones.`,
   };
   return Object.entries(answers).flatMap(([label, text]) =>
     wrap(text, columns - LABEL_COLUMNS).map((line, i) => (i === 0 ? `${label}:` : "").padEnd(LABEL_COLUMNS) + line),
@@ -124,9 +124,9 @@ function fitText({ breaks, inputs }: Plan): string {
     const { title, setting, beyond } = breaks.limit;
     return `No. The pool exceeds a limit: ${title} (${flagOf(setting)}). Beyond it, ${beyond}.`;
   }
-  if (inputs.nodes > LARGEST_RUN.played) return "Unknown. The formulas reach no limit, but this size has never run.";
+  if (inputs.nodes > LARGEST_RUN.imitated) return "Unknown. The formulas reach no limit, but this size has never run.";
   if (inputs.nodes > LARGEST_RUN.real)
-    return "Probably. The pool reaches no limit, but this size has run only with played members.";
+    return "Probably. The pool reaches no limit, but this size has run only with imitated members.";
   return "Yes. The pool reaches no limit of membership or gossip.";
 }
 
