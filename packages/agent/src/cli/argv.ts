@@ -50,6 +50,16 @@ const SYNONYMS = [
   ["encrypt", "secret", "password"],
 ];
 
+/** The forms that a command may have in place of a flag of other commands, other tools or textbooks. */
+const OTHER_FORMS = new Map([
+  ["config", "config-file"],
+  ["json", "format=json"],
+  ["format", "json"],
+  ["members", "nodes"],
+  ["fanout", "gossip-nodes"],
+  ["fan-out", "gossip-nodes"],
+]);
+
 /** Other tools take an address in parts. */
 const ADDRESS_WORDS = ["port", "p", "host", "hostname", "address", "addr", "listen", "url"];
 
@@ -60,7 +70,9 @@ function unknownFlag(name: string, flags: readonly FlagSpec[]): UsageError {
   const synonyms = joinsPool ? SYNONYMS.find((words) => words.includes(name)) : undefined;
   const addressFlag = ["bind", "rpc-addr"].find((word) => names.includes(word));
   const address = addressFlag && ADDRESS_WORDS.includes(name) ? `${addressFlag}=HOST:PORT` : undefined;
-  const meant = synonyms?.find((word) => names.includes(word)) ?? address ?? nearest(name, names);
+  const form = OTHER_FORMS.get(name);
+  const otherForm = names.some((known) => known === form?.split("=")[0]) ? form : undefined;
+  const meant = synonyms?.find((word) => names.includes(word)) ?? address ?? otherForm ?? nearest(name, names);
   return new UsageError(`unknown flag -${name}${meant === undefined ? "" : `; did you mean -${meant}?`}`);
 }
 

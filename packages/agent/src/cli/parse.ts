@@ -23,11 +23,19 @@ export function parseCommand(
   if (missing.length > 0) throw new UsageError(`${missing.join(" and ")} ${missing.length > 1 ? "are" : "is"} missing`);
   const surplus = args.slice(names.length);
   if (surplus.length > 0 && !spec.args?.endsWith("...")) {
-    // The user probably knows commands that accept flags after arguments.
-    const isLateFlag = spec.flagsFirst && surplus[0]!.startsWith("-");
-    const other = subcommandFor(spec.name, commands);
-    const hint = isLateFlag ? "flags must come before the first argument" : other && `did you mean "${other}"?`;
+    const hint = surplusHint(spec, surplus[0]!, commands);
     throw new UsageError(`too many arguments: ${surplus.join(" ")}${hint ? `; ${hint}` : ""}`);
   }
   return { flags: new Flags(given), args };
+}
+
+/** The remedy for the first argument that a command does not take. */
+function surplusHint(spec: CommandSpec, word: string, commands: readonly CommandSpec[]): string | undefined {
+  // The user probably knows commands that accept flags after arguments.
+  if (spec.flagsFirst && word.startsWith("-")) return "flags must come before the first argument";
+  const other = subcommandFor(spec.name, commands);
+  if (other !== undefined) return `did you mean "${other}"?`;
+  // "true" and "false" were meant for a switch, such as `-detailed true`.
+  const meant = /^(-|true$|false$)/.test(word) ? undefined : spec.meantBy?.(word);
+  return meant && `did you mean ${meant}?`;
 }

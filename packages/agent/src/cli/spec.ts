@@ -30,6 +30,8 @@ export interface CommandSpec {
    * pass on payloads that may begin with a dash.
    */
   readonly flagsFirst?: boolean;
+  /** For a command without arguments: the flag or the command that a user who passes this word has probably meant. */
+  readonly meantBy?: (word: string) => string | undefined;
   /** Index of an argument that need not be valid UTF-8; see `typed-words.ts`. */
   readonly payloadArg?: number;
   /** Possible values of the first argument, for completion. */

@@ -4,6 +4,9 @@ import type { Style } from "./terminal-line.ts";
 
 export type Status = "alive" | "suspect" | "leaving" | "left" | "failed" | "none";
 
+/** The statuses in the output of `hearsay members`. A suspected member is listed as alive. */
+export const LISTED_STATUSES: readonly string[] = ["alive", "leaving", "left", "failed"];
+
 export const STATUS_LOOKS: Readonly<Record<Status, readonly [sign: string, style: Style]>> = {
   alive: ["●", "green"],
   suspect: ["◐", "yellow"],

@@ -25,7 +25,7 @@ export const swimSettings: { readonly [K in keyof SwimConfig]: SwimSetting } = {
   probeIntervalMs: ms(0, hourMs, "Time between two probes by a member."),
   probeTimeoutMs: ms(1, hourMs, "Time limit of a direct ping."),
   indirectChecks: integer(0, 64, "Number of members asked for an indirect ping."),
-  gossipNodes: integer(1, 1000, "Number of members that receive gossip in a round."),
+  gossipNodes: integer(1, 1000, "Fan-out: number of members that receive gossip in a round."),
   gossipIntervalMs: ms(0, hourMs, "Time between two rounds of gossip."),
   gossipToTheDeadMs: ms(0, unlimited, "How long dead members still receive gossip."),
   retransmitMult: integer(1, 100, "Transmissions of a broadcast: this times log10 n."),

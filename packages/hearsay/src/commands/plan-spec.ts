@@ -34,5 +34,6 @@ measurements. Ctrl-C keeps the measurements made so far.`,
     { name: "json", help: "Print JSON." },
     ...Object.values<PlanFlag>(PLAN_SETTINGS).map(flagSpec),
   ],
+  meantBy: (word) => (/^\d+$/.test(word) ? `-nodes=${word}` : undefined),
   load: () => import("./plan.ts"),
 };

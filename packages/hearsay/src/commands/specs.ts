@@ -38,6 +38,7 @@ the project's folder, or with the application's HEARSAY_ variables. The code can
     { name: "seeds", value: "LIST", repeatable: true, help: "Addresses of members. Default: HEARSAY_SEEDS." },
     { name: "label", value: "LABEL", help: "The pool's label, if the application sets one." },
   ],
+  meantBy: () => "-e EXPRESSION, or < FILE",
   load: async () => ({ run: async (call) => (await import("./shell.ts")).run(call, program) }),
 });
 
@@ -66,6 +67,7 @@ leaves no processes or files behind.`,
 protocol deals with it. The simulator runs in the browser. The page is served only on loopback, until
 Ctrl-C.`,
     flags: [{ name: "port", value: "PORT", help: `Port of the page. Default ${LAB_PORT}; 0 chooses a free one.` }],
+    meantBy: (word) => (/^\d+$/.test(word) ? `-port=${word}` : undefined),
     load: () => import("./lab.ts"),
   },
 ];

@@ -26,6 +26,12 @@ test("ready, isolated and leaving", async () => {
   expect(await stand.run(["health", "-live"])).toMatchObject({ code: 0, out: expect.stringMatching(/^not ready\n/) });
 });
 
+test("a reason that names the library's forceLeave gets the command, on standard error", async () => {
+  await isolate();
+  expect((await stand.run(["health"])).err).toBe('To call forceLeave, run "hearsay force-leave NODE".\n');
+  expect((await stand.run(["health", "-format=json"])).err).toBe("");
+});
+
 test("an agent that has failed is not live", async () => {
   stand.host.watch.onFailure("the node has stopped");
   expect(await stand.run(["health", "-live"])).toEqual({

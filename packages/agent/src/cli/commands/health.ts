@@ -27,6 +27,9 @@ export async function run(call: Call): Promise<number> {
   else {
     const lines = health.reasons.map(({ code, message }) => `  ${printable(code)}: ${printable(message)}\n`);
     io.out(`${result}\n${lines.join("")}`);
+    // The reasons name the library's method.
+    if (lines.some((line) => line.includes("forceLeave")))
+      io.err('To call forceLeave, run "hearsay force-leave NODE".\n');
   }
   return flags.on("live") && health.live ? 0 : EXIT_CODES[result];
 }

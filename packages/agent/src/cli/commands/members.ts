@@ -1,9 +1,11 @@
 /** `hearsay members`: lists all members in Serf's format, sorted by name. */
+
 import { formatEndpoint } from "@hearsay/core";
 import type { MemberRecord } from "../../rpc/messages/messages.ts";
 import { withAgent } from "../client/rpc-connection.ts";
-import { type Format, json, parseFormat, sorted, table } from "../output.ts";
+import { enumeration, type Format, json, parseFormat, printable, sorted, table } from "../output.ts";
 import { type Call, CommandError } from "../spec.ts";
+import { LISTED_STATUSES } from "../status-words.ts";
 import { parseTags } from "../tags.ts";
 
 export async function run(call: Call): Promise<number> {
@@ -24,7 +26,21 @@ export async function run(call: Call): Promise<number> {
     }
   });
   io.out(render([...members].sort(byName), format, flags.on("detailed")));
+  if (members.length === 0 && !(await canMatchStatus(filter.status))) {
+    io.err(
+      `-status=${printable(filter.status)} matches no status; a member is ${enumeration(LISTED_STATUSES, "or")}\n`,
+    );
+  }
   return 0;
+}
+
+/** Matches as the agent does. An empty pattern is no filter. */
+async function canMatchStatus(pattern: string): Promise<boolean> {
+  if (pattern === "") return true;
+  const { Pattern } = await import("@hearsay/serf");
+  const compiled = Pattern.compile(`^${pattern}$`);
+  // A Serf agent may have accepted a pattern that Hearsay cannot compile.
+  return compiled === undefined || LISTED_STATUSES.some((status) => compiled.test(status));
 }
 
 export function byName(a: MemberRecord, b: MemberRecord): number {

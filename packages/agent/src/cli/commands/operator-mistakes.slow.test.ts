@@ -19,6 +19,23 @@ test.each([
   [["agent", "-peers=a"], "unknown flag -peers; did you mean -join?"],
   [["agent", "-secret=a"], "unknown flag -secret; did you mean -encrypt?"],
   [["publish", "greetings", "hello"], 'too many arguments: hello; did you mean "channel publish"?'],
+  [["agent", "agent.json"], "too many arguments: agent.json; did you mean -config-file=agent.json?"],
+  [["members", "web-1"], "did you mean -name=web-1?"],
+  [["members", "failed"], "did you mean -status=failed?"],
+  [["members", "role=db"], "did you mean -tag role=db?"],
+  [["members", "-detailed", "true"], /too many arguments: true(?!; did)/],
+  [["alive", "role=db"], "did you mean -tag role=db?"],
+  [["leave", "web-2"], 'did you mean "force-leave web-2"'],
+  [["tags", "role=db"], "did you mean -set role=db?"],
+  [["plan", "1000"], "did you mean -nodes=1000?"],
+  [["lab", "8080"], "did you mean -port=8080?"],
+  [["shell", "node.members()"], "did you mean -e EXPRESSION"],
+  [["agent", "-config", "agent.json"], "unknown flag -config; did you mean -config-file?"],
+  [["members", "-json"], "unknown flag -json; did you mean -format=json?"],
+  [["leave", "-json"], /unknown flag -json(?!; did)/],
+  [["plan", "-format=json"], "unknown flag -format; did you mean -json?"],
+  [["plan", "-members=100"], "unknown flag -members; did you mean -nodes?"],
+  [["plan", "-fanout=4"], "unknown flag -fanout; did you mean -gossip-nodes?"],
   [["query", "-name=q"], /unknown flag -name(?!; did)/],
   [[...AGENT, "-join=a,b"], /-join must be a single address.*; repeat the flag/],
   [[...AGENT, "-retry-join=a:1,b:2"], /-retry-join must be a single address.*; repeat the flag/],
@@ -38,6 +55,16 @@ test.each([
   const running = cli(word);
   expect(await running.code).toBe(127);
   expect(running.err).toContain(`did you mean "${meant}"?`);
+});
+
+test.each(["bind", "advertise", "join", "retry-join", "http-addr"])("-%s with a bare port", async (flag) => {
+  const form = new RegExp(`-${flag} must be HOST:PORT, such as [\\d.]+:8080, received "8080"`);
+  expect(await failure(...AGENT, `-${flag}=8080`)).toMatch(form);
+});
+
+test("hearsay join with a bare port", async () => {
+  const { rpc } = await agent();
+  expect(await failure("join", `-rpc-addr=${rpc}`, "8080")).toContain("must be HOST:PORT, such as 127.0.0.1:8080");
 });
 
 test("hearsay join with commas", async () => {

@@ -13,6 +13,16 @@ beforeEach(async () => {
 });
 afterEach(() => stand[Symbol.asyncDispose]());
 
+test("members -status names the statuses only if its pattern can match none", async () => {
+  expect(await stand.run(["members", "-status=dead"])).toEqual({
+    code: 0,
+    out: "",
+    err: "-status=dead matches no status; a member is alive, leaving, left or failed\n",
+  });
+  for (const flag of ["-status=left", "-status=le.*", "-name=none"])
+    expect(await stand.run(["members", flag])).toEqual({ code: 0, out: "", err: "" });
+});
+
 describe("reachability", () => {
   /** Appends the records of `more` to the pool's records in each query. */
   function addRecords(more: () => AsyncIterable<QueryRecord> | Iterable<QueryRecord>): void {

@@ -109,6 +109,7 @@ tags together may have 512 bytes.`,
       { name: "delete", value: "KEY", repeatable: true, help: "Remove a tag, if it is there. May be repeated." },
       ...RPC_FLAGS,
     ],
+    meantBy: (word) => (word.includes("=") ? `-set ${word}` : undefined),
     load: () => import("../commands/tags.ts"),
   },
   {

@@ -47,5 +47,6 @@ expressions that match the whole value: 'member-join[role=web][dc=eu-.*]=COMMAND
   flags: [],
   loadFlags: () => agentFlags(program),
   flagGroups,
+  meantBy: (word) => (word.endsWith(".json") ? `-config-file=${word}` : undefined),
   load: async () => ({ run: async (call) => (await import("../commands/agent.ts")).run(call, program) }),
 });

@@ -1,6 +1,8 @@
 /** Descriptions of the commands about the pool and its members. */
+
 import { RPC_FLAGS } from "../client/rpc-connection.ts";
 import type { CommandSpec, FlagSpec } from "../spec.ts";
+import { LISTED_STATUSES } from "../status-words.ts";
 import { FORMAT } from "./shared.ts";
 
 const EXACT_TAG: FlagSpec = {
@@ -9,6 +11,11 @@ const EXACT_TAG: FlagSpec = {
   repeatable: true,
   help: "Only members with exactly this tag and value. May be repeated.",
 };
+
+function memberFilter(word: string): string {
+  if (word.includes("=")) return `-tag ${word}`;
+  return LISTED_STATUSES.includes(word) ? `-status=${word}` : `-name=${word}`;
+}
 
 export const POOL_SPECS: readonly CommandSpec[] = [
   {
@@ -19,6 +26,7 @@ output has the form of "hearsay members". Members that are suspected to have fai
 stop, are left out, except by Serf agents, which report neither. So are members that fail and return again
 and again, unless all do.`,
     flags: [EXACT_TAG, { name: "self", help: "Include the agent that answers." }, FORMAT, ...RPC_FLAGS],
+    meantBy: (word) => (word.includes("=") ? `-tag ${word}` : undefined),
     load: () => import("../commands/alive.ts"),
   },
   {
@@ -47,6 +55,7 @@ is the agent's own gossip port. One answer is enough for success.`,
     summary: "Makes an agent leave its pool and stop",
     about: "Makes the agent leave its pool gracefully and stop. The other members list it as left, not as failed.",
     flags: RPC_FLAGS,
+    meantBy: (word) => `"force-leave ${word}", which marks a failed member as left`,
     load: () => import("../commands/leave.ts"),
   },
   {
@@ -63,6 +72,7 @@ The patterns are regular expressions in RE2's syntax and must match the whole te
       FORMAT,
       ...RPC_FLAGS,
     ],
+    meantBy: memberFilter,
     load: () => import("../commands/members.ts"),
   },
   {
