@@ -121,6 +121,7 @@ esac
       }
       await page.locator(".legend li").filter({ hasText: "db 4" }).waitFor();
       await page.getByText("alice joined").waitFor({ state: "detached" });
+      expect(await page.getByText("as alice sees it").isVisible()).toBe(true);
     });
   });
 

@@ -81,8 +81,8 @@ test("all views and actions", async () => {
 
     await browser.press("Members");
     note("Members");
-    await browser.press("Duration");
-    await browser.press("Duration");
+    await browser.press("In this status");
+    await browser.press("In this status");
     await browser.enter("Search", "role=web");
     await browser.enter("Status", "alive");
     note("Members, sorted and chosen");

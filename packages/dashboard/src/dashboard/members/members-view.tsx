@@ -19,7 +19,7 @@ const TITLES: Readonly<Record<Column, string>> = {
   name: "Name",
   status: "Status",
   address: "Address",
-  since: "Duration",
+  since: "In this status",
   rtt: "Round trip",
 };
 
