@@ -160,6 +160,15 @@ describe.skipIf(!hasChromium)("the lab", () => {
   fullTest("the keyboard takes the whole course on a laptop", () => takeCourse(Number.POSITIVE_INFINITY, laptop));
   fullTest("the keyboard takes the whole course on a phone", () => takeCourse(Number.POSITIVE_INFINITY, phone));
 
+  test("the first screen of 1440 × 900 has the name, the way to the manual and the timeline", async () => {
+    await visiting({ viewport: { width: 1440, height: 900 } }, async (visit) => {
+      expect(await visit.page.getByRole("heading", { level: 1 }).textContent()).toContain("Hearsay");
+      await expectOnScreen(visit, ".transport");
+      await visit.page.getByRole("link", { name: "manual" }).click();
+      await expectOnScreen(visit, "#manual");
+    });
+  });
+
   test("the whole picture stays in view beside the first and the last setting, in each layout", async () => {
     await using visit = await Visit.open(url, { reducedMotion: "reduce" });
     const { page } = visit;
@@ -180,7 +189,7 @@ describe.skipIf(!hasChromium)("the lab", () => {
       await ring.focus();
       await ring.press("PageUp");
       await ring.press("ArrowRight");
-      await press(visit, "Kill 10");
+      await press(visit, "Lose machine 10");
       await expect.poll(() => ring.getAttribute("aria-valuetext")).toContain("member 10, dead");
       await press(visit, "Restart 10");
       await expect.poll(() => ring.getAttribute("aria-valuetext")).toContain("member 10, running");
@@ -230,7 +239,7 @@ describe.skipIf(!hasChromium)("the lab", () => {
         await visit.page.getByRole("radio", { name: mode, exact: true }).check();
         // A new pool repeats the last action.
         if (mode === "Push" || mode === "Heartbeats")
-          await press(visit, isEpidemic ? "Infect a member" : "Kill a member");
+          await press(visit, isEpidemic ? "Infect a member" : "Lose a machine");
         await expect.poll(() => headline(visit)).toMatch(isEpidemic ? /^All 100 .* rounds/ : /^All 99 others know/);
       }
     });

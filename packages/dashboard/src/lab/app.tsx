@@ -66,10 +66,10 @@ export function App(): JSX.Element {
   return (
     <>
       <header class="top">
-        <h1>How gossip spreads through a pool of machines</h1>
+        <h1>Hearsay lab: how gossip spreads through a pool of machines</h1>
         <p class="prose">
-          Each dot is a machine that knows the others. There is no master. Infect a member, or{" "}
-          <a href="#course">take the course</a>.
+          Each dot is a machine that knows the others. There is no master. Infect a member,{" "}
+          <a href="#course">take the course</a>, or <a href="#manual">find the manual</a>.
         </p>
         {unknownTour !== undefined && !visit && (
           <p role="alert">The lab has no tour “{unknownTour}”. Choose a tour from the course.</p>
@@ -118,6 +118,11 @@ export function App(): JSX.Element {
           <TourList running={visit?.tour} isFirst={!visit && tried.size === 0} onTour={(tour) => goTo(tour, 0)} />
         </div>
         <Repeat lab={lab} />
+        {/* The page refers to no other site, and its server has only the built pages. */}
+        <p id="manual">
+          Hearsay's manual begins at <code>docs/README.md</code>, in a clone and in <code>node_modules/hearsay</code>.{" "}
+          <code>docs/internals/lab.md</code> explains this page.
+        </p>
       </main>
     </>
   );

@@ -82,7 +82,7 @@ test("the lab", async () => {
     await browser.setMedia("(prefers-reduced-motion: reduce)", true);
     await browser.wait(100);
     draw("A paused member is suspected");
-    await browser.press("Kill 1");
+    await browser.press("Lose machine 1");
     await browser.enter("Speed", "10");
     await browser.wait(2000);
     say("A death");

@@ -104,8 +104,8 @@ test("controls without a use say so", async () => {
       .map((button) => `${button.textContent}${(button as { disabled?: boolean }).disabled ? ", impossible" : ""}`);
   expect(verbs()).toEqual([
     "Infect a memberonly with gossip, impossible",
-    "Kill a memberits machine fails",
-    "Crash a memberonly with SWIM, impossible",
+    "Lose a machineit falls silent",
+    "Crash a processonly with SWIM, impossible",
     "Pause a memberfor 9 s",
     "Cutthe network in two",
     "Healthe network, impossible",
@@ -118,7 +118,7 @@ test("actions concern the chosen member", async () => {
   fire(browser.role("slider"), "keydown", { key: "End" });
   await browser.wait();
   await browser.press("Infect 99");
-  await browser.press("Kill 99");
+  await browser.press("Lose machine 99");
   await browser.press("Pause 99");
   await browser.press("Cut");
   expect(sent()).toEqual([

@@ -33,13 +33,13 @@ test("a dead member can only be restarted, where there is gossip", () => {
   expect(texts("swim")).toEqual([
     "Infect 0: the member is dead",
     "Restart 0: and join again (restart)",
-    "Crash 0: the member is dead",
+    "Crash process 0: the member is dead",
     "Pause 0: the member is dead",
   ]);
   expect(texts("central")).toEqual([
     "Infect 0: only with gossip",
     "Restart 0: only with gossip",
-    "Crash 0: only with SWIM",
+    "Crash process 0: only with SWIM",
     "Pause 0: the member is dead",
   ]);
 });
@@ -52,6 +52,6 @@ test("a pause lasts long enough for a suspicion, with any number of members", ()
 
 test("a crash names the selected member only if the new pool has it", () => {
   const crashes = [49, 77].map((selected) => offerOf("crash", defaultSettings, frame, selected));
-  expect(crashes.map(({ label }) => label)).toEqual(["Crash 49", "Crash a member"]);
+  expect(crashes.map(({ label }) => label)).toEqual(["Crash process 49", "Crash a process"]);
   expect(crashes[0]!.action!()).toEqual({ type: "crash", member: 49 });
 });

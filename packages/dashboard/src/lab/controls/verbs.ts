@@ -42,14 +42,17 @@ export function offerOf(verb: Verb, settings: LabSettings, frame: Frame, selecte
         const hint = can ? "and join again" : "only with gossip";
         return offer("restart", `Restart ${target}`, hint, can && (() => ({ type: "restart", member: member() })));
       }
-      return offer("kill", `Kill ${target}`, "its machine fails", () => ({ type: "kill", member: member() }));
+      return offer("kill", `Lose ${named("machine", selected)}`, "it falls silent", () => ({
+        type: "kill",
+        member: member(),
+      }));
     case "crash": {
       const size = Math.min(members, mostHearsayNodes);
-      const effect = settings.crashReports ? "its process ends" : `in a new pool of ${size}`;
+      const effect = settings.crashReports ? "its machine stays up" : `in a new pool of ${size}`;
       const hint = mode !== "swim" ? "only with SWIM" : isDead ? "the member is dead" : effect;
       const can = mode === "swim" && !isDead;
       // The new pool may lack the selected member.
-      const label = `Crash ${selected !== undefined && selected >= size ? "a member" : target}`;
+      const label = `Crash ${named("process", selected !== undefined && selected < size ? selected : undefined)}`;
       return offer("crash", label, hint, can && (() => ({ type: "crash", member: member() % size })));
     }
     case "pause": {
@@ -64,6 +67,11 @@ export function offerOf(verb: Verb, settings: LabSettings, frame: Frame, selecte
     case "heal":
       return offer("heal", "Heal", "the network", isCut(frame) && (() => ({ type: "heal" })));
   }
+}
+
+/** "a machine", or "machine 7". A phone shows no hints, so a label must say what fails. */
+function named(noun: string, member: number | undefined): string {
+  return member === undefined ? `a ${noun}` : `${noun} ${member}`;
 }
 
 function offer(icon: IconName, label: string, hint: string, action: (() => LabAction) | false): Offer {

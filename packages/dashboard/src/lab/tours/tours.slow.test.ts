@@ -250,7 +250,7 @@ test("a higher fan-out ends to the left of the previous curve, at a higher packe
   expect(costs().map(({ title }) => title)).toEqual(["push, 20 members so far", "SWIM, 100 members"]);
   expect(textOf(".curve")).toMatch(/100 %0 ms/);
   await browser.enter("SWIM", true);
-  await browser.press("Kill 0");
+  await browser.press("Lose machine 0");
   expect(costs().map(({ title }) => title)).toEqual(["this run so far"]);
 });
 
@@ -275,7 +275,7 @@ test("a step ends at the same moment if it is watched, skipped or repeated; afte
 });
 
 test("a crash in the first pool makes a pool with crash reports, which knows of it within half a second", async () => {
-  await browser.press("Crash a member");
+  await browser.press("Crash a process");
   await vi.waitUntil(() => browser.wait(100).then(() => frame().story?.milestones.all), {
     interval: 1,
     timeout: 60_000,
