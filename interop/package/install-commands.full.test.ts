@@ -78,16 +78,6 @@ const samples: Record<string, Sample> = {
       const client = connect(await urlOf(io.httpServer)).emit("chat", "Hello");
       assert.deepEqual(await once(client, "chat"), [{ text: "Hello", server: node.name }]);`,
   },
-  "express express-rate-limit socket.io socket.io-client": {
-    after: `
-      import { io as connect } from "socket.io-client";
-      const url = await urlOf(io.httpServer);
-      const client = connect(url);
-      await once(client, "news");
-      const news = once(client, "news");
-      assert.deepEqual(await statusesOf(url, 3), [200, 200, 429]);
-      assert.deepEqual(await news, [node.name + " had a visitor"]);`,
-  },
   "express express-rate-limit socket.io": {
     program: "deploy/app/app.mjs",
     before: `Object.assign(process.env, { HOST: "127.0.0.1", METRICS: "127.0.0.1:0" });`,

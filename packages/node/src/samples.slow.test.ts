@@ -92,7 +92,7 @@ test("guides/replicated-state.md and counters.md", async () => {
   const programs = [...fragments("guides/replicated-state.md"), ...fragments("guides/counters.md")];
   expect(programs.length).toBeGreaterThanOrEqual(6);
   for (const program of programs) {
-    await run(program, { node, os, createNode: create, stateFile: join(folder, "b"), console: silent });
+    await run(program, { node, os, console: silent });
   }
   expect(node.shared.get("feature/search")).toEqual({ enabled: false });
   expect([node.counter("jobs-done").value(), node.aggregates()]).toEqual([0n, ["load"]]);
