@@ -264,18 +264,18 @@ const lastIncarnation = alwaysAccepted;
 const claims: Readonly<Record<string, (scene: Scene) => void>> = {
   "A is suspect": (scene) =>
     scene.send({ type: MessageType.suspect, node: victimName, incarnation: scene.before.incarnation, from: "node-2" }),
-  "A is suspect, with an incarnation near the end of the range, to A": (scene) => {
+  "A is suspect (told to A itself, with a very high incarnation)": (scene) => {
     scene.sendToSubject({ type: MessageType.suspect, node: victimName, incarnation: 0xfffe_ffff, from: "node-2" });
     scene.send({ type: MessageType.suspect, node: victimName, incarnation: scene.before.incarnation, from: "node-2" });
   },
   "A is dead": (scene) =>
     scene.send({ type: MessageType.dead, node: victimName, incarnation: scene.before.incarnation, from: "node-2" }),
-  "A is dead, with the highest incarnation": (scene) =>
+  "A is dead (with the highest incarnation)": (scene) =>
     scene.send({ type: MessageType.dead, node: victimName, incarnation: lastIncarnation, from: "node-2" }),
   "A has left": (scene) =>
     scene.send({ type: MessageType.dead, node: victimName, incarnation: scene.before.incarnation, from: victimName }),
-  "A has left, in a push/pull": (scene) => scene.exchange({ state: 3 }),
-  "A has left, in Serf's messages": (scene) => {
+  "A has left (sent in a push/pull)": (scene) => scene.exchange({ state: 3 }),
+  "A has left (sent in Serf's messages)": (scene) => {
     const lTime = scene.liar.machine.serf.stats().memberTime + 5;
     scene.sendUser(encodeLeave({ lTime, node: victimName, prune: true }));
     scene.exchange(
@@ -303,31 +303,31 @@ const claims: Readonly<Record<string, (scene: Scene) => void>> = {
     scene.send({ type: MessageType.suspect, node: victimName, incarnation: scene.before.incarnation, from: "node-2" });
   },
   "A has other tags": (scene) => scene.send(scene.alive({ meta: Uint8Array.of(0xff, 0x80) })),
-  "A is alive, after its leave": (scene) => {
+  "A is alive, although it has left": (scene) => {
     scene.end(true);
     scene.send(scene.alive());
     scene.sendExtension(scene.oldClaim());
   },
-  "A is alive, after its crash": (scene) => {
+  "A is alive, although it has crashed": (scene) => {
     scene.end(false);
     scene.send(scene.alive());
     scene.sendExtension(scene.oldClaim());
   },
-  "A is alive, to a member that has just started": (scene) => {
+  "A is alive, although it has left (told to a new member)": (scene) => {
     scene.end(true);
     scene.newcomer();
     scene.send(scene.alive());
     scene.sendExtension(scene.oldClaim());
   },
-  "this other process is A, after its crash": (scene) => {
+  "An impostor joins under the name of A, which has crashed": (scene) => {
     scene.end(false);
     scene.impersonate();
   },
-  "A answers pings, by another process at its address": (scene) => {
+  "An impostor at the address of the crashed A answers its pings": (scene) => {
     scene.replace();
     scene.expectFailure(20_000);
   },
-  "A answers pings, by a relay": (scene) => {
+  "A has answered an indirect ping, although its machine is lost": (scene) => {
     scene.acknowledgeAll();
     scene.pool.world.crash(scene.victim, { host: true });
     scene.expectFailure(20_000);
@@ -343,41 +343,42 @@ const claims: Readonly<Record<string, (scene: Scene) => void>> = {
 
 /** False data in the subject's name. */
 const dataClaims: Readonly<Record<string, (scene: Scene) => void>> = {
-  "A has changed its key": (scene) =>
+  "A has changed one of its own keys": (scene) =>
     scene.sendWrites(
       [{ key, version: scene.liar.machine.state.versionOf(victimName) + 1, value: Uint8Array.of(9) }],
       false,
     ),
-  "A has deleted its key": (scene) =>
+  "A has deleted one of its own keys": (scene) =>
     scene.sendWrites([{ key, version: scene.liar.machine.state.versionOf(victimName) + 1, value: null }], false),
-  "A has restarted, and has no keys": (scene) => scene.sendWrites([], true),
-  "A has counted less": (scene) => scene.sendCount(1, 1),
-  "A has counted more": (scene) => scene.sendCount(1000, 2),
+  "A has restarted, and has no own keys": (scene) => scene.sendWrites([], true),
+  "A has added less to a counter": (scene) => scene.sendCount(1, 1),
+  "A has added more to a counter": (scene) => scene.sendCount(1000, 2),
 };
 
-const words: Readonly<Record<string, string>> = {
-  "member-failed": "failed",
-  "member-leave": "left",
-  "member-update": "changed",
-  "member-join": "alive",
-  "member-reap": "removed",
-  kept: "kept alive",
-  keyring: "keyring changed",
-  deleted: "key deleted",
-  written: "key changed",
-  counted: "count changed",
+/** The table's sentences, by the honest members' observations, in the order of their first occurrence. */
+const effects: Readonly<Record<string, string>> = {
+  "": "No effect",
+  "member-failed, member-join": "A is reported as failed, then returns",
+  "member-join, member-failed": "A seems to return, then is reported as failed",
+  "member-join, member-failed, member-leave": "A seems to return, then is reported as failed and as left",
+  "member-join": "The impostor is listed as A",
+  "member-update": "Members report a change of A",
+  kept: "A is still listed as alive 20 s later",
+  keyring: "Members install the key",
+  written: "The key's value changes",
+  "deleted, written": "The key disappears, then returns",
+  counted: "A's contribution changes",
 };
 
-const seenBy = ({ seen }: Scene): string =>
-  Object.keys(words)
-    .filter((type) => seen.has(type))
-    .map((type) => words[type])
-    .join(", ") || "no effect";
+function seenBy({ seen }: Scene): string {
+  const observations = [...seen].join(", ");
+  return effects[observations] ?? observations;
+}
 
 /** What the honest members believed within the next 30 s. */
 function outcome(claim: string, mode: Mode): string {
   // In a pool of five, each member is a relay for each indirect ping.
-  const scene = new Scene(mode, claim.endsWith("by a relay") ? 5 : 8);
+  const scene = new Scene(mode, claim.includes("an indirect ping") ? 5 : 8);
   claims[claim]!(scene);
   scene.pool.world.run(30_000);
   return seenBy(scene);
@@ -397,7 +398,7 @@ function dataOutcomes(mode: Mode): string[] {
 
 /** The table in SECURITY.md: the outcomes by claim. */
 const page = readFileSync(new URL("../../SECURITY.md", import.meta.url), "utf8");
-const [lines] = page.slice(page.indexOf("| claim about A")).split("\n\n");
+const [lines] = page.slice(page.indexOf("| False claim")).split("\n\n");
 const table = new Map(
   lines!.split("\n").map((line): [string, string[]] => {
     const [claim, ...outcomes] = line.slice(2, -2).split(" | ");
@@ -407,10 +408,10 @@ const table = new Map(
 
 describe("SECURITY.md says what false claims do", () => {
   it("has a row for each", () => {
-    const names = ["claim about A", "---", ...Object.keys(claims), ...Object.keys(dataClaims)];
+    const names = ["False claim", "---", ...Object.keys(claims), ...Object.keys(dataClaims)];
     expect([...table.keys()]).toEqual(names);
-    expect(table.get("claim about A")).toEqual(modes.map((mode) => `\`${mode}\``));
-    for (const name of names.slice(2)) expect(table.get(name)!.at(-1), name).toBe("no effect");
+    expect(table.get("False claim")).toEqual(modes.map((mode) => `\`${mode}\``));
+    for (const name of names.slice(2)) expect(table.get(name)!.at(-1), name).toBe("No effect");
   });
 
   it.each(Object.keys(claims))("%s", (claim) => {
