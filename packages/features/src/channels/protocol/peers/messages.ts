@@ -145,14 +145,20 @@ export interface Hello {
   readonly part?: Part;
 }
 
-export type ChannelMessage =
-  | Hello
-  | Query
-  | Holdings
-  | { readonly type: "digest"; readonly channel: string; readonly checksum: number }
-  | { readonly type: "ack"; readonly channel: string; readonly generation: number; readonly last: number }
-  | Positions
-  | Data;
+interface Digest {
+  readonly type: "digest";
+  readonly channel: string;
+  readonly checksum: number;
+}
+
+interface Ack {
+  readonly type: "ack";
+  readonly channel: string;
+  readonly generation: number;
+  readonly last: number;
+}
+
+export type ChannelMessage = Hello | Query | Holdings | Digest | Ack | Positions | Data;
 
 /** `list-messages.ts` decodes the kinds "list" and "listed". */
 const kinds = ["hello", "digest", "positions", "data", "run", "ack", "list", "listed", "query", "holdings"] as const;
@@ -343,106 +349,155 @@ export function decodeChannelMessage(bytes: Uint8Array, isFrame = false): Channe
   if (bytes[0] !== channelMessageType) return undefined;
   const reader = new Reader(bytes, 1);
   const fields = reader.array();
-  const type = kinds[reader.uint(kinds.length - 1)]!;
+  const kind = kinds[reader.uint(kinds.length - 1)]!;
   const channel = reader.text();
-  const message = decodeFields(reader, type, channel, fields - 2, isFrame);
+  const message = decodeFields(reader, kind, channel, fields - 2, isFrame);
   return reader.ok && reader.remaining === 0 && channel !== "" ? message : undefined;
 }
 
+/** @param fields the number of fields after the kind and the channel */
 function decodeFields(
   reader: Reader,
-  type: (typeof kinds)[number],
+  kind: (typeof kinds)[number],
   channel: string,
   fields: number,
   isFrame: boolean,
 ): ChannelMessage | undefined {
-  if (type === "hello") {
-    if (fields < 2 || fields > 4) return undefined;
-    const [subscribed, ageMs] = [reader.bool(), reader.uint(maxIndex)];
-    const all = fields > 2 && reader.bool();
-    return { type, channel, subscribed, ageMs, all, ...(fields > 3 ? { part: readPart(reader) } : {}) };
+  switch (kind) {
+    case "hello":
+      return decodeHello(reader, channel, fields);
+    case "digest":
+      return decodeDigest(reader, channel, fields);
+    case "positions":
+      return decodePositions(reader, channel, fields);
+    case "data":
+      return decodeData(reader, channel, fields);
+    case "run":
+      return decodeRun(reader, channel, fields, isFrame);
+    case "ack":
+      return decodeAck(reader, channel, fields);
+    case "query":
+      return decodeQuery(reader, channel, fields);
+    case "holdings":
+      return decodeHoldings(reader, channel, fields);
+    case "list":
+    case "listed":
+      return undefined;
   }
-  if (type === "digest") return fields === 1 ? { type, channel, checksum: reader.uint(0xffff_ffff) } : undefined;
-  if (type === "ack")
-    return fields === 2
-      ? { type, channel, generation: reader.uint(maxGeneration), last: reader.uint(maxIndex) }
-      : undefined;
-  if (type === "list" || type === "listed") return undefined;
-  if (type === "query" || type === "holdings") return decodeInquiry(reader, type, channel, fields);
-  if (type === "positions") {
-    if (fields !== 7 && fields !== 10) return undefined;
-    const [subscribed, reply, greeting] = [reader.bool(), reader.bool(), reader.bool()];
-    const [more, isComplete] = [reader.bool(), reader.bool()];
-    const [from = "", to = ""] = reader.text().split("\0");
-    const positions = Array.from({ length: reader.array() }, () => decodePosition(reader));
-    if (!positions.every((position) => position !== undefined)) return undefined;
-    const range = isComplete ? ([from, to] as const) : undefined;
-    const hello = !isComplete && /^\d{1,15}$/.test(from) ? { helloAgeMs: Number(from) } : {};
-    const full = !isComplete && to === fullText ? { isFull: true } : {};
-    const message = { type, channel, subscribed, reply, greeting, more, range, positions, ...hello, ...full };
-    if (fields === 7) return message;
-    const part = readPart(reader);
-    return { ...message, part, passed: { generation: reader.uint(maxGeneration), index: reader.uint(maxIndex) } };
-  }
-  if (fields !== 9 && fields !== (type === "run" ? 12 : 8)) return undefined;
+}
+
+function decodeHello(reader: Reader, channel: string, fields: number): Hello | undefined {
+  if (fields < 2 || fields > 4) return undefined;
+  const [subscribed, ageMs] = [reader.bool(), reader.uint(maxIndex)];
+  const all = fields > 2 && reader.bool();
+  return { type: "hello", channel, subscribed, ageMs, all, ...(fields > 3 ? { part: readPart(reader) } : {}) };
+}
+
+function decodeDigest(reader: Reader, channel: string, fields: number): Digest | undefined {
+  if (fields !== 1) return undefined;
+  return { type: "digest", channel, checksum: reader.uint(0xffff_ffff) };
+}
+
+function decodePositions(reader: Reader, channel: string, fields: number): Positions | undefined {
+  const hasZones = fields === 10;
+  if (fields !== 7 && !hasZones) return undefined;
+  const [subscribed, reply, greeting] = [reader.bool(), reader.bool(), reader.bool()];
+  const [more, isComplete] = [reader.bool(), reader.bool()];
+  const [from = "", to = ""] = reader.text().split("\0");
+  const positions = Array.from({ length: reader.array() }, () => decodePosition(reader));
+  if (!positions.every((position) => position !== undefined)) return undefined;
+  const range = isComplete ? ([from, to] as const) : undefined;
+  const hello = !isComplete && /^\d{1,15}$/.test(from) ? { helloAgeMs: Number(from) } : {};
+  const full = !isComplete && to === fullText ? { isFull: true } : {};
+  const type = "positions";
+  const message: Positions = { type, channel, subscribed, reply, greeting, more, range, positions, ...hello, ...full };
+  if (!hasZones) return message;
+  const part = readPart(reader);
+  return { ...message, part, passed: { generation: reader.uint(maxGeneration), index: reader.uint(maxIndex) } };
+}
+
+function decodeData(reader: Reader, channel: string, fields: number): Data | undefined {
+  const hasZones = fields === 9;
+  if (fields !== 8 && !hasZones) return undefined;
   const sender = reader.text();
   const generation = reader.uint(maxGeneration);
   const [first, index] = [reader.uint(maxIndex), reader.uint(maxIndex)];
-  const [number, count] = [reader.uint(maxSegments), reader.uint(maxSegments)];
+  const segment = readSegment(reader);
   const reply = reader.bool();
-  const segment = count === 0 ? undefined : ([number, count] as const);
   if (sender === "" || first === 0 || index < first) return undefined;
-  if (type === "run") {
-    const seq = reader.uint(maxIndex);
-    const sizes = readNumbers(reader, 2 * maxRunBytes);
-    const datedBy = fields === 12 ? reader.uint(maxGeneration) : undefined;
-    const datedAt = fields === 12 ? reader.uint(maxIndex) : undefined;
-    const ages = fields === 12 ? readNumbers(reader, maxIndex) : [];
-    const records = decodeBlock(reader, seq, sizes, ages, isFrame);
-    if (!records) return undefined;
-    return {
-      type: "data",
-      channel,
-      sender,
-      generation,
-      first,
-      index,
-      segment,
-      reply,
-      records,
-      isRun: true,
-      datedAt,
-      datedBy,
-    };
-  }
   const records = Array.from({ length: reader.array() }, () => decodeRecord(reader));
   if (!records.every((record) => record !== undefined)) return undefined;
-  const message = { type, channel, sender, generation, first, index, segment, reply, records };
-  return fields === 8 ? message : { ...message, droppedMs: reader.uint(maxIndex) };
+  const message: Data = { type: "data", channel, sender, generation, first, index, segment, reply, records };
+  return hasZones ? { ...message, droppedMs: reader.uint(maxIndex) } : message;
 }
 
-function decodeInquiry(
-  reader: Reader,
-  type: "query" | "holdings",
-  channel: string,
-  fields: number,
-): Query | Holdings | undefined {
+function decodeRun(reader: Reader, channel: string, fields: number, isFrame: boolean): Data | undefined {
+  const isDated = fields === 12;
+  if (fields !== 9 && !isDated) return undefined;
+  const sender = reader.text();
+  const generation = reader.uint(maxGeneration);
+  const [first, index] = [reader.uint(maxIndex), reader.uint(maxIndex)];
+  const segment = readSegment(reader);
+  const reply = reader.bool();
+  if (sender === "" || first === 0 || index < first) return undefined;
+  const seq = reader.uint(maxIndex);
+  const sizes = readNumbers(reader, 2 * maxRunBytes);
+  const datedBy = isDated ? reader.uint(maxGeneration) : undefined;
+  const datedAt = isDated ? reader.uint(maxIndex) : undefined;
+  const ages = isDated ? readNumbers(reader, maxIndex) : [];
+  const records = decodeBlock(reader, seq, sizes, ages, isFrame);
+  if (!records) return undefined;
+  return {
+    type: "data",
+    channel,
+    sender,
+    generation,
+    first,
+    index,
+    segment,
+    reply,
+    records,
+    isRun: true,
+    datedAt,
+    datedBy,
+  };
+}
+
+function decodeAck(reader: Reader, channel: string, fields: number): Ack | undefined {
+  if (fields !== 2) return undefined;
+  return { type: "ack", channel, generation: reader.uint(maxGeneration), last: reader.uint(maxIndex) };
+}
+
+function decodeQuery(reader: Reader, channel: string, fields: number): Query | undefined {
+  if (fields !== 2) return undefined;
   const sender = reader.text();
   const ageMs = reader.uint(maxIndex);
-  if (sender === "" || fields !== (type === "query" ? 2 : 3)) return undefined;
-  if (type === "query") return { type, channel, sender, ageMs };
+  return sender === "" ? undefined : { type: "query", channel, sender, ageMs };
+}
+
+function decodeHoldings(reader: Reader, channel: string, fields: number): Holdings | undefined {
+  if (fields !== 3) return undefined;
+  const sender = reader.text();
+  const ageMs = reader.uint(maxIndex);
   const count = reader.array();
-  const logs: Holding[] = [];
-  while (logs.length < Math.min(count, maxLogs)) {
-    if (reader.array() !== 9) return undefined;
-    const generation = reader.uint(maxGeneration);
-    const [first, last, seq] = [reader.uint(maxIndex), reader.uint(maxIndex), reader.uint(maxIndex)];
-    const start = { index: reader.uint(last), seq: reader.uint(maxIndex) };
-    const known = { index: reader.uint(maxIndex), seq: reader.uint(maxIndex) };
-    if (first < 1 || first > last + 1) return undefined;
-    logs.push({ position: { sender, generation, first, last, seq, next: 0 }, start, known, isWitness: reader.bool() });
-  }
-  return count === logs.length ? { type, channel, sender, ageMs, logs } : undefined;
+  if (sender === "" || count < 0 || count > maxLogs) return undefined;
+  const logs = Array.from({ length: count }, () => decodeHolding(reader, sender));
+  return logs.every((log) => log !== undefined) ? { type: "holdings", channel, sender, ageMs, logs } : undefined;
+}
+
+function decodeHolding(reader: Reader, sender: string): Holding | undefined {
+  if (reader.array() !== 9) return undefined;
+  const generation = reader.uint(maxGeneration);
+  const [first, last, seq] = [reader.uint(maxIndex), reader.uint(maxIndex), reader.uint(maxIndex)];
+  const start = { index: reader.uint(last), seq: reader.uint(maxIndex) };
+  const known = { index: reader.uint(maxIndex), seq: reader.uint(maxIndex) };
+  if (first < 1 || first > last + 1) return undefined;
+  return { position: { sender, generation, first, last, seq, next: 0 }, start, known, isWitness: reader.bool() };
+}
+
+function readSegment(reader: Reader): Data["segment"] {
+  const [number, count] = [reader.uint(maxSegments), reader.uint(maxSegments)];
+  return count === 0 ? undefined : [number, count];
 }
 
 function readNumbers(reader: Reader, most: number): number[] {
