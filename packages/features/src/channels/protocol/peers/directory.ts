@@ -2,13 +2,22 @@
  * The subscriptions of all members of revision 3 and later in a zone. A member that uses channels sends the changes of its own list to each other
  * member, one batch at a time, until the batch is answered. The answer says where each subscription begins. A member that has never used
  * a channel keeps no lists: it answers that it needs none, and asks for all of them at its first use.
+ *
+ * `PeerList` is the copy of a member's list, `ListDelivery` sends this node's list to the member, and `ClockOffset` converts its times.
+ *
+ *     member    condition             next
+ *     unknown   in `#unknown`         known: the copy has reached the member's latest version. failed or removed: `onPeerGone`
+ *     known     neither               unknown: `onPeer`, a restart, or a copy that is too old. failed or removed: `onPeerGone`
+ *     failed    `failedAt` is set     unknown: `onPeer`. removed: `onPeerGone` for good. The copy is kept for `keepFailedMs`
  */
 import { Fifo } from "@hearsay/core";
+import { ClockOffset } from "./clock-offset.ts";
 import type { Delays } from "./delays.ts";
-import { answerMs, greetEveryMs, greetLaterMs, lateMs } from "./handshakes.ts";
+import { lateMs } from "./handshakes.ts";
+import { type Answer, ListDelivery } from "./list-delivery.ts";
 import { type List, type Listed, listOverhead, type Start } from "./list-messages.ts";
-import { Margin } from "./margin.ts";
 import { maxSubscriptions, OwnList } from "./own-list.ts";
+import { PeerList } from "./peer-list.ts";
 import { frameBytes, type Transport } from "./transport.ts";
 
 /** Most subscriptions of all other members that are kept. */
@@ -17,12 +26,6 @@ const maxListings = 8 * maxSubscriptions;
 const keepFailedMs = 600_000;
 /** More changes than this are worth a connection. */
 const manyChanges = 256;
-/** By how much the rates of two clocks can differ. */
-const maxDrift = 1e-3;
-/** Time that a member gets for each member of the pool to answer a list, when all members begin to use channels together: ms. */
-const crossingMs = 1;
-/** Most processes of one member whose answers are remembered. */
-const maxAnswers = 16;
 
 /** The channels of the node. */
 interface DirectoryHost {
@@ -49,16 +52,6 @@ interface DirectoryHost {
   onFull(): void;
 }
 
-/** A process that has answered the announcement of a subscription. */
-export interface Answer {
-  /** Generation of its first messages since then. */
-  readonly generation: number;
-  /** Since when this node knows the process: ms. */
-  readonly knownAt: number;
-  /** Whether it has answered soon after its name appeared, so that this node has not missed an earlier process of that name. */
-  readonly isFirst: boolean;
-}
-
 class Peer {
   readonly name: string;
   /** Of its process, and since when that is known: ms. */
@@ -68,28 +61,11 @@ class Peer {
   metAt = 0;
   /** See `Answer`. */
   isFirst = true;
-  /** Its subscriptions, with the time at which each began, and at which it was announced: ms. */
-  listings: Map<string, { readonly version: number; since: number; readonly at: number }> | undefined;
-  /** See `OwnList`. */
-  version = 0;
-  floor = 0;
-  /** Up to which version it has this node's list. */
-  cursor = 0;
-  /** By process, the oldest first: up to which version it has answered. */
-  answers: (Answer & { readonly version: number })[] = [];
-  /** Whether it has sent a list, and so keeps the lists of other members. */
-  isUser = false;
-  /** Whether it must answer even if it has all changes. */
-  isAsked = true;
-  /** Lists sent since its last answer, and when the next one is due: ms. */
-  tries = 0;
-  sendAt = 0;
-  /** Set while its answers are late. */
-  margin: Margin | undefined;
   failedAt: number | undefined;
-  /** This node's clock minus its clock, judged by the list with the shortest delay, and when that was last checked: ms. */
-  offsetMs = Number.POSITIVE_INFINITY;
-  offsetAt = 0;
+  /** The list and the clock belong to its process. The delivery remembers the answers of earlier processes, too. */
+  list = new PeerList();
+  clock = new ClockOffset();
+  readonly delivery = new ListDelivery();
 
   constructor(name: string) {
     this.name = name;
@@ -155,18 +131,18 @@ export class Directory {
   /** The members that subscribe to a channel, failed ones included. */
   subscribers(channel: string): string[] {
     const names: string[] = [];
-    for (const { name, listings } of this.#peers.values()) if (listings?.has(channel)) names.push(name);
+    for (const { name, list } of this.#peers.values()) if (list.get(channel)) names.push(name);
     return names;
   }
 
   /** When a member's subscription began: ms. Undefined: it has none. */
   since(channel: string, name: string): number | undefined {
-    return this.#peers.get(name)?.listings?.get(channel)?.since;
+    return this.#peers.get(name)?.list.get(channel)?.since;
   }
 
   /** When a member has announced its subscription: ms. A resumed one began earlier, but lacks the messages before its position. */
   listedAt(channel: string, name: string): number | undefined {
-    return this.#peers.get(name)?.listings?.get(channel)?.at;
+    return this.#peers.get(name)?.list.get(channel)?.at;
   }
 
   /** Generation of a member's process; 0 if it is not known. */
@@ -183,7 +159,7 @@ export class Directory {
   /** The first process of a member that has answered this node's subscription. Undefined: none has. */
   answerOf(channel: string, name: string): Answer | undefined {
     const version = this.#own.versionOf(channel) ?? Number.POSITIVE_INFINITY;
-    return this.#peers.get(name)?.answers.find((answer) => answer.version >= version);
+    return this.#peers.get(name)?.delivery.answerOf(version);
   }
 
   /**
@@ -192,10 +168,7 @@ export class Directory {
    */
   localTime(name: string, generation: number, at: number, now: number): number {
     const peer = this.#peers.get(name);
-    if (peer?.generation !== generation) return now;
-    peer.offsetMs = Math.min(peer.offsetMs + (now - peer.offsetAt) * maxDrift, now - at);
-    peer.offsetAt = now;
-    return at + peer.offsetMs;
+    return peer?.generation === generation ? peer.clock.localTime(at, now) : now;
   }
 
   /**
@@ -223,7 +196,7 @@ export class Directory {
   ask(name: string, now: number): void {
     const peer = this.#peers.get(name);
     if (!peer || peer.failedAt !== undefined) return;
-    peer.isAsked = true;
+    peer.delivery.ask();
     this.#schedule(peer, now);
   }
 
@@ -235,11 +208,10 @@ export class Directory {
     this.#peers.set(name, peer);
     this.#unknown.add(peer);
     // The clock of a suspended machine has stood still.
-    if (peer.failedAt !== undefined) peer.offsetMs = Number.POSITIVE_INFINITY;
+    if (peer.failedAt !== undefined) peer.clock = new ClockOffset();
     peer.metAt = now;
     peer.failedAt = undefined;
-    peer.margin = undefined;
-    peer.tries = 0;
+    peer.delivery.onReturn();
     this.ask(name, now);
   }
 
@@ -264,15 +236,15 @@ export class Directory {
       let read = this.#own.latest;
       for (const peer of this.#peers.values()) {
         if (peer.failedAt !== undefined) continue;
-        read = Math.min(read, peer.cursor);
+        read = Math.min(read, peer.delivery.cursor);
         this.#schedule(peer, now);
       }
       this.#own.compact(read);
     }
     this.nextDeadline = Number.POSITIVE_INFINITY;
     for (const peer of this.#due) {
-      if (now >= peer.sendAt) this.#send(peer, now);
-      this.nextDeadline = Math.min(this.nextDeadline, peer.sendAt);
+      if (now >= peer.delivery.sendAt) this.#send(peer, now);
+      this.nextDeadline = Math.min(this.nextDeadline, peer.delivery.sendAt);
     }
     this.#checkAnnounced(now);
   }
@@ -290,81 +262,56 @@ export class Directory {
       const isFresh = message.type === "listed" && message.sentAt >= peer.generationAt;
       this.ask(from, now);
       if (message.generation < peer.generation && !isFresh) return;
-      peer.isFirst &&= peer.generation === 0 && peer.tries * greetEveryMs <= lateMs;
-      peer.generationAt = Math.floor(now);
-      this.#clear(peer, now);
-      peer.generation = message.generation;
-      peer.floor = 0;
-      peer.cursor = 0;
-      peer.isUser = false;
-      peer.offsetMs = Number.POSITIVE_INFINITY;
+      this.#onProcess(peer, message.generation, now);
     }
     if (message.type === "list") this.#onList(peer, message, now);
     else if (message.of === this.#host.generation) this.#onListed(peer, message, now);
-    if (peer.version >= message.latest) this.#onKnown(peer, now);
+    if (peer.list.version >= message.latest) this.#onKnown(peer, now);
     this.#schedule(peer, now);
     this.#checkAnnounced(now);
   }
 
-  #onList(peer: Peer, list: List, now: number): void {
-    const has = list.has[0] === this.#host.generation ? list.has[1] : 0;
-    // The member has just begun to use channels, or can be reached again.
-    if (!peer.isUser || peer.tries > 2) peer.sendAt = Math.max(now, this.#answerDueAt(peer));
-    peer.isUser = true;
-    peer.cursor = Math.min(peer.cursor, has);
-    const sentAt = this.localTime(peer.name, list.generation, list.sentAt, now);
-    if (list.floor > peer.floor) {
-      if (list.floor > peer.version) this.#clear(peer, now);
-      peer.floor = list.floor;
-    }
-    if (list.base > peer.version) {
-      this.#answer(peer.name, list, peer.version, []);
+  /** A message has come from the first known process of a member, or from a new one. */
+  #onProcess(peer: Peer, generation: number, now: number): void {
+    peer.isFirst &&= peer.generation === 0 && !peer.delivery.isOverdue;
+    peer.generationAt = Math.floor(now);
+    this.#clear(peer, now);
+    peer.generation = generation;
+    peer.list = new PeerList();
+    peer.clock = new ClockOffset();
+    peer.delivery.onRestart();
+  }
+
+  #onList(peer: Peer, batch: List, now: number): void {
+    const { name, list } = peer;
+    const has = batch.has[0] === this.#host.generation ? batch.has[1] : 0;
+    peer.delivery.onList(has, this.#peers.size, now);
+    const sentAt = this.localTime(name, batch.generation, batch.sentAt, now);
+    if (list.raiseFloor(batch.floor)) this.#clear(peer, now);
+    if (batch.base > list.version) {
+      this.#answer(name, batch, list.version, []);
       return;
     }
-    const isNew = list.upTo > peer.version;
-    if (isNew && !this.#hasSpace(peer, list, now)) {
+    if (batch.upTo > list.version && !this.#hasSpace(peer, batch, now)) {
       this.#host.onFull();
       return;
     }
     const starts: Start[] = [];
-    const changed: [channel: string, isListed: boolean][] = [];
-    for (const { channel, version, ageMs } of list.changes) {
-      peer.listings ??= new Map();
-      const { listings } = peer;
-      if (isNew && listings.get(channel)?.version !== version) {
-        this.#listings -= listings.size;
-        if (listings.delete(channel)) changed.push([channel, false]);
-        if (ageMs !== undefined) {
-          const since = sentAt - ageMs;
-          listings.set(channel, { version, since, at: this.#unknown.has(peer) ? Math.max(since, peer.metAt) : sentAt });
-          changed.push([channel, true]);
-        }
-        this.#listings += listings.size;
-      }
-      const listing = listings.get(channel);
-      if (listing?.version !== version || ageMs === undefined) continue;
-      // The copy with the shortest delay gives the best estimate.
-      listing.since = Math.min(listing.since, sentAt - ageMs);
-      const start = this.#host.startOf(channel, listing.since, now);
+    const sizeBefore = list.size;
+    const changed = list.take(batch, sentAt, this.#unknown.has(peer) ? peer.metAt : undefined, (channel, since) => {
+      const start = this.#host.startOf(channel, since, now);
       if (start) starts.push(start);
-    }
-    peer.version = Math.max(peer.version, list.upTo);
+    });
+    this.#listings += list.size - sizeBefore;
     // The starts precede the messages.
-    this.#answer(peer.name, list, list.upTo, starts);
-    for (const [channel, isListed] of changed) this.#host.onListing(channel, peer.name, isListed, now);
-  }
-
-  /** A member's first list may have crossed this node's first list. That one is not repeated while its answer may be under way. */
-  #answerDueAt({ tries, sendAt }: Peer): number {
-    return tries === 1
-      ? Math.min(sendAt, sendAt - greetEveryMs + this.#peers.size * crossingMs)
-      : Number.NEGATIVE_INFINITY;
+    this.#answer(name, batch, batch.upTo, starts);
+    for (const [channel, isListed] of changed) this.#host.onListing(channel, name, isListed, now);
   }
 
   #hasSpace(peer: Peer, { changes }: List, now: number): boolean {
     const more = changes.reduce((sum, { ageMs }) => sum + Number(ageMs !== undefined), 0);
     if (this.#listings + more > maxListings) this.#dropFailed(now, now);
-    return this.#listings + more <= maxListings && (peer.listings?.size ?? 0) + more <= 2 * maxSubscriptions;
+    return this.#listings + more <= maxListings && peer.list.size + more <= 2 * maxSubscriptions;
   }
 
   #answer(to: string, { generation: of, base, sentAt }: List, upTo: number, starts: readonly Start[]): void {
@@ -372,82 +319,66 @@ export class Directory {
     this.#transport.send(to, { type: "listed", ...batch, of, opens: this.#host.opens(), starts });
   }
 
-  #onListed(peer: Peer, { base, upTo, sentAt, opens, starts }: Listed, now: number): void {
-    if (base > peer.cursor || upTo > this.#own.latest) return;
-    if (upTo < base) {
-      if (base === peer.cursor) [peer.cursor, peer.sendAt] = [upTo, now];
-      return;
-    }
-    if (upTo < peer.cursor) return;
-    if (this.#isLate(peer, sentAt, starts, now)) {
-      if (upTo === peer.cursor && !peer.isAsked) return;
-      peer.margin ??= new Margin();
-      if (peer.margin.onLateAnswer(sentAt, now)) peer.sendAt = peer.margin.since;
+  #onListed(peer: Peer, listed: Listed, now: number): void {
+    const { name, delivery } = peer;
+    const { upTo, opens, starts } = listed;
+    if (!delivery.admit(listed, this.#own.latest, now)) return;
+    if (this.#isLate(peer, listed, now)) {
+      delivery.onLateAnswer(listed, now);
       return;
     }
     const answer = { generation: opens, knownAt: peer.generationAt, isFirst: peer.isFirst };
     for (const start of starts)
-      if ((this.#own.versionOf(start.channel) ?? upTo + 1) <= upTo) this.#host.onStart(peer.name, start, answer, now);
-    const last = peer.answers.at(-1);
-    if (upTo > (last?.version ?? 0)) {
-      const earlier = last?.generation === opens ? peer.answers.slice(0, -1) : peer.answers.slice(1 - maxAnswers);
-      peer.answers = [...earlier, { ...answer, version: upTo }];
-    }
-    // An answer to a repeated list does not double the lists in flight.
-    if (upTo > peer.cursor || upTo === this.#own.latest) {
-      peer.tries = 0;
-      peer.margin = undefined;
-      this.#delays.onAnswer(peer.name, now);
-    }
-    peer.sendAt = peer.tries === 0 ? now + (upTo < this.#own.latest ? 0 : greetEveryMs) : peer.sendAt;
-    peer.cursor = upTo;
-    peer.isAsked = false;
+      if ((this.#own.versionOf(start.channel) ?? upTo + 1) <= upTo) this.#host.onStart(name, start, answer, now);
+    if (delivery.onAnswer(answer, upTo, this.#own.latest, now)) this.#delays.onAnswer(name, now);
   }
 
   /** Whether the member may have read the list so late that a start skips messages. */
-  #isLate({ margin }: Peer, sentAt: number, starts: readonly Start[], now: number): boolean {
-    const delayMs = now - sentAt - (margin && sentAt >= margin.since ? margin.ms : 0);
+  #isLate({ delivery }: Peer, { sentAt, starts }: Listed, now: number): boolean {
+    const delayMs = delivery.delayMs(sentAt, now);
     const maySkip = ({ channel, last }: Start) => last > 0 && delayMs > this.#host.toleratedMs(channel, sentAt);
     return delayMs >= lateMs || starts.some(maySkip);
   }
 
   /** Has a list sent to a member if it lacks changes or owes an answer. */
   #schedule(peer: Peer, now: number): void {
-    const isBehind = peer.isAsked || peer.cursor < this.#own.latest;
+    const isBehind = peer.delivery.isBehind(this.#own.latest);
     if (peer.failedAt !== undefined || !(isBehind || this.#unknown.has(peer))) {
-      peer.tries = 0;
+      peer.delivery.stop();
       this.#due.delete(peer);
       return;
     }
-    if (isBehind && peer.tries === 0) peer.sendAt = now;
+    if (isBehind) peer.delivery.start(now);
     this.#due.add(peer);
-    this.nextDeadline = Math.min(this.nextDeadline, peer.sendAt);
+    this.nextDeadline = Math.min(this.nextDeadline, peer.delivery.sendAt);
   }
 
   #send(peer: Peer, now: number): void {
     const { latest, floor } = this.#own;
+    const { delivery } = peer;
+    const { cursor } = delivery;
     const transport = this.#transport;
-    const isLong = peer.isUser && latest - peer.cursor > manyChanges && transport.reaches(peer.name);
+    const isLong = delivery.isUser && latest - cursor > manyChanges && transport.reaches(peer.name);
     const bytes = isLong ? frameBytes : transport.packetBytes;
-    const { changes, upTo } = this.#own.read(peer.cursor, bytes - listOverhead, Math.floor(now));
+    const { changes, upTo } = this.#own.read(cursor, bytes - listOverhead, Math.floor(now));
     const list: List = {
       type: "list",
       generation: this.#host.generation,
       latest,
       floor,
-      base: peer.cursor,
+      base: cursor,
       // A simulated clock may be set back to before its start.
       sentAt: Math.max(0, Math.floor(now)),
-      has: [peer.generation, peer.version],
+      has: [peer.generation, peer.list.version],
       upTo,
       changes: changes.map(({ channel, version, ageMs }) => {
-        const marginMs = this.#host.marginMs(channel) + (peer.margin?.ms ?? 0);
+        const marginMs = this.#host.marginMs(channel) + delivery.marginMs;
         return { channel, version, ageMs: ageMs === undefined ? undefined : ageMs + marginMs };
       }),
     };
     transport.send(peer.name, list, isLong);
     this.#delays.onQuestion(peer.name, now);
-    peer.sendAt = now + (++peer.tries * greetEveryMs <= answerMs ? greetEveryMs : greetLaterMs);
+    delivery.onSent(now);
   }
 
   #onKnown(peer: Peer, now: number): void {
@@ -457,8 +388,8 @@ export class Directory {
   #checkAnnounced(now: number): void {
     if (this.#isChanged) return;
     for (let first = this.#announcing.first; first; first = this.#announcing.first) {
-      for (const { name, cursor } of this.#due) {
-        const checkAt = cursor < first.version ? this.#delays.waitFor(name, now) : undefined;
+      for (const { name, delivery } of this.#due) {
+        const checkAt = delivery.cursor < first.version ? this.#delays.waitFor(name, now) : undefined;
         if (checkAt === undefined) continue;
         this.nextDeadline = Math.min(this.nextDeadline, checkAt);
         return;
@@ -471,15 +402,13 @@ export class Directory {
   /** Drops the lists of members that have failed up to this time. */
   #dropFailed(until: number, now: number): void {
     for (const peer of this.#peers.values())
-      if (peer.listings && peer.failedAt !== undefined && peer.failedAt <= until) this.#clear(peer, now);
+      if (peer.list.holdsMemory && peer.failedAt !== undefined && peer.failedAt <= until) this.#clear(peer, now);
   }
 
   /** Forgets a member's list. */
   #clear(peer: Peer, now: number): void {
-    const channels = [...(peer.listings?.keys() ?? [])];
+    const channels = peer.list.clear();
     this.#listings -= channels.length;
-    peer.listings = undefined;
-    peer.version = 0;
     if (peer.failedAt === undefined) this.#unknown.add(peer);
     for (const channel of channels) this.#host.onListing(channel, peer.name, false, now);
   }

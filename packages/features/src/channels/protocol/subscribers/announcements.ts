@@ -4,8 +4,8 @@
  */
 
 import type { ChannelContext } from "../model/types.ts";
-import type { Answer } from "../peers/directory.ts";
 import { answerMs, Handshakes } from "../peers/handshakes.ts";
+import type { Answer } from "../peers/list-delivery.ts";
 
 export class Announcements {
   readonly handshakes = new Handshakes();
