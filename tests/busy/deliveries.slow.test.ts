@@ -1,6 +1,6 @@
 /** Receivers whose deliveries block the event loop: short turns, order, backpressure and the end, in virtual time. */
 import { type Switchboard, switchboardMethod } from "@hearsay/features/socket-io/node/feature";
-import { Peer } from "@hearsay/features/socket-io/node/peers";
+import { Peer } from "@hearsay/features/socket-io/node/peer";
 import { range, startCluster } from "@hearsay/features/socket-io/node/testing/cluster";
 import { meterWork } from "@hearsay/node/testing/budgets";
 import type { HearsayNode } from "hearsay";

@@ -6,7 +6,7 @@
 import { NodeError } from "@hearsay/node/api/errors";
 import { CallLog } from "./call-log.ts";
 import type { Switchboard } from "./feature.ts";
-import { ANY_TIME, HoldBack, type ReceivedCall } from "./hold-back.ts";
+import { HoldBack, type ReceivedCall } from "./hold-back.ts";
 import { MAX_QUEUE_BYTES } from "./link.ts";
 import {
   type Call,
@@ -26,7 +26,8 @@ import {
 } from "./messages.ts";
 import type { ServerCounts } from "./metrics.ts";
 import { type Origin, Origins, type Pause, tellProgress } from "./origins.ts";
-import { type Peer, type PeerEvents, type PeerHost, Peers, SILENCE_MS } from "./peers.ts";
+import type { Peer, PeerEvents } from "./peer.ts";
+import { type PeerHost, Peers, SILENCE_MS } from "./peers.ts";
 import { type Asking, Question } from "./question.ts";
 import { joinsOf, keysOf, Routes } from "./routes.ts";
 import type { Sessions } from "./sessions.ts";
@@ -142,8 +143,7 @@ export class Exchange implements PeerEvents {
 
   /** Has a peer replay its calls for the sessions that are behind it. */
   catchUp(peer: Peer): void {
-    peer.unconfirmedSince = Math.min(peer.unconfirmedSince, this.peers.now());
-    peer.holdBack?.addGap(ANY_TIME);
+    peer.doubtAllCalls();
     this.#resume(peer);
   }
 
@@ -258,13 +258,12 @@ export class Exchange implements PeerEvents {
   }
 
   onUp(peer: Peer, before: Hello | undefined): void {
-    if (before?.id !== peer.hello!.id) peer.unconfirmedSince = Number.NEGATIVE_INFINITY;
     if (!this.origins.of(peer)) this.#host.sessions?.onFirstLink(peer.hello!.id, this.peers.startedAt);
     this.origins.onUp(peer, before);
     this.routes?.onUp(peer);
     const origin = this.origins.of(peer)!;
     peer.subscription.awaitsRooms = origin.hasBacklog && !origin.kept;
-    peer.holdBack = new HoldBack(origin, (call) => this.#accept(peer, origin, call));
+    peer.openIntake(new HoldBack(origin, (call) => this.#accept(peer, origin, call)));
     this.#resume(peer, this.peers.startedAt);
   }
 
@@ -353,7 +352,7 @@ export class Exchange implements PeerEvents {
         peer.reply(control, this.seq);
         break;
       case "reply":
-        peer.requests.get(control.id)?.(control.value);
+        peer.requests.onReply(control.id, control.value);
         break;
       case "resume":
         this.#replay(peer, control);
@@ -377,7 +376,7 @@ export class Exchange implements PeerEvents {
         break;
       case "goodbye":
         origin.hasClosed = true;
-        this.peers.drop(peer, "absent");
+        peer.drop("absent");
         break;
       case "progress":
         this.origins.onProgress(peer, control);
@@ -409,7 +408,7 @@ export class Exchange implements PeerEvents {
       origin.afterCalls(() => this.#host.sessions?.onReplayed(origin.id));
     }
     if (peer.holdBack!.hasGap) this.#resume(peer);
-    else peer.unconfirmedSince = Number.POSITIVE_INFINITY;
+    else peer.trust();
   }
 
   #onSync(peer: Peer, origin: Origin, request: Control & { is: "sync" }): void {
@@ -436,7 +435,10 @@ export class Exchange implements PeerEvents {
       after = Math.min(after, session.positions.get(origin.id) ?? 0);
       since = Math.min(since, session.since);
     }
-    const positions = peer.revision >= SELECTIVE_REVISION && { received: origin.seq, applied: origin.appliedSeq };
+    const positions = peer.listing.revision >= SELECTIVE_REVISION && {
+      received: origin.seq,
+      applied: origin.appliedSeq,
+    };
     peer.tell({ is: "resume", token: 1, after, since, ...positions });
   }
 

@@ -25,7 +25,7 @@ import {
   type Reply,
   type Report,
 } from "./messages.ts";
-import type { Listing } from "./peers.ts";
+import type { Listing } from "./peer.ts";
 import { type Question, TIMEOUT_MS } from "./question.ts";
 
 /** Most bytes of the messages that no other server has yet. */

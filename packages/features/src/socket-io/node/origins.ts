@@ -7,7 +7,8 @@ import { Fifo } from "@hearsay/core";
 import { Backlog, type BacklogItem } from "@hearsay/node/time/backlog";
 import { CallLog, KEEP_MS } from "./call-log.ts";
 import { type Control, type Hello, MiB } from "./messages.ts";
-import type { Peer, Peers } from "./peers.ts";
+import type { Peer } from "./peer.ts";
+import type { Peers } from "./peers.ts";
 
 /** Most bytes of the calls that are kept for one origin, and for all. */
 const ORIGIN_BYTES = 4 * MiB;
@@ -149,7 +150,7 @@ export class Origins {
   onUp(peer: Peer, before: Hello | undefined): void {
     const hello = peer.hello!;
     const origin = this.all.get(hello.id) ?? new Origin(peer.name, hello, this.#backlogOf(peer.name));
-    peer.backlog = origin.backlog;
+    peer.countBacklog(origin.backlog);
     origin.goneAt = undefined;
     origin.hasEnded = false;
     origin.isFinal = false;
@@ -158,11 +159,11 @@ export class Origins {
     if (before && before.id !== hello.id) this.onGone(this.all.get(before.id), peer, true);
   }
 
-  onGone(origin: Origin | undefined, { downSince, hasLeft, refusesConnections }: Peer, isFinal: boolean): void {
+  onGone(origin: Origin | undefined, { downSince, hasLeft, listing }: Peer, isFinal: boolean): void {
     if (!origin || origin.isFinal) return;
     // A failed member that is only removed from the list may still run.
     const isRemoved = origin.goneAt !== undefined && !this.#peers.all.has(origin.name);
-    origin.hasEnded ||= refusesConnections || (isFinal && !isRemoved);
+    origin.hasEnded ||= listing.refusesConnections || (isFinal && !isRemoved);
     if (origin.goneAt === undefined) {
       origin.lostAt = downSince;
       origin.firstGoneAt = this.#peers.now();

@@ -1,7 +1,7 @@
 /** A call of this server that waits for the answers of other servers (scatter-gather). */
 
 import { NodeError } from "@hearsay/node/api/errors";
-import type { Peer } from "./peers.ts";
+import type { Peer } from "./peer.ts";
 
 /** Socket.IO's time limit for a question to all servers: ms. */
 export const TIMEOUT_MS = 5000;

@@ -1,6 +1,6 @@
 /** The cost of late joins and of replays, on a pool in memory. */
 import { expect, onTestFinished, test, vi } from "vitest";
-import { Peer } from "./peers.ts";
+import { Peer } from "./peer.ts";
 import { type Client, range, startCluster } from "./testing/cluster.ts";
 import { runThinLinks } from "./testing/thin-links.ts";
 

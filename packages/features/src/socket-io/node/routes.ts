@@ -3,7 +3,8 @@
 import { createHash } from "node:crypto";
 import { KEEP_MS } from "./call-log.ts";
 import { type Call, malformed, type RoomState } from "./messages.ts";
-import type { Peer, Peers } from "./peers.ts";
+import type { Peer } from "./peer.ts";
+import type { Peers } from "./peers.ts";
 
 /** Most rooms that are kept for one peer. A peer with more gets all calls. */
 const MAX_ROOMS = 1_000_000;

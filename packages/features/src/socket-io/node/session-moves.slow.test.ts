@@ -1,7 +1,7 @@
 /** The cost of moving sessions, and moves and recoveries that are interrupted. */
 import { describe, expect, onTestFinished, test, vi } from "vitest";
 import { fullOnly } from "../../../../../tests/tiers.ts";
-import { Peer } from "./peers.ts";
+import { Peer } from "./peer.ts";
 import { Client, type ClusterOptions, range, startCluster } from "./testing/cluster.ts";
 
 /** Clients of server 0 in a room, with a first event. */

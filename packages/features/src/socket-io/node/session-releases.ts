@@ -3,7 +3,8 @@
 import type { Exchange } from "./exchange.ts";
 import { MiB, type Positions, type Report, type Request } from "./messages.ts";
 import { type Origin, tellProgress } from "./origins.ts";
-import { type Peer, SILENCE_MS, type Subscription } from "./peers.ts";
+import type { Peer, Subscription } from "./peer.ts";
+import { SILENCE_MS } from "./peers.ts";
 import { type Release, SESSION_BYTES, SessionWriter } from "./session-codec.ts";
 import type { Session, Sessions } from "./sessions.ts";
 
@@ -79,7 +80,7 @@ export class SessionReleases {
     if (silent.length === 0) return;
     const helpers = peers
       .linked()
-      .filter(({ hello, revision }) => answered.has(hello!.id) && revision >= LIVING_REVISION);
+      .filter(({ hello, listing }) => answered.has(hello!.id) && listing.revision >= LIVING_REVISION);
     for (const peer of helpers) for (const origin of silent) tellProgress(peer, origin);
     await Promise.all(helpers.map((peer) => peers.request(peer, { is: "sync" }, waitMs)));
     await peers.until(() => !silent.some(({ hasBacklog }) => hasBacklog), waitMs);
