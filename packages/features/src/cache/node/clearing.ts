@@ -30,10 +30,10 @@ export class Clearing {
   async attempt(timeoutMs: number, sparedMs = 0, signal?: AbortSignal): Promise<boolean> {
     const asked = this.waiting();
     const waiting = this.#waiting;
-    const message = ["clear", [], this.prefix, this.#view, sparedMs] as const;
+    const message = { kind: "clear", prefix: this.prefix, view: this.#view, sparedMs } as const;
     const ask = async (owner: string) => {
-      const [, [result]] = await this.#owners.send(owner, message, timeoutMs, signal);
-      if (result?.outcome === "hit") waiting.delete(owner);
+      const { isDone } = await this.#owners.send(owner, message, timeoutMs, signal);
+      if (isDone) waiting.delete(owner);
     };
     await Promise.allSettled(asked.map(ask));
     return asked.length > 0 && waiting.size === 0;

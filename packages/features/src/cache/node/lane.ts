@@ -5,7 +5,15 @@
 
 import type { NodeError } from "@hearsay/node/api/errors";
 import type { TimeSource } from "@hearsay/node/time/scheduler";
-import { BATCH_BYTES, BATCH_ITEMS, isDeparture, type Operation, type Result, type Send } from "./messages.ts";
+import {
+  BATCH_BYTES,
+  BATCH_ITEMS,
+  isDeparture,
+  type Operation,
+  type Result,
+  type Send,
+  valueOfItem,
+} from "./messages.ts";
 
 /** Time after which a read misses. */
 export const READ_MS = 500;
@@ -54,7 +62,7 @@ export class Lane {
       let count = 0;
       for (let bytes = 0; count < Math.min(this.#queue.length, BATCH_ITEMS) && bytes < BATCH_BYTES; count++) {
         const { operation } = this.#queue[count]!;
-        bytes += operation.key.length + (operation.value?.length ?? 0);
+        bytes += operation.key.length + (valueOfItem(operation)?.length ?? 0);
       }
       void this.#request(this.#queue.splice(0, count));
     }
@@ -65,7 +73,7 @@ export class Lane {
     this.#open++;
     try {
       const operations = batch.map((one) => one.operation);
-      const [, results] = await this.#send(this.#owner, ["run", operations], Math.max(1, timeoutMs));
+      const { results } = await this.#send(this.#owner, { kind: "run", operations }, Math.max(1, timeoutMs));
       for (const [i, result] of results.entries()) batch[i]?.resolve(result);
       if (results.length < batch.length) this.#queue.unshift(...batch.slice(results.length));
     } catch (error) {
@@ -81,7 +89,7 @@ export class Lane {
   async #probe(): Promise<void> {
     if (this.#isSilent) return;
     this.#isSilent = true;
-    await this.#send(this.#owner, ["run", []], PROBE_MS).catch(() => {});
+    await this.#send(this.#owner, { kind: "run", operations: [] }, PROBE_MS).catch(() => {});
     this.#isSilent = false;
   }
 }

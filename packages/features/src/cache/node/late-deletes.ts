@@ -120,9 +120,11 @@ export class LateDeletes {
   /** Resolves to the confirmed part of the batch. The request stays open, so a paused owner reads it as soon as it resumes. */
   async #send(owner: string | undefined, batch: [string, number][], signal: AbortSignal): Promise<[string, number][]> {
     if (owner === undefined) return this.#owners.areNone ? batch : [];
-    const deletes = batch.map(([key, beganAt]): Operation => ({ verb: "delete", key, token: this.#sparedMs(beganAt) }));
-    return this.#owners.send(owner, ["run", deletes], WRITE_MS, signal).then(
-      ([, results]) => batch.filter((_, i) => results[i]?.outcome === "hit" || results[i]?.outcome === "miss"),
+    const deletes = batch.map(
+      ([key, beganAt]): Operation => ({ verb: "delete", key, sparedMs: this.#sparedMs(beganAt) }),
+    );
+    return this.#owners.send(owner, { kind: "run", operations: deletes }, WRITE_MS, signal).then(
+      ({ results }) => batch.filter((_, i) => results[i]?.outcome === "hit" || results[i]?.outcome === "miss"),
       () => [],
     );
   }

@@ -6,7 +6,7 @@ import { pause, within } from "@hearsay/node/time/pause";
 import type { RingHost } from "../../ring/node/node-ring.ts";
 import type { CacheLoad } from "./cache-api.ts";
 import { READ_MS } from "./lane.ts";
-import { MAX_VALUE_BYTES, type Operation, WRITE_MS } from "./messages.ts";
+import { MAX_VALUE_BYTES, type Operation, valueOfItem, WRITE_MS } from "./messages.ts";
 import type { Router } from "./router.ts";
 import { LEASE_MS } from "./table.ts";
 
@@ -62,11 +62,10 @@ export class Loads {
     let outwaited: Running | undefined;
     for (let attempt = 0; ; attempt++) {
       throwIfAborted(call.signal, "fetch");
-      const {
-        outcome,
-        token: lease,
-        value: cached,
-      } = await this.#router.read({ verb: "claim", key: call.key }, CLAIM_MS);
+      const result = await this.#router.read({ verb: "claim", key: call.key }, CLAIM_MS);
+      const { outcome } = result;
+      const cached = valueOfItem(result);
+      const lease = "lease" in result ? result.lease : undefined;
       if (attempt === 0) call.count(cached !== undefined);
       if (cached !== undefined) return cached;
       if (outcome === "granted") return this.#begin(call, lease);
@@ -129,14 +128,14 @@ export class Loads {
       this.#host.requests.requireOpen();
       throw error;
     } finally {
-      if (lease !== undefined) await this.#tell({ verb: "fill", key, token: lease, ttl, value: kept });
+      if (lease !== undefined) await this.#tell({ verb: "fill", key, lease, ttl, value: kept });
     }
   }
 
   async #renew(key: string, lease: number | undefined, done: AbortSignal): Promise<undefined> {
     for (let ms = 0; ms < MAX_LOAD_MS && !done.aborted; ms += RENEW_MS) {
       await pause(this.#host.node.scheduler.time, RENEW_MS, done);
-      if (lease !== undefined && !done.aborted) void this.#tell({ verb: "renew", key, token: lease });
+      if (lease !== undefined && !done.aborted) void this.#tell({ verb: "renew", key, lease });
     }
   }
 

@@ -12,7 +12,7 @@ import type { Cache, CacheFetchOptions, CacheLoad, CacheOptions, CacheSetOptions
 import { READ_MS } from "./lane.ts";
 import { LateDeletes } from "./late-deletes.ts";
 import { Loads } from "./loads.ts";
-import { FOREVER, MAX_KEY_LENGTH, MAX_VALUE_BYTES, type Operation } from "./messages.ts";
+import { FOREVER, MAX_KEY_LENGTH, MAX_VALUE_BYTES, type Operation, valueOfItem } from "./messages.ts";
 import { Owners } from "./owners.ts";
 import { RecentReads } from "./recent-reads.ts";
 import { Router } from "./router.ts";
@@ -99,8 +99,9 @@ export class NodeCache implements Cache {
   }
 
   async get(key: string): Promise<unknown> {
-    const { outcome, value } = await this.#router.read({ verb: "get", key: checkKey(key) }, READ_MS);
-    if (outcome === "silent") this.#unanswered.set(key, this.#host.node.scheduler.time.now());
+    const result = await this.#router.read({ verb: "get", key: checkKey(key) }, READ_MS);
+    const value = valueOfItem(result);
+    if (result.outcome === "silent") this.#unanswered.set(key, this.#host.node.scheduler.time.now());
     else this.#unanswered.delete(key);
     this.#count(value !== undefined);
     return valueIn(value);
@@ -170,6 +171,6 @@ export class NodeCache implements Cache {
     const text = this.#encode(value);
     if (text && text.length > MAX_VALUE_BYTES)
       throw new NodeError("VALUE_TOO_LARGE", `the value must be at most 2 MiB, received ${text.length} bytes`);
-    return { verb: "set", key: checkKey(key), token: 0, ttl, value: text };
+    return { verb: "set", key: checkKey(key), version: 0, ttl, value: text };
   }
 }

@@ -4,7 +4,7 @@
  * All times are monotonic ms.
  */
 
-import type { Operation } from "./messages.ts";
+import type { Operation, SetOperation } from "./messages.ts";
 import { versionBefore } from "./table.ts";
 
 /** A write that takes longer has waited, also if each attempt was answered. */
@@ -13,32 +13,32 @@ export const PROMPT_MS = 250;
 const MAX_CONFLICTS = 12;
 
 export class SetFence {
-  #token: number | undefined;
+  #version: number | undefined;
   #conflicts = 0;
-  /** The owner whose table had `#token` at the start of the call. */
+  /** The owner whose table had `#version` at the start of the call. */
   #datedFor: string | undefined;
   #isInDoubt = false;
 
-  constructor(token: number | undefined) {
-    this.#token = token;
+  constructor(version: number | undefined) {
+    this.#version = version;
   }
 
   /** @param known the latest known version of the owner's table */
-  attempt(set: Operation, known: number): Operation {
-    this.#token ??= known;
-    return this.#isInDoubt ? { verb: "delete", key: set.key } : { ...set, token: this.#token };
+  attempt(set: SetOperation, known: number): Operation {
+    this.#version ??= known;
+    return this.#isInDoubt ? { verb: "delete", key: set.key } : { ...set, version: this.#version };
   }
 
   /** @param waitedMs 0 for a prompt `set` */
   onConflict(owner: string, version: number, waitedMs: number): void {
     if (++this.#conflicts >= MAX_CONFLICTS || this.#datedFor === owner) this.giveUp();
     if (waitedMs > 0) this.#datedFor = owner;
-    this.#token = versionBefore(version, waitedMs);
+    this.#version = versionBefore(version, waitedMs);
   }
 
   /** The version of a prompt conflict is later than the start of the call. */
   onWait(): void {
-    if (this.#conflicts > 0 && this.#datedFor === undefined) this.#token = 0;
+    if (this.#conflicts > 0 && this.#datedFor === undefined) this.#version = 0;
   }
 
   giveUp(): void {

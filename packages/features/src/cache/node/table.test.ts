@@ -1,11 +1,12 @@
 /** The table against delayed and malformed messages, which the test pool does not produce. */
 import fc from "fast-check";
 import { expect, test } from "vitest";
-import { type Message, packMessage, readMessage } from "./messages.ts";
+import { packMessage, readMessage } from "./message-codec.ts";
+import type { Message } from "./messages.ts";
 import { sizeOf, Table, versionBefore } from "./table.ts";
 
 const set = (table: Table, key: string, version = table.version(0), bytes = 1) =>
-  table.run({ verb: "set", key, token: version, ttl: 1000, value: "x".repeat(bytes) }, 0).outcome;
+  table.run({ verb: "set", key, version, ttl: 1000, value: "x".repeat(bytes) }, 0).outcome;
 
 test.each<[string, (table: Table) => unknown]>([
   ["set", (table) => set(table, "k", table.version(0), 2)],
@@ -26,9 +27,9 @@ test("a set that names the version of its start passes only earlier writes, and 
   const table = new Table(400, 1, 0);
   table.run({ verb: "delete", key: "k" }, 100);
   const setSince = (ms: number) => set(table, "k", versionBefore(table.version(500), 500 - ms));
-  const token = versionBefore(table.version(500), 399);
+  const start = versionBefore(table.version(500), 399);
   expect([setSince(99), setSince(100), setSince(101)]).toEqual(["conflict", "conflict", "miss"]);
-  expect([set(table, "k", token), set(table, "k", token, 2)]).toEqual(["hit", "conflict"]);
+  expect([set(table, "k", start), set(table, "k", start, 2)]).toEqual(["hit", "conflict"]);
 });
 
 test("any message is refused, or keeps the table within its limit", () => {
@@ -37,11 +38,21 @@ test("any message is refused, or keeps the table within its limit", () => {
   const [key, number, bytes] = [mostly(fc.string({ maxLength: 1 })), mostly(fc.double()), mostly(fc.string())];
   const verb = mostly(fc.constantFrom("get", "claim", "set", "delete", "renew", "fill"));
   const batchOf = (...fields: fc.Arbitrary<unknown>[]) => fc.array(fc.tuple(...fields), { maxLength: 3 });
-  const run = fc.tuple(
-    fc.constant("run"),
-    fc.array(fc.record({ verb, key, token: number, ttl: number, value: bytes }), { maxLength: 3 }),
-  );
-  const move = fc.tuple(fc.constant("move"), batchOf(key, number, number, number, bytes), number);
+  const operation = fc.record({
+    verb,
+    key,
+    version: number,
+    sparedMs: number,
+    lease: number,
+    ttl: number,
+    value: bytes,
+  });
+  const run = fc.record({ kind: fc.constant("run"), operations: fc.array(operation, { maxLength: 3 }) });
+  const move = fc.record({
+    kind: fc.constant("move"),
+    entries: batchOf(key, number, number, number, bytes),
+    sentAt: number,
+  });
   const table = new Table(2000, 1, 0);
   const packed = fc.oneof(run, move).map((message) => packMessage(message as never));
   const damaged = fc
@@ -54,8 +65,8 @@ test("any message is refused, or keeps the table within its limit", () => {
     } catch (error) {
       return (error as { code?: string }).code === "BAD_VALUE";
     }
-    if (message[0] === "run") for (const operation of message[1]) table.run(operation, 0);
-    if (message[0] === "move") for (const entry of message[1]) table.adopt(entry, message[2]);
+    if (message.kind === "run") for (const operation of message.operations) table.run(operation, 0);
+    if (message.kind === "move") for (const entry of message.entries) table.adopt(entry, message.sentAt);
     return table.bytes <= 2000 && table.bytes === table.list().reduce((sum, entry) => sum + sizeOf(entry), 0);
   });
   fc.assert(property, { numRuns: 1000 });

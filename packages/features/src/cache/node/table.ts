@@ -9,7 +9,7 @@
 import { fnvText } from "@hearsay/core";
 import { LRUCache } from "lru-cache";
 import { type Changes, MAX_CHANGES } from "../../ring/protocol/messages.ts";
-import { type MovedEntry, type Operation, type Result, WRITE_MS } from "./messages.ts";
+import { type MovedEntry, type Operation, type Result, type SetOperation, WRITE_MS } from "./messages.ts";
 
 /** Time after which a lease ends unless it is renewed. It exceeds `OVERDUE_MS`, so that a load that blocks its process is still stored. */
 export const LEASE_MS = 3000;
@@ -29,8 +29,8 @@ export interface Entry {
   /** A lease, or a value. */
   readonly content: number | string;
   readonly version: number;
-  /** The version that its `set` has named, or the lease of its load. Undefined for an adopted entry. */
-  readonly token: number | undefined;
+  /** The table's version when its write began: the version that its `set` has named, or the lease of its load. Undefined for an adopted entry. */
+  readonly startVersion: number | undefined;
   /** Its index in the unordered list of all entries. */
   index: number;
   expiresAt: number;
@@ -42,6 +42,8 @@ const copyOf = (text: string, encoding: BufferEncoding) => Buffer.from(text, enc
 
 export const sizeOf = ({ key, content }: Pick<Entry, "key" | "content">): number =>
   ENTRY_BYTES + 2 * key.length + (typeof content === "string" ? content.length : 0);
+
+const outcomeOfWrite = (before: Entry | undefined) => (typeof before?.content === "string" ? "hit" : "miss");
 
 const bucketOf = (hash: number) => (hash >>> 0) % BUCKETS;
 
@@ -98,35 +100,61 @@ export class Table {
     return this.#entries.calculatedSize;
   }
 
-  run({ verb, key, token = 0, ttl = 0, value }: Operation, now: number): Result {
+  run(operation: Operation, now: number): Result {
+    const { key } = operation;
     const entry = this.#use(key, now);
-    const content = entry?.content;
-    if (verb === "get" || verb === "claim") {
-      if (typeof content === "string") return { outcome: "hit", value: content };
-      if (verb === "get") return { outcome: "miss" };
-      if (content !== undefined) {
-        const renewedAt = entry!.expiresAt - LEASE_MS;
-        if (now - renewedAt < OVERDUE_MS) return { outcome: "loading", token: content };
-        // No write has voided the lease, so either holder may fill it.
-        entry!.expiresAt = now + LEASE_MS;
-        return { outcome: "granted", token: content };
+    switch (operation.verb) {
+      case "get":
+        return typeof entry?.content === "string" ? { outcome: "hit", value: entry.content } : { outcome: "miss" };
+      case "claim":
+        return this.#claim(key, entry, now);
+      case "set":
+        return this.#set(operation, entry, now);
+      case "delete": {
+        if (this.isWrittenWithin(key, operation.sparedMs ?? 0, now)) return { outcome: "hit" };
+        const formerVersion = this.#versionOf(key, entry);
+        this.#delete(key, now);
+        return { outcome: outcomeOfWrite(entry), formerVersion };
       }
+      case "renew":
+      case "fill": {
+        if (entry?.content !== operation.lease) return { outcome: "miss" };
+        const formerVersion = this.#versionOf(key, entry);
+        if (operation.verb === "renew") entry.expiresAt = now + LEASE_MS;
+        else this.#write(operation, operation.lease, now);
+        return { outcome: "miss", formerVersion };
+      }
+    }
+  }
+
+  #claim(key: string, entry: Entry | undefined, now: number): Result {
+    if (!entry) {
       const lease = this.#tick(now);
       this.#store(key, lease, now + LEASE_MS, now);
-      return { outcome: "granted", token: lease };
+      return { outcome: "granted", lease };
     }
-    if (verb === "delete" && this.isWrittenWithin(key, token, now)) return { outcome: "hit" };
-    const changed = this.#versionOf(key, entry);
-    if (verb === "set") {
-      // A caller repeats a `set` whose reply was lost.
-      const isRepeat = entry?.token === token && content === value && token >= this.#floor;
-      if ((token < changed && !isRepeat) || token > this.#version)
-        return { outcome: "conflict", token: this.version(now) };
-    } else if (verb !== "delete" && content !== token) return { outcome: "miss" };
-    if (verb === "renew") entry!.expiresAt = now + LEASE_MS;
-    else if (value !== undefined) this.#store(key, copyOf(value, "latin1"), now + ttl, now, token);
-    else this.#delete(key, now);
-    return { outcome: typeof content === "string" ? "hit" : "miss", token: verb === "set" ? this.#version : changed };
+    const { content } = entry;
+    if (typeof content === "string") return { outcome: "hit", value: content };
+    const renewedAt = entry.expiresAt - LEASE_MS;
+    if (now - renewedAt < OVERDUE_MS) return { outcome: "loading", lease: content };
+    // No write has voided the lease, so either holder may fill it.
+    entry.expiresAt = now + LEASE_MS;
+    return { outcome: "granted", lease: content };
+  }
+
+  #set(set: SetOperation, entry: Entry | undefined, now: number): Result {
+    const { key, version, value } = set;
+    // A caller repeats a `set` whose reply was lost.
+    const isRepeat = entry?.startVersion === version && entry.content === value && version >= this.#floor;
+    if ((version < this.#versionOf(key, entry) && !isRepeat) || version > this.#version)
+      return { outcome: "conflict", currentVersion: this.version(now) };
+    this.#write(set, version, now);
+    return { outcome: outcomeOfWrite(entry), newVersion: this.#version };
+  }
+
+  #write({ key, ttl, value }: Pick<SetOperation, "key" | "ttl" | "value">, startVersion: number, now: number): void {
+    if (value === undefined) this.#delete(key, now);
+    else this.#store(key, copyOf(value, "latin1"), now + ttl, now, startVersion);
   }
 
   /**
@@ -134,9 +162,9 @@ export class Table {
    * The entry's own version is no proof, because an old value can arrive late.
    */
   isWrittenWithin(key: string, ms: number, now: number): boolean {
-    const token = this.#entries.peek(key)?.token;
+    const startVersion = this.#entries.peek(key)?.startVersion;
     const version = this.version(now);
-    return token !== undefined && token > versionBefore(version, ms) && token <= version;
+    return startVersion !== undefined && startVersion > versionBefore(version, ms) && startVersion <= version;
   }
 
   /** Stores an entry of an earlier owner, unless it would evict one that was used later. */
@@ -214,9 +242,17 @@ export class Table {
     return undefined;
   }
 
-  #store(name: string, content: Entry["content"], expiresAt: number, usedAt: number, token?: number): void {
+  #store(name: string, content: Entry["content"], expiresAt: number, usedAt: number, startVersion?: number): void {
     const key = this.#entries.peek(name)?.key ?? copyOf(name, "utf8");
-    const entry = { key, content, version: this.#tick(usedAt), token, index: this.#all.length, expiresAt, usedAt };
+    const entry = {
+      key,
+      content,
+      version: this.#tick(usedAt),
+      startVersion,
+      index: this.#all.length,
+      expiresAt,
+      usedAt,
+    };
     if (sizeOf(entry) <= this.#entries.maxSize) {
       this.#all.push(entry);
       this.#entries.set(key, entry);

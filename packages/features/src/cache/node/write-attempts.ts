@@ -1,7 +1,7 @@
 /** The decisions between the attempts of one write: which operation goes to the owner, and what a refusal means. All times are monotonic ms. */
 
 import { READ_MS } from "./lane.ts";
-import { type Operation, WRITE_MS } from "./messages.ts";
+import { type Done, type Operation, valueOfItem, WRITE_MS } from "./messages.ts";
 import type { Owners, Terms } from "./owners.ts";
 import { PROMPT_MS, SetFence } from "./set-fence.ts";
 import { versionBefore } from "./table.ts";
@@ -59,7 +59,7 @@ export class WriteAttempts {
 
   /** Whether the next attempt shares a request with the reads. */
   isQuick(leftMs: number): boolean {
-    const bytes = this.#write.operation.value?.length ?? 0;
+    const bytes = valueOfItem(this.#write.operation)?.length ?? 0;
     return this.#waits === 0 && leftMs >= READ_MS && bytes <= QUICK_BYTES;
   }
 
@@ -101,11 +101,16 @@ export class WriteAttempts {
     else this.#fence.onConflict(owner, version, 0);
   }
 
-  /** `Written.version` after the owner has confirmed `sent`. `Result` explains the token and the figure. */
-  versionAfter(sent: Operation, token: number, figure: number, now: number): number {
-    if (sent.verb === "set") return token;
-    const wasUndisturbed = token > 0 && token <= versionBefore(figure, now - this.#write.beganAt);
-    return wasUndisturbed ? figure : 0;
+  /** `Written.version` after the owner has confirmed `sent`. */
+  versionAfter(
+    sent: Operation,
+    { newVersion = 0, formerVersion = 0 }: Done,
+    tableVersion: number,
+    now: number,
+  ): number {
+    if (sent.verb === "set") return newVersion;
+    const wasUndisturbed = formerVersion > 0 && formerVersion <= versionBefore(tableVersion, now - this.#write.beganAt);
+    return wasUndisturbed ? tableVersion : 0;
   }
 
   #hasWaited(now: number): boolean {
