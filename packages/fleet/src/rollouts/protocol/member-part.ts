@@ -1,0 +1,155 @@
+/**
+ * The state of a member in the roll-outs of one name, and its transitions as pure functions. `device-part.ts` is the same for devices.
+ *
+ *     state      report                             next
+ *     settled    not `hasFailed`; the checks        applying: `whileApplying`. failed: `afterLosingVersion` or
+ *                decide its health                  `afterRestartWithoutTarget`, each followed by `afterFailure`
+ *     applying   has the target, and `isFetching`   settled: `afterApplying`. failed: `afterFailure`.
+ *                while it waits for the file        The state before: `afterCancelling`
+ *     failed     `hasFailed`, and `unhealthy`       applying: `whileApplying`, for the same target from `retryAt` on.
+ *                                                   settled: `withoutTarget`, or `withVersion` of the target unless `isTorn`
+ *
+ * `hasFailed` is also true while the member applies another version. The caller knows whether that is so.
+ */
+
+import type { Report } from "./member.ts";
+import type { Plan } from "./plan.ts";
+
+export interface MemberState {
+  readonly report: Report;
+  /** `apply` was called and has not succeeded since: the program may be between two versions. */
+  readonly isTorn: boolean;
+  /** From when the target is tried again, and the wait after the next failure: ms. */
+  readonly retryAt: number;
+  readonly retryMs: number;
+}
+
+/** The last attempt of an earlier process. */
+interface EarlierAttempt {
+  readonly version: string;
+  readonly before: string;
+  readonly failures: number;
+}
+
+/** Time from a failed `apply` to the next attempt: ms. It doubles up to the longest. */
+const firstRetryMs = 60_000;
+const longestRetryMs = 3_600_000;
+const maxProblemLength = 200;
+
+/** The state before the version was read. */
+export function firstState(hasCheck: boolean): MemberState {
+  const report: Report = { version: "", health: hasCheck ? "applying" : "healthy" };
+  return { report, isTorn: false, retryAt: 0, retryMs: firstRetryMs };
+}
+
+/** Whether the last `apply` has failed. The reason for `unhealthy` is known then. */
+export function hasFailed({ report: { version, target }, isTorn }: MemberState): boolean {
+  return target !== undefined && (isTorn || target !== version);
+}
+
+export function withVersion(state: MemberState, version: string): MemberState {
+  return changed(state, { version });
+}
+
+/** The state when no roll-out asks for the version that has failed. */
+export function withoutTarget(state: MemberState): MemberState {
+  return without(state, "target");
+}
+
+/** An earlier process has applied the version that is installed. */
+export function afterRestartWithTarget(state: MemberState, plan: Plan, { before }: EarlierAttempt): MemberState {
+  return changed(state, { rollout: plan.id, before });
+}
+
+/** An earlier process has ended while it applied a version that is not installed. */
+export function afterRestartWithoutTarget(state: MemberState, plan: Plan, attempt: EarlierAttempt): MemberState {
+  const { version, before, failures } = attempt;
+  const retryMs = Math.min(firstRetryMs * 2 ** (failures - 1), longestRetryMs);
+  return { ...changed(state, { target: version, rollout: plan.id, before }), retryMs };
+}
+
+/** The state that the member announces before it applies a version. */
+export function whileApplying(state: MemberState, version: string, plan: Plan): MemberState {
+  const own = state.report;
+  const origin = own.rollout === plan.id ? own.before : undefined;
+  const before = origin ?? (version === plan.version ? own.version : version);
+  // A member that tries a version again stays unhealthy until it has succeeded.
+  const isRetry = own.health === "unhealthy" && own.rollout === plan.id && own.target === version;
+  const health = isRetry ? { health: own.health, problem: own.problem ?? "" } : { health: "applying" as const };
+  return { ...state, report: { version: own.version, target: version, ...health, rollout: plan.id, before } };
+}
+
+export function whileFetching(state: MemberState): MemberState {
+  return changed(state, { isFetching: true });
+}
+
+/** The member rolls back without the published file of its target. */
+export function withoutFile(state: MemberState): MemberState {
+  return changed(state, { lacksFile: true });
+}
+
+export function afterFetching(state: MemberState): MemberState {
+  return without(state, "isFetching");
+}
+
+/** The program's `apply` is called. */
+export function whileCalling(state: MemberState): MemberState {
+  return { ...state, isTorn: true };
+}
+
+/** The program's `apply` has resolved. The version is still to be read. */
+export function afterCalling(state: MemberState): MemberState {
+  return { ...state, isTorn: false };
+}
+
+/** The target is installed. */
+export function afterApplying(state: MemberState, hasCheck: boolean): MemberState {
+  return {
+    ...changed(without(state, "problem"), { health: hasCheck ? "applying" : "healthy" }),
+    retryMs: firstRetryMs,
+  };
+}
+
+/**
+ * The attempt has ended before the program's `apply` was called.
+ * @param report the report before `whileApplying`
+ */
+export function afterCancelling(state: MemberState, report: Report): MemberState {
+  return { ...state, report };
+}
+
+/** The attempt has failed, and is repeated with exponential backoff. */
+export function afterFailure(state: MemberState, problem: string, now: number): MemberState {
+  const { retryMs } = state;
+  return { ...unhealthy(state, problem), retryAt: now + retryMs, retryMs: Math.min(2 * retryMs, longestRetryMs) };
+}
+
+/** A check has passed. */
+export function healthy(state: MemberState): MemberState {
+  return changed(without(state, "problem"), { health: "healthy" });
+}
+
+/** A check has failed, or `apply` still runs after its time limit. */
+export function unhealthy(state: MemberState, problem: string): MemberState {
+  return changed(state, { health: "unhealthy", problem: problem.slice(0, maxProblemLength) });
+}
+
+/** Another version has replaced the one that the roll-out wants. */
+export function afterLosingVersion(state: MemberState, version: string): MemberState {
+  return changed(state, { version, target: state.report.version });
+}
+
+/** Another version has replaced one that no roll-out wants. */
+export function afterChangeByHand(state: MemberState, version: string): MemberState {
+  const { health } = state.report;
+  return { ...state, report: { version, health: health === "healthy" ? "applying" : health }, isTorn: false };
+}
+
+function changed(state: MemberState, fields: Partial<Report>): MemberState {
+  return { ...state, report: { ...state.report, ...fields } };
+}
+
+function without(state: MemberState, field: "target" | "problem" | "isFetching"): MemberState {
+  const { [field]: _, ...report } = state.report;
+  return { ...state, report };
+}
