@@ -1,6 +1,6 @@
 /** A simulated pool whose members have one extension, which sends and records frames. */
 
-import { connectionLimits } from "@hearsay/mesh/connections/connection-table";
+import { connectionLimits } from "@hearsay/mesh/connections/connection-limits";
 import { ExtendedSerf } from "@hearsay/mesh/extended-serf";
 import type { Frame } from "@hearsay/mesh/model/contract";
 import type { Extension, ExtensionFactory, ZoneScope } from "@hearsay/mesh/model/extension";

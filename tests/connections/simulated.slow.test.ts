@@ -2,7 +2,8 @@
 import { Rng } from "@hearsay/core";
 import { Identity, identityExtension } from "@hearsay/features/identity/protocol/extension";
 import { Step } from "@hearsay/mesh/connections/connection-handshake";
-import { ConnectionTable, connectionLimits } from "@hearsay/mesh/connections/connection-table";
+import { connectionLimits } from "@hearsay/mesh/connections/connection-limits";
+import { ConnectionTable } from "@hearsay/mesh/connections/connection-table";
 import { type Frame, maxFrameBytes, smallFrameBytes } from "@hearsay/mesh/model/contract";
 import { nodeCipher, randomNonces } from "@hearsay/node/keys/cipher";
 import { createCodec, Keyring } from "@hearsay/wire";
