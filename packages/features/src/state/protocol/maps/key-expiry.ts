@@ -11,7 +11,6 @@
 import { TimerHeap } from "@hearsay/core";
 
 export class KeyExpiry {
-  // Both are allocated on demand, because most maps have no time to live.
   #expiring: TimerHeap | undefined;
   #expired: Map<string, number> | undefined;
 
