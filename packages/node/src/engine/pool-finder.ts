@@ -197,7 +197,7 @@ export class PoolFinder {
     return this.#seeds.targets.length > 0 && !this.#options.settings.lazySeeds;
   }
 
-  /** Begins that round. `onResult` is called after each successful join until `endFirstWait`, and when the round has ended. */
+  /** Begins the first round. `onResult` is called after each successful join until `endFirstWait`, and when the round has ended. */
   runFirstRound(onResult: () => void): void {
     this.#onFirstSuccess = onResult;
     void this.#seeds.run().then(onResult);

@@ -41,7 +41,7 @@ export class Losses {
   #logged = 0;
   /** Set for a minute after each warning. */
   readonly #quietMinute: Alarm;
-  /** `end` was called in the minute after a warning. That minute never ends, so only `flush` can warn again. */
+  /** Whether `end` was called within a minute after a warning. Later losses are then logged only by `flush`. */
   #isMuted = false;
   #hasWarnedProcess = false;
 

@@ -1,6 +1,6 @@
 /**
  * A member that may have a Socket.IO server, and the state of the link to it. Only `Peer` changes that state. `Presence` says whether
- * a link is wanted, and `Peer.intake` what becomes of the calls that arrive.
+ * a link is wanted. `Peer.intake` says whether arriving calls are held back.
  */
 
 import { FrameKind, linkRevision } from "../protocol/frames.ts";
@@ -33,7 +33,7 @@ export interface PeerEvents {
   onItem(peer: Peer, kind: number, text: string): void;
 }
 
-/** What a peer has asked of this server on the present link. */
+/** A peer's subscription to the calls of this server, on the present link. */
 export class Subscription {
   /** False until the peer has asked for calls, and has got the logged ones. */
   isOpen = false;

@@ -6,8 +6,8 @@
  *     differs otherwise               `calmMs` after the latest notice
  *     is unchanged                    again, with exponential backoff
  *
- * Until then, only newcomers get it. After `standBy`, nothing is due, and any content counts as changed. The first notices are
- * tentative, until `tentativeNotices` have been sent, or `endTentative` is called.
+ * Before that time, only newcomers get the notice. After `standBy`, no notice is due, and any content counts as changed.
+ * The first notices are tentative, until `tentativeNotices` have been sent, or `endTentative` is called.
  */
 import { Capability } from "@hearsay/mesh/peers/capabilities";
 import { decodeNotice, encodeNotice, type Notice, shifted } from "./messages.ts";
@@ -78,7 +78,7 @@ export class NoticeSender {
     this.#newcomers.add(name);
   }
 
-  /** This bridge is not the first one, or is silent. */
+  /** Called while this bridge has another role than `first`: see `bridge.ts`. */
   standBy(): void {
     this.#forgetNewcomers();
     if (this.#sent.text !== undefined) this.#sent = { ...this.#sent, text: undefined };

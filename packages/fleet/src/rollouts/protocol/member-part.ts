@@ -9,7 +9,7 @@
  *     failed     `hasFailed`, and `unhealthy`       applying: `whileApplying`, for the same target from `retryAt` on.
  *                                                   settled: `withoutTarget`, or `withVersion` of the target unless `isTorn`
  *
- * `hasFailed` is also true while the member applies another version. The caller knows whether that is so.
+ * `hasFailed` is also true while the member applies another version. `RolloutParticipant` tells these cases apart by its `#applying`.
  */
 
 import type { Report } from "./member.ts";
@@ -31,7 +31,7 @@ interface EarlierAttempt {
   readonly failures: number;
 }
 
-/** Time from a failed `apply` to the next attempt: ms. It doubles up to the longest. */
+/** Time from a failed `apply` to the next attempt: ms. The time doubles after each failure, up to `longestRetryMs`. */
 const firstRetryMs = 60_000;
 const longestRetryMs = 3_600_000;
 const maxProblemLength = 200;
@@ -139,7 +139,7 @@ export function afterLosingVersion(state: MemberState, version: string): MemberS
   return changed(state, { version, target: state.report.version });
 }
 
-/** Another version has replaced one that no roll-out wants. */
+/** The installed version has changed, and no roll-out wants the earlier version. */
 export function afterChangeByHand(state: MemberState, version: string): MemberState {
   const { health } = state.report;
   return { ...state, report: { version, health: health === "healthy" ? "applying" : health }, isTorn: false };

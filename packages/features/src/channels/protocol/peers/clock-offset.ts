@@ -1,6 +1,6 @@
 /** An estimate of the offset between this node's clock and the clock of a peer's process, from the message with the shortest delay. */
 
-/** By how much the rates of two clocks can differ. */
+/** Largest relative difference between the rates of two clocks. */
 const maxDrift = 1e-3;
 
 export class ClockOffset {
@@ -9,7 +9,7 @@ export class ClockOffset {
   #sampledAt = 0;
 
   /**
-   * Takes a sample, and converts it into this node's clock. The result errs late, by the shortest recent delay.
+   * Takes a sample, and converts it into this node's clock. The result is too late by the shortest recent delay.
    * @param at when the peer has sent the message that arrives now, or earlier
    */
   localTime(at: number, now: number): number {

@@ -62,7 +62,7 @@ class Peer {
   /** See `Answer`. */
   isFirst = true;
   failedAt: number | undefined;
-  /** The list and the clock belong to its process. The delivery remembers the answers of earlier processes, too. */
+  /** The list and the clock belong to the member's present process. The delivery remembers the answers of earlier processes, too. */
   list = new PeerList();
   clock = new ClockOffset();
   readonly delivery = new ListDelivery();

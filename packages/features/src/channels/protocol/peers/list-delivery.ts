@@ -56,7 +56,7 @@ export class ListDelivery {
     return this.#isUser;
   }
 
-  /** By how much the subscriptions are announced as older than they are: ms. */
+  /** The time that is added to the age of each announced subscription: ms. */
   get marginMs(): number {
     return this.#margin?.ms ?? 0;
   }
