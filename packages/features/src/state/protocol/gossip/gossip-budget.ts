@@ -28,6 +28,11 @@ export class GossipBudget {
     this.#packetBytes = maxPacketBytes;
   }
 
+  /** The least value of `repeatedBytes`. */
+  get reservedBytes(): number {
+    return reservedShare * this.#packetBytes;
+  }
+
   /** Largest packet in which a round repeats recent writes: bytes. It shrinks with the tokens in the bucket. */
   repeatedBytes(now: number): number {
     const level = (now - this.emptyUntil) / (burstIntervals * this.#intervalMs);
