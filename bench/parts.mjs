@@ -50,6 +50,7 @@ export const parts = {
 export const headlines = [
   {
     title: "Crashed process, until 100 members know, ms",
+    kind: "time",
     part: "crash",
     row: "100 members",
     ours: "Hearsay",
@@ -57,13 +58,15 @@ export const headlines = [
   },
   {
     title: "Lost machine, until 100 members know, ms",
+    kind: "time",
     part: "hosts-default",
     row: "100 members",
     ours: "Hearsay",
     other: "Serf",
   },
   {
-    title: "A single write among ten members: p99 delay, ms",
+    title: "Two writes a second among ten members: p99 delay, ms",
+    kind: "time",
     part: "rare-writes",
     row: "p99 delay, ms",
     ours: "Hearsay",
@@ -72,6 +75,7 @@ export const headlines = [
   },
   {
     title: "100 writes a second among ten members: p99 delay, ms",
+    kind: "time",
     part: "steady-writes",
     row: "p99 delay, ms",
     ours: "Hearsay",
@@ -80,6 +84,7 @@ export const headlines = [
   },
   {
     title: "100 writes a second: bytes a second of one member",
+    kind: "cost",
     part: "steady-writes",
     row: "bytes a second of one member",
     ours: "Hearsay",
@@ -88,6 +93,7 @@ export const headlines = [
   },
   {
     title: "Idle agent among five: CPU µs a second",
+    kind: "cost",
     part: "rest",
     row: "warm: CPU µs a second",
     ours: "agent",
@@ -95,6 +101,7 @@ export const headlines = [
   },
   {
     title: "Idle agent among five: memory, MB",
+    kind: "cost",
     part: "rest",
     row: "warm: resident memory, MB",
     ours: "agent",
@@ -102,6 +109,7 @@ export const headlines = [
   },
   {
     title: "Encrypted cache, 24 callers: calls a second",
+    kind: "rate",
     part: "cache",
     row: "calls a second, 8 at a time in each process",
     ours: "Hearsay",

@@ -47,18 +47,33 @@ function figures(name) {
 }
 
 function headline() {
-  return table([["Measure", "Hearsay", "Ratio"], ["---", "---:", "---"], ...headlines.map(headlineRow)]);
+  return table([["Measure", "Hearsay", "Comparison"], ["---", "---:", "---"], ...headlines.map(headlineRow)]);
 }
 
 /** @param {(typeof headlines)[number]} entry */
-function headlineRow({ title, part, row, ours, other, program = other }) {
+function headlineRow({ title, part, row, ours, other, program = other, kind }) {
   const lines = saved(part)?.tables[0];
   if (!lines) return [title, "no current result", ""];
   const [heads = [], ...body] = lines.map(cellsOf);
   const cells = body.find(([first]) => first === row) ?? [];
   const [own, theirs] = [ours, other].map((column) => Number(cells[heads.indexOf(column)]));
-  if (own && theirs) return [title, own.toFixed(0), `${(own / theirs).toFixed(2)} × ${program}`];
+  if (own && theirs) return [title, own.toFixed(0), comparison(own / theirs, kind, program)];
   throw new Error(`bench/results/${part}.json has no row "${row}" with "${ours}" and "${other}": see bench/parts.mjs`);
+}
+
+/**
+ * Says in words whether a figure is a win or a loss. Figures within 5 % of each other are a tie.
+ * @param {number} ratio Hearsay's figure divided by the other program's
+ * @param {string} kind `time`, `cost` or `rate`. Only a rate is better when it is higher
+ * @param {string} program
+ */
+export function comparison(ratio, kind, program) {
+  const factor = Math.max(ratio, 1 / ratio);
+  if (factor < 1.05) return `Tie with ${program}`;
+  const isWin = kind === "rate" ? ratio > 1 : ratio < 1;
+  const [better, worse] = kind === "cost" ? ["less than", "as much as"] : ["faster than", "slower than"];
+  const times = `${factor.toFixed(factor < 10 ? 1 : 0)} times`;
+  return isWin ? `Win: ${times} ${better} ${program}` : `Loss: ${times} ${worse} ${program}`;
 }
 
 /** @param {string} line */

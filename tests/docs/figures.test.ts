@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { expect, test } from "vitest";
 import { medianRun } from "../../bench/compare.mjs";
 import { parts } from "../../bench/parts.mjs";
-import { block, pages, withFigures } from "../../bench/tables.mjs";
+import { block, comparison, pages, withFigures } from "../../bench/tables.mjs";
 import { root } from "../../scripts/bootstrap.mjs";
 
 const read = (page: string) => readFileSync(join(root, page), "utf8");
@@ -36,4 +36,13 @@ test("a comparison prints both figures of the run with the median ratio", () => 
 
 test("the page of benchmarks has no table outside a block", () => {
   expect(read("bench/README.md").replace(block, "").match(/^\|.*/gm)).toBeNull();
+});
+
+test.each([
+  [0.05, "time", "Win: 20 times faster than Serf"],
+  [0.99, "time", "Tie with Serf"],
+  [0.27, "rate", "Loss: 3.7 times slower than Serf"],
+  [1.42, "cost", "Loss: 1.4 times as much as Serf"],
+])("the headline calls a ratio of %f of a %s: %s", (ratio, kind, words) => {
+  expect(comparison(ratio, kind, "Serf")).toBe(words);
 });
