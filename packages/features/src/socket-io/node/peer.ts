@@ -106,9 +106,10 @@ export class Peer implements LinkListener {
    *     down       none arrive, except a leaver's last  resuming: `openIntake`, when the link has come up
    *     resuming   wait for a replay that fills a gap   live: the gap is filled. silent: `distrust`
    *     live       are never held back                  silent: `distrust`. resuming: `doubtAllCalls`
-   *     silent     no frame has come since `distrust`   resuming or live: `onHeard`
+   *     silent     no frame has come since `distrust`   resuming: `onHeard`, because `distrust` has added a gap
    *
-   * `onDown` leads from each state to `down`.
+   * `onDown` leads from each state to `down`. A leaver stays `down`: `Peers` reads its frames until its connection closes, a handshake
+   * arrives, or `LEAVER_MS` has passed, and then discards this object. A member that returns gets a new `Peer`.
    */
   get intake(): "down" | "silent" | "resuming" | "live" {
     if (!this.#holdBack || this.#hasLeft) return "down";

@@ -6,13 +6,16 @@
  *     positions  subscribed, reply, greeting, more, range, positions   what the sender holds, and so what it lacks
  *     data       sender, generation, first, index, segment, reply, records
  *     run        the same, with the sizes of the records               only in frames: the payloads follow the array as one block
- *     ack        generation, last                                      the answer to a run of the receiver's own records
+ *     ack        generation, last                                      confirms the receiver's own records, and asks for none
  *     query      sender, age of the subscription in ms                 where does the subscription begin in this sender's logs?
  *     holdings   sender, the query's age, logs                         the answer
  *
+ * An ack answers a run. It also replaces a position that `positions` omits, if the receiver is that position's sender.
+ * `list-messages.ts` encodes the kinds `list` and `listed`, and `call-messages.ts` encodes calls and their replies.
+ *
  * A message of a channel is one record, or several if it is too large for a packet. The records of a sender have consecutive
- * indexes. In channels over several zones, each structure has further fields at its end. Only members of `datedRevision` get queries,
- * and runs with a clock and ages.
+ * indexes. In channels over several zones, some structures have further fields at their end. Only members of `datedRevision` get
+ * queries, and runs with a clock and ages.
  */
 import { channelMessageType } from "@hearsay/core";
 import { Reader, utf8Length, Writer } from "@hearsay/wire";
