@@ -173,7 +173,7 @@ test("a node that leaves with data says whether another member could have taken 
   alone.setShared("k", answer, network.now);
   alone.leave(network.now);
   network.run(8000);
-  expect(network.last(0, "not-handed-off")).toEqual({ type: "not-handed-off", hadPeer: false, hadSharedData: true });
+  expect(network.last(0, "not-handed-off")).toEqual({ type: "not-handed-off", hadPeer: false });
   network = new Network();
   for (const machine of [network.add({}), network.add({})]) machine.setShared(machine.name, answer, network.now);
   network.machines[1]!.leave(network.now);

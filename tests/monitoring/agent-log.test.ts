@@ -23,7 +23,7 @@ test("the agent's log has the node's warnings about events, except those that th
   expect(logged({ type: "claim-unproven", name: "a", reason: "no-key" })).toBe(1);
   expect(logged({ type: "key-revoked", key: "k", names: ["a"], isOwn: false })).toBe(1);
   expect(logged({ type: "key-revoked", key: "k", names: ["b"], isOwn: true })).toBe(1);
-  expect(logged({ type: "not-handed-off", hadPeer: true, hadSharedData: true })).toBe(1);
+  expect(logged({ type: "not-handed-off", hadPeer: true })).toBe(1);
   expect(logged({ type: "events-unsent" })).toBe(1);
   expect(logged({ type: "acceptance", cause: "revoked" })).toBe(1);
   expect(logged({ type: "acceptance", cause: undefined })).toBe(1);

@@ -55,8 +55,11 @@ export type MeshEvent =
   | { readonly type: "member-released"; readonly member: SerfMember }
   /** A member has announced that its process stops without leaving the pool. */
   | { readonly type: "member-stopping"; readonly name: string }
-  /** This node has left, and no other member has confirmed that it holds all of this node's replicated data. */
-  | { readonly type: "not-handed-off"; readonly hadPeer: boolean; readonly hadSharedData: boolean }
+  /**
+   * This node has left, and no other member has confirmed that it holds all of this node's replicated data.
+   * `isHarmless`: the node had no peer, and only data that ends with its process.
+   */
+  | { readonly type: "not-handed-off"; readonly hadPeer: boolean; readonly isHarmless?: true }
   /** This node has left before all its user events were sent. */
   | { readonly type: "events-unsent" }
   /**

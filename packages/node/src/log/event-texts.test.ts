@@ -30,7 +30,7 @@ const events: readonly object[] = [
   { type: "user-event", name: "deploy", payload: null },
   { type: "query", name: "uptime", from: "web-2" },
   ...[true, false].map((keep) => ({ type: "name-vote", responses: 5, matching: 3, keep })),
-  ...[true, false].map((hadPeer) => ({ type: "not-handed-off", hadPeer, hadSharedData: true })),
+  ...[true, false].map((hadPeer) => ({ type: "not-handed-off", hadPeer })),
   { type: "events-unsent" },
   { type: "acceptance", cause: "not-listed" },
   { type: "acceptance", cause: undefined },
