@@ -21,8 +21,9 @@ const GIVEN = `
   import { createCache, createTypedCache } from "hearsay/cache";
   import type winston from "winston";
   interface Order { id: number }
+  interface Tags { role: string }
   interface User { born: Date }
-  declare const node: HearsayNode, order: Order, error: unknown, winstonLogger: winston.Logger, nestLogger: Logger;
+  declare const node: HearsayNode, order: Order, tags: Tags, error: unknown, winstonLogger: winston.Logger, nestLogger: Logger;
 `;
 
 const DATES_IN_CACHES = `
@@ -90,7 +91,7 @@ describe("strict TypeScript", needs("NestJS and the loggers", nestjs !== undefin
   afterAll(() => rmSync(folder, { recursive: true }));
 
   test("the samples and the cures compile", () => {
-    expect(commonErrors.length).toBeGreaterThanOrEqual(7);
+    expect(commonErrors.length).toBeGreaterThanOrEqual(8);
     expect(errors.filter((error) => !error.startsWith("wrong-"))).toEqual([]);
   });
 
