@@ -5,7 +5,13 @@ import type { History, Step } from "./history.ts";
 /** The seeds above this one have such histories. */
 export const WRITE_SEEDS = 6_000_000;
 
-/** Three seeds in a row have many small values, statuses of half a packet, and values that exceed a packet. */
+/**
+ * Three seeds in a row have these loads:
+ *
+ * - Many small values, which take the trees of a busy pool.
+ * - Statuses of half a packet. Their rate is near the threshold of a busy pool, so most seeds use both the trees and the flood.
+ * - Values that exceed a packet, which never take the trees.
+ */
 const loads = [
   { rate: 10, keys: 100, bytes: 150 },
   { rate: 3, keys: 10, bytes: 600 },
