@@ -92,8 +92,9 @@ export function plan(inputs: PlanInputs): Plan {
 function notes(inputs: PlanInputs, wrong: Mistakes): string[] {
   const list = [
     "Figures are those of a node with default options, and without keys, counters, channels or rings.",
-    "Keys: members pass a write on at once; under load, once per interval. The fan-out governs repetitions.",
-    "Steady writes cost each member about three times their bytes; values above a packet cost them once.",
+    "Keys: members pass a write on at once; under load, along a tree or once per interval.",
+    "For keys, the fan-out governs only the repetitions.",
+    "Steady writes cost each member two to three times their bytes; values above a packet cost them once.",
     "Bytes are payload, without label and encryption; IP and UDP add 28 bytes to each packet.",
     "Push/pulls count in full. Compression, which is on by default, saves up to about two thirds.",
     "Times hold for members that answer at once: a pause of a process adds to them.",
