@@ -1,0 +1,67 @@
+/** A busy pool sends its writes along trees. With the flood alone, 100 writes a second have a p99 of about 340 ms, at 24 kB a second. */
+import type { TestPool } from "hearsay/testing";
+import { describe, expect, test } from "vitest";
+import { busyWrites, tenMembers } from "./busy-pool.ts";
+import { maps } from "./key-pool.ts";
+
+const others = tenMembers.slice(1);
+const eachLink = (link: Parameters<TestPool["setLink"]>[1]) => (pool: TestPool) => {
+  for (const i of tenMembers) pool.setLink(i, link);
+};
+
+describe.each(maps)("node.%s", (map) => {
+  test("100 writes a second arrive within 180 ms, and about once", async () => {
+    const { p99, missing, bytesPerSecond } = await busyWrites({ map });
+    expect(missing).toBe(0);
+    expect(p99).toBeLessThan(180);
+    expect(bytesPerSecond).toBeLessThan(17_500);
+  });
+
+  test.each<[string, (pool: TestPool) => void]>([
+    ["a lost machine", (pool) => pool.crash(0, { powerCut: true })],
+    ["a member that is cut off from five others", (pool) => others.slice(4).map((i) => pool.cut(0, i))],
+    [
+      "a frozen member and packet loss",
+      (pool) => {
+        eachLink({ loss: 0.025 })(pool);
+        pool.pause(0, 3000);
+      },
+    ],
+  ])("writes pass %s without waiting for anti-entropy", async (_, fault) => {
+    const { p99, missing } = await busyWrites({ map, writers: others, readers: others, fault });
+    expect(missing).toBe(0);
+    // The flood takes 350 to 550 ms, and anti-entropy takes seconds.
+    expect(p99).toBeLessThan(750);
+  });
+});
+
+test.each([
+  ["encryption", { options: { keys: [Buffer.alloc(32, 1).toString("base64")] } }],
+  ["signed claims", { options: { signedClaims: "enforce" as const }, seconds: 1 }],
+  ["a small MTU", { options: { state: { maxPacketBytes: 600 } } }],
+  [
+    "no UDP",
+    {
+      prepare(pool: TestPool) {
+        eachLink({ blocksUdp: true })(pool);
+        return pool.advance("30s");
+      },
+    },
+  ],
+])("a pool with %s uses the trees", async (_, story) => {
+  const { p99, missing, suspicions } = await busyWrites({ rate: 70, ...story });
+  expect({ missing, suspicions }).toEqual({ missing: 0, suspicions: 0 });
+  expect(p99).toBeLessThan(220);
+});
+
+test("a sole writer does not overfill its thin link", async () => {
+  const prepare = eachLink({ bytesPerSecond: 20_000 });
+  const { p99, suspicions } = await busyWrites({ writers: [0], rate: 30, seconds: 10, prepare });
+  expect(suspicions).toBe(0);
+  expect(p99).toBeLessThan(1000);
+});
+
+test("rewrites of a key merge", async () => {
+  const { bytesPerSecond } = await busyWrites({ rate: 1000, rewrites: true, seconds: 1 });
+  expect(bytesPerSecond).toBeLessThan(19_000);
+});
