@@ -12,8 +12,8 @@ export interface BusyStory {
   /** The indices of the members that write, and of those whose delays count. */
   readonly writers?: readonly number[];
   readonly readers?: readonly number[];
-  /** Makes each member rewrite one key. Only the traffic is then meaningful. */
-  readonly rewrites?: boolean;
+  /** The key of each write. Default: a new key. With rewrites, only the traffic is meaningful. */
+  readonly keyOf?: (count: number) => string;
   readonly seconds?: number;
   /** Runs before the writes. */
   readonly prepare?: (pool: TestPool) => unknown;
@@ -27,6 +27,7 @@ const STEP_MS = 5;
 
 export async function busyWrites(story: BusyStory) {
   const { map = "state", rate = 100, writers = tenMembers, readers = tenMembers, seconds = 3 } = story;
+  const { keyOf = (count) => `item/${count}` } = story;
   const pool = await createTestPool({ nodes: tenMembers.map((i) => ({ name: `web-${i}`, ...story.options })) });
   await pool.advance("5s");
   await story.prepare?.(pool);
@@ -51,7 +52,7 @@ export async function busyWrites(story: BusyStory) {
     }
     for (; nextMs <= ms; nextMs += gapMs()) {
       const writer = writers[rng.below(writers.length)]!;
-      const key = story.rewrites ? "load" : `item/${count++}`;
+      const key = keyOf(count++);
       const value = Uint8Array.from({ length: 100 }, () => rng.below(256));
       if (ms >= WARM_MS) measured.set(key, { writer, at: pool.now() });
       await pool.nodes[writer]![map].set(key, value);

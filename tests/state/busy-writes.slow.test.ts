@@ -2,7 +2,7 @@
 import type { TestPool } from "hearsay/testing";
 import { describe, expect, test } from "vitest";
 import { busyWrites, tenMembers } from "./busy-pool.ts";
-import { maps } from "./key-pool.ts";
+import { keyPool, maps } from "./key-pool.ts";
 
 const others = tenMembers.slice(1);
 const eachLink = (link: Parameters<TestPool["setLink"]>[1]) => (pool: TestPool) => {
@@ -61,7 +61,23 @@ test("a sole writer does not overfill its thin link", async () => {
   expect(p99).toBeLessThan(1000);
 });
 
-test("rewrites of a key merge", async () => {
-  const { bytesPerSecond } = await busyWrites({ rate: 1000, rewrites: true, seconds: 1 });
-  expect(bytesPerSecond).toBeLessThan(19_000);
+test.each([
+  { name: "an own key beside new keys", map: "state", rate: 1000, every: 20, mostBytes: 24_000 },
+  { name: "one shared key by all members", map: "shared", rate: 200, every: Number.POSITIVE_INFINITY, mostBytes: 5000 },
+] as const)("rewrites of $name merge", async ({ map, rate, every, mostBytes }) => {
+  const keyOf = (count: number) => ((count + 1) % every === 0 ? `item/${count}` : "load");
+  const { bytesPerSecond } = await busyWrites({ map, rate, keyOf, seconds: 1 });
+  expect(bytesPerSecond).toBeLessThan(mostBytes);
+});
+
+test("two batches a second keep the flood, whose duplicates hide a frozen member", async () => {
+  const { pool, write } = await keyPool(10);
+  const reader = pool.nodes[9]!;
+  for (let batch = 1; batch <= 30; batch++) {
+    if (batch > 12) pool.pause(1 + (batch % 8), 100);
+    await write("shared", 20, 10);
+    await pool.advance(50);
+    if (batch > 12) expect(reader.shared.count()).toBe(20 * batch);
+    await pool.advance(450);
+  }
 });

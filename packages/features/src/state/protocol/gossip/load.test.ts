@@ -3,13 +3,13 @@ import { checkedConfig } from "../config/config.ts";
 import { Load } from "./load.ts";
 
 /** Plays phases of ten seconds, and returns after each of them whether the pool is busy. */
-function busyAfter(...phases: { perSecond: number; bytes?: number }[]): boolean[] {
+function busyAfter(...phases: { perSecond: number; bytes?: number; keys?: number }[]): boolean[] {
   const load = new Load(checkedConfig({}));
   let now = 0;
-  return phases.map(({ perSecond, bytes = 100 }) => {
+  return phases.map(({ perSecond, bytes = 100, keys = 1000 }) => {
     for (let write = 0; write < 10 * perSecond; write++) {
       now += 1000 / perSecond;
-      load.count(1, bytes, now);
+      load.count([`key-${write % keys}`], bytes, now);
     }
     return load.isBusy(now);
   });
@@ -25,8 +25,12 @@ test("a pool whose writes need streams is not busy", () => {
   expect(busyAfter(...phases)).toEqual([true, true, false, false]);
 });
 
+test("rapid rewrites of a few keys make no pool busy", () => {
+  expect(busyAfter({ perSecond: 200, keys: 20 }, { perSecond: 200, keys: 200 })).toEqual([false, true]);
+});
+
 test("a pool is calm within seconds after its last write", () => {
   const load = new Load(checkedConfig({}));
-  for (let now = 0; now <= 5000; now += 10) load.count(1, 100, now);
+  for (let now = 0; now <= 5000; now += 10) load.count([`key-${now}`], 100, now);
   expect([load.isBusy(6000), load.isBusy(7000)]).toEqual([true, false]);
 });

@@ -1,7 +1,8 @@
 /**
  * Decides whether a pool is busy, from a moving average of the new writes. Each member sees all writes, so members reach the same
- * decision at about the same time.
+ * decision at about the same time. Rapid rewrites of a key do not count, because the flood merges them.
  */
+import { setNewest } from "@hearsay/core";
 import type { StateConfig } from "../config/config.ts";
 
 /** Writes in each interval from which the flood's duplicates use up its budget. */
@@ -12,10 +13,16 @@ const mostPackets = 8;
 const averagedIntervals = 5;
 /** Hysteresis: a pool becomes busy only this factor inside both limits. */
 const margin = 1.25;
+/** A key that is written again within this many intervals counts as a rewrite. */
+const rewriteIntervals = 2;
+const maxRecentKeys = 256;
 
 export class Load {
   readonly #averagedMs: number;
   readonly #packetBytes: number;
+  readonly #rewriteMs: number;
+  /** When each recent key was last written: monotonic ms. */
+  readonly #writtenAt = new Map<string, number>();
   /** The averages for one interval. */
   #writes = 0;
   #bytes = 0;
@@ -26,6 +33,7 @@ export class Load {
   constructor({ gossipIntervalMs, maxPacketBytes }: StateConfig) {
     this.#averagedMs = averagedIntervals * gossipIntervalMs;
     this.#packetBytes = maxPacketBytes;
+    this.#rewriteMs = rewriteIntervals * gossipIntervalMs;
   }
 
   /** Whether the trees send less than the flood allows itself on a slow link: two copies of a packet, against four of half a packet. */
@@ -37,8 +45,16 @@ export class Load {
     return now < this.#busyUntil;
   }
 
-  /** Counts writes that are new to this node. */
-  count(writes: number, bytes: number, now: number): void {
+  /**
+   * Counts writes that are new to this node.
+   * @param keys unique in the pool. Empty: only the bytes count
+   */
+  count(keys: readonly string[], bytes: number, now: number): void {
+    let writes = 0;
+    for (const key of keys) {
+      if (now >= (this.#writtenAt.get(key) ?? Number.NEGATIVE_INFINITY) + this.#rewriteMs) writes++;
+      setNewest(this.#writtenAt, key, now, maxRecentKeys);
+    }
     const kept = Math.exp((this.#countedAt - now) / this.#averagedMs);
     this.#countedAt = now;
     this.#writes = this.#writes * kept + writes / averagedIntervals;

@@ -64,6 +64,13 @@ describe("a round trip", () => {
     expect(here.ms).toBe(60);
   });
 
+  test("that was too short by mistake does not count a distance as a queue for good", () => {
+    const roundTrip = new RoundTrip();
+    roundTrip.measure({ clock: 0, echo: 5000, receipts: [] }, 5000);
+    for (let i = 0; i < 1000; i++) roundTrip.measure({ clock: 0, echo: 4850, receipts: [] }, 5000);
+    expect(roundTrip.queuedMs).toBe(0);
+  });
+
   test("counts as a second at most, for every echo, and fades", () => {
     const roundTrip = new RoundTrip();
     let longest = 0;

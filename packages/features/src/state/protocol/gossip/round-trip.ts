@@ -8,6 +8,8 @@ import type { ReceiptList } from "../codec/receipt-codec.ts";
 const maxRoundTripMs = 1000;
 /** The estimate follows a longer round trip at once. With each shorter one, it shrinks by this factor at most. */
 const decay = 0.9;
+/** The quickest round trip grows by this much with each measurement, so that a stale echo after a restart is forgotten: ms. */
+const driftMs = 0.25;
 
 export class RoundTrip {
   ms = 0;
@@ -34,7 +36,7 @@ export class RoundTrip {
     const signedMs = wrapped(now - echo + 0x8000) - 0x8000;
     const ms = Math.min(Math.max(signedMs, 0), maxRoundTripMs);
     this.ms = Math.max(ms, decay * this.ms);
-    this.#quickestMs = Math.min(this.#quickestMs, ms);
+    this.#quickestMs = Math.min(this.#quickestMs + driftMs, ms);
     return true;
   }
 }
