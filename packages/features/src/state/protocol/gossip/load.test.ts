@@ -29,6 +29,18 @@ test("rapid rewrites of a few keys make no pool busy", () => {
   expect(busyAfter({ perSecond: 200, keys: 20 }, { perSecond: 200, keys: 200 })).toEqual([false, true]);
 });
 
+test.each([
+  { rewrittenBytes: 50, isBusy: true },
+  { rewrittenBytes: 150, isBusy: false },
+])("rewrites of $rewrittenBytes bytes between new keys of 100 bytes: busy is $isBusy", ({ rewrittenBytes, isBusy }) => {
+  const load = new Load(checkedConfig({}));
+  for (let now = 0; now <= 5000; now += 20) {
+    load.count([`key-${now}`], 100, now);
+    load.count(["load"], rewrittenBytes, now);
+  }
+  expect(load.isBusy(5000)).toBe(isBusy);
+});
+
 test("a pool is calm within seconds after its last write", () => {
   const load = new Load(checkedConfig({}));
   for (let now = 0; now <= 5000; now += 10) load.count([`key-${now}`], 100, now);

@@ -1,6 +1,6 @@
 /**
  * Decides whether a pool is busy, from a moving average of the new writes. Each member sees all writes, so members reach the same
- * decision at about the same time. Rapid rewrites of a key do not count, because the flood merges them.
+ * decision at about the same time. The flood merges rapid rewrites of a key, so these count against the trees.
  */
 import { setNewest } from "@hearsay/core";
 import type { StateConfig } from "../config/config.ts";
@@ -9,9 +9,11 @@ import type { StateConfig } from "../config/config.ts";
 const leastWrites = 4;
 /** Packets of new writes in each interval beyond which streams must carry them, because packets have no congestion control. */
 const mostPackets = 8;
+/** The share of rewrites in the bytes up to which one copy of each write costs less than the flood's two copies of the new keys. */
+const mostRewritten = 0.5;
 /** The time constant of the average: gossip intervals. */
 const averagedIntervals = 5;
-/** Hysteresis: a pool becomes busy only this factor inside both limits. */
+/** Hysteresis: a pool becomes busy only this factor inside these limits. */
 const margin = 1.25;
 /** A key that is written again within this many intervals counts as a rewrite. */
 const rewriteIntervals = 2;
@@ -26,6 +28,7 @@ export class Load {
   /** The averages for one interval. */
   #writes = 0;
   #bytes = 0;
+  #rewrittenBytes = 0;
   /** Monotonic ms. */
   #countedAt = Number.NEGATIVE_INFINITY;
   #busyUntil = Number.NEGATIVE_INFINITY;
@@ -59,8 +62,13 @@ export class Load {
     this.#countedAt = now;
     this.#writes = this.#writes * kept + writes / averagedIntervals;
     this.#bytes = this.#bytes * kept + bytes / averagedIntervals;
+    const rewrittenBytes = keys.length > 0 ? bytes * (1 - writes / keys.length) : 0;
+    this.#rewrittenBytes = this.#rewrittenBytes * kept + rewrittenBytes / averagedIntervals;
     const factor = this.isBusy(now) ? 1 : margin;
-    const isInside = this.#writes >= leastWrites * factor && this.#bytes * factor <= mostPackets * this.#packetBytes;
+    const isInside =
+      this.#writes >= leastWrites * factor &&
+      this.#bytes * factor <= mostPackets * this.#packetBytes &&
+      this.#rewrittenBytes * factor <= mostRewritten * this.#bytes;
     // Without further writes, the average falls below `leastWrites` at this time.
     this.#busyUntil = isInside ? now + this.#averagedMs * Math.log(this.#writes / leastWrites) : now;
   }
