@@ -40,7 +40,10 @@ export class Subscription {
   /** The last call before the subscription opened, and the calls that replays have sent since. */
   openedSeq = Number.POSITIVE_INFINITY;
   readonly replayed = new WeakSet<LoggedCall>();
-  /** The rooms that the peer has announced. Undefined: the peer gets all calls. */
+  /**
+   * The rooms that the peer has announced. Undefined: the peer gets all calls. `Routes` sets this when the link to a peer that routes by
+   * rooms comes up, and unsets it for the rest of that link above `MAX_ROOMS` rooms.
+   */
   rooms: Map<string, RoomState> | undefined;
   /** By room: the number of unconfirmed `socketsJoin` calls that may create it on the peer. */
   readonly expected = new Map<string, number>();
@@ -50,7 +53,10 @@ export class Subscription {
   told = { seq: 0, bytes: 0, at: 0 };
   /** The last call after which the peer has answered a check of the link. */
   reachedSeq = 0;
-  /** Whether the peer has sent a `socketsJoin`, whose rooms must be announced before the reply to its next `sync`. */
+  /**
+   * Whether the reply to the peer's next `sync` waits for the peer's calls, so that their rooms are announced first. The peer's
+   * `socketsJoin` sets this, and so does a link that comes up with a backlog. That `sync` clears it; an urgent `sync` does not count.
+   */
   awaitsRooms = false;
 }
 
