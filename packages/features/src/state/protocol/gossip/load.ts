@@ -1,6 +1,6 @@
 /**
- * Decides whether a pool is busy, from a moving average of the new writes. Each member sees all writes, so members reach the same
- * decision at about the same time. The flood merges rapid rewrites of a key, so these count against the trees.
+ * Decides whether a pool is busy, from a moving average of the new writes. The flood merges rapid rewrites of a key, so these
+ * count against the trees. Members mostly reach the same decision, but only a writer sees all of its own rewrites.
  */
 import { setNewest } from "@hearsay/core";
 import type { StateConfig } from "../config/config.ts";
