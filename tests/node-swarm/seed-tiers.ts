@@ -53,8 +53,8 @@ const series: readonly Series[] = [
   { base: START_SEEDS, last: 300, inCi: [2, 13, 15, 17, 186, 339] },
   // In 19 and 59, TCP holds a query back during a partition.
   { base: WITHOUT_UDP_SEEDS, last: 100, inCi: [1, 2, 3, 19, 59] },
-  // 6 uses channels, requests, a ring and a cache. 19 deletes counters.
-  { base: SHOP_SEEDS, last: 100, inCi: [6, 19] },
+  // 6 uses channels, requests, a ring and a cache. 19 deletes counters. In 26, the table of recent keys must forget old keys.
+  { base: SHOP_SEEDS, last: 100, inCi: [6, 19, 26] },
   // These fail if a merge deletes keys that a peer merely lacks, or if flap damping outlasts a crash loop by minutes.
   { base: RECOVERY_SEEDS, last: 60, inCi: [1, 2, 3, 4, 5] },
 ];

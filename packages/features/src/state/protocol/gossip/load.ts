@@ -2,8 +2,8 @@
  * Decides whether a pool is busy, from a moving average of the new writes. The flood merges rapid rewrites of a key, so these
  * count against the trees. Members mostly reach the same decision, but only a writer sees all of its own rewrites.
  */
-import { setNewest } from "@hearsay/core";
 import type { StateConfig } from "../config/config.ts";
+import { RecentKeys } from "./recent-keys.ts";
 
 /** Writes in each interval from which the flood's duplicates use up its budget. */
 const leastWrites = 4;
@@ -22,9 +22,7 @@ const maxRecentKeys = 256;
 export class Load {
   readonly #averagedMs: number;
   readonly #packetBytes: number;
-  readonly #rewriteMs: number;
-  /** When each recent key was last written: monotonic ms. */
-  readonly #writtenAt = new Map<string, number>();
+  readonly #recentKeys: RecentKeys;
   /** The averages for one interval. */
   #writes = 0;
   #bytes = 0;
@@ -36,7 +34,7 @@ export class Load {
   constructor({ gossipIntervalMs, maxPacketBytes }: StateConfig) {
     this.#averagedMs = averagedIntervals * gossipIntervalMs;
     this.#packetBytes = maxPacketBytes;
-    this.#rewriteMs = rewriteIntervals * gossipIntervalMs;
+    this.#recentKeys = new RecentKeys(rewriteIntervals * gossipIntervalMs, maxRecentKeys);
   }
 
   /** Whether the trees send less than the flood allows itself on a slow link: two copies of a packet, against four of half a packet. */
@@ -53,11 +51,7 @@ export class Load {
    * @param keys unique in the pool. Empty: only the bytes count
    */
   count(keys: readonly string[], bytes: number, now: number): void {
-    let writes = 0;
-    for (const key of keys) {
-      if (now >= (this.#writtenAt.get(key) ?? Number.NEGATIVE_INFINITY) + this.#rewriteMs) writes++;
-      setNewest(this.#writtenAt, key, now, maxRecentKeys);
-    }
+    const writes = this.#recentKeys.add(keys, now);
     const kept = Math.exp((this.#countedAt - now) / this.#averagedMs);
     this.#countedAt = now;
     this.#writes = this.#writes * kept + writes / averagedIntervals;

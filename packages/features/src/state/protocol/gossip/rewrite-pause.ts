@@ -2,8 +2,8 @@
  * Delays a node's writes of keys that it has just written, so that the rewrites merge. The flood merges them while its budget is
  * empty. A tree would send each of them.
  */
-import { setNewest } from "@hearsay/core";
 import { idOf, merged, type Update } from "../model/updates.ts";
+import { RecentKeys } from "./recent-keys.ts";
 
 /** A key that is written again within this share of the gossip interval waits for as long. */
 const pauseShare = 1 / 2;
@@ -13,19 +13,18 @@ export class RewritePause {
   /** When the waiting writes are due: monotonic ms. */
   deadline = Number.POSITIVE_INFINITY;
   readonly #pauseMs: number;
-  /** When this node has last written each of its recent keys: monotonic ms. */
-  readonly #writtenAt = new Map<string, number>();
+  readonly #recentKeys: RecentKeys;
   /** By `idOf`. */
   readonly #waiting = new Map<string, Update>();
 
   constructor(gossipIntervalMs: number) {
     this.#pauseMs = pauseShare * gossipIntervalMs;
+    this.#recentKeys = new RecentKeys(this.#pauseMs, maxKeys);
   }
 
   /** Returns the writes that are due. Any other write ends the pause, because it must not overtake its owner's earlier writes. */
   add(update: Update, keys: readonly string[], now: number): Update[] {
-    const isRewrite = keys.every((key) => now < (this.#writtenAt.get(key) ?? Number.NEGATIVE_INFINITY) + this.#pauseMs);
-    for (const key of keys) setNewest(this.#writtenAt, key, now, maxKeys);
+    const isRewrite = this.#recentKeys.add(keys, now) === 0;
     const id = idOf(update);
     this.#waiting.set(id, merged(this.#waiting.get(id), update));
     this.deadline = Math.min(this.deadline, isRewrite ? now + this.#pauseMs : now);
