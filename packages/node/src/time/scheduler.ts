@@ -134,8 +134,8 @@ export class Scheduler {
   /** While timers are called or sockets are read, the system's timer is not changed; it is set once at the end. */
   #busy = false;
   #settleInputs = 0;
-  #settling = false;
-  #settleUntil = 0;
+  /** When the reading after a stall ends at the latest: monotonic ms. Undefined: the reading has not begun. */
+  #settleUntil: number | undefined;
 
   constructor(time: TimeSource = systemTime) {
     this.time = time;
@@ -231,7 +231,7 @@ export class Scheduler {
     if (lateMs > STALL_MS) {
       this.stalls++;
       this.#busy = true;
-      this.#settling = false;
+      this.#settleUntil = undefined;
       this.#settle();
     } else {
       this.#fire();
@@ -242,12 +242,11 @@ export class Scheduler {
     const read = this.inputs - this.#settleInputs;
     this.#settleInputs = this.inputs;
     const now = this.time.now();
-    if (this.#settling && (read < FULL_TURN || now >= this.#settleUntil)) {
+    if (this.#settleUntil !== undefined && (read < FULL_TURN || now >= this.#settleUntil)) {
       this.#fire();
       return;
     }
-    if (!this.#settling) this.#settleUntil = now + MAX_SETTLE_MS;
-    this.#settling = true;
+    this.#settleUntil ??= now + MAX_SETTLE_MS;
     this.time.afterInput(this.#settle);
   };
 
