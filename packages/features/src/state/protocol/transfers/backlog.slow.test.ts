@@ -23,8 +23,9 @@ describe("bulk writes into a map that holds keys already", () => {
     expect(net.nodes[3]!.sharedEntries()).toHaveLength(there + written);
   });
 
-  it("opens few streams for a steady flow of writes into a large map", () => {
-    const net = new Net({ nodes: 4, seed: 12, tickMs: 50 });
+  // With these seeds, a repair overtakes writes that are on their trees.
+  it.each([8, 12, 16, 24])("opens few streams for a steady flow of writes into a large map, with seed %i", (seed) => {
+    const net = new Net({ nodes: 4, seed, tickMs: 50 });
     write(net, 0, 2000);
     net.until(() => net.isEqual(), 60_000);
     net.run(20_000);
