@@ -4,7 +4,7 @@
  *     state     writes           next
  *     running   frames           closing, when either side begins the exchange of `bye`; left
  *     closing   no new frame     the end, when both `bye` are acknowledged (`Link.isDone`); left
- *     left      nothing          closing, if the leave was that of an earlier process (`resumeWriting`)
+ *     left      nothing          closing, if an earlier process sent the leave (`resumeWriting`)
  *
  * `Link.isClosing` is set in the last two states, and `hasLeft` in the last one. An error or a silence ends the connection in any state.
  *

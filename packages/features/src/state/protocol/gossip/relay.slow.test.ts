@@ -124,7 +124,7 @@ describe.each(["own", "shared"] as const)("%s keys", (map) => {
   });
 });
 
-test("receipts for versions that nobody has written cancel no copy of a tree", () => {
+test("false receipts for future versions cancel no child's copy", () => {
   const pool = busyPool("own");
   pool.onRumour = (from, to, { receipts }) => {
     const claims = pool.net.nodes.map(({ name, generation }) =>
