@@ -26,6 +26,12 @@ const first = "T9jncgl9mbLus+baTTa7q7nPSUrXwbDi2dhbtqir37s=";
 const second = "AAECAwQFBgcICQoLDA0ODxAREhMUFRYXGBkaGxwdHh8=";
 const third = "8PHy8/T19vf4+fr7/P3+/wABAgMEBQYHCAkKCwwNDg8=";
 
+/**
+ * Members of 0.1.0 are not in the broadcast tree, and get random copies of a query. Among eight members, one query in a thousand
+ * misses one of them, and no push/pull repairs that. A node with more transmissions than peers sends a copy to each of them.
+ */
+const copiesForAll = { retransmitMult: 20 };
+
 /** Waits until `read` returns `expected` for every participant. */
 async function everywhere<T>(at: readonly Participant[], read: (one: Participant) => Promise<T>, expected: T) {
   const views = new Map<string, T>();
@@ -78,7 +84,7 @@ describe("members of the releases and of the current version", () => {
     today = [
       await agentParticipant(await pool.hearsay(options)),
       await agentParticipant(await pool.hearsay(options)),
-      nodeParticipant(await createNode(node())),
+      nodeParticipant(await createNode({ ...node(), config: copiesForAll })),
     ];
   });
   afterAll(async () => {
