@@ -6,7 +6,7 @@ import { flagOf } from "./plan-flags.ts";
 /** Columns to use when the output is not a terminal. */
 export const DEFAULT_COLUMNS = 120;
 /** The largest pools that have run on real sockets (`bench/README.md`): of real nodes, and of imitated members around one real node. */
-const LARGEST_RUN = { real: 1000, imitated: 10_000 } as const;
+const LARGEST_RUN = { real: 2000, imitated: 10_000 } as const;
 const LABEL_COLUMNS = 10;
 /** The summary mentions the pause of a push/pull from this length on: ms. */
 const NOTABLE_PAUSE_MS = 50;

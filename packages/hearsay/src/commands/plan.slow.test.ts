@@ -73,8 +73,8 @@ test("a plan as text", async () => {
 });
 
 test.each([
-  ["-nodes=1000", "Yes"],
-  ["-nodes=1001", "Probably"],
+  ["-nodes=2000", "Yes"],
+  ["-nodes=2001", "Probably"],
   ["-nodes=10000", "Probably"],
   ["-nodes=10000 -name-bytes=32 -meta=30", "Probably"],
   ["-nodes=10001", "Unknown"],
