@@ -29,6 +29,10 @@ test("rapid rewrites of a few keys make no pool busy", () => {
   expect(busyAfter({ perSecond: 200, keys: 20 }, { perSecond: 200, keys: 200 })).toEqual([false, true]);
 });
 
+test.each([100, 270, 600])("rapid rewrites of %i tiny keys make no pool busy", (keys) => {
+  expect(busyAfter({ perSecond: 3 * keys, bytes: 24, keys })).toEqual([false]);
+});
+
 test.each([
   { rewrittenBytes: 50, isBusy: true },
   { rewrittenBytes: 150, isBusy: false },
