@@ -28,7 +28,8 @@ const third = "8PHy8/T19vf4+fr7/P3+/wABAgMEBQYHCAkKCwwNDg8=";
 
 /**
  * Members of 0.1.0 are not in the broadcast tree, and get random copies of a query. Among eight members, one query in a thousand
- * misses one of them, and no push/pull repairs that. A node with more transmissions than peers sends a copy to each of them.
+ * misses one of them, and no push/pull repairs that. If a node's retransmit limit exceeds its number of peers,
+ * the node sends a copy to each such member.
  */
 const copiesForAll = { retransmitMult: 20 };
 

@@ -17,7 +17,7 @@ const averagedIntervals = 5;
 const margin = 1.25;
 /** A key that is written again within this many intervals counts as a rewrite. */
 const rewriteIntervals = 2;
-/** About as many of the smallest writes as the trees carry in that time. A writer that cycles through more keys needs streams. */
+/** The trees carry about this many of the smallest writes in `rewriteIntervals`. More keys in that time exceed `mostPackets`. */
 const maxRecentKeys = 1024;
 
 export class Load {
