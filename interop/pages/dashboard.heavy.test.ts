@@ -299,6 +299,20 @@ esac
     await note.waitFor();
   });
 
+  test("on a phone, the bar keeps its height when the connection is lost", async () => {
+    await using visit = await Visit.open(`${url}#token=${TOKEN}`, { viewport: { width: 360, height: 640 } });
+    await headline(visit, "All 5 members are alive");
+    const barHeight = () => visit.page.locator(".bar").evaluate((bar) => bar.clientHeight);
+    const connectedHeight = await barHeight();
+    const { address } = agent("alice");
+    await agent("alice").kill();
+    await headline(visit, "No connection to alice");
+    const disconnectedHeight = await barHeight();
+    await start("alice", { address });
+    await headline(visit, "All 5 members are alive");
+    expect(disconnectedHeight).toBe(connectedHeight);
+  });
+
   // The last test: the agents above start with the old key.
   test("encryption keys are replaced in three steps", async () => {
     await visiting("Actions", {}, async (visit) => {
