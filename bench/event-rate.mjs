@@ -11,7 +11,7 @@
  */
 import { parseArgs } from "node:util";
 import { SerfError } from "../packages/serf/dist/index.js";
-import { ExtendedPool } from "../packages/sim/dist/index.js";
+import { ExtendedPool } from "../packages/sim/dist/pools/extended-pool.js";
 
 const { values: flags } = parseArgs({
   options: {

@@ -46,8 +46,6 @@ class Reference {
   declared = new Map();
   /** The name of the interface in `ofNode` that lists a member. @type {Map<ts.Node, string>} */
   listedBy = new Map();
-  /** @type {string[]} */
-  deprecated = [];
   /** The property and route that first show a large object type, by the type's text. @type {Map<string, string>} */
   shownAt = new Map();
 
@@ -67,10 +65,7 @@ class Reference {
       if (node.name) this.declared.set(node.name.getText(), node);
     }
     const exported = checker.getExportsOfModule(/** @type {ts.Symbol} */ (checker.getSymbolAtLocation(source)));
-    for (const { name } of exported) {
-      if (commentOf(this.#declaration(name)).includes("@deprecated")) this.deprecated.push(name);
-      else this.#add(name, true);
-    }
+    for (const { name } of exported) this.#add(name, true);
     for (const name of main ? [] : ofNode)
       for (const nodes of this.#members(this.#declaration(name)).values())
         for (const node of nodes) if (parentName(node) !== "TypedEmitter") this.listedBy.set(node, name);
@@ -78,7 +73,7 @@ class Reference {
     for (const { node } of this.entries.values()) {
       const shown = hasMembers(node) ? [...this.#members(node).values()].flat() : [node];
       for (const name of shown.flatMap(mentionsIn))
-        if (this.declared.has(name) && !this.#entryOf(name) && !this.deprecated.includes(name)) this.#add(name, false);
+        if (this.declared.has(name) && !this.#entryOf(name)) this.#add(name, false);
     }
   }
 
@@ -96,10 +91,6 @@ class Reference {
         index.map(({ name }) => this.#link(name, page)).join(", "),
         ...entries.flatMap((entry) => this.#entry(entry)),
       ];
-      if (isMain && this.deprecated.length > 0) {
-        const names = this.deprecated.toSorted().map((name) => `\`${name}\``);
-        parts.push("## Deprecated", "These exports keep working, but get no new features.", names.join(", "));
-      }
       return [page, `${parts.filter(Boolean).join("\n\n")}\n`];
     });
   }

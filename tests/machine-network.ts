@@ -1,8 +1,8 @@
 /** A few complete machines that know each other, without a simulated world. For tests only. */
 import { type Codec, type Endpoint, lanConfig, Rng, type StreamMessage, type StreamRequest } from "@hearsay/core";
-import { Facade } from "@hearsay/sim/facade";
 import type { ExtendedEvent, ExtendedOptions, ExtensionSettings } from "@hearsay/sim/pools/hearsay-machine";
 import { createCodec } from "@hearsay/wire";
+import { Facade } from "./facade.ts";
 
 export const endpointOf = (n: number): Endpoint => ({ address: `10.0.0.${n}`, port: 7946 });
 

@@ -1,7 +1,8 @@
 /** Simulated pools of Serf nodes with the real codec, and helpers for tests. */
 import type { Endpoint, SwimConfig } from "@hearsay/core";
 import type { Serf, SerfConfig, SerfEvent, SerfOptions, Tags } from "@hearsay/serf";
-import { SerfPool as Pool, type SimNode, type World } from "@hearsay/sim";
+import type { SimNode, World } from "@hearsay/sim";
+import { SerfPool as Pool } from "@hearsay/sim/testing/serf-pool";
 import { type Recorded, record, recorded } from "./recorded.ts";
 
 export type SerfNode = Recorded<Serf, SerfEvent>;

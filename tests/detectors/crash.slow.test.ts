@@ -1,7 +1,9 @@
 /** Ended processes in simulated pools: how soon all members know, and what must not count as an ended process. */
 
-import { ExtendedPool, type ExtendedPoolOptions, plan, planInputs } from "@hearsay/sim";
+import { plan, planInputs } from "@hearsay/sim";
+import type { ExtendedPoolOptions } from "@hearsay/sim/pools/extended-pool";
 import { describe, expect, it } from "vitest";
+import { ExtendedPool } from "../facade.ts";
 
 /** A pool in which all members know and watch each other. */
 function pool(size: number, options: Partial<ExtendedPoolOptions> = {}) {

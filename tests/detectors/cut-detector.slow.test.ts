@@ -1,7 +1,8 @@
 /** The cut detector under random faults, and beside a machine that reboots. */
-import { runSwarm } from "@hearsay/sim";
+
 import { createTestPool } from "hearsay/testing";
 import { expect, it } from "vitest";
+import { runSwarm } from "../machine-swarm/swarm.ts";
 
 it.each([9, 10])("seed %i keeps all rules of the protocol", (seed) => {
   const extensions = () => ({ detector: "cut" }) as const;

@@ -2,9 +2,9 @@
 
 import type { DampableEvent } from "@hearsay/mesh/model/types";
 import type { SerfOptions } from "@hearsay/serf";
-import { type ExtendedNode, ExtendedPool } from "@hearsay/sim";
 import type { ExtendedEvent } from "@hearsay/sim/pools/hearsay-machine";
 import { expect, test } from "vitest";
+import { type ExtendedNode, ExtendedPool } from "../facade.ts";
 
 const second = 1000;
 const minute = 60 * second;

@@ -1,7 +1,7 @@
 /** In a large pool a few members judge a crash, as fast and as safely as all would. */
 import { angleOf } from "@hearsay/mesh/peers/ring";
-import { ExtendedPool } from "@hearsay/sim";
 import { expect, it } from "vitest";
+import { ExtendedPool } from "../facade.ts";
 import { fullOnly } from "../tiers.ts";
 
 const size = 64;

@@ -1,8 +1,8 @@
 /** Crashes in any pattern are known within 1.5 s, and the search for them fails no living member. */
 import { angleOf } from "@hearsay/mesh/peers/ring";
-import { ExtendedPool } from "@hearsay/sim";
 import { createTestPool, type TestPool } from "hearsay/testing";
 import { describe, expect, it } from "vitest";
+import { ExtendedPool } from "../facade.ts";
 import { isFullTier } from "../tiers.ts";
 
 const seeds = (short: number) => Array.from({ length: isFullTier ? 50 : short }, (_, i) => i + 1);

@@ -1,6 +1,8 @@
 /** A member catches up with deaths that it has missed, and stale opinions fail no living member. */
-import { ExtendedPool, type ExtendedPoolOptions } from "@hearsay/sim";
+
+import type { ExtendedPoolOptions } from "@hearsay/sim/pools/extended-pool";
 import { describe, expect, it } from "vitest";
+import { ExtendedPool } from "../facade.ts";
 import { isFullTier } from "../tiers.ts";
 
 const seeds = (short: number, full = 50) => Array.from({ length: isFullTier ? full : short }, (_, i) => i + 1);

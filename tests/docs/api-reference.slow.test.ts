@@ -21,15 +21,15 @@ test("the pages equal the declarations", () => {
   expect(outdated, "run node scripts/api-reference.mjs").toEqual([]);
 });
 
-test.each(entryPoints)("each export of %s has an entry with a description, or is listed as deprecated", (entry) => {
+test.each(entryPoints)("each export of %s has an entry with a description", (entry) => {
   const names = /^export \{(.*)\}/m.exec(read(`dist/${entry}.d.cts`))![1]!.match(/\w+(?=,| $)/g)!;
-  const [page = "", deprecated = ""] = pageOf(entry).split("## Deprecated");
+  const page = pageOf(entry);
   const isDescribed = (name: string) =>
     new RegExp(
       `^## \\w+ ${name}\\n\\n(\`\`\`ts\\n(?:(?!\`\`\`).*\\n)*\`\`\`\\n\\n)?(?!\`\`\`|Types:|As in |[|#*-])\\S`,
       "m",
     ).test(page);
-  const missing = names.filter((name) => !isDescribed(name) && !deprecated.includes(`\`${name}\``));
+  const missing = names.filter((name) => !isDescribed(name));
   expect(missing, "give each a doc comment, and run node scripts/api-reference.mjs").toEqual([]);
 });
 
@@ -87,10 +87,4 @@ test("the examples compile against the published types", () => {
     encoding: "utf8",
   });
   expect({ status, stdout }).toEqual({ status: 0, stdout: "" });
-});
-
-test("hearsay/sim marks its classes of pools as deprecated, but not the planner", () => {
-  const declarations = read("dist/sim.d.cts");
-  expect(declarations).toMatch(/@deprecated.*\*\/\ndeclare class ExtendedPool /);
-  expect(declarations).not.toMatch(/@deprecated.*\*\/\ndeclare function plan\(/);
 });

@@ -1,7 +1,7 @@
 /** The broadcast tree in simulated pools: user events and queries reach all members, whatever happens on their way. */
 import type { SerfError } from "@hearsay/serf";
-import { type ExtendedNode, ExtendedPool } from "@hearsay/sim";
 import { describe, expect, it } from "vitest";
+import { type ExtendedNode, ExtendedPool } from "../facade.ts";
 
 type Options = Partial<ConstructorParameters<typeof ExtendedPool>[0]>;
 

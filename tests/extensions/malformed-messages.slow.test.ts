@@ -15,12 +15,12 @@ import type { Extensions } from "@hearsay/mesh/extensions";
 import { Capability, capabilitiesOf, capabilityTag } from "@hearsay/mesh/peers/capabilities";
 import type { CapablePeer } from "@hearsay/mesh/peers/capable-peers";
 import { ReplicaHandoff } from "@hearsay/mesh/transfers/replica-handoff";
-import { Facade } from "@hearsay/sim/facade";
 import type { ExtendedEvent } from "@hearsay/sim/pools/hearsay-machine";
 import { announcedTags, type ExtensionSettings } from "@hearsay/sim/pools/hearsay-machine";
 import { createCodec } from "@hearsay/wire";
 import { describe, expect, it } from "vitest";
 import { openEnvelope, Sealer } from "../../packages/mesh/src/model/envelope.ts";
+import { Facade } from "../facade.ts";
 import { keyPairOf } from "../identities.ts";
 
 /** Letters that only some settings, or only whole nodes, add. */

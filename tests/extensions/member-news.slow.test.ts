@@ -1,8 +1,9 @@
 /** Membership news in a large pool: few copies reach every member, and digests repair a loss. */
-import { ExtendedPool } from "@hearsay/sim";
+
 import { expect, test } from "vitest";
 import type { TestNodeOptions } from "../../packages/hearsay/src/test-pool/api.ts";
 import { MemoryPool } from "../../packages/hearsay/src/test-pool/test-pool.ts";
+import { ExtendedPool } from "../facade.ts";
 
 const SIZE = 20;
 const padding = Array.from({ length: 90 }, (_, i) => (i * 7919).toString(36)).join("");

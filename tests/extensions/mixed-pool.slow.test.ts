@@ -1,9 +1,9 @@
 /** Pools of Hearsay nodes and plain Serf nodes: the extensions work, and do not disturb Serf. */
 
 import type { SerfOptions } from "@hearsay/serf";
-import { type ExtendedNode, ExtendedPool } from "@hearsay/sim";
 import { createCodec } from "@hearsay/wire";
 import { expect, test } from "vitest";
+import { type ExtendedNode, ExtendedPool } from "../facade.ts";
 
 const text = (value: string) => Uint8Array.from(value, (letter) => letter.charCodeAt(0));
 const ms = (pool: ExtendedPool, duration: number) => pool.world.run(duration);

@@ -1,9 +1,9 @@
 /** What the settings and calls of a complete machine cause at the others. Requests are in `stream-requests.test.ts`. */
 import { lanConfig, type StreamMessage } from "@hearsay/core";
-import type { ExtendedSerf } from "@hearsay/sim/facade";
 import type { ExtendedOptions, ExtensionSettings } from "@hearsay/sim/pools/hearsay-machine";
 import { afterEach, beforeEach, expect, test } from "vitest";
 import { capabilityTag } from "../../packages/mesh/src/peers/capabilities.ts";
+import type { ExtendedSerf } from "../facade.ts";
 import { endpointOf, Network } from "../machine-network.ts";
 
 const value = Uint8Array.of(1, 2);

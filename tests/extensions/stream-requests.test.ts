@@ -1,9 +1,9 @@
 /** Requests of complete machines to each other, whose packets and streams arrive at once. Pools are in `tests/extensions/mixed-pool.slow.test.ts`. */
 import { counterMessageType } from "@hearsay/core";
-import type { ExtendedSerf } from "@hearsay/sim/facade";
 import { beforeEach, expect, test } from "vitest";
 import { Sealer } from "../../packages/mesh/src/model/envelope.ts";
 import { capabilityTag, fits } from "../../packages/mesh/src/peers/capabilities.ts";
+import type { ExtendedSerf } from "../facade.ts";
 import { endpointOf, Network } from "../machine-network.ts";
 
 const [question, answer, bulk] = [Uint8Array.of(0xf1, 1), Uint8Array.of(0xf1, 2), Uint8Array.of(3, 4)];

@@ -10,10 +10,10 @@ import {
   stateMessageType,
   type Transmit,
 } from "@hearsay/core";
-import type { ExtendedSerf } from "@hearsay/sim/facade";
 import { decodeClaimMessage } from "../../packages/features/src/identity/protocol/messages.ts";
 import { openEnvelope, Sealer } from "../../packages/mesh/src/model/envelope.ts";
 import type { Random } from "../../packages/wire/testing/mutate.mjs";
+import type { ExtendedSerf } from "../facade.ts";
 import { takeRuns } from "./coverage.ts";
 import { Digester } from "./digest.ts";
 import { type Target, Violation } from "./fuzzer.ts";

@@ -7,8 +7,6 @@ import type { Signer } from "@hearsay/features/identity/protocol/signer";
 import { issueTicket } from "@hearsay/features/identity/protocol/ticket";
 import { ExtendedSerf as Mesh } from "@hearsay/mesh/extended-serf";
 import type { SerfOptions } from "@hearsay/serf";
-import { type ExtendedNode, ExtendedPool } from "@hearsay/sim";
-import { type ExtendedSerf, Facade } from "@hearsay/sim/facade";
 import type { ExtensionSettings } from "@hearsay/sim/pools/hearsay-machine";
 import { crc32 } from "@hearsay/wire";
 import { encodeReports } from "../../packages/features/src/detectors/protocol/crash/messages.ts";
@@ -16,6 +14,7 @@ import { encodeClaimMessage } from "../../packages/features/src/identity/protoco
 import { issueRevocation } from "../../packages/features/src/identity/protocol/revocation.ts";
 import { encodeClockNotice } from "../../packages/features/src/state/protocol/model/clock-notice.ts";
 import { Sealer } from "../../packages/mesh/src/model/envelope.ts";
+import { type ExtendedNode, ExtendedPool, type ExtendedSerf, Facade } from "../facade.ts";
 
 /**
  * `open`: every member may speak about every other; the cut detector. `signed`: with signed claims and the phi accrual detector.

@@ -2,10 +2,11 @@
  * A running pool of six goes from plain to encrypted messages and to enforced claims. Three members are like Serf agents: they
  * accept only plain messages before their restart, and only encrypted ones after it.
  */
-import { type ExtendedNode, ExtendedPool } from "@hearsay/sim";
+
 import { Keyring, MemberlistCodec } from "@hearsay/wire";
 import { expect, it } from "vitest";
 import { nodeCipher } from "../../packages/wire/testing/node-cipher.ts";
+import { type ExtendedNode, ExtendedPool } from "../facade.ts";
 import { identities } from "../identities.ts";
 
 const serfs = ["node-0", "node-1", "node-2"];

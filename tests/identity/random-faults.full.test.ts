@@ -1,8 +1,9 @@
 /** Signed claims under random faults, and with members that make random false claims. */
 import { type Alive, type Dead, MessageType, Rng, type Suspect } from "@hearsay/core";
-import { type ExtendedNode, ExtendedPool, runSwarm } from "@hearsay/sim";
 import { describe, expect, it } from "vitest";
+import { type ExtendedNode, ExtendedPool } from "../facade.ts";
 import { identities } from "../identities.ts";
+import { runSwarm } from "../machine-swarm/swarm.ts";
 
 it.each([2, 17])("seed %i keeps all rules of the protocol", (seed) => {
   const { violations } = runSwarm({ seed, nodes: [5, 12], machines: "hearsay", extensions: identities() });

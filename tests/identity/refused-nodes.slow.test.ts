@@ -4,11 +4,11 @@ import { PartialRefusal } from "@hearsay/features/identity/protocol/partial-refu
 import { issueTicket } from "@hearsay/features/identity/protocol/ticket";
 import type { IdentitySettings } from "@hearsay/features/identity/protocol/types";
 import { Acceptance } from "@hearsay/mesh/acceptance";
-import { ExtendedPool } from "@hearsay/sim";
-import type { ExtendedSerf, Facade } from "@hearsay/sim/facade";
 import { expect, it } from "vitest";
 import { encodeClaimMessage } from "../../packages/features/src/identity/protocol/messages.ts";
 import { Sealer } from "../../packages/mesh/src/model/envelope.ts";
+import type { ExtendedSerf, Facade } from "../facade.ts";
+import { ExtendedPool } from "../facade.ts";
 import { identities, keyPairOf, signerOf } from "../identities.ts";
 
 const refusalOf = (machine: ExtendedSerf) => (machine as Facade).scope.get(Acceptance).cause;

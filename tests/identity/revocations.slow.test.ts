@@ -3,8 +3,8 @@
 import { issueRevocation } from "@hearsay/features/identity/protocol/revocation";
 import { issueTicket } from "@hearsay/features/identity/protocol/ticket";
 import type { IdentitySettings } from "@hearsay/features/identity/protocol/types";
-import { ExtendedPool } from "@hearsay/sim";
 import { describe, expect, it } from "vitest";
+import { ExtendedPool } from "../facade.ts";
 import { identities, keyPairOf, signerOf } from "../identities.ts";
 
 const authority = signerOf("authority", 1);

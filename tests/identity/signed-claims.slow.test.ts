@@ -2,9 +2,10 @@
 
 import { issueTicket } from "@hearsay/features/identity/protocol/ticket";
 import type { IdentitySettings } from "@hearsay/features/identity/protocol/types";
-import { ExtendedPool, type ExtendedPoolOptions } from "@hearsay/sim";
+import type { ExtendedPoolOptions } from "@hearsay/sim/pools/extended-pool";
 import { describe, expect, it } from "vitest";
 import { Trust } from "../../packages/features/src/identity/protocol/trust.ts";
+import { ExtendedPool } from "../facade.ts";
 import { identities, keyPairOf, signerOf } from "../identities.ts";
 
 const modes = ["observe", "enforce"] as const;

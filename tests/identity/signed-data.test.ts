@@ -1,8 +1,8 @@
 /** Keys and counts of members that sign them, in pools of honest members. `tests/security/false-claims.slow.test.ts` has a member that lies. */
 
-import { type ExtendedNode, ExtendedPool } from "@hearsay/sim";
 import type { ExtensionSettings } from "@hearsay/sim/pools/hearsay-machine";
 import { expect, it } from "vitest";
+import { type ExtendedNode, ExtendedPool } from "../facade.ts";
 
 import { identities } from "../identities.ts";
 

@@ -5,14 +5,14 @@ import { issueRevocation } from "@hearsay/features/identity/protocol/revocation"
 import { issueTicket } from "@hearsay/features/identity/protocol/ticket";
 import type { IdentitySettings } from "@hearsay/features/identity/protocol/types";
 import type { KeyOperation, KeyOperationResult } from "@hearsay/serf";
-import { type ExtendedNode, ExtendedPool } from "@hearsay/sim";
-import type { Facade } from "@hearsay/sim/facade";
 import { Reader } from "@hearsay/wire";
 import { expect, it } from "vitest";
 import { readQuery } from "../../packages/serf/src/model/decode.ts";
 import { encodeQuery } from "../../packages/serf/src/model/encode.ts";
 import type { Query } from "../../packages/serf/src/model/messages.ts";
 import { encodeKeyRequest, readSignedKeyRequest } from "../../packages/serf/src/queries/key-messages.ts";
+import type { Facade } from "../facade.ts";
+import { type ExtendedNode, ExtendedPool } from "../facade.ts";
 import { identities, keyPairOf, signerOf } from "../identities.ts";
 
 const authority = signerOf("authority", 1);

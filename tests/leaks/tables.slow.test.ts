@@ -7,13 +7,13 @@ import { type AddressInfo, createServer } from "node:net";
 import { Extensions } from "@hearsay/mesh/extensions";
 import { SeenPeers } from "@hearsay/mesh/peers/capable-peers";
 import { NameTable, type SerfOptions } from "@hearsay/serf";
-import { type ExtendedNode, ExtendedPool } from "@hearsay/sim";
-import type { ExtendedSerf } from "@hearsay/sim/facade";
 import { createNode } from "hearsay";
 import { afterEach, describe, expect, it } from "vitest";
 import { RpcClient } from "../../packages/agent/src/rpc/client/client.ts";
 import { RpcServer } from "../../packages/agent/src/rpc/server.ts";
 import { TestHost } from "../../packages/agent/test/host.ts";
+import type { ExtendedSerf } from "../facade.ts";
+import { type ExtendedNode, ExtendedPool } from "../facade.ts";
 import { identities } from "../identities.ts";
 import { exceededLimits, limitedTables, tableSizes } from "../table-sizes.ts";
 

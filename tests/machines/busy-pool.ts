@@ -1,9 +1,10 @@
 /** A simulated pool in which applications use everything, packets are lost, and processes crash, restart and leave. */
 import { addressBytes, Rng } from "@hearsay/core";
 import type { SerfOptions } from "@hearsay/serf";
-import { type ExtendedNode, ExtendedPool, type ExtendedPoolOptions } from "@hearsay/sim";
-import type { ExtendedSerf } from "@hearsay/sim/facade";
+import type { ExtendedPoolOptions } from "@hearsay/sim/pools/extended-pool";
 import type { ExtendedEvent } from "@hearsay/sim/pools/hearsay-machine";
+import type { ExtendedSerf } from "../facade.ts";
+import { type ExtendedNode, ExtendedPool } from "../facade.ts";
 
 const bytes = (length: number) => Uint8Array.from({ length }, (_, i) => i * i);
 

@@ -3,7 +3,7 @@
  * protocol behaves differently. If that is intended, `npm test -- machines/history -u` writes the new one.
  */
 
-import type { ExtendedPoolOptions } from "@hearsay/sim";
+import type { ExtendedPoolOptions } from "@hearsay/sim/pools/extended-pool";
 import type { ExtendedEvent } from "@hearsay/sim/pools/hearsay-machine";
 import { expect, it } from "vitest";
 import { identities } from "../identities.ts";

@@ -7,10 +7,10 @@
 import type { Endpoint } from "@hearsay/core";
 import type { SerfOptions, Tags } from "@hearsay/serf";
 import { PoolOfSerfs } from "@hearsay/sim";
-import { Facade } from "@hearsay/sim/facade";
 import type { ExtendedEvent } from "@hearsay/sim/pools/hearsay-machine";
 import { announcedTags } from "@hearsay/sim/pools/hearsay-machine";
 import { expect, test } from "vitest";
+import { Facade } from "../facade.ts";
 
 type Sharing = "alone" | "among others";
 

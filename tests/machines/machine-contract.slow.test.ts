@@ -3,9 +3,8 @@
  * no work for the next one. So a pool whose machines get many such calls has the same history as one without.
  */
 
-import type { ExtendedNode } from "@hearsay/sim";
-import type { ExtendedSerf } from "@hearsay/sim/facade";
 import { expect, it } from "vitest";
+import type { ExtendedNode, ExtendedSerf } from "../facade.ts";
 import { fullOnly } from "../tiers.ts";
 import { BusyPool } from "./busy-pool.ts";
 

@@ -1,8 +1,8 @@
 /** Machines get monotonic times, which begin anywhere: what a node does must not depend on when it starts. */
 import { lanConfig, Rng, Swim } from "@hearsay/core";
-import { type ExtendedSerf, Facade } from "@hearsay/sim/facade";
 import { createCodec } from "@hearsay/wire";
 import { expect, test } from "vitest";
+import { type ExtendedSerf, Facade } from "../facade.ts";
 import { aliveOf } from "../solo.ts";
 
 const codec = createCodec();

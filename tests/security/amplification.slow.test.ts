@@ -4,7 +4,6 @@
  */
 import { readFileSync } from "node:fs";
 import { type Endpoint, MessageType, type PacketMessage } from "@hearsay/core";
-import { type ExtendedNode, ExtendedPool } from "@hearsay/sim";
 import { expect, it } from "vitest";
 import { idOf, TreeEncoder } from "../../packages/features/src/broadcast-tree/protocol/messages.ts";
 import { encodeReports } from "../../packages/features/src/detectors/protocol/crash/messages.ts";
@@ -20,6 +19,7 @@ import {
   encodeUserEvent,
 } from "../../packages/serf/src/model/encode.ts";
 import { openAll } from "../../packages/wire/testing/collector.ts";
+import { type ExtendedNode, ExtendedPool } from "../facade.ts";
 import { identities } from "../identities.ts";
 
 const outsider: Endpoint = { address: "10.9.9.9", port: 7946 };

@@ -12,7 +12,6 @@ import {
   type PushPullNode,
   type Suspect,
 } from "@hearsay/core";
-import { type ExtendedNode, ExtendedPool } from "@hearsay/sim";
 import { describe, expect, it } from "vitest";
 import { alwaysAccepted } from "../../packages/core/src/claims/incarnations.ts";
 import { encodeCounterMessage } from "../../packages/features/src/counters/protocol/table/counter-codec.ts";
@@ -24,6 +23,7 @@ import { forged } from "../../packages/features/src/state/protocol/testing/forge
 import { Sealer } from "../../packages/mesh/src/model/envelope.ts";
 import { encodeLeave, encodeQuery, encodeState } from "../../packages/serf/src/model/encode.ts";
 import { encodeKeyRequest } from "../../packages/serf/src/queries/key-messages.ts";
+import { type ExtendedNode, ExtendedPool } from "../facade.ts";
 import { identities, signerOf } from "../identities.ts";
 
 const modes = ["off", "observe", "enforce"] as const;

@@ -3,8 +3,6 @@
  * of its limits, for its subject alone, for the others alone, and for all. Afterwards the subject's next change reaches every member.
  */
 import { type MemberView, MessageType, type PushPullNode } from "@hearsay/core";
-import { type ExtendedNode, ExtendedPool } from "@hearsay/sim";
-import type { ExtendedSerf } from "@hearsay/sim/facade";
 import { describe, expect, it, vi } from "vitest";
 import { alwaysAccepted, refutationRoom } from "../../packages/core/src/claims/incarnations.ts";
 import {
@@ -21,6 +19,8 @@ import { forged } from "../../packages/features/src/state/protocol/testing/forge
 import { Sealer } from "../../packages/mesh/src/model/envelope.ts";
 import { encodeLeave, encodeQuery, encodeState, encodeUserEvent } from "../../packages/serf/src/model/encode.ts";
 import { maxLTime, maxLTimeJump, maxSteps } from "../../packages/serf/src/model/lamport.ts";
+import type { ExtendedSerf } from "../facade.ts";
+import { type ExtendedNode, ExtendedPool } from "../facade.ts";
 import { identities } from "../identities.ts";
 
 const subjectName = "node-1";

@@ -4,10 +4,10 @@
  */
 import type { Endpoint, StreamMessage } from "@hearsay/core";
 import type { KeyOperation, KeyringPort } from "@hearsay/serf";
-import { type ExtendedNode, ExtendedPool } from "@hearsay/sim";
 import { Keyring, MemberlistCodec } from "@hearsay/wire";
 import { expect, it } from "vitest";
 import { nodeCipher } from "../../packages/wire/testing/node-cipher.ts";
+import { type ExtendedNode, ExtendedPool } from "../facade.ts";
 import { identities } from "../identities.ts";
 
 interface Recorded {

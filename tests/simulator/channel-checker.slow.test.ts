@@ -1,7 +1,8 @@
 /** The checker of channels in swarm runs finds each kind of deliberate bug, and nothing without one. */
-import { runSwarm } from "@hearsay/sim";
+
 import { afterEach, expect, it, vi } from "vitest";
 import { type LogMessage, SenderLog } from "../../packages/features/src/channels/protocol/model/sender-log.ts";
+import { runSwarm } from "../machine-swarm/swarm.ts";
 
 const { read } = SenderLog.prototype;
 afterEach(() => vi.restoreAllMocks());

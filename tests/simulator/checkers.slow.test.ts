@@ -17,10 +17,11 @@ import {
   type SwimOptions,
   type Transmit,
 } from "@hearsay/core";
-import { type Fault, runSwarm, type SwarmOptions, type SwarmResult, type SwarmSettings } from "@hearsay/sim";
 import { afterEach, describe, expect, it, vi } from "vitest";
 import { Claims } from "../../packages/core/src/claims/claims.ts";
 import { MemberList } from "../../packages/core/src/context/member-list.ts";
+import { runSwarm, type SwarmOptions, type SwarmResult, type SwarmSettings } from "../machine-swarm/swarm.ts";
+import type { Fault } from "../machine-swarm/swarm-faults.ts";
 
 type Settings = Partial<Omit<SwarmSettings, "config">> & { readonly config?: Partial<SwimConfig> };
 

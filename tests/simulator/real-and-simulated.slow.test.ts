@@ -13,7 +13,7 @@
  */
 import { localConfig, type SwimConfig } from "@hearsay/core";
 import type { Tags } from "@hearsay/serf";
-import { type SerfNode, SerfPool } from "@hearsay/sim";
+import { type SerfNode, SerfPool } from "@hearsay/sim/testing/serf-pool";
 import { createNode, type HearsayNode, type MemberEventType } from "hearsay";
 import { expect, it } from "vitest";
 import { until } from "../../packages/node/src/testing/fake-machine.ts";

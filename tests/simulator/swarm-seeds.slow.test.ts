@@ -1,6 +1,8 @@
 /** Random fault scenarios of the simulator: some dozens of seeds, and those that once found a bug. */
-import { type Fault, faultKinds, runSwarm, type SwarmOptions, type SwarmResult } from "@hearsay/sim";
+
 import { describe, expect, it } from "vitest";
+import { runSwarm, type SwarmOptions, type SwarmResult } from "../machine-swarm/swarm.ts";
+import { type Fault, faultKinds } from "../machine-swarm/swarm-faults.ts";
 import { fixedSeeds } from "../seeds.ts";
 import { fullOnly, isFullTier } from "../tiers.ts";
 import kept from "./swarm-seeds.json" with { type: "json" };

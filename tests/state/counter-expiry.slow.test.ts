@@ -1,6 +1,7 @@
 /** Counters that are deleted or expire, in simulated pools of complete nodes. */
-import { type ExtendedNode, ExtendedPool } from "@hearsay/sim";
+
 import { expect, test } from "vitest";
+import { type ExtendedNode, ExtendedPool } from "../facade.ts";
 
 const minute = 60_000;
 

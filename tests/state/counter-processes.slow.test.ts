@@ -2,8 +2,8 @@
 
 import { Counters } from "@hearsay/features/counters/protocol/extension";
 import { generationId } from "@hearsay/features/counters/protocol/table/counter-generation";
-import type { Facade } from "@hearsay/sim/facade";
 import { expect, test } from "vitest";
+import type { Facade } from "../facade.ts";
 import { Network } from "../machine-network.ts";
 
 const full = expect.objectContaining({ code: "counters-full" });

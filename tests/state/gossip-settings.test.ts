@@ -3,9 +3,9 @@ import { StateExtension } from "@hearsay/features/state/protocol/extension";
 import { createPool } from "@hearsay/sim/scenario/layers";
 import { parseScenario } from "@hearsay/sim/scenario/parse";
 import type { NodeOptions } from "hearsay";
-import { ExtendedPool } from "hearsay/sim";
 import { createTestPool } from "hearsay/testing";
 import { expect, onTestFinished, test, vi } from "vitest";
+import { ExtendedPool } from "../facade.ts";
 
 const config = { gossipIntervalMs: 50, gossipNodes: 5 };
 const cases = [

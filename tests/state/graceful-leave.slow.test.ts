@@ -1,6 +1,7 @@
 /** Graceful leaves in simulated pools: the data of a leaving node is not lost, and the leave is quick. */
-import { type ExtendedNode, ExtendedPool } from "@hearsay/sim";
+
 import { describe, expect, test } from "vitest";
+import { type ExtendedNode, ExtendedPool } from "../facade.ts";
 
 const text = (value: string) => Uint8Array.from(value, (letter) => letter.charCodeAt(0));
 const keys = 500;

@@ -2,8 +2,10 @@
  * Simulated pools: replicated state and heartbeats that no member uses cause no traffic, and their first use reaches every
  * member, also under faults.
  */
-import { type ExtendedNode, ExtendedPool, type ExtendedPoolOptions } from "@hearsay/sim";
+
+import type { ExtendedPoolOptions } from "@hearsay/sim/pools/extended-pool";
 import { describe, expect, it, test } from "vitest";
+import { type ExtendedNode, ExtendedPool } from "../facade.ts";
 
 const value = Uint8Array.of(1, 2, 3);
 const run = (pool: ExtendedPool, ms: number) => pool.world.run(ms);

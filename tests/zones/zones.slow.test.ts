@@ -1,7 +1,7 @@
 /** Members with the tag `zone` in the simulator: pools with Serf nodes, one-way loss between zones, and a move to another zone. */
 import { checkPlaceName } from "@hearsay/fleet/levels/protocol/place-name";
-import { type ExtendedNode, ExtendedPool } from "@hearsay/sim";
 import { describe, expect, it } from "vitest";
+import { type ExtendedNode, ExtendedPool } from "../facade.ts";
 
 const zoneOf = (index: number) => index % 2;
 const latency = {

@@ -1,11 +1,6 @@
-/**
- * The simulator: scenarios, experiments and the planner, which run the protocol machines in virtual time on a simulated network.
- * Only the exports that are named here are supported. `scripts/bundle.mjs` marks those of `export *` as deprecated.
- */
+/** The simulator: scenarios, experiments and the planner, which run the protocol machines in virtual time on a simulated network. */
 
-export * from "@hearsay/experiments";
 export { experiments } from "@hearsay/experiments";
-export * from "@hearsay/sim";
 export {
   type Axis,
   type Bandwidth,

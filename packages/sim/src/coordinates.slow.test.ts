@@ -3,7 +3,7 @@ import { Rng } from "@hearsay/core";
 import { distanceMs } from "@hearsay/serf";
 import { expect, test } from "vitest";
 import { fullOnly } from "../../../tests/tiers.ts";
-import { SerfPool } from "./pools/serf-pool.ts";
+import { SerfPool } from "./testing/serf-pool.ts";
 
 const count = 60;
 

@@ -2,7 +2,7 @@
 import { Rng } from "@hearsay/core";
 import { eventHash, type RestoredState } from "@hearsay/serf";
 import { expect, it } from "vitest";
-import { SerfPool } from "./pools/serf-pool.ts";
+import { SerfPool } from "./testing/serf-pool.ts";
 
 /** Far fewer than the event buffer has Lamport times: no event is too old at the end. */
 const eventCount = 240;

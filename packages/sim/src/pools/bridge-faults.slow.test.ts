@@ -1,15 +1,11 @@
 import { expect, test } from "vitest";
-import { lostZoneMs, olderBridges, outagesWithFailure } from "./bridge-faults.ts";
+import { lostZoneMs, outagesWithFailure } from "./bridge-faults.ts";
 
 // Few bridges are the hard case: their suspicions wait for no confirmation.
 const small = { seed: 1, zones: 2, members: 2 };
 
 test("outages of 10 s on slow links with packet loss fail no bridge", () => {
   expect(outagesWithFailure(small, 30)).toBe(0);
-});
-
-test("such outages fail no bridge beside bridges with the settings of 0.6.0", () => {
-  expect(outagesWithFailure({ ...small, bridgesOf: (zone) => (zone === 0 ? olderBridges : {}) }, 6)).toBe(0);
 });
 
 test.each([2, 4])("the loss of one of %i zones is known within a minute", (zones) => {

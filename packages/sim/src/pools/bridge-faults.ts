@@ -1,11 +1,7 @@
 /** Faults of the links between simulated zones, which decide the timing of bridges. */
-import { wanConfig } from "@hearsay/core";
 import { LevelsPool, type LevelsPoolOptions } from "./levels-pool.ts";
 
 type Federation = Pick<LevelsPoolOptions, "seed" | "zones" | "members" | "bridgesOf">;
-
-/** The settings of bridges up to 0.6.0. */
-export const olderBridges = { config: wanConfig, hasLossyLinks: false };
 
 const outageMs = 10_000;
 /** Long enough for the health scores and suspicions that an outage leaves. */

@@ -1,7 +1,8 @@
 /** The cut detector in pools of complete nodes: which members it removes, together, and which return. */
 import { localConfig, wanConfig } from "@hearsay/core";
 import { describe, expect, it } from "vitest";
-import { type ExtendedNode, ExtendedPool, type ExtendedPoolOptions } from "../index.ts";
+import { type ExtendedNode, ExtendedPool } from "../../../../tests/facade.ts";
+import type { ExtendedPoolOptions } from "./extended-pool.ts";
 
 const size = 16;
 

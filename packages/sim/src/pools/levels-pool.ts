@@ -38,7 +38,7 @@ export interface LevelsPoolOptions extends WorldOptions {
   /** Settings of the zones' pools. Default: the LAN profile. */
   readonly config?: Partial<SwimConfig>;
   /** Other settings for the bridges of a zone, to compare them. Default: the settings of real bridges. */
-  readonly bridgesOf?: (zone: number) => Partial<Pick<SerfOptions, "config" | "hasLossyLinks">>;
+  readonly bridgesOf?: (zone: number) => Partial<Pick<SerfOptions, "config">>;
   readonly levels?: Partial<Pick<LevelsOptions, "bridges">>;
   /** Settings of replicated state. Default: `stateDefaults`, with the interval and the fan-out of `config`. */
   readonly state?: ExtensionSettings["state"];

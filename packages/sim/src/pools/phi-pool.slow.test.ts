@@ -3,7 +3,7 @@
  * make it suspect no other.
  */
 import { describe, expect, it } from "vitest";
-import { type ExtendedNode, ExtendedPool } from "../index.ts";
+import { type ExtendedNode, ExtendedPool } from "../../../../tests/facade.ts";
 
 interface Accusation {
   readonly by: number;

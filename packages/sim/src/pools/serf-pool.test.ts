@@ -1,6 +1,7 @@
 import type { SerfEvent } from "@hearsay/serf";
 import { describe, expect, it } from "vitest";
-import { type SerfNode, SerfPool, type SerfPoolOptions } from "./serf-pool.ts";
+import { type SerfNode, SerfPool } from "../testing/serf-pool.ts";
+import type { SerfPoolOptions } from "./serf-pool.ts";
 
 function poolOf(count: number, options: Partial<SerfPoolOptions> = {}) {
   const pool = new SerfPool({ seed: 1, size: count, ...options });

@@ -1,19 +1,8 @@
 /** Simulated pools of `Serf` machines, to study user events, queries, tags and graceful leaves. */
 import type { Swim } from "@hearsay/core";
-import {
-  encodeTags,
-  NameTable,
-  Serf,
-  type SerfConfig,
-  type SerfEvent,
-  type SerfOptions,
-  type Tags,
-} from "@hearsay/serf";
+import { encodeTags, NameTable, type SerfConfig, type SerfOptions, type Tags } from "@hearsay/serf";
 import type { SimNode } from "../world/sim-node.ts";
 import { type JoiningMachine, type Layer, Pool, type PoolSettings } from "./pool.ts";
-
-/** The pool itself uses the node's `onEvent`: listen with the world's. */
-export type SerfNode = SimNode<Serf, SerfEvent>;
 
 /** The methods that a pool needs from its machines. */
 export interface PooledSerf<E> extends JoiningMachine<E> {
@@ -24,18 +13,6 @@ export interface PooledSerf<E> extends JoiningMachine<E> {
 
 export interface SerfPoolOptions extends PoolSettings<SerfOptions> {
   /** Default: Serf's. */
-  readonly serfConfig?: Partial<SerfConfig>;
-}
-
-export interface SerfSettings {
-  /** Default `node-0007`, by number. */
-  readonly name?: string;
-  /** 4 or 16 bytes. Default 10.0.0.1 and following, by number. */
-  readonly addr?: Uint8Array;
-  /** Default 7946. */
-  readonly port?: number;
-  readonly tags?: Tags;
-  /** Added to the pool's settings, and stronger than these. */
   readonly serfConfig?: Partial<SerfConfig>;
 }
 
@@ -93,11 +70,5 @@ export abstract class PoolOfSerfs<M extends PooledSerf<E>, E extends { readonly 
   /** The tags that a machine announces when it is made with `tags`. */
   protected tagsOf(_name: string, tags: Tags): Tags {
     return tags;
-  }
-}
-
-export class SerfPool extends PoolOfSerfs<Serf, SerfEvent> {
-  protected make(options: SerfOptions): Serf {
-    return new Serf(options);
   }
 }

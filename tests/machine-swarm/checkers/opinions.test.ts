@@ -1,6 +1,6 @@
 import { lanConfig, type MemberStateName, type MemberView, type SwimEvent } from "@hearsay/core";
+import { Clocks, Place } from "@hearsay/sim/world/sim-node";
 import { describe, expect, it } from "vitest";
-import { Clocks, Place } from "../world/sim-node.ts";
 import type { Step, Watched } from "./checker.ts";
 import { Opinions } from "./opinions.ts";
 

@@ -4,7 +4,7 @@
  * own reports only where it cannot observe the fact itself.
  */
 import type { Endpoint, MemberStateName, MemberView, PacketMessage, Swim, SwimConfig, SwimEvent } from "@hearsay/core";
-import type { Place } from "../world/sim-node.ts";
+import type { Place } from "@hearsay/sim/world/sim-node";
 import type { Bounds } from "./bounds.ts";
 
 export interface Violation {

@@ -10,9 +10,9 @@
  *   checkers.violations
  */
 import type { Endpoint, Machine, Swim, SwimConfig, SwimEvent } from "@hearsay/core";
-import type { Packet } from "../world/fidelity.ts";
-import type { SimNode } from "../world/sim-node.ts";
-import type { World } from "../world/world.ts";
+import type { Packet } from "@hearsay/sim/world/fidelity";
+import type { SimNode } from "@hearsay/sim/world/sim-node";
+import type { World } from "@hearsay/sim/world/world";
 import { Agreement } from "./agreement.ts";
 import { type Bounds, boundsOf } from "./bounds.ts";
 import type { Checker, CheckerContext, Step, Violation, Watched } from "./checker.ts";

@@ -3,7 +3,7 @@
  * to 16 times. A list of faults can be printed, replayed and minimised.
  */
 import type { Rng } from "@hearsay/core";
-import type { NetworkConditions } from "../world/network.ts";
+import type { NetworkConditions } from "@hearsay/sim/world/network";
 
 /** Members by number; times in ms from the start of the run. */
 export type Fault = { readonly at: number } & (

@@ -4,11 +4,11 @@
  * once; it forwards new user messages if its machine does not; it exits after a graceful leave.
  */
 import { emptyBytes, type SwimConfig } from "@hearsay/core";
-import { type KnownMember, KnownMembers } from "../pools/known-members.ts";
-import { endpointOf, type JoiningMachine, type MachineOptions, Pool } from "../pools/pool.ts";
-import type { FidelityName } from "../world/fidelity.ts";
-import type { SimNode } from "../world/sim-node.ts";
-import type { World } from "../world/world.ts";
+import { type KnownMember, KnownMembers } from "@hearsay/sim/pools/known-members";
+import { endpointOf, type JoiningMachine, type MachineOptions, Pool } from "@hearsay/sim/pools/pool";
+import type { FidelityName } from "@hearsay/sim/world/fidelity";
+import type { SimNode } from "@hearsay/sim/world/sim-node";
+import type { World } from "@hearsay/sim/world/world";
 import type { SwarmLayer } from "./swarm-layer.ts";
 
 /** A member, identified by its name. Its process may restart or move. */

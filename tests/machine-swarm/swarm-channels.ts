@@ -4,9 +4,9 @@
  */
 import type { Machine, Rng } from "@hearsay/core";
 import type { ChannelEvent } from "@hearsay/features/channels/protocol/channels";
-import type { Checker, CheckerContext } from "../checkers/checker.ts";
-import type { SimNode } from "../world/sim-node.ts";
-import type { World } from "../world/world.ts";
+import type { SimNode } from "@hearsay/sim/world/sim-node";
+import type { World } from "@hearsay/sim/world/world";
+import type { Checker, CheckerContext } from "./checkers/checker.ts";
 
 /** The channel functions of a machine. */
 export interface ChannelLayer<M, E> {

@@ -6,11 +6,11 @@
  * The machines are `Swim`, as in a raw memberlist pool, or `Serf` around it for one seed in five.
  */
 import { type ProfileName, profiles, Rng, type Swim, type SwimConfig, type SwimOptions } from "@hearsay/core";
-import type { Violation } from "../checkers/checker.ts";
-import { Checkers } from "../checkers/checkers.ts";
-import type { ExtensionSettings } from "../pools/hearsay-machine.ts";
-import type { JoiningMachine } from "../pools/pool.ts";
-import type { FidelityName } from "../world/fidelity.ts";
+import type { ExtensionSettings } from "@hearsay/sim/pools/hearsay-machine";
+import type { JoiningMachine } from "@hearsay/sim/pools/pool";
+import type { FidelityName } from "@hearsay/sim/world/fidelity";
+import type { Violation } from "./checkers/checker.ts";
+import { Checkers } from "./checkers/checkers.ts";
 import { completeMs, SwarmChannels } from "./swarm-channels.ts";
 import { drawFaults, type Fault, faultKinds, watchFaultKinds } from "./swarm-faults.ts";
 import { rawSwarm, type SwarmLayer, serfSwarm } from "./swarm-layer.ts";

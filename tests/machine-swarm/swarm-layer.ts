@@ -6,12 +6,12 @@ import { emptyBytes, Swim, type SwimEvent, type SwimOptions } from "@hearsay/cor
 import { ChannelsExtension } from "@hearsay/features/channels/protocol/extension";
 import { publicKeyTag } from "@hearsay/mesh/model/key-tag";
 import { SerfError } from "@hearsay/serf";
-import type { DetectorLayer } from "../checkers/checkers.ts";
-import { extendedMachines } from "../pools/extended-pool.ts";
-import type { ExtendedEvent, ExtensionSettings, HearsayMachine } from "../pools/hearsay-machine.ts";
-import type { JoiningMachine, Layer, MachineOptions } from "../pools/pool.ts";
-import { serfLayer } from "../pools/serf-pool.ts";
-import { swimLayer } from "../pools/swim-pool.ts";
+import { extendedMachines } from "@hearsay/sim/pools/extended-pool";
+import type { ExtendedEvent, ExtensionSettings, HearsayMachine } from "@hearsay/sim/pools/hearsay-machine";
+import type { JoiningMachine, Layer, MachineOptions } from "@hearsay/sim/pools/pool";
+import { serfLayer } from "@hearsay/sim/pools/serf-pool";
+import { swimLayer } from "@hearsay/sim/pools/swim-pool";
+import type { DetectorLayer } from "./checkers/checkers.ts";
 import type { ChannelLayer } from "./swarm-channels.ts";
 
 export interface SwarmLayer<M extends JoiningMachine<E>, E> extends DetectorLayer<M, E>, Layer<M, E, MachineOptions> {

@@ -1,7 +1,4 @@
-/**
- * The machine of `ExtendedPool` as programs that use `hearsay/sim` know it: with one method for each command of a feature. Deprecated:
- * it gets no new members, and no other part of the source uses it. `hearsay/testing` runs whole nodes with the public API.
- */
+/** A simulated Hearsay machine with one method for each command of a feature, and a pool of such machines. */
 import type { Endpoint } from "@hearsay/core";
 import { ChannelsExtension } from "@hearsay/features/channels/protocol/extension";
 import type { ChannelPosition } from "@hearsay/features/channels/protocol/model/types";
@@ -18,14 +15,14 @@ import { LevelsPort } from "@hearsay/fleet/levels/protocol/extension";
 import type { ExtensionClass } from "@hearsay/mesh/model/extension";
 import { Capability } from "@hearsay/mesh/peers/capabilities";
 import type { SerfMember, SerfOptions, Tags } from "@hearsay/serf";
-import { type ExtendedPoolOptions, machineOptions } from "./pools/extended-pool.ts";
-import { announcedTags, type ExtendedEvent, HearsayMachine } from "./pools/hearsay-machine.ts";
-import { PoolOfSerfs } from "./pools/serf-pool.ts";
-import type { SimNode } from "./world/sim-node.ts";
+import { type ExtendedPoolOptions, machineOptions } from "@hearsay/sim/pools/extended-pool";
+import { announcedTags, type ExtendedEvent, HearsayMachine } from "@hearsay/sim/pools/hearsay-machine";
+import { PoolOfSerfs } from "@hearsay/sim/pools/serf-pool";
+import type { SimNode } from "@hearsay/sim/world/sim-node";
 
 type Bytes = Uint8Array;
 
-// biome-ignore format: a table of old and new calls
+// biome-ignore format: a table of calls
 export class Facade extends HearsayMachine {
   get traffic() { return this.isExtended ? this.scope.traffic : undefined; }
   get maxExtensionBytes() { return this.scope.maxBytes; }
@@ -85,11 +82,11 @@ export class Facade extends HearsayMachine {
   }
 }
 
-/** The scope and its extensions are not part of the published types. */
+/** The commands, without the scope and its extensions. */
 export type ExtendedSerf = Omit<Facade, "scope" | "run" | "connections" | "lateness" | "drain" | "takeFrameDeadline">;
 export type ExtendedNode = SimNode<ExtendedSerf, ExtendedEvent>;
 
-/** A simulated pool of complete Hearsay nodes with the extensions to Serf, to study phi accrual and mixed pools. */
+/** A simulated pool of `Facade` machines. */
 export class ExtendedPool extends PoolOfSerfs<ExtendedSerf, ExtendedEvent> {
   readonly #extensions: NonNullable<ExtendedPoolOptions["extensions"]>;
   readonly #optionsOf: ReturnType<typeof machineOptions>;

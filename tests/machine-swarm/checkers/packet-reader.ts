@@ -1,7 +1,7 @@
 /** Decodes packets on the wire for the checkers, in either fidelity. */
 import { type Codec, MessageType, type PacketMessage, type PacketSink } from "@hearsay/core";
+import type { Packet } from "@hearsay/sim/world/fidelity";
 import { createCodec } from "@hearsay/wire";
-import type { Packet } from "../world/fidelity.ts";
 
 export class PacketReader {
   /** A codec of its own: the machines' codec may be in use. */

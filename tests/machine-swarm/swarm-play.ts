@@ -1,9 +1,9 @@
 /** Carries out the faults of a swarm run, and ends them all when the phase with faults is over. */
 
-import type { History } from "../checkers/history.ts";
-import type { JoiningMachine } from "../pools/pool.ts";
-import { lanLatency } from "../world/latency.ts";
-import type { NetworkConditions } from "../world/network.ts";
+import type { JoiningMachine } from "@hearsay/sim/pools/pool";
+import { lanLatency } from "@hearsay/sim/world/latency";
+import type { NetworkConditions } from "@hearsay/sim/world/network";
+import type { History } from "./checkers/history.ts";
 import { type Fault, faultText } from "./swarm-faults.ts";
 import { type SwarmMember, type SwarmPool, seeds } from "./swarm-pool.ts";
 
