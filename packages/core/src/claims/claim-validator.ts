@@ -29,10 +29,20 @@ export class ClaimValidator {
     if (!hasSaneVersions(message)) return this.#refuse("version-vector", from);
     if (!hasAddress(message)) return this.#refuse("address-length", from);
     if (!this.#allowsIncarnation(message, known, from)) return this.#refuse("incarnation-wrap", from);
+    if (this.refusalOf(message.node, message.meta, known) !== undefined)
+      return this.#refuse("member-unsupported", from);
     const claim = message.port === 0 ? { ...message, port: s.options.bindPort ?? s.options.port } : message;
     const isNewAddress = claim.node !== s.name && !(known && isSamePlace(known, claim));
     if (isNewAddress && !s.accepts(addressText(claim.addr), from)) return undefined;
     return claim;
+  }
+
+  /** See `SwimOptions.refusalOf`. The meta of a listed member has been checked before. */
+  refusalOf(name: string, claimed: Uint8Array | null, known: Member | undefined): string | undefined {
+    const { options, name: self } = this.#s;
+    const meta = claimed ?? emptyBytes;
+    if (name === self || (known && equalBytes(meta, known.meta))) return undefined;
+    return options.refusalOf?.(name, meta);
   }
 
   /** Whether the claim may add an unknown member to the list. */

@@ -97,6 +97,11 @@ export interface SwimOptions {
   readonly isAllowed?: ((address: string) => boolean) | undefined;
   /** Checks the node list of a join. A text refuses the join and is reported. */
   readonly acceptMerge?: (nodes: readonly PushPullNode[]) => string | undefined;
+  /**
+   * Checks the meta of another member, like memberlist's AliveDelegate. A text says why this node cannot work with the member. The node
+   * then drops the member's alive messages, and refuses each join whose list has the member as living.
+   */
+  readonly refusalOf?: ((name: string, meta: Uint8Array) => string | undefined) | undefined;
   /** The payload of the ack to a node that has not joined yet (`Swim.pingFrom`). */
   readonly referral?: () => Uint8Array | null;
 }
@@ -153,9 +158,6 @@ const protocolVersions = [1, 5, 2] as const;
 
 /** Most parts in one compound message: memberlist up to 0.2.3 misreads 128 and more. */
 export const maxParts = 127;
-
-/** Reasons that are only counted: late acks are normal, and refused merges have an event of their own. */
-const unreported: ReadonlySet<DropReason> = new Set(["unknown-ack", "version-mismatch", "merge-refused"]);
 
 /** Urgency of membership broadcasts: failures and refutations are sent first, then leaves, then joins. */
 export const Urgency = { failure: 0, leave: 1, join: 2 } as const;
@@ -340,7 +342,8 @@ export class Shared {
   }
 
   drop(reason: DropReason, peer: Endpoint | undefined): void {
-    if (unreported.has(reason)) countDrop(this.counters.drops, reason);
+    // Late acks are normal, so they are only counted.
+    if (reason === "unknown-ack") countDrop(this.counters.drops, reason);
     else reportDrop(this.counters.drops, this.events, reason, peer);
   }
 }

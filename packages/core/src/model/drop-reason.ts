@@ -37,6 +37,7 @@ export type DropReason =
   | "member-limit"
   | "version-mismatch"
   | "merge-refused"
+  | "member-unsupported"
   | "unknown-ack"
   | "relay-limit"
   | "stream-unexpected"

@@ -12,6 +12,7 @@
 import type { Claims } from "../claims/claims.ts";
 import { type Shared, Urgency } from "../context/shared.ts";
 import { type ClaimOrigin, type ClaimOutcome, isSamePlace } from "../model/claim.ts";
+import { countDrop } from "../model/drop-report.ts";
 import { addressText, type Endpoint, sameAddress } from "../model/endpoint.ts";
 import { aliveOf, isDeadOrLeft, type Member } from "../model/member.ts";
 import { type Alive, MemberState, MessageType, type PushPull, type PushPullNode } from "../model/messages.ts";
@@ -23,9 +24,15 @@ import { checkVersions } from "./version-check.ts";
 /** Longest list that a node gossips after its first join. It fits about one packet, and helps members that join at the same time. */
 const maxGossipedList = 16;
 
+interface Refusal {
+  readonly reason: "version-mismatch" | "member-unsupported" | "merge-refused";
+  /** One line for people. */
+  readonly text: string;
+}
+
 export interface MergeResult {
   /** Why the list was refused; undefined if it was merged. */
-  readonly refused: string | undefined;
+  readonly refused: Refusal | undefined;
   /** Number of members that became alive. */
   readonly learned: number;
   /** A member is alive for one side and dead for the other. It will refute, so another exchange is worthwhile. */
@@ -89,8 +96,12 @@ export class Merger {
   merge(remote: PushPull, origin: ListOrigin): MergeResult {
     const s = this.#s;
     const { from, join, initiator, joinId } = origin;
-    const refused = this.#checkList(remote, origin);
-    if (refused !== undefined) return { refused, learned: 0, disagreed: false };
+    const refused = this.#checkList(remote, join);
+    if (refused !== undefined) {
+      countDrop(s.counters.drops, refused.reason);
+      s.events.push({ type: "merge-refused", peer: from, reason: refused.text });
+      return { refused, learned: 0, disagreed: false };
+    }
     for (const reason of remote.refusals ?? []) s.drop(reason, from);
     this.#absence.onList(remote.nodes, initiator);
     if (initiator && join) s.joinedAt ??= s.now;
@@ -129,15 +140,19 @@ export class Merger {
     return this.#listener.wasSilent();
   }
 
-  /** Reports and returns the reason for refusing a whole list; undefined if there is none. */
-  #checkList({ nodes }: PushPull, { from, join }: ListOrigin): string | undefined {
+  /** The reason for refusing a whole list; undefined if there is none. */
+  #checkList({ nodes }: PushPull, join: boolean): Refusal | undefined {
     const s = this.#s;
     const mismatch = checkVersions(s.members.all(), nodes);
-    const reason = mismatch ?? (join ? s.options.acceptMerge?.(nodes) : undefined);
-    if (reason === undefined) return undefined;
-    s.drop(mismatch === undefined ? "merge-refused" : "version-mismatch", from);
-    s.events.push({ type: "merge-refused", peer: from, reason });
-    return reason;
+    if (mismatch !== undefined) return { reason: "version-mismatch", text: mismatch };
+    if (!join) return undefined;
+    for (const { name, state, meta } of nodes) {
+      if (state === MemberState.dead || state === MemberState.left) continue;
+      const text = this.#claims.validator.refusalOf(name, meta, s.members.get(name));
+      if (text !== undefined) return { reason: "member-unsupported", text };
+    }
+    const text = s.options.acceptMerge?.(nodes);
+    return text === undefined ? undefined : { reason: "merge-refused", text };
   }
 
   /** A joiner has missed the gossip about the latest leaves and deaths. */

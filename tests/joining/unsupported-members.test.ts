@@ -1,0 +1,67 @@
+/** Members of a release before the previous one are refused. A plain Serf machine with the tag `hs` plays such a member. */
+import { expect, test } from "vitest";
+import { endpointOf, Network } from "../machine-network.ts";
+
+const tooOld = { hs: "8scadwqkhtn" };
+const refusal = (name: string) =>
+  `member "${name}" runs a release of Hearsay that is too old (protocol revision 8); upgrade that member to 0.13.0 or later`;
+const namesAt = (network: Network, n: number) =>
+  network.machines[n]!.serf.members()
+    .map(({ name }) => name)
+    .sort();
+
+test("a seed refuses such a joiner, and both sides learn the member and the remedy", () => {
+  const network = new Network();
+  const seed = network.add({});
+  network.add(undefined, tooOld);
+  network.run(60_000);
+  expect([namesAt(network, 0), namesAt(network, 1)]).toEqual([["n0"], ["n1"]]);
+  expect(network.last(0, "merge-refused")?.reason).toBe(refusal("n1"));
+  expect(network.last(1, "join-result")?.error).toBe(`10.0.0.0:7946 refused: ${refusal("n1")}`);
+  expect(seed.swim.counters.drops).toEqual({ "member-unsupported": 1 });
+});
+
+test("a joiner refuses a pool with such a member, until that member has left", () => {
+  const network = new Network();
+  network.add(undefined);
+  const old = network.add(undefined, tooOld);
+  const joiner = network.add({});
+  expect(network.last(2, "merge-refused")?.reason).toBe(refusal("n1"));
+  expect(namesAt(network, 2)).not.toContain("n1");
+  expect(network.last(2, "join-result")).toHaveProperty("errorCode", "list-refused");
+
+  old.leave(network.now);
+  network.run(10_000);
+  joiner.join(endpointOf(0), network.now);
+  network.run(2000);
+  expect(network.last(2, "join-result")?.error).toBeUndefined();
+  expect(namesAt(network, 2)).toEqual(["n0", "n2"]);
+});
+
+test("such a member that has joined through a Serf agent is never listed", () => {
+  const network = new Network();
+  network.add(undefined);
+  const member = network.add({});
+  network.add(undefined, tooOld);
+  network.run(120_000);
+  expect([namesAt(network, 0), namesAt(network, 1)]).toEqual([
+    ["n0", "n1", "n2"],
+    ["n0", "n1"],
+  ]);
+  expect(member.swim.counters.drops["member-unsupported"]).toBeGreaterThan(0);
+});
+
+test.each([
+  ["the previous release", {}, { hs: "9scadwqkhtnm" }],
+  ["a later release", {}, { hs: "11scadwqkhtnm" }],
+  ["a Serf agent", {}, {}],
+  ["any tag `hs`, at a seed without replicated state,", undefined, tooOld],
+])("a member with the tags of %s joins", (_, seedSettings, tags) => {
+  const network = new Network();
+  network.add(seedSettings);
+  network.add(undefined, tags);
+  expect([namesAt(network, 0), namesAt(network, 1)]).toEqual([
+    ["n0", "n1"],
+    ["n0", "n1"],
+  ]);
+});
