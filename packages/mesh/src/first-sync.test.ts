@@ -62,7 +62,6 @@ test.each([
       name: "joiner",
       endpoint: { address: "10.0.0.2", port: 7946 },
       can: "sc",
-      revision: 6,
       alive: true,
     };
     sync.onMessage(joiner, Uint8Array.of(0xe4, 5), 100);

@@ -15,7 +15,7 @@ test("a busy seed refers a few joiners in an interval to each living member", ()
     { swim: { members, endpoint: seed, aliveCount: 3 } },
     { allowanceMs: () => 0, ms: () => 0, longestMs: () => 2000, hasUnread: false },
   ];
-  const scope = { name: "seed", now: 0, revision: 6, config: lanConfig, rootRng: new Rng(1), serf, lateness };
+  const scope = { name: "seed", now: 0, config: lanConfig, rootRng: new Rng(1), serf, lateness };
   const referrals = new Referrals(scope as unknown as ZoneScope);
   const ofTen = () => Array.from({ length: 10 }).flatMap(() => decodeReferral(referrals.next()) ?? []);
   expect(ofTen()).toEqual([]);

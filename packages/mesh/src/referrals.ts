@@ -53,7 +53,6 @@ export class Referrals {
   /** See `SwimOptions.referral`. */
   next(): Uint8Array | null {
     const { now, config, serf, name: self, lateness, isLargePool, rootRng } = this.#scope;
-    if (this.#scope.revision < 6) return null;
     // With a crowd of joiners, each of the first few members would form a small pool, in which all members talk to all.
     const isCrowd = lateness.hasUnread && lateness.longestMs(now) > config.probeIntervalMs;
     if (!isLargePool && (lateness.ms(now) === 0 || isCrowd)) return null;

@@ -15,7 +15,7 @@ import { TokenBucket } from "../util/token-bucket.ts";
 const lastIncarnation = 0xffff_fffe;
 /** Claims up to this incarnation are accepted at any time. The rising limit starts here, in 1970. */
 export const alwaysAccepted = 2 ** 29;
-/** The limit stops here, in 2089. Earlier versions accept up to 0xfffe_ffff. */
+/** The limit stops here, in 2089. */
 const highestLimit = 0xfffe_0000;
 /** How much higher the limit is for alive messages about other members: room for refutations, and for clocks that differ (s). */
 export const refutationRoom = 60;
@@ -47,7 +47,7 @@ export class IncarnationLimits {
   }
 
   /**
-   * Refutes a claim about this node that is above the limit, to the member that has sent it: Serf's agents and earlier versions believe
+   * Refutes a claim about this node that is above the limit, to the member that has sent it: Serf's agents believe
    * such claims, and spread the refutation. This node keeps its incarnation, because the other members would refuse the higher one.
    */
   refuteToSender(claimed: number, from: Endpoint | undefined): void {

@@ -7,7 +7,7 @@
 const pathsForBlock = 5;
 
 /**
- * The payload of an ack over TCP from a node that is behind with reading its packets. All versions of memberlist and of Hearsay
+ * The payload of an ack over TCP from a node that is behind with reading its packets. All versions of memberlist
  * otherwise read only the sequence number of such an ack (memberlist net.go sendPingAndWaitForAck).
  */
 export const unreadHint = Uint8Array.of(1);

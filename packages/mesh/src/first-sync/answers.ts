@@ -1,7 +1,7 @@
 /** Tells joiners whether this node is ready, and whether it has data. */
 import type { FetchedData } from "../model/extension.ts";
 import type { CapablePeer } from "../peers/capable-peers.ts";
-import { firstSyncLimitMs, knowsEmpty, lacksData, Readiness, type SyncScope, send } from "./readiness.ts";
+import { firstSyncLimitMs, lacksData, Readiness, type SyncScope, send } from "./readiness.ts";
 
 /** A seed with data of wide scopes offers itself to one joiner in this time: ms. */
 const seedRestMs = 1000;
@@ -20,11 +20,11 @@ export class Answers {
   }
 
   answer(peer: CapablePeer, isReady: boolean): void {
-    send(this.#scope, peer, this.#answerFor(peer, isReady));
+    send(this.#scope, peer, this.#answerFor(isReady));
   }
 
   answerAsSeed(peer: CapablePeer, isReady: boolean, now: number): void {
-    if (this.#answerFor(peer, isReady) !== Readiness.yesAndEmpty || now < this.#silentUntil) return;
+    if (this.#answerFor(isReady) !== Readiness.yesAndEmpty || now < this.#silentUntil) return;
     if (this.#wide.some(({ holdsAnything }) => holdsAnything)) this.#silentUntil = now + seedRestMs;
     send(this.#scope, peer, Readiness.yesAndEmpty);
   }
@@ -38,8 +38,8 @@ export class Answers {
     this.#newMembers = 0;
   }
 
-  #answerFor(peer: CapablePeer, isReady: boolean): number {
-    const isEmpty = knowsEmpty(peer) && lacksData(this.#scope);
+  #answerFor(isReady: boolean): number {
+    const isEmpty = lacksData(this.#scope);
     if (!isReady) return isEmpty ? Readiness.noAndEmpty : Readiness.no;
     const { isLargePool, lateness, now } = this.#scope;
     return isEmpty && (isLargePool || lateness.usualMs(now) > 0) ? Readiness.yesAndEmpty : Readiness.yes;

@@ -1,10 +1,10 @@
 /**
  * The messages of the first synchronisation, and the terms that its parts share. In a federation, the answers describe only the zone's data.
  *
- *     0xe4 0       question: is the receiver ready? Only sent to members of revision 2; older ones count as ready
+ *     0xe4 0       question: is the receiver ready?
  *     0xe4 1 | 2   answer: no | yes
- *     0xe4 3 | 4   the same answers from a member without data, which needs no fetch. Revision 6
- *     0xe4 5       question to a seed, whose only answer is 4: joiners must not all fetch from their seed. Revision 6
+ *     0xe4 3 | 4   the same answers from a member without data, which needs no fetch
+ *     0xe4 5       question to a seed, whose only answer is 4: joiners must not all fetch from their seed
  */
 import { readinessMessageType } from "@hearsay/core";
 import type { HeldData, ZoneScope } from "../model/extension.ts";
@@ -21,7 +21,6 @@ export interface SyncScope extends ZoneScope {
   readonly list: { readonly data: readonly HeldData[]; holders(peers: CapablePeers): readonly string[] };
 }
 
-export const knowsEmpty = ({ revision = 0 }: CapablePeer) => revision >= 6;
 /** The other living members that replicate data. */
 export const holdersOf = ({ list, peers }: SyncScope) => list.holders(peers);
 export const lacksData = ({ list }: SyncScope) => list.data.every((data) => data.isEmpty ?? !data.holdsAnything);

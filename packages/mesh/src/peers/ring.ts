@@ -25,7 +25,7 @@ export interface Place {
   readonly distance: number;
 }
 
-/** The distance of a member from the start of a ring. Members of all versions must compute the same. */
+/** The distance of a member from the start of a ring. All members, also of the previous release, must compute the same. */
 export function angleOf(name: string, zone = "", seed?: number): number {
   return (finish(hashText(zone, seed)) % zoneCount) * 2 ** 32 + finish(hashText(name, seed));
 }

@@ -1,6 +1,6 @@
 /**
  * Finds out at which of this node's addresses a peer reaches it. A peer sends its ack to the source address that the ping names
- * (memberlist net.go handlePing), so Serf agents and all releases answer, also before a join.
+ * (memberlist net.go handlePing), so every member answers, also a Serf agent, and also before a join.
  */
 
 import { randomInt } from "node:crypto";

@@ -31,7 +31,7 @@ export function countDevices(
     if (silent.includes(name)) return [`gateway ${name} did not respond`];
     // The other gateways learn the devices of a gateway that has gone.
     if (status === "failed" || status === "left") return [];
-    return [`gateway ${name} did not report a device count (version 0.6.0 or older, or too many keys)`];
+    return [`gateway ${name} did not report a device count (too many keys)`];
   });
   if (periodMs === 0 && incomplete.length === 0) incomplete.push("no device has checked in with a live gateway");
   return { keys, incomplete: incomplete.sort() };

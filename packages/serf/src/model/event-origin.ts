@@ -12,7 +12,7 @@ export interface EventOrigin {
   readonly scope: string;
   /** Zone of the node that sent the event. */
   readonly zone: string;
-  /** Region of that node. Only with the scope "region", and unknown to older versions. */
+  /** Region of that node. Only with the scope "region". */
   readonly region?: string;
   /**
    * The event's age when it entered the WAN pool: whole ms. Only in that pool, and unknown to versions up to 0.8.0. In the message's own

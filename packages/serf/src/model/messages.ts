@@ -54,7 +54,7 @@ export interface EventSlot {
   events: SlotEvent[];
 }
 
-/** An event in a push/pull. Serf and Hearsay up to 0.7.0 send no ages, and skip them. */
+/** An event in a push/pull. Serf's agents send no ages, and skip them. */
 export interface SlotEvent {
   name: string;
   payload: Uint8Array | null;

@@ -11,7 +11,7 @@ export interface KeyResponse {
   keys: string[] | null;
   /** Only for `list`: base64; otherwise empty. */
   primaryKey: string;
-  /** Serf's agents and versions up to 0.6.0 skip this field. */
+  /** Serf's agents skip this field. */
   usage?: KeyUsage | undefined;
 }
 
@@ -19,7 +19,7 @@ export interface KeyResponse {
 const maxListedKeys = 1024;
 
 const viewOrEmpty: field.Field<Uint8Array> = (reader) => reader.blobView() ?? new Uint8Array(0);
-/** Serf's agents and earlier versions skip the field `Signature`. */
+/** Serf's agents skip the field `Signature`. */
 const requestTable = field.struct({ key: viewOrEmpty, signature: { read: viewOrEmpty, missing: undefined } });
 
 const usageTable = field.struct<KeyUsage>({
