@@ -368,20 +368,13 @@ describe("the capability tag", () => {
   it("is added to the program's tags, and cannot be overridden", () => {
     expect(announcedTags({ role: "web", [capabilityTag]: "9zz" }, {})).toEqual({
       role: "web",
-      [capabilityTag]: `9${all}`,
+      [capabilityTag]: `10${all}`,
     });
   });
 
-  it("omits newer letters if the program's tags leave no space for them", () => {
-    const tags = { t: "x".repeat(512 - 1 - 1 - 2 - 3 - 8) };
-    const used = (value: typeof tags) => announcedTags(value, {})[capabilityTag];
-    const long = Array.from({ length: 20 }, (_, i) => ({ t: tags.t + "x".repeat(i) })).filter(
-      (value) => used(value) === "9sca",
-    );
-    expect(used({ t: "x" })).toBe(`9${all}`);
-    expect(announcedTags({ t: "x" }, { usesPhi: true })[capabilityTag]).toBe(`9${all.replace("q", "")}`);
+  it("has the letters of the settings", () => {
+    expect(announcedTags({ t: "x" }, { usesPhi: true })[capabilityTag]).toBe(`10${all.replace("q", "")}`);
     expect(announcedTags({ t: "x" }, { detector: "cut" })[capabilityTag]).toContain(Capability.cuts);
-    expect(long.length).toBeGreaterThan(0);
   });
 
   it.each([

@@ -168,7 +168,7 @@ test("errors of the protocol machine", () => {
       "response-late": "TOO_LATE",
       "response-sent": "ALREADY_ANSWERED",
       "response-too-long": "RESPONSE_TOO_LARGE",
-      "tags-too-long": "unchanged",
+      "tags-too-long": "TAGS_TOO_LARGE",
       "too-many-queries": "TOO_MANY_QUERIES",
       "unsupported": "UNSUPPORTED",
     }

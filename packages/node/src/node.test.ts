@@ -242,7 +242,8 @@ describe("starting and stopping", () => {
     await expect(start("b", { bind: at(a) })).rejects.toMatchObject({ code: "ADDRESS_IN_USE" });
     await expect(start("b", { tags: { big: "x".repeat(600) } })).rejects.toMatchObject({
       code: "TAGS_TOO_LARGE",
-      message: "tags must not exceed 512 bytes when encoded; use fewer or shorter tags",
+      message:
+        "tags must not exceed 512 bytes when encoded, including Hearsay's reserved tags; use fewer or shorter tags",
     });
     await expect(start("b", { bind: "no-such-host.invalid:1" })).rejects.toMatchObject({ code: "BAD_OPTION" });
     await expect(start("b", { signal: AbortSignal.abort() })).rejects.toMatchObject({ code: "ABORTED" });

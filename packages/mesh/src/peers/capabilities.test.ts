@@ -3,7 +3,6 @@ import { expect, test } from "vitest";
 import {
   Capability,
   capabilityTag,
-  drainTag,
   fits,
   hasBegunStop,
   revisionOf,
@@ -13,20 +12,20 @@ import {
 
 test("letters have one order on the wire, whichever extension announces them", () => {
   const letters = Object.values(Capability).reverse().join("");
-  expect(withCapabilities({}, letters)).toEqual({ [capabilityTag]: "9scaiplbgueyrdwqkohtfvzxjnm" });
-  expect(withCapabilities({ role: "web" }, "tcs")).toEqual({ role: "web", [capabilityTag]: "9sct" });
+  expect(withCapabilities({}, letters)).toEqual({ [capabilityTag]: "10scadwqkjhztoirplbgeuyfvxnm" });
+  expect(withCapabilities({ role: "web" }, "tcs")).toEqual({ role: "web", [capabilityTag]: "10sct" });
 });
 
-test("the letter for packet copies takes no space from other tags, entries or letters", () => {
-  const ring = { [drainTag]: "+abcde123" };
-  for (let length = 470; length <= 497; length++) {
-    const own = { t: "x".repeat(length) };
-    const [before, after] = [withCapabilities(own, "scadwn"), withCapabilities(own, "scadwnm")];
-    expect(after[capabilityTag]!.replace("m", "")).toBe(before[capabilityTag]);
-    expect(fits({ ...after, ...ring })).toBe(fits({ ...before, ...ring }));
-    expect(hasBegunStop(withStopEntry(after))).toBe(hasBegunStop(withStopEntry(before)));
-    expect(() => encodeTags(withStopEntry(after))).not.toThrow();
-  }
+test.each([
+  ["files", {}, "sca", "f"],
+  ["a learned zone", { zone: "auto" }, "sca", "fz"],
+  ["a bridge", { zone: "eu" }, "scazl", "fbxy"],
+])("the longest tags that fit leave space for the letters of %s", (_, own, letters, later) => {
+  const tagsOf = (length: number, all: string) => withCapabilities({ ...own, t: "x".repeat(length) }, all);
+  const longest = Array.from({ length: 512 }, (_, i) => i).findLast((length) => fits(tagsOf(length, letters)))!;
+  expect(encodeTags(tagsOf(longest, letters + later))).toHaveLength(512);
+  expect(hasBegunStop(withStopEntry(tagsOf(longest, letters)))).toBe(false);
+  expect(hasBegunStop(withStopEntry(tagsOf(longest - 14, letters)))).toBe(true);
 });
 
 test.each([

@@ -8,6 +8,7 @@ import { NodeError, type NodeErrorCode } from "../api/errors.ts";
 const codes: Partial<Record<SerfErrorCode, NodeErrorCode>> = {
   "not-alive": "LEFT",
   "leave-in-progress": "LEFT",
+  "tags-too-long": "TAGS_TOO_LARGE",
   "event-too-long": "EVENT_TOO_LARGE",
   "event-queue-full": "EVENT_QUEUE_FULL",
   "query-too-long": "QUERY_TOO_LARGE",

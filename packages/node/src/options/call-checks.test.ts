@@ -12,7 +12,6 @@ import {
   checkPayload,
   checkQuery,
   checkScope,
-  checkTagLength,
   checkTargets,
   checkWantedTags,
   checkZoneOrAll,
@@ -133,24 +132,4 @@ test("the signal of a query is read before its options are checked", () => {
     undefined,
     undefined,
   ]);
-});
-
-test("tags have less room if the node announces its capabilities and its public key in tags", () => {
-  const longest = (isExtended: boolean, isSigning: boolean) => {
-    for (let length = 512; ; length--) {
-      const result = resultText(() => checkTagLength({ a: "x".repeat(length) }, isExtended, isSigning));
-      if (result === "undefined") return length;
-      expect(result).toBe(
-        "TAGS_TOO_LARGE tags | tags must not exceed 512 bytes when encoded; use fewer or shorter tags",
-      );
-    }
-  };
-  const plain = longest(false, false);
-  expect([plain, longest(true, false), longest(true, true)]).toMatchInlineSnapshot(`
-    [
-      505,
-      497,
-      446,
-    ]
-  `);
 });

@@ -1,10 +1,8 @@
 /** Checks the arguments of a node's methods and converts them for the protocol machine. */
 
 import { types } from "node:util";
-import { publicKeyTag } from "@hearsay/mesh/model/key-tag";
-import { requiredLetters, signingLetters, withCapabilities } from "@hearsay/mesh/peers/capabilities";
 import type { WideScope } from "@hearsay/mesh/peers/scope-names";
-import { encodeTags, type QueryRequest, SerfError } from "@hearsay/serf";
+import type { QueryRequest } from "@hearsay/serf";
 import { badOption, NodeError, optionError } from "../api/errors.ts";
 import type { QueryOptions, Scope } from "../api/serf-api.ts";
 import { callOptions, checkSignal, refuseListener } from "./call-options.ts";
@@ -13,26 +11,6 @@ import { callOptions, checkSignal, refuseListener } from "./call-options.ts";
 const MAX_QUERY_TIMEOUT_MS = 24 * 3600 * 1000;
 
 const encoder = new TextEncoder();
-/** All public keys have this length. */
-const anyKey = "A".repeat(43);
-
-/**
- * @param isExtended whether the node also announces its capabilities in a tag
- * @param isSigning whether it also has its public key in a tag
- * @throws NodeError TAGS_TOO_LARGE
- */
-export function checkTagLength(tags: Readonly<Record<string, string>>, isExtended: boolean, isSigning: boolean): void {
-  try {
-    const own = isSigning ? { ...tags, [publicKeyTag]: anyKey } : tags;
-    encodeTags(isExtended ? withCapabilities(own, requiredLetters + (isSigning ? signingLetters : "")) : tags);
-  } catch (error) {
-    if (!(error instanceof SerfError)) throw error;
-    throw new NodeError("TAGS_TOO_LARGE", "tags must not exceed 512 bytes when encoded; use fewer or shorter tags", {
-      cause: error,
-      option: "tags",
-    });
-  }
-}
 
 /** @throws NodeError BAD_OPTION */
 export function checkTargets(targets: unknown): readonly string[] {

@@ -1,7 +1,9 @@
 /** What the failure detectors and flap damping add to the tables of a node. */
 
 import type { MeshEvent } from "@hearsay/mesh/model/types";
+import { Capability } from "@hearsay/mesh/peers/capabilities";
 import { NodeError, optionError } from "@hearsay/node/api/errors";
+import type { NodeSettings } from "@hearsay/node/api/settings";
 import type { FeatureTables } from "@hearsay/node/options/feature-tables";
 import { checkNames, checkSetting, inOptionWords } from "@hearsay/node/options/option-checks";
 import type { KeysOptions } from "../../state/node/state-api.ts";
@@ -57,6 +59,8 @@ export const detectorTables: FeatureTables = {
       flapDamping: checkDamping(options.flapDamping ?? true),
     };
   },
+  letters: ({ detector, hostGraceMs }: NodeSettings & WithDetectors) =>
+    (detector === "cut" ? Capability.cuts : "") + (hostGraceMs > 0 ? Capability.hosts : ""),
   log(event: MeshEvent | DetectorEvent, { logger, conditions }) {
     switch (event.type) {
       case "member-join": {

@@ -1,6 +1,7 @@
 /** What signed claims add to the tables of a node. */
 
 import type { MeshEvent } from "@hearsay/mesh/model/types";
+import { Capability, signingLetters } from "@hearsay/mesh/peers/capabilities";
 import type { NodeSettings } from "@hearsay/node/api/settings";
 import { normal } from "@hearsay/node/log/drop-text";
 import type { NodeNumbers } from "@hearsay/node/metrics/measures";
@@ -52,6 +53,10 @@ export const identityTables: FeatureTables = {
     // The state comes later in the list, because it needs this feature's signatures.
     const signedClaims = identitySettings(options, stateSettings(options, protocol) !== undefined);
     return { signedClaims, isSigning: signedClaims !== undefined, isForceLeaveLocal: signedClaims?.mode === "enforce" };
+  },
+  letters({ signedClaims }: NodeSettings & WithIdentity) {
+    if (signedClaims === undefined) return "";
+    return signingLetters + (signedClaims.trust.authority === undefined ? "" : Capability.revocations);
   },
   warn: warnOfIgnoredOptions,
   warnOfReusedName,

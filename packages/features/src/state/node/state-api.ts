@@ -233,7 +233,7 @@ export interface KeysApi {
 /** Options of `createNode` for keys. */
 export interface KeysOptions {
   /**
-   * Replicated keys, counters, aggregates and heartbeats. Default true; costs nothing until a member uses them, except 8 of the
+   * Replicated keys, counters, aggregates and heartbeats. Default true; costs nothing until a member uses them, except 18 of the
    * 512 bytes for tags. `false` switches all of them off. An object replaces single settings. Needs Serf
    * protocol 3 or later.
    */

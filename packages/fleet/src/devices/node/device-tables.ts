@@ -1,5 +1,6 @@
 /** What devices add to the tables of a node. */
 
+import { Capability } from "@hearsay/mesh/peers/capabilities";
 import { NodeError, optionError } from "@hearsay/node/api/errors";
 import type { NodeSettings } from "@hearsay/node/api/settings";
 import type { FeatureTables } from "@hearsay/node/options/feature-tables";
@@ -25,4 +26,5 @@ export const deviceTables: FeatureTables = {
       throw optionError("files.maxUploads", 0, "must be at least 1 to serve devices");
     return { devices };
   },
+  letters: ({ devices }: NodeSettings & WithDevices) => (devices ? Capability.devices : ""),
 };

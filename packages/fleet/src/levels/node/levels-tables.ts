@@ -1,6 +1,8 @@
 /** What levels add to the tables of a node. */
 
+import { wideLetters } from "@hearsay/core";
 import type { WithIdentity } from "@hearsay/features/identity/node/identity-options";
+import { Capability } from "@hearsay/mesh/peers/capabilities";
 import type { NodeSettings } from "@hearsay/node/api/settings";
 import { newer, normal } from "@hearsay/node/log/drop-text";
 import type { NodeNumbers } from "@hearsay/node/metrics/measures";
@@ -46,6 +48,7 @@ export const levelsTables: FeatureTables = {
       signedClaims: earlier.signedClaims && identityInZone(earlier.signedClaims, zone),
     };
   },
+  letters: ({ place }) => (place ? Capability.levels + Object.values(wideLetters).join("") : ""),
   measures: noLevels,
   metrics: (): MetricSpec<NodeNumbers<LevelsMeasures>>[] => [
     {
