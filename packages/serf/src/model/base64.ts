@@ -1,15 +1,8 @@
 /** Base64 for encryption keys: standard alphabet, padded (RFC 4648, section 4). */
 
-const alphabet = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
+// Browsers and Node.js have this global, but pure packages are compiled without the types of either.
+declare function btoa(latin1: string): string;
 
 export function toBase64(bytes: Uint8Array): string {
-  let text = "";
-  for (let i = 0; i < bytes.length; i += 3) {
-    const group = (bytes[i]! << 16) | ((bytes[i + 1] ?? 0) << 8) | (bytes[i + 2] ?? 0);
-    const rest = bytes.length - i;
-    text += alphabet[group >> 18]! + alphabet[(group >> 12) & 63]!;
-    text += rest > 1 ? alphabet[(group >> 6) & 63]! : "=";
-    text += rest > 2 ? alphabet[group & 63]! : "=";
-  }
-  return text;
+  return btoa(Array.from(bytes, (byte) => String.fromCharCode(byte)).join(""));
 }
