@@ -34,7 +34,6 @@ export const limitedTables: ReadonlyMap<string, number> = new Map([
   ["Lateness.#stalls", 1201], // keptMs / minStallMs
   ["Lateness.#stalls[]: fields", 2],
   ["MessageQueue: unused slots", 256], // in a queue of up to 256 messages
-  ["NameCache.names", 2048], // nameCacheSlots
   ["OwnLink.#roundTrips", 256], // maxHolders
   ["OwnList.#log", 2 * 2 + 64], // `compact`, for a node with up to two subscriptions
   ["RateLimiter.#causes", 1000], // defaultMaxCauses

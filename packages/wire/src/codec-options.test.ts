@@ -38,8 +38,6 @@ test.each<[MemberlistCodecOptions, string]>([
   [{ protocolVersion: 0 }, "protocolVersion must be from 1 to 5"],
   [{ protocolVersion: 6 }, "protocolVersion must be from 1 to 5"],
   [{ protocolVersion: 2.5 }, "protocolVersion must be from 1 to 5"],
-  [{ nameCacheSlots: 0 }, "nameCacheSlots must be a power of two"],
-  [{ nameCacheSlots: 48 }, "nameCacheSlots must be a power of two"],
   [{ label: "x".repeat(256) }, "label must be at most 255 bytes"],
   [{ keyring: new Keyring(), cipherFactory: nodeCipher }, "a keyring requires a cipherFactory and a nonceSource"],
 ])("%o is refused", (options, problem) => {

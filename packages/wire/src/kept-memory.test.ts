@@ -3,7 +3,6 @@ import type { PushPullNode } from "@hearsay/core";
 import { expect, test } from "vitest";
 import { openAll } from "../testing/collector.ts";
 import { ByteBuffer } from "./bytes/byte-buffer.ts";
-import { NameCache } from "./bytes/name-cache.ts";
 import { LzwEncoder } from "./compression/lzw-encoder.ts";
 import { EncryptingPeers } from "./encryption/encrypting-peers.ts";
 import { createCodec } from "./memberlist-codec.ts";
@@ -60,7 +59,7 @@ test.each<[string, PushPullNode]>([
 ])(
   "an entry that Go encodes takes the fast path, and a key that differs in its last letter is another key: %s",
   (_, entry) => {
-    const decoder = new NodeDecoder(new NameCache(64));
+    const decoder = new NodeDecoder();
     const bytes = new Uint8Array(200);
     const end = writeNode(entry, new ByteWriter(bytes), 0);
     expect(decoder.decode(bytes, 0, end, 1)).toEqual([entry]);

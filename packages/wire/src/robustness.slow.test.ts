@@ -3,14 +3,13 @@ import { expect, test } from "vitest";
 import { copyMessage } from "../testing/collector.ts";
 import { corpus, mutate, Random } from "../testing/mutate.mjs";
 import { hex } from "../testing/vectors.ts";
-import { NameCache } from "./bytes/name-cache.ts";
 import { MessageDecoder } from "./messages/message-decoder.ts";
 
 const recorded = corpus(new URL("../../../interop/vectors/memberlist/", import.meta.url));
 
 test("fast and tolerant decoding have the same result", () => {
-  const quick = new MessageDecoder(new NameCache(64));
-  const tolerant = new MessageDecoder(new NameCache(64));
+  const quick = new MessageDecoder();
+  const tolerant = new MessageDecoder();
   const never = () => false;
   Object.assign(tolerant, {
     quickPing: never,

@@ -2,7 +2,7 @@
  * Encodes and decodes tags: names and values that a member sets about itself. They travel in the metadata of memberlist's alive
  * message.
  */
-import { encodeUtf8, NameCache, Reader, readUtf8Lossy, Writer } from "@hearsay/wire";
+import { encodeUtf8, Reader, readUtf8Lossy, Writer } from "@hearsay/wire";
 import { SerfError } from "./errors.ts";
 
 export type Tags = Readonly<Record<string, string>>;
@@ -29,17 +29,13 @@ export function decodeTags(meta: Uint8Array): Record<string, string> {
   return readTags(new Reader(meta, 1));
 }
 
-/** The members of a pool have the same few tag names, and many equal values. Unique values must not evict the names. */
-const knownKeys = new NameCache(256);
-const knownValues = new NameCache(256);
-
 /** Reads a map of strings; empty for nil. Stops at the first malformed entry. */
 export function readTags(reader: Reader): Record<string, string> {
   const tags: Record<string, string> = {};
   const count = reader.map();
   for (let i = 0; i < count; i++) {
-    const key = reader.textLossy(knownKeys);
-    const value = reader.textLossy(knownValues);
+    const key = reader.textLossy();
+    const value = reader.textLossy();
     if (!reader.ok) break;
     setTag(tags, key, value);
   }

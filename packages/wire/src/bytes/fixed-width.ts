@@ -4,7 +4,7 @@
  */
 import { noBytes } from "./byte-buffer.ts";
 import { copyOf } from "./byte-views.ts";
-import { readUtf8, utf8Length, writeUtf8 } from "./utf8.ts";
+import { encodeUtf8, readUtf8 } from "./utf8.ts";
 
 /** The type of a block's length. */
 type LengthType = "u8" | "u16" | "u32";
@@ -69,10 +69,7 @@ export class FixedWriter {
   }
 
   text(value: string): this {
-    const length = utf8Length(value);
-    const at = this.u8(length).#reserve(length);
-    writeUtf8(value, this.#bytes, at);
-    return this;
+    return this.block("u8", encodeUtf8(value));
   }
 
   /** The message, which the caller owns. */

@@ -6,7 +6,6 @@
 import type { Ack, DropReason, Ping, PushPull, StreamError, StreamMessage } from "@hearsay/core";
 import { ByteBuffer, noBytes } from "../bytes/byte-buffer.ts";
 import { copyOf, viewOf } from "../bytes/byte-views.ts";
-import type { NameCache } from "../bytes/name-cache.ts";
 import { maxUserStateBytes } from "../checks/limits.ts";
 import { checkSource } from "../checks/strictness.ts";
 import type { Compressor } from "../compression/compressor.ts";
@@ -16,7 +15,6 @@ import * as field from "../msgpack/fields.ts";
 import { Reader } from "../msgpack/msgpack-reader.ts";
 
 interface StreamDecoderOptions {
-  readonly names: NameCache;
   readonly decoder: MessageDecoder;
   readonly compressor: Compressor;
   readonly maxInflatedBytes: number;
@@ -114,7 +112,7 @@ export class StreamDecoder {
   private decodeNodes(bytes: Uint8Array, end: number, header: StreamHeader): PushPull | StreamError {
     // Each entry and each raw byte takes at least one byte.
     if (header.nodes + header.rawBytes > end - header.end) return { error: "msgpack-truncated" };
-    this.nodeDecoder ??= new NodeDecoder(this.options.names);
+    this.nodeDecoder ??= new NodeDecoder();
     const nodes = this.nodeDecoder.decode(bytes, header.end, end, header.nodes);
     if (typeof nodes === "string") return { error: nodes };
     const rawEnd = this.nodeDecoder.end + header.rawBytes;

@@ -16,7 +16,7 @@ export class MessageCursor {
   at = 0;
   end = 0;
   /** View of all `bytes`, set by `attach`. */
-  words: DataView = new DataView(new ArrayBuffer(0));
+  private words: DataView = new DataView(new ArrayBuffer(0));
 
   reset(bytes: Uint8Array, start: number, end: number): void {
     this.bytes = bytes;

@@ -9,7 +9,7 @@
  */
 
 import type { Ack, Alive, Dead, DropReason, IndirectPing, Nack, Ping, PingSource, Suspect } from "@hearsay/core";
-import type { NameCache } from "../bytes/name-cache.ts";
+import { encodeUtf8, readUtf8 } from "../bytes/utf8.ts";
 import { maxNameBytes } from "../checks/limits.ts";
 import { Reader } from "../msgpack/msgpack-reader.ts";
 import { MessageCursor, nilBlob } from "./message-cursor.ts";
@@ -34,7 +34,6 @@ export class MessageDecoder {
   readonly dead: Dead = { type: 5, incarnation: 0, node: "", from: "" };
   readonly alive: Alive = { type: 4, incarnation: 0, node: "", addr: null, port: 0, meta: null, vsn: null };
 
-  private readonly names: NameCache;
   private readonly cursor = new MessageCursor();
   private readonly reader = new Reader();
   private refusal: DropReason | undefined;
@@ -43,10 +42,6 @@ export class MessageDecoder {
   private readonly meta = new ScratchBuffers();
   private readonly vsn = new ScratchBuffers();
   private readonly sourceAddr = new ScratchBuffers();
-
-  constructor(names: NameCache) {
-    this.names = names;
-  }
 
   /**
    * Decodes `bytes[start..end)` into `ping`. Returns the reason if that fails. The other methods do the same for their records.
@@ -295,7 +290,7 @@ export class MessageDecoder {
     if (length < 0 || length > maxNameBytes) return undefined;
     const start = cursor.at;
     cursor.at = start + length;
-    return this.names.get(cursor.bytes, start, start + length);
+    return readUtf8(cursor.bytes, start, start + length);
   }
 
   private quickBlob(scratch: ScratchBuffers, length: number): Uint8Array | null {
@@ -353,7 +348,7 @@ export class MessageDecoder {
       this.refusal ??= "name-too-long";
       return "";
     }
-    const name = this.names.get(reader.bytes, start, start + length);
+    const name = readUtf8(reader.bytes, start, start + length);
     if (name === undefined) this.refusal ??= "name-invalid";
     return name ?? "";
   }
@@ -387,7 +382,7 @@ const aliveFields = ["Incarnation", "Node", "Addr", "Port", "Meta", "Vsn"] as co
 
 /** A map key in the old raw form, with the bytes `before` in front of it. */
 function key(name: string, ...before: number[]): Uint8Array {
-  return new Uint8Array([...before, 0xa0 | name.length, ...Array.from(name, (letter) => letter.charCodeAt(0))]);
+  return new Uint8Array([...before, 0xa0 | name.length, ...encodeUtf8(name)]);
 }
 
 const keyIncarnation = key("Incarnation");

@@ -2,7 +2,6 @@ import type { PacketMessage, PushPullNode, StreamMessage } from "@hearsay/core";
 import { describe, expect, test } from "vitest";
 import { openAll, readAll } from "../../testing/collector.ts";
 import { bytesOf, type Fields, fromFields, hex, toFields, unhex, vectors } from "../../testing/vectors.ts";
-import { NameCache } from "../bytes/name-cache.ts";
 import { Compressor } from "../compression/compressor.ts";
 import { StreamDecoder } from "../framing/stream-decoder.ts";
 import { createCodec } from "../memberlist-codec.ts";
@@ -12,11 +11,9 @@ import { writeCompressHeader, writeNode, writePushPullHeader, writeUserHeader } 
 import { NodeDecoder } from "./node-decoder.ts";
 
 const codec = createCodec({ compression: false });
-const names = new NameCache(64);
-const decoder = new MessageDecoder(names);
-const nodes = new NodeDecoder(names);
+const decoder = new MessageDecoder();
+const nodes = new NodeDecoder();
 const streams = new StreamDecoder({
-  names,
   decoder,
   compressor: new Compressor(),
   maxInflatedBytes: 1 << 20,

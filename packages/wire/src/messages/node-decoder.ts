@@ -9,7 +9,7 @@
 
 import { type DropReason, MemberState, namedVersionBytes, type PushPullNode, versionBytes } from "@hearsay/core";
 import { viewOf } from "../bytes/byte-views.ts";
-import type { NameCache } from "../bytes/name-cache.ts";
+import { readUtf8 } from "../bytes/utf8.ts";
 import { maxMetaBytes, maxNameBytes } from "../checks/limits.ts";
 import { isAddress } from "../checks/strictness.ts";
 import { Constant, key, keyBytes } from "../msgpack/constant.ts";
@@ -24,16 +24,11 @@ export class NodeDecoder {
   /** Number of entries that did not have the form that Go encodes. */
   tolerated = 0;
 
-  private readonly names: NameCache;
   private readonly cursor = new MessageCursor();
   private readonly reader = new Reader();
   private refusal: DropReason | undefined;
   private meta: Uint8Array | null = null;
   private vsn: Uint8Array | null = null;
-
-  constructor(names: NameCache) {
-    this.names = names;
-  }
 
   /** Decodes `count` entries from `bytes[start..end)`. Returns the reason if the whole list is refused. */
   decode(bytes: Uint8Array, start: number, end: number, count: number): PushPullNode[] | DropReason {
@@ -105,7 +100,7 @@ export class NodeDecoder {
     const vsnBytes = cursor.blob();
     if (vsnBytes !== versionBytes && vsnBytes !== namedVersionBytes) return undefined;
     const vsnAt = cursor.at;
-    const name = this.names.getByWords(cursor.words, bytes, nameAt, nameEnd);
+    const name = readUtf8(bytes, nameAt, nameEnd);
     if (name === undefined) return undefined;
     this.end = vsnAt + vsnBytes;
     return {
@@ -128,7 +123,7 @@ export class NodeDecoder {
         nameLength = Math.max(0, reader.blobHead());
         const nameAt = reader.offset;
         reader.offset += nameLength;
-        node.name = nameLength > maxNameBytes ? "" : (this.names.get(bytes, nameAt, reader.offset) ?? "");
+        node.name = nameLength > maxNameBytes ? "" : (readUtf8(bytes, nameAt, reader.offset) ?? "");
       } else if (field === 1) node.addr = reader.blobView();
       else if (field === 2) node.port = reader.uint(0xffff);
       else if (field === 3) node.meta = reader.blobView();

@@ -3,7 +3,7 @@
  * after a field are overwritten with arbitrary values. The caller provides this space, and the next field covers it.
  */
 
-import { utf8Length, writeUtf8 } from "../bytes/utf8.ts";
+import { encodeUtf8 } from "../bytes/utf8.ts";
 import type { Constant } from "./constant.ts";
 
 export class ByteWriter {
@@ -29,17 +29,8 @@ export function put(constant: Constant, writer: ByteWriter, offset: number): num
 
 export function putText(text: string, writer: ByteWriter, offset: number): number {
   const { bytes } = writer;
-  const length = text.length;
-  // Most texts are short and ASCII, so they are written as such first. Others are then written again.
-  let units = length > 31 ? 0x80 : 0;
-  for (let i = 0; i < length && units < 0x80; i++) {
-    const unit = text.charCodeAt(i);
-    units |= unit;
-    bytes[offset + 1 + i] = unit;
-  }
-  if (units >= 0x80) return writeUtf8(text, bytes, putBlobHead(utf8Length(text), bytes, offset));
-  bytes[offset] = 0xa0 | length;
-  return offset + 1 + length;
+  const encoded = encodeUtf8(text);
+  return putBytes(encoded, bytes, putBlobHead(encoded.length, bytes, offset));
 }
 
 /** Bytes in the old raw form, or nil. */

@@ -1,4 +1,6 @@
 /** Constant bytes, such as map keys, as 32-bit words: four bytes are written or compared at a time. */
+import { encodeUtf8 } from "../bytes/utf8.ts";
+
 export class Constant {
   readonly length: number;
   /** Little-endian; the last word is padded with 0. */
@@ -21,5 +23,5 @@ export function key(name: string, ...before: number[]): Constant {
 
 /** Bytes of a map key in the old raw form. At most 31 ASCII letters. */
 export function keyBytes(name: string): number[] {
-  return [0xa0 | name.length, ...Array.from(name, (letter) => letter.charCodeAt(0))];
+  return [0xa0 | name.length, ...encodeUtf8(name)];
 }

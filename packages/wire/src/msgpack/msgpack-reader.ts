@@ -9,7 +9,6 @@
  */
 
 import { copyOf, viewOf } from "../bytes/byte-views.ts";
-import type { NameCache } from "../bytes/name-cache.ts";
 import { readUtf8, readUtf8Lossy } from "../bytes/utf8.ts";
 import { maxMsgpackDepth } from "../checks/limits.ts";
 
@@ -148,12 +147,11 @@ export class Reader {
   }
 
   /** A text for display: malformed UTF-8 becomes U+FFFD. */
-  textLossy(cache?: NameCache): string {
+  textLossy(): string {
     const length = this.blob();
     if (length <= 0) return "";
     this.offset += length;
-    const start = this.offset - length;
-    return cache?.get(this.bytes, start, this.offset) ?? readUtf8Lossy(this.bytes, start, this.offset);
+    return readUtf8Lossy(this.bytes, this.offset - length, this.offset);
   }
 
   /** Bytes in raw, str or bin form (as a view of the input), or an array of integers (as a copy); null for nil. */

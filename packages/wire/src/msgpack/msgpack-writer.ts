@@ -7,7 +7,7 @@
  * order.
  */
 
-import { utf8Length, writeUtf8 } from "../bytes/utf8.ts";
+import { encodeUtf8 } from "../bytes/utf8.ts";
 
 export type Dialect = "old" | "new";
 
@@ -114,14 +114,13 @@ export class Writer {
   }
 
   text(value: string): this {
-    const length = utf8Length(value);
+    const bytes = encodeUtf8(value);
+    const length = bytes.length;
     if (length <= 31) this.byte(0xa0 | length);
     else if (!this.old && length <= 0xff) this.byte(0xd9).byte(length);
     else if (length <= 0xffff) this.head16(0xda, length);
     else this.head32(0xdb, length);
-    this.reserve(length);
-    this.bytesWritten = writeUtf8(value, this.buffer, this.bytesWritten);
-    return this;
+    return this.raw(bytes);
   }
 
   /** Bytes, or nil for null. */

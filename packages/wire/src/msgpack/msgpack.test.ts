@@ -1,7 +1,7 @@
 import { decode, encode } from "@msgpack/msgpack";
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
-import { encodeUtf8, readUtf8, readUtf8Lossy } from "../bytes/utf8.ts";
+import { encodeUtf8, readUtf8, readUtf8Lossy, utf8Length } from "../bytes/utf8.ts";
 import { Reader } from "./msgpack-reader.ts";
 import { Scanner } from "./msgpack-scanner.ts";
 import type { MsgpackValue } from "./msgpack-value.ts";
@@ -329,6 +329,25 @@ describe("UTF-8", () => {
         expect(readUtf8(bytes, 0, bytes.length)).toBe(back);
       }),
     );
+  });
+
+  test.each([
+    ["a leading U+FEFF", "\ufeffa", "efbbbf61"],
+    ["U+FFFD", "a\ufffd", "61efbfbd"],
+    ["1,024 characters of three bytes", "€".repeat(1024), "e282ac".repeat(1024)],
+    ["1,025 characters of three bytes", "€".repeat(1025), "e282ac".repeat(1025)],
+  ])("keeps %s", (_, text, expected) => {
+    const bytes = encodeUtf8(text);
+    expect([hex(bytes), utf8Length(text)]).toEqual([expected, expected.length / 2]);
+    expect([readUtf8(bytes, 0, bytes.length), readUtf8Lossy(bytes)]).toEqual([text, text]);
+  });
+
+  test("encodes an unpaired surrogate as U+FFFD", () => {
+    expect([hex(encodeUtf8("\udc00a\ud800")), utf8Length("\udc00a\ud800")]).toEqual(["efbfbd61efbfbd", 7]);
+  });
+
+  test("refuses a truncated character that is as long as U+FFFD", () => {
+    expect(readUtf8(Uint8Array.of(0xf0, 0x9f, 0x98), 0, 3)).toBeUndefined();
   });
 
   test("agrees with the platform on malformed bytes", () => {

@@ -8,7 +8,7 @@
  *     closed    nothing. The sender leaves, and runs no request after the one with this id; 0 if it has accepted none
  */
 import { requestMessageType } from "@hearsay/core";
-import { readUtf8, utf8Length, writeUtf8 } from "@hearsay/wire";
+import { encodeUtf8, readUtf8 } from "@hearsay/wire";
 
 /** The first revision of the protocol with the message `closed`. */
 export const closedRevision = 4;
@@ -52,14 +52,16 @@ export function headOf(kind: Kind, id: number, length = ID_END): Uint8Array {
 }
 
 export function requestHead(id: number, name: string, timeoutMs: number, headers = ""): Uint8Array {
-  const nameEnd = NAME_AT + utf8Length(name);
-  const head = headers ? headOf("headed", id, nameEnd + 2 + utf8Length(headers)) : headOf("request", id, nameEnd);
+  const nameBytes = encodeUtf8(name);
+  const headerBytes = headers ? encodeUtf8(headers) : undefined;
+  const nameEnd = NAME_AT + nameBytes.length;
+  const head = headerBytes ? headOf("headed", id, nameEnd + 2 + headerBytes.length) : headOf("request", id, nameEnd);
   writeUint(head, ID_END, NAME_AT - 1, timeoutMs);
-  head[NAME_AT - 1] = nameEnd - NAME_AT;
-  writeUtf8(name, head, NAME_AT);
-  if (headers) {
-    writeUint(head, nameEnd, nameEnd + 2, head.length - nameEnd - 2);
-    writeUtf8(headers, head, nameEnd + 2);
+  head[NAME_AT - 1] = nameBytes.length;
+  head.set(nameBytes, NAME_AT);
+  if (headerBytes) {
+    writeUint(head, nameEnd, nameEnd + 2, headerBytes.length);
+    head.set(headerBytes, nameEnd + 2);
   }
   return head;
 }

@@ -9,7 +9,7 @@
  * maximum, and nothing is lost or counted twice. Storing only one total for all ended generations would not allow this:
  * if a generation resumed, its part of the total would be unknown.
  */
-import { utf8Length, writeUtf8 } from "@hearsay/wire";
+import { encodeUtf8 } from "@hearsay/wire";
 import { Tallies, type Tally } from "./counter-tallies.ts";
 
 /** Changes of one generation: all of its tallies with versions above `from` and up to `to`. */
@@ -140,8 +140,9 @@ export class CounterGeneration {
  * then the smaller contribution is hidden.
  */
 export function generationId(writer: string, counterGeneration: number): string {
-  const bytes = new Uint8Array(utf8Length(writer) + 8);
-  writeUtf8(writer, bytes, 8);
+  const name = encodeUtf8(writer);
+  const bytes = new Uint8Array(8 + name.length);
+  bytes.set(name, 8);
   const view = new DataView(bytes.buffer);
   view.setUint32(0, Math.floor(counterGeneration / 0x1_0000_0000));
   view.setUint32(4, counterGeneration >>> 0);
