@@ -74,7 +74,7 @@ export class Heirs {
     const { stop } = this.#owners.host;
     const names = this.#names;
     const late = names.filter((name) => stop.isSilent(name) || this.#owedMs(name) >= stop.patienceMs);
-    const isIdle = (name: string) => this.#owedMs(name) < 0 && !late.includes(name) && this.#owners.takesCounts(name);
+    const isIdle = (name: string) => this.#owedMs(name) < 0 && !late.includes(name);
     if (!names.some(isIdle)) return false;
     for (const name of late) this.#heir(name).isBypassed = true;
     return late.length > 0;

@@ -2,10 +2,6 @@
 
 import type { Count, Hit } from "./windows.ts";
 
-/** The first revision of the protocol with `countsHandler`. */
-export const countsRevision = 4;
-/** Takes `Hit[]` from members of revision 3, and replies with `Count[]`. */
-export const hitsHandler = "hearsay:rate-limit";
 /** Takes a `Message`, and replies with `Count[]`. A member that owns no keys replies `null` to all kinds but `read`. */
 export const countsHandler = "hearsay:rate-limit-counts";
 
@@ -34,7 +30,7 @@ const isHit = (hit: unknown) =>
   Array.isArray(hit) && hit.length >= 3 && hit.every((field, i) => (i === 0 ? isKey(field) : Number.isFinite(field)));
 
 export const isCount = (count: unknown): count is Count =>
-  Array.isArray(count) && count.length >= 2 && count.every(isAmount);
+  Array.isArray(count) && count.length >= 3 && count.every(isAmount);
 
 const isKeyCount = (item: unknown) => Array.isArray(item) && isKey(item[0]) && isCount(item.slice(1));
 
@@ -45,11 +41,6 @@ const itemChecks = new Map<unknown, (item: unknown) => boolean>([
   ["merge", isKeyCount],
   ["left-behind", isAmount],
 ]);
-
-export function checkHits(hits: unknown): readonly Hit[] {
-  if (Array.isArray(hits) && hits.every(isHit)) return hits;
-  throw new Error("malformed hits");
-}
 
 export function checkMessage(message: unknown): Message {
   const [ring, isOwner, content] = Array.isArray(message) ? message : [];

@@ -19,7 +19,7 @@ export function nestStorage(node: NodeWithRings, options?: RateLimitOptions): Ne
       const name = `${limiter.prefix} ${ttl}@${throttler} ${key}`;
       const [hits, remainingMs] = await limiter.count([name, ttl, 1, limit, 0, Math.max(0, blockMs)]);
       const isBlocked = hits > limit || hits >= BLOCKED;
-      // Without a `blockMs`, or at an owner of revision 3, the key is blocked until the end of its window.
+      // Without a `blockMs`, the key is blocked until the end of its window.
       const seconds = Math.ceil((hits >= BLOCKED ? remainingMs - ttl : remainingMs) / 1000);
       return {
         totalHits: Math.min(hits, limit + 1),

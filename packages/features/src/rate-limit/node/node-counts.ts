@@ -3,7 +3,7 @@
 import { counter, gauge, type MetricSpec, readMetrics } from "@hearsay/node/metrics/metric-table";
 import { pause } from "@hearsay/node/time/pause";
 import type { NodeRing, RingHost } from "../../ring/node/node-ring.ts";
-import { checkHits, checkMessage, countsHandler, hitsHandler, type Message } from "./messages.ts";
+import { checkMessage, countsHandler, type Message } from "./messages.ts";
 import { RingCounts } from "./ring-counts.ts";
 import type { Count, Hit } from "./windows.ts";
 
@@ -51,10 +51,6 @@ export class NodeCounts {
   constructor(host: RingHost) {
     this.#host = host;
     host.requests.handle(countsHandler, (message, { from }) => this.#onMessage(from, checkMessage(message)));
-    host.requests.handle(hitsHandler, (hits, { from }) => {
-      for (const { owners } of this.#rings.values()) owners.learn(from, true);
-      return this.#serve(checkHits(hits), "hits", undefined);
-    });
     host.activities.add(() => ({ kind: "rate-limit", ...this.measures, ...this.numbers().stats }));
     host.metrics.push(() => readMetrics(rateLimitMetricSpecs, this.numbers()));
     host.stop.add({
@@ -99,7 +95,7 @@ export class NodeCounts {
     return [];
   }
 
-  /** @param named undefined if the caller has named no ring, or one for which this node has no store */
+  /** @param named undefined if this node has no store for the caller's ring */
   #serve(hits: readonly Hit[], source: "hits" | "forwarded", named: RingCounts | undefined): Reply {
     const now = this.#host.node.scheduler.time.now();
     const counts = hits.map((hit) => (named ?? this.#guessRing(hit[0])).serve(hit, source, now));

@@ -113,10 +113,10 @@ export class RingCounts {
   /** The copy for an owner that asks. That owner may be about to count the unconfirmed hits, so the copy leaves them out. */
   read(key: string, now: number): Count {
     const owned = this.owned.read(key, now);
-    const [hits, remainingMs, removed = 0] = this.seen.read(key, now);
+    const [hits, remainingMs, removed] = this.seen.read(key, now);
     const seen: Count = [Math.max(0, hits - this.unconfirmed.read(key, now)[0]), remainingMs, removed];
     const [count, table] = totalOf(owned) >= totalOf(seen) ? [owned, this.owned] : [seen, this.seen];
-    return [count[0], count[1], count[2] ?? 0, Math.max(0, now - table.risenAt(key, now))];
+    return [count[0], count[1], count[2], Math.max(0, now - table.risenAt(key, now))];
   }
 
   merge(counts: readonly KeyCount[], now: number): void {
@@ -218,8 +218,7 @@ export class RingCounts {
       if (typeof counts === "string") return counts !== "unknown";
       const now = owners.time.now();
       for (const [i, key] of asked.entries()) {
-        // A member of 0.4.0 names no age. Its copy counts as new only if it is the late owner.
-        const [, , , ageMs = name === owners.ownerOf(key) ? 0 : now] = counts[i]!;
+        const [, , , ageMs = 0] = counts[i]!;
         this.owned.merge(key, counts[i]!, sentAt, now - ageMs);
       }
       return false;
@@ -308,9 +307,7 @@ export class RingCounts {
       let count = counts[i]!;
       const isNews = !call.isAnswered || isRefund(call);
       const isBelow = (total: number) => totalOf(count) < total + Math.max(0, amount);
-      // A member of revision 3 does not report resets, which would look like a loss.
-      if (count[2] === undefined) seen.delete(key);
-      else if (isNews && isBelow(call.seenTotal) && isBelow(totalOf(seen.read(key, now)))) restored.add(key);
+      if (isNews && isBelow(call.seenTotal) && isBelow(totalOf(seen.read(key, now)))) restored.add(key);
       if (restored.has(key) && isNews) count = seen.count(call.hit, now);
       else seen.merge(key, count, sentAt, now);
       this.#finish(call, count);
@@ -332,7 +329,7 @@ export class RingCounts {
     if (isRefund(call)) this.#owe(key, 1);
     const isIncluded = amount > 0 && seen.risenAt(key, now) > call.sentAt && this.#isOvertaken(call);
     const local = isRefund(call) || isIncluded ? seen.read(key, now) : seen.count(call.hit, now, 0);
-    const [hits, remainingMs, removed = 0] = totalOf(copy) > totalOf(local) ? copy : local;
+    const [hits, remainingMs, removed] = totalOf(copy) > totalOf(local) ? copy : local;
     const owed = Math.min(this.#owed.get(key) ?? 0, hits - Math.max(0, amount));
     call.resolve([hits - owed, remainingMs, removed + owed]);
   }

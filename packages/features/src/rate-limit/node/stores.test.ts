@@ -2,6 +2,7 @@
 import { expressStore, fastifyStore, nestStorage } from "hearsay/rate-limit";
 import { createTestPool } from "hearsay/testing";
 import { expect, onTestFinished, test } from "vitest";
+import { countsHandler } from "./messages.ts";
 import { keys, metric, storeOf } from "./testing/stores.ts";
 import { type Count, RESET, Windows } from "./windows.ts";
 
@@ -78,7 +79,7 @@ test("ended windows are freed without a further hit", async () => {
   expect(held()).toBe(0);
 });
 
-test("Fastify's keys equal the keys of 0.3.0, except for limiters and routes that they would not keep apart", async () => {
+test("Fastify's keys name the window and the route, and keep limiters and constrained routes apart", async () => {
   const { pool, first } = await setUp();
   const Store = fastifyStore(first, { prefix: "p" });
   const root = new Store({ timeWindow: 60_000 });
@@ -91,8 +92,8 @@ test("Fastify's keys equal the keys of 0.3.0, except for limiters and routes tha
     (store) => new Promise((end) => store.incr("k", (_, { current }) => end(current), 60_000, 9)),
   );
   expect(await pool.until(Promise.all(counts))).toEqual(stores.map(() => 1));
-  const reads = ["p 60000 k", "p 60000GET//a k", "p 60000GET//b k"].map((key) => [key, 0, 0]);
-  const replies = await pool.until(first.request<Count[]>("node-1", "hearsay:rate-limit", reads));
+  const reads = ["p 60000 k", "p 60000GET//a k", "p 60000GET//b k"];
+  const replies = await pool.until(first.request<Count[]>("node-0", countsHandler, ["ring", true, ["read", reads]]));
   expect(replies.map(([hits]) => hits)).toEqual([1, 1, 1]);
 });
 
@@ -120,12 +121,15 @@ test("wrong options and malformed hits are refused", async () => {
   const { pool, first } = await setUp();
   for (const options of [{ timeout: 1 }, { timeoutMs: 0 }, { tags: "web" }])
     expect(() => expressStore(first, options as never)).toThrow(expect.objectContaining({ code: "BAD_OPTION" }));
-  for (const hits of [1, [["key"]], [["key", "1", 1]], [["x".repeat(129), 1, 1]]])
-    await expect(pool.until(first.request("node-1", "hearsay:rate-limit", hits))).rejects.toThrow("malformed hits");
-  for (const content of [1, ["toString", []], ["merge", [["key", -1, 1]]], ["read", [1]], ["left-behind", ["1"]]])
-    await expect(
-      pool.until(first.request("node-1", "hearsay:rate-limit-counts", ["ring", true, content])),
-    ).rejects.toThrow("malformed counts");
+  const hits = [1, [["key"]], [["key", "1", 1]], [["x".repeat(129), 1, 1]]].map((items) => ["hits", items]);
+  const counts = [
+    ["key", -1, 1, 0],
+    ["key", 1, 1],
+  ].map((count) => ["merge", [count]]);
+  for (const content of [1, ["toString", []], ["read", [1]], ["left-behind", ["1"]], ...hits, ...counts])
+    await expect(pool.until(first.request("node-1", countsHandler, ["ring", true, content]))).rejects.toThrow(
+      "malformed counts",
+    );
 });
 
 test("a full table drops its ended windows, and then the oldest ones", () => {

@@ -26,11 +26,11 @@ export type Hit = readonly [
   penalty?: 0 | 1 | 2,
   blockMs?: number,
 ];
-/** Members of revision 3 send no `removed`. A moved count and the reply to `read` may have `ageMs`, the time since `risenAt`. 0.4.0 ignores it. */
-export type Count = readonly [hits: number, remainingMs: number, removed?: number, ageMs?: number];
+/** A moved count and the reply to `read` have `ageMs`, the time since `risenAt`. */
+export type Count = readonly [hits: number, remainingMs: number, removed: number, ageMs?: number];
 
 export const noCount: Count = [0, 0, 0];
-export const totalOf = (count: Count): number => count[0] + (count[2] ?? 0);
+export const totalOf = (count: Count): number => count[0] + count[2];
 
 interface Window {
   hits: number;
@@ -112,7 +112,7 @@ export class Windows {
   }
 
   /** @param at the time from which the remaining time counts */
-  merge(key: string, [hits, remainingMs, removed = 0]: Count, at: number, risenAt = at): void {
+  merge(key: string, [hits, remainingMs, removed]: Count, at: number, risenAt = at): void {
     if (remainingMs <= 0) return;
     const window = this.#find(key, at) ?? this.#add(key, at);
     const total = window.hits + window.removed;
