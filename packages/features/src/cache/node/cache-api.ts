@@ -19,7 +19,7 @@ export interface CacheOptions {
 export interface CacheSetOptions {
   /** Time until the entry expires: ms, at least 1. Default: the entry does not expire. */
   readonly ttl?: number;
-  /** Same as `ttl`, which takes precedence. An invalid value is ignored with a warning. */
+  /** Same as `ttl`, which takes precedence. */
   readonly ttlMs?: number;
 }
 

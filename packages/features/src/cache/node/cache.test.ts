@@ -35,16 +35,15 @@ test.each([{ ttlMs: 1000 }, { ttl: 1000, ttlMs: 1 }])(
   },
 );
 
-test("set and fetch ignore an invalid ttlMs, and warn once", async () => {
+test.each(["ttl", "ttlMs"])("set and fetch refuse an invalid %s, and store nothing", async (option) => {
   const { pool, caches, read } = await setUp({ nodes: 1 });
-  using warn = vi.spyOn(process, "emitWarning").mockImplementation(() => {});
-  for (const ttlMs of [0, -1, Number.NaN, null, "100"] as number[]) {
-    await pool.until(caches[0].set(`set ${ttlMs}`, 1, { ttlMs }));
-    await pool.until(caches[0].fetch(`fetched ${ttlMs}`, () => 1, { ttlMs }));
-    await pool.advance(200);
-    expect(await read(0, [`set ${ttlMs}`, `fetched ${ttlMs}`])).toEqual([1]);
+  const refusal = { code: "BAD_OPTION", option, message: expect.stringContaining(`${option} must be at least 1 ms`) };
+  for (const value of [0, -1, Number.NaN, null, "100"]) {
+    const options = { [option]: value };
+    await expect(pool.until(caches[0].set("set", 1, options))).rejects.toMatchObject(refusal);
+    await expect(pool.until(caches[0].fetch("fetched", () => 1, options))).rejects.toMatchObject(refusal);
   }
-  expect(warn.mock.calls).toMatchObject([[expect.stringContaining("ttlMs"), { code: "HEARSAY_UNKNOWN_OPTION" }]]);
+  expect(await read(0, ["set", "fetched"])).toEqual([undefined]);
 });
 
 test("concurrent writes of a key keep each member's order", async () => {

@@ -1,4 +1,4 @@
-/** The bytes of each kind of message and reply, which members of all releases read. */
+/** The bytes of each kind of message and reply. The previous release must read them, too. */
 import { expect, test } from "vitest";
 import { packMessage, packReply, readMessage, readReply } from "./message-codec.ts";
 import type { Message, Operation, Reply, Result } from "./messages.ts";
@@ -28,7 +28,6 @@ test.each<[json: string, values: string, Message]>([
   ['["run",[["renew","k",7,0,null]]]', "", run({ verb: "renew", key: "k", lease: 7 })],
   ['["run",[["fill","k",7,50,null]]]', "", run({ verb: "fill", key: "k", lease: 7, ttl: 50, value: undefined })],
   ['["run",[],["b"],2]', "", rollCall],
-  ['["run",[],[]]', "", { kind: "roll-call", failed: [], reached: undefined }],
   ['["move",[["k",50,3,0,3]],8]', "abc", move],
   ['["clear",[],"p","v",7]', "", clear],
 ])("the request %s", (json, values, message) => {
@@ -51,7 +50,12 @@ test.each<[json: string, values: string, Message, Reply]>([
     rollCall,
     { kind: "roll-call", tableVersion: 9, answer: { agrees: true, limit: 2, seats: "s" } },
   ],
-  ['[9,[["conflict"]]]', "", rollCall, { kind: "roll-call", tableVersion: 9, answer: { agrees: false, limit: 0 } }],
+  [
+    '[9,[["conflict",0,1]]]',
+    "s",
+    rollCall,
+    { kind: "roll-call", tableVersion: 9, answer: { agrees: false, limit: 0, seats: "s" } },
+  ],
   [
     '[8,[["hit"],["miss"],["again"]]]',
     "",
@@ -63,6 +67,10 @@ test.each<[json: string, values: string, Message, Reply]>([
 ])("the reply %s", (json, values, message, reply) => {
   expect(packReply(reply)).toEqual(frame(json, values));
   expect(readReply(frame(json, values), message)).toEqual(reply);
+});
+
+test.each(['["run",[],["b"]]', '["clear",[],"p","v"]'])("the request %s lacks a field, and is malformed", (json) => {
+  expect(() => readMessage(frame(json))).toThrow("received a malformed cache message");
 });
 
 test.each([get, move])("a reply without rows to a $kind with rows is malformed", (message) => {

@@ -48,7 +48,7 @@ export function packMessage(message: Message): Buffer {
     case "run":
       return pack(["run", message.operations.map(operationRow)], IN_REQUEST);
     case "roll-call":
-      return pack(["run", [], message.failed, ...(message.reached === undefined ? [] : [message.reached])], IN_REQUEST);
+      return pack(["run", [], message.failed, message.reached], IN_REQUEST);
     case "move":
       return pack(["move", message.entries, message.sentAt], IN_REQUEST);
     case "clear":
@@ -160,15 +160,15 @@ export function readMessage(bytes: unknown): Message {
   if (label === "run" && rest.length === 0) return { kind: "run", operations: rows.map(readOperation) };
   if (label === "run") {
     const [failed, reached] = rest;
-    check(rows.length === 0 && Array.isArray(failed) && failed.every(isKey) && isNumber(reached ?? 0));
-    return { kind: "roll-call", failed, reached: reached as number | undefined };
+    check(rows.length === 0 && Array.isArray(failed) && failed.every(isKey) && isNumber(reached));
+    return { kind: "roll-call", failed, reached: reached as number };
   }
   if (label === "move") {
     const [sentAt] = rest;
     check(rows.every(isMoved) && isNumber(sentAt));
     return { kind: "move", entries: rows as unknown as MovedEntry[], sentAt: sentAt as number };
   }
-  const [prefix, view, sparedMs = 0] = rest;
+  const [prefix, view, sparedMs] = rest;
   check(label === "clear" && isKey(prefix) && isKey(view) && isNumber(sparedMs));
   return { kind: "clear", prefix: prefix as string, view: view as string, sparedMs: sparedMs as number };
 }

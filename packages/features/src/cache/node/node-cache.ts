@@ -36,20 +36,13 @@ function checkKey(key: string): string {
   );
 }
 
-function checkTtl(ttl: unknown = FOREVER): number {
+function checkTtl(ttl: unknown = FOREVER, option = "ttl"): number {
   if (typeof ttl === "number" && ttl >= 1) return Math.min(ttl, FOREVER);
-  throw optionError("ttl", ttl, "must be at least 1 ms, or undefined for no expiry");
+  throw optionError(option, ttl, "must be at least 1 ms, or undefined for no expiry");
 }
 
-/** An invalid `ttlMs` fails no call, because existing programs rely on that. */
 function ttlOf({ ttl, ttlMs }: CacheSetOptions): number {
-  if (ttl !== undefined || ttlMs === undefined) return checkTtl(ttl);
-  if (typeof ttlMs === "number" && ttlMs >= 1) return checkTtl(ttlMs);
-  warnOnce(
-    "HEARSAY_UNKNOWN_OPTION",
-    "ttlMs must be a number of at least 1; the invalid value is ignored, so the cache entry will not expire",
-  );
-  return FOREVER;
+  return ttl === undefined ? checkTtl(ttlMs, "ttlMs") : checkTtl(ttl);
 }
 
 export class NodeCache implements Cache {

@@ -13,7 +13,7 @@ import { type MovedEntry, type Operation, type Result, type SetOperation, WRITE_
 
 /** Time after which a lease ends unless it is renewed. It exceeds `OVERDUE_MS`, so that a load that blocks its process is still stored. */
 export const LEASE_MS = 3000;
-/** Time without a renewal after which the next caller shares a lease. It exceeds the renewal interval of 0.5.0, a second. */
+/** Time without a renewal after which the next caller shares a lease. It spans three renewals of `loads.ts`. */
 const OVERDUE_MS = 1200;
 /** The heap that an entry takes beside its key and value. */
 const ENTRY_BYTES = 256;

@@ -37,7 +37,6 @@ export class WriteAttempts {
   #write: Write;
   /** The number of backoffs so far. */
   #waits = 0;
-  #wasSilent = false;
   /** A `set` counts as older by this time. */
   #marginMs = 0;
 
@@ -80,25 +79,17 @@ export class WriteAttempts {
   }
 
   /** The owner is silent, or does not hold the key yet. */
-  onDelay(isSilent: boolean): void {
-    this.#wasSilent ||= isSilent;
+  onDelay(): void {
     this.#fence.onWait();
   }
 
-  /**
-   * The owner has refused a `set`, because the key has changed since the version that the `set` names.
-   * @param startEndsAt the time until which members that create the cache together may not know each other
-   */
-  onConflict(owner: string, version: number, now: number, startEndsAt: number): void {
+  /** The owner has refused a `set`, because the key has changed since the version that the `set` names. */
+  onConflict(owner: string, version: number, now: number): void {
     const { beganAt, terms } = this.#write;
     const hasWaited = this.#hasWaited(now);
     const waitedMs = hasWaited ? now - beganAt + this.#marginMs : 0;
-    const wasDelayed = this.#wasSilent || (this.#waits > 0 && beganAt > startEndsAt);
     if (hasWaited && this.#owners.isSuccessor(owner, terms)) this.#fence.giveUp();
-    else if (this.#owners.hasClock(owner)) this.#fence.onConflict(owner, version, waitedMs);
-    // An owner of 0.5.0 cannot tell when the key has changed.
-    else if (wasDelayed) this.#fence.giveUp();
-    else this.#fence.onConflict(owner, version, 0);
+    else this.#fence.onConflict(owner, version, waitedMs);
   }
 
   /** `Written.version` after the owner has confirmed `sent`. */

@@ -45,7 +45,7 @@ export function checkQuestion(value: unknown): Question {
 
 /** @throws NodeError BAD_VALUE */
 function checkAnswer(value: unknown): Answer {
-  const { isSeen, incarnation = 0, holders, standing } = Object(value);
+  const { isSeen, incarnation, holders, standing } = Object(value);
   const isList =
     Array.isArray(holders) && holders.every((one) => Array.isArray(one) && isText(one[0]) && isText(one[1]));
   const hasView = typeof isSeen === "boolean" && Number.isSafeInteger(incarnation);

@@ -1,6 +1,5 @@
 /** Presents a node's member list to the machine of a hand-over. */
 
-import { revisionOf } from "@hearsay/mesh/peers/capabilities";
 import { isJoining } from "@hearsay/node/engine/join-state";
 import { Candidates } from "@hearsay/node/selection/rendezvous";
 import type { HolderList, View } from "../protocol/contract.ts";
@@ -18,7 +17,7 @@ export function viewOf(host: HandOverHost, ring: RingView, holders: HolderList, 
       const member = node.member(name);
       if (!member) return undefined;
       const { state, incarnation, reservedTags } = member;
-      return { state, incarnation, revision: revisionOf(reservedTags), term: markOf(reservedTags, ring.id)?.term };
+      return { state, incarnation, term: markOf(reservedTags, ring.id)?.term };
     },
     poolSize: () => living.size,
     hasSuspects: () => living.members().some(({ state }) => state !== "alive"),

@@ -4,7 +4,7 @@
  * other owner is left.
  */
 
-import { connectionRevision } from "@hearsay/mesh/model/contract";
+import { capabilitiesOf } from "@hearsay/mesh/peers/capabilities";
 import type { HealthReason } from "@hearsay/node/api/api";
 import { pause } from "@hearsay/node/time/pause";
 import type { Survey } from "../../dial-back/protocol/witnesses.ts";
@@ -81,8 +81,8 @@ export class StepOut {
   }
 
   #witnessesOf(ring: RingView): string[] {
-    const own = this.#host.name;
-    const canServe = (name: string) => ring.revisionOf(name) >= connectionRevision;
+    const { name: own, node } = this.#host;
+    const canServe = (name: string) => capabilitiesOf(node.member(name)?.reservedTags ?? {}) !== "";
     ring.refresh();
     const others = ring.candidates.rank(`${own} ${this.#samples}`, MAX_WITNESSES + 1).filter((name) => name !== own);
     return others.slice(0, MAX_WITNESSES).filter(canServe);

@@ -127,7 +127,7 @@ export class Asker {
     const { isSeen, incarnation, standing } = answer;
     const { stay } = peer;
     if (stay) {
-      const isBehind = incarnation !== undefined && incarnation < view.member(name)!.incarnation;
+      const isBehind = incarnation < view.member(name)!.incarnation;
       stay.confirmation = isBehind ? { is: "provisional", until: now + CONFIRMATION_MS } : { is: "lasting" };
       if (isSeen) stay.seenAt ??= now;
       if (isSeen) peer.isStranger = false;

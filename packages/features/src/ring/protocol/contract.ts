@@ -20,7 +20,6 @@ export interface Ranking {
 export interface ListedMember {
   readonly state: string;
   readonly incarnation: number;
-  readonly revision: number;
   /** The term in the member's mark, whatever its stage. */
   readonly term: string | undefined;
 }

@@ -13,7 +13,7 @@ import {
   SHORTEST_RETRY_MS,
   SILENCE_MS,
 } from "./limits.ts";
-import { type Answer, isPassing, noticeRevision, type Question } from "./messages.ts";
+import { type Answer, isPassing, type Question } from "./messages.ts";
 
 /** A member's term, even if the member has failed or left. */
 export const termOf = ({ view }: Shared, name: string): string | undefined =>
@@ -79,7 +79,7 @@ export class Inquiry {
     this.#retryAt = Math.min(this.#retryAt, now + waitMs);
   }
 
-  #onAnswer({ incarnation = 0, standing }: Answer): void {
+  #onAnswer({ incarnation, standing }: Answer): void {
     const { now, view, name } = this.#s;
     if (now > this.#beganAt + GOSSIP_MS && incarnation < view.member(name)!.incarnation)
       this.#s.emit({ type: "tell", member: this.#member });
@@ -98,6 +98,6 @@ export class Inquiry {
     // No notice reports that the member has seen this node's mark or refutation.
     if (!isSeen && standing?.state !== "unaware") return false;
     if (!standing || !isPassing(standing.state)) return lacksAny(this.#s, holders);
-    return this.#relay === undefined && (this.#s.view.member(this.#member)?.revision ?? 0) >= noticeRevision;
+    return this.#relay === undefined;
   }
 }

@@ -1,9 +1,5 @@
 /** The question and the answer of a hand-over. Both are values of requests, and carry the sender's standing towards the receiver. */
 
-export const handOverRevision = 6;
-/** From this revision on, a member that has answered with a passing state sends a question when that state ends: the notice. */
-export const noticeRevision = 7;
-
 /**
  * - `unaware`: the sender's ring lacks the receiver.
  * - `releasing`: the sender still holds keys that it must release.
@@ -14,13 +10,10 @@ export const noticeRevision = 7;
 export const states = ["unaware", "releasing", "yielded", "settled", "out"] as const;
 export type State = (typeof states)[number];
 
+/** A member that has answered with a passing state sends a question when that state ends: the notice. */
 export const isPassing = (state: State): boolean => state === "unaware" || state === "releasing";
 export const hasYielded = (state: State) => state === "yielded" || state === "settled";
 
-/** From this revision on, members read an `Account` and `Changes`. */
-export const accountRevision = 7;
-/** From this revision on, members also get an `Account` from a member that has exited the ring. */
-export const exitAccountRevision = 8;
 export const MAX_ENDED = 64;
 export const MAX_CHANGES = 256;
 
@@ -71,7 +64,7 @@ export interface Answer {
   /** Whether the sender lists the asker in this term, and does not suspect it. */
   readonly isSeen: boolean;
   /** The asker's incarnation in the sender's member list, or 0. */
-  readonly incarnation?: number;
+  readonly incarnation: number;
   /** The members that may hold keys. Empty if the digests are equal. */
   readonly holders: readonly (readonly [name: string, term: string])[];
   /** Undefined: the sender takes no part in the ring's hand-overs. */

@@ -7,7 +7,7 @@ import { Absences } from "./absences.ts";
 import type { Shared } from "./contract.ts";
 import { TERM_LENGTH } from "./drain-tag.ts";
 import { REUNION_MS } from "./limits.ts";
-import { type Answer, accountRevision, exitAccountRevision, hasYielded, type Standing } from "./messages.ts";
+import { type Answer, hasYielded, type Standing } from "./messages.ts";
 import type { Peer } from "./peer.ts";
 import type { Peers } from "./peers.ts";
 import type { ReleaseQueue } from "./release-queue.ts";
@@ -130,10 +130,9 @@ export class Verdicts {
     const failed = [...this.#peers.failed].map((peer) => peer.name + peer.failedAs);
     if (failedAs !== undefined && !isListed) failed.push(name + failedAs);
     if (this.#lostAs !== undefined) failed.push(this.#s.name + this.#lostAs);
-    const revision = view.member(name)?.revision ?? 0;
     // A node that has exited is not lost, so `failed` stays empty even if the member has a verdict on it.
-    const isOwed = failed.length > 0 ? revision >= accountRevision : !isOwning && revision >= exitAccountRevision;
-    const hasAccount = reportsWrites && isOwed;
+    const isOwed = failed.length > 0 || !isOwning;
+    const hasAccount = reportsWrites && isOwed && view.member(name) !== undefined;
     return {
       failed,
       account: hasAccount ? this.absences.accountFor(name, failedAs) : undefined,

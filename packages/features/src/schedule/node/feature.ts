@@ -1,6 +1,5 @@
 /** Scheduled jobs in a node. Every member keeps the status of the pool's jobs, also if its program has registered none. */
 
-import { revisionOf } from "@hearsay/mesh/peers/capabilities";
 import type { HealthReason, Member } from "@hearsay/node/api/api";
 import { NodeError } from "@hearsay/node/api/errors";
 import { keyOfCopies } from "@hearsay/node/api/version";
@@ -19,14 +18,10 @@ import { isFailing, isJobName, isStatus, merge, type Status, statusIn } from "./
 
 /** The request is a job's name and status. The reply is the merged status. */
 export const statusHandler = "hearsay:job";
-const statusRevision = 7;
 /** Before a job's name, in the shared key that holds its status, the id of its ring and its plan. */
 export const statusPrefix = `${jobPrefix}\0status/`;
 /** Most statuses in memory (LRU). */
 const MAX_KEPT = 1024;
-
-/** Whether a member keeps the status of jobs. While an older member owns a job, its status is outdated. */
-export const reportsStatus = (member: Member | undefined) => revisionOf(member?.reservedTags ?? {}) >= statusRevision;
 
 const tableKey = keyOfCopies("job table");
 
@@ -70,15 +65,9 @@ export class JobTable {
       const [owner] = new Candidates(holders.map((one) => one.name)).rank(name, 1);
       if (owner === undefined) return [];
       const { success, failure } = this.status(name);
-      const row = {
-        name,
-        owner,
-        success,
-        failure,
-        isFailing: reportsStatus(node.member(owner)) && isFailing({ success, failure }),
-      };
+      const row = { name, owner, success, failure, isFailing: isFailing({ success, failure }) };
       // An earlier owner may have had another schedule.
-      if (writer !== owner || !reportsStatus(node.member(owner)) || !Number.isSafeInteger(nextTick)) return row;
+      if (writer !== owner || !Number.isSafeInteger(nextTick)) return row;
       return { ...row, nextTick, isStuck: typeof stuckAt === "number" && node.scheduler.time.wallNow() > stuckAt };
     });
   }

@@ -1,5 +1,6 @@
 /** Keeps the record and the status of one job beyond this process: in shared keys, on witnesses, and in the state file. */
 
+import { capabilitiesOf } from "@hearsay/mesh/peers/capabilities";
 import type { Member } from "@hearsay/node/api/api";
 import { diffSorted } from "@hearsay/node/members/sorted-lists";
 import { Selection } from "@hearsay/node/selection/selection";
@@ -8,7 +9,7 @@ import type { HandOverHost, RingView } from "../../ring/node/hand-over-contract.
 import { stateFeature } from "../../state/node/feature.ts";
 import { jobPrefix } from "../../state/node/reserved-keys.ts";
 import { decodeValue, encodeValue } from "../../state/node/value-codec.ts";
-import { jobTableOf, reportsStatus, statusHandler, statusPrefix } from "./feature.ts";
+import { jobTableOf, statusHandler, statusPrefix } from "./feature.ts";
 import { type Attempts, isPlausible, type Status } from "./status.ts";
 
 /** The number of peers with which the owner exchanges the status. */
@@ -38,7 +39,8 @@ export class JobStore {
     this.#name = name;
     this.#ring = ring;
     this.#onError = onError;
-    this.#peers = new Selection<Member>(host.living, (one) => one.name !== host.name && reportsStatus(one));
+    const isPeer = ({ name, reservedTags }: Member) => name !== host.name && capabilitiesOf(reservedTags) !== "";
+    this.#peers = new Selection<Member>(host.living, isPeer);
   }
 
   /** The record in the shared key. */

@@ -3,7 +3,7 @@ import type { Ask, HandOverEvent, View } from "../contract.ts";
 import { Stage } from "../drain-tag.ts";
 import { HandOver } from "../hand-over.ts";
 import { CHECK_MS } from "../limits.ts";
-import { type Answer, exitAccountRevision, type Question } from "../messages.ts";
+import type { Answer, Question } from "../messages.ts";
 import { type Claim, keys, MemberList, names, rankingOf } from "./member-list.ts";
 import type { Message, Network } from "./network.ts";
 
@@ -59,14 +59,7 @@ export class Process {
     this.name = name;
     this.#world = world;
     this.#network = network;
-    list.merge({
-      name,
-      state: "alive",
-      incarnation: 0,
-      revision: exitAccountRevision,
-      stage: Stage.out,
-      term: undefined,
-    });
+    list.merge({ name, state: "alive", incarnation: 0, stage: Stage.out, term: undefined });
     const view: View = {
       changes: list,
       holders: list,
