@@ -2,15 +2,13 @@
 
 import { NodeError, optionError } from "@hearsay/node/api/errors";
 import { VERSION } from "@hearsay/node/api/version";
-import { warnOnce } from "@hearsay/node/log/process-warning";
 import { callOptions } from "@hearsay/node/options/call-options";
 import { MAX_DELAY_MS } from "@hearsay/node/time/scheduler";
 import { Adapter, type BroadcastOptions, type Session as Persisted, type Room } from "socket.io-adapter";
 import { Acknowledgements, sendSockets } from "./answers.ts";
 import { type Switchboard, switchboardMethod } from "./feature.ts";
-import { Hub, type Namespace, type SocketServer } from "./hub.ts";
+import { Hub, type Namespace, type ServerNode, type SocketServer } from "./hub.ts";
 import { type Call, CallType, type Delivery, type Packet } from "./messages.ts";
-import type { ServerNode } from "./old-servers.ts";
 import { TIMEOUT_MS } from "./question.ts";
 import { concerns, optionsOf, type Selecting, select } from "./selection.ts";
 import type { LoggedEvent, Socket } from "./sessions.ts";
@@ -130,7 +128,7 @@ class HearsayAdapter extends Adapter implements Namespace {
     const removeAndClose = nsp._remove;
     nsp._remove = (socket: Socket) => {
       Object.getPrototypeOf(nsp)._remove.call(nsp, socket);
-      if (!this.#restoring && !nsp._preConnectSockets?.size) removeAndClose.call(nsp, socket);
+      if (!this.#restoring && !nsp._preConnectSockets.size) removeAndClose.call(nsp, socket);
     };
   }
 
@@ -289,22 +287,6 @@ function withOffset(packet: Packet, { offset }: LoggedEvent): Packet {
   return { ...packet, data: [...packet.data, offset] };
 }
 
-/** @throws NodeError UNSUPPORTED */
-function checkVersion(server: SocketServer): void {
-  if (!server._opts)
-    throw new NodeError("UNSUPPORTED", "hearsay/socket.io requires Socket.IO 4.6 or later; update socket.io");
-  // A server does not tell its version. The original `close` ends its sockets with this reason.
-  for (let owner = server; owner; owner = Object.getPrototypeOf(owner)) {
-    const source = String(Object.getOwnPropertyDescriptor(owner, "close")?.value);
-    if (!source.includes("server shutting down") || source.includes("adapter.close")) continue;
-    warnOnce(
-      "HEARSAY_SOCKET_IO",
-      "in this version of Socket.IO, io.close() leaves the adapter open, so messages and sessions can be lost during shutdown; " +
-        "update socket.io to 4.8 or later",
-    );
-  }
-}
-
 /**
  * An adapter that connects a Socket.IO `Server` with the servers on the other members of the pool. It reports lost messages as the
  * event `error` of `io.of("/").adapter`.
@@ -325,7 +307,6 @@ export function createAdapter(node: ServerNode, options?: AdapterOptions): (nsp:
   return function adapterOf(nsp) {
     const { server } = nsp as { server: SocketServer };
     if (!hubs.has(server)) {
-      checkVersion(server);
       const switchboard = (node as unknown as Record<symbol, (() => Switchboard) | undefined>)[switchboardMethod]?.();
       if (!switchboard)
         throw new NodeError(

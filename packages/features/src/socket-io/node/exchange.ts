@@ -49,8 +49,6 @@ const LONG_PAUSE_MS = 3000;
 const QUIET_MS = 5000;
 /** A replay begins this much earlier than asked, because the offset between the clocks is an estimate: ms. */
 const CLOCK_MARGIN_MS = 1000;
-/** The first revision of the protocol whose replays omit the calls that the receiver has or does not need. */
-const SELECTIVE_REVISION = 5;
 /** The control messages that still count after their sender has left. Its requests would get no reply. */
 const LEAVER_CONTROLS: ReadonlySet<Control["is"]> = new Set(["resumed", "position", "goodbye"]);
 
@@ -119,13 +117,13 @@ export class Exchange implements PeerEvents {
 
   /**
    * Sends a question, and resolves when all answers have arrived.
-   * @param onSent may add the servers of 0.3.0 to the question
+   * @throws NodeError BAD_VALUE, VALUE_TOO_LARGE, at once
    */
-  ask(call: Call, asking: Asking, onSent: (seq: number, question: Question) => void): Promise<void> {
+  ask(call: Call, asking: Asking): Promise<void> {
     const { peers, questions } = this;
+    peers.greetStarting();
+    const { receivers, source } = this.send(call, asking.timeoutMs);
     return new Promise((resolve, reject) => {
-      peers.greetStarting();
-      const { receivers, source } = this.send(call, asking.timeoutMs);
       const cancel = peers.limit(asking.timeoutMs, () => question.timeOut());
       const question = new Question(call.nsp, asking, (error) => {
         cancel();
@@ -136,7 +134,6 @@ export class Exchange implements PeerEvents {
       });
       questions.set(source.seq, question);
       question.awaitsJoin = this.#host.awaitsJoin();
-      onSent(source.seq, question);
       question.awaitPeers(receivers);
     });
   }
@@ -435,14 +432,10 @@ export class Exchange implements PeerEvents {
       after = Math.min(after, session.positions.get(origin.id) ?? 0);
       since = Math.min(since, session.since);
     }
-    const positions = peer.listing.revision >= SELECTIVE_REVISION && {
-      received: origin.seq,
-      applied: origin.appliedSeq,
-    };
-    peer.tell({ is: "resume", token: 1, after, since, ...positions });
+    peer.tell({ is: "resume", token: 1, after, since, received: origin.seq, applied: origin.appliedSeq });
   }
 
-  #replay(peer: Peer, { token, after, since, received, applied = after }: Control & { is: "resume" }): void {
+  #replay(peer: Peer, { token, after, since, received, applied }: Control & { is: "resume" }): void {
     const { subscription, link, name } = peer;
     const { droppedSeq, droppedAt } = this.#log;
     const earliest = link.localTime(since) - CLOCK_MARGIN_MS;
@@ -455,10 +448,10 @@ export class Exchange implements PeerEvents {
       // A restarted server answers the open questions from before its start, with no items.
       const isAsked = isAddressed && this.questions.has(seq);
       const isNeeded = !keys || keys.some((key) => joined.has(key)) || this.routes!.needs(peer, keys, isAddressed);
-      if (received !== undefined && !isAsked && !isNeeded) continue;
+      if (!isAsked && !isNeeded) continue;
       for (const key of joins) joined.add(key);
       const wasSent = (isAddressed && seq > subscription.openedSeq) || subscription.replayed.has(call);
-      const isHeld = received !== undefined && seq > received && wasSent;
+      const isHeld = seq > received && wasSent;
       if (seq <= after || isHeld || (at < earliest && !isAsked)) continue;
       link.send(isAddressed ? ItemKind.call : ItemKind.skipped, text);
       subscription.replayed.add(call);

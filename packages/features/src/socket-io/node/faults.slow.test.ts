@@ -5,13 +5,11 @@ import { type AdapterOptions, createAdapter } from "hearsay/socket.io";
 import { createTestPool, type TestNodeOptions, type TestPool } from "hearsay/testing";
 import { Server } from "socket.io";
 import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
-import { encodeValue } from "../../requests/node/value-codec.ts";
 import { FrameKind } from "../protocol/frames.ts";
 import { newFrame, type Switchboard, switchboardMethod } from "./feature.ts";
 import { encode, ItemKind } from "./messages.ts";
 import { Peers } from "./peers.ts";
 
-const NAME = "hearsay:socket.io/default";
 const MiB = 1024 * 1024;
 let pool: TestPool;
 let routing: AdapterOptions["routing"];
@@ -212,30 +210,14 @@ test("without a listener, a failure is a process warning", async () => {
   expect(warn.mock.calls).toMatchObject([[expect.stringContaining("BAD_VALUE"), { code: "HEARSAY_SOCKET_IO" }]]);
 });
 
-test("malformed messages and answers, and a listener that throws, do not stop a server", async () => {
+test("a listener that throws is reported, and does not stop its server", async () => {
   const [a, b] = await start();
-  const other = await pool.add({ name: "other" });
-  const opts = { rooms: [], except: [] };
-  const messages = [
-    null,
-    { nsp: {}, data: {} },
-    { nsp: "/", ids: 7 },
-    { nsp: "/", ids: ["x", {}] },
-    { nsp: "/", type: 6, data: { opts: {} } },
-    { nsp: "/", type: 3, data: { opts, packet: 5 } },
-    { nsp: "/", type: 4, data: { opts, rooms: 5 } },
-    { nsp: "/", type: 9, data: { opts, packet: ["error"] } },
-    { nsp: "/", type: 9, data: { opts, packet: ["who", ""] } },
-  ];
-  const ignored = [7, ...[0, 8, 12, 99].map((type) => ({ nsp: "/", type, data: { opts } }))];
-  const values = ["text", new Uint8Array([0, 1]), ...[...messages, ...ignored].map(encodeValue)];
-  await pool.until(Promise.all(values.map((value) => other.channel(NAME).publish(value))));
-  const asking = who(a, "c").catch((error) => error);
-  for (const answer of [undefined, 5, {}, { skipped: null }, { id: 1, items: 2 }, { nsp: "/", skipped: [0, 2 ** 53] }])
-    await pool.until(other.request("a", NAME, answer).catch(() => {}));
-  expect(await pool.until(asking)).toMatchObject({ code: "TIMED_OUT", responses: ["b"] });
-  expect(a.errors).toHaveLength(messages.length + 2);
+  a.io.on("fail", () => {
+    throw new Error("broken listener");
+  });
+  b.io.serverSideEmit("fail");
   expect(await pool.until(who(b))).toEqual(["a", "c"]);
+  expect(a.errors).toMatchObject([{ code: "HANDLER_FAILED", message: expect.stringContaining("broken listener") }]);
 });
 
 test("applications with different keys share nodes, and do not hear each other", async () => {
@@ -254,9 +236,6 @@ test("refuses what it cannot do", async () => {
   expect(() => serve(node)).toThrow(
     "another Socket.IO server on this node already uses this key; pass a different key to createAdapter",
   );
-  // Socket.IO 4.6 has added `_opts`.
-  const old = Object.defineProperty(new Server(), "_opts", { value: undefined });
-  expect(() => old.adapter(createAdapter(node, { key: "x" }))).toThrow("requires Socket.IO 4.6 or later");
   expect(() => createAdapter(node, { routing: "room" as never })).toThrow(
     'routing must be "rooms" or undefined, received "room"',
   );
@@ -265,17 +244,16 @@ test("refuses what it cannot do", async () => {
   await expect(pool.add({ state: false }).then(serve)).rejects.toMatchObject({ code: "UNSUPPORTED" });
 });
 
-test("warns of a Socket.IO whose close() leaves the adapter open", async () => {
-  const warn = vi.spyOn(process, "emitWarning").mockImplementation(() => {});
+test("a key beyond ASCII serves one server of a node at a time, and a node that has left serves none", async () => {
   await start();
-  expect(warn).not.toHaveBeenCalled();
-  class OldServer extends Server {
-    override async close() {
-      for (const socket of this.sockets.sockets.values()) socket._onclose("server shutting down");
-    }
-  }
-  new OldServer({ adapter: createAdapter(pool.nodes[0]!, { key: "old" }) });
-  expect(warn.mock.calls).toMatchObject([[expect.stringContaining("leaves the adapter open"), {}]]);
+  const node = pool.nodes[0]!;
+  const open = () => serve(node, { key: "café" });
+  const first = open();
+  expect(open).toThrow(expect.objectContaining({ code: "ALREADY_OPEN" }));
+  await pool.until(first.io.close());
+  await pool.until(open().io.close());
+  await pool.until(node.leave());
+  expect(open).toThrow(expect.objectContaining({ code: "LEFT" }));
 });
 
 test("malformed frames and items do not stop a server", async () => {
@@ -284,7 +262,7 @@ test("malformed frames and items do not stop a server", async () => {
   const switchboard = (other as unknown as Record<symbol, () => Switchboard>)[switchboardMethod]!();
   const nothing = () => {};
   const events = { onUp: nothing, onGone: nothing, onHeard: nothing, onItem: nothing };
-  const host = { ownName: "other", report: nothing, onMember: nothing, onNodeEnd: nothing };
+  const host = { ownName: "other", report: nothing, onNodeEnd: nothing };
   const abilities = { routesByRooms: true, recovers: true };
   const peers = new Peers(switchboard, "default", abilities, events, host);
   await pool.advance("1s");
@@ -297,10 +275,12 @@ test("malformed frames and items do not stop a server", async () => {
     { is: "sync" },
     { is: "find", id: 1 },
     { is: "release", id: 1, pids: 5 },
-    { is: "release", id: 1, pids: [], until: [["x", 1], null], deadline: 0 },
+    { is: "release", id: 1, pids: [], until: [["x", 1], null], deadline: 0, move: 1, table: 1, offsets: [] },
+    { is: "release", id: 1, pids: [], until: [], deadline: 0 },
     { is: "settle", id: 1, move: 1, taken: [], refused: 5 },
     { is: "rooms", keys: [{}], state: "firm" },
     { is: "resume", token: 1, after: "x" },
+    { is: "resume", token: 1, after: 0, since: 0 },
     { is: "relay", id: "x", at: 0, call: "{" },
   ];
   const calls = [{}, [1, 0, 0, 6, "/", null, null, {}, true]];

@@ -31,7 +31,7 @@ export interface FrameListener {
 
 /** The Socket.IO servers of a node. */
 export class Switchboard {
-  /** By the UTF-8 bytes of the key, read as Latin-1. */
+  /** By `frameKeyOf` the key. */
   readonly listeners = new Map<string, FrameListener>();
   readonly node: NodePort;
   readonly port: FramePort;
@@ -64,6 +64,9 @@ export class Switchboard {
     }
   }
 }
+
+/** An application's key as frames carry it: its UTF-8 bytes, read as Latin-1. */
+export const frameKeyOf = (key: string): string => Buffer.from(key).toString("latin1");
 
 /** A frame whose last `bodyBytes` the caller has to write. */
 export function newFrame(kind: number, key: string, bodyBytes: number): Buffer {

@@ -7,7 +7,7 @@ export const MiB = 1024 * 1024;
 /** Largest call or answer: bytes. */
 export const MAX_VALUE_BYTES = 4 * MiB;
 
-/** The numbers of `MessageType` in `socket.io-adapter`, which servers of 0.3.0 use. */
+/** The numbers of `MessageType` in `socket.io-adapter`. */
 export const CallType = { broadcast: 3, join: 4, leave: 5, disconnect: 6, fetch: 7, serverSide: 9 } as const;
 
 /** A call of a program, such as `emit` or `socketsJoin`. */
@@ -39,7 +39,7 @@ export interface Delivery {
   readonly call: Call;
   /** When the call was made, by this server's clock: ms. */
   readonly at: number;
-  /** Missing in a local call, and in a call of 0.3.0. */
+  /** Missing in a local call. */
   readonly source?: { readonly id: string; readonly seq: number; readonly text: string } | undefined;
   /** Whether the call is replayed only for the sessions that lack it since their move. */
   readonly isRepeated?: boolean;
@@ -76,29 +76,29 @@ export type Request =
   | { is: "sync"; isUrgent?: true }
   | { is: "find"; pid: string }
   | { is: "watch"; holder: string }
-  /** From revision 5 on with the ids of the move and of its table of events, and the offsets of the first `pids`. */
+  /** `move` and `table` are the ids of the move and of its table of events. `offsets` belong to the first `pids`. */
   | {
       is: "release";
       pids: string[];
       until: Positions;
       deadline: number;
-      move?: number;
-      table?: number;
-      offsets?: string[];
+      move: number;
+      table: number;
+      offsets: string[];
     }
-  /** From revision 5 on: ends a move. The sender has not used the refused sessions, and never will. */
+  /** Ends a move. The sender has not used the refused sessions, and never will. */
   | { is: "settle"; move: number; taken: string[]; refused: string[] }
-  | { is: "adopt"; pids: string[]; patienceMs?: number };
+  | { is: "adopt"; pids: string[] };
 
 /** Times are by the clock of the message's sender. */
 export type Control =
   | (Request & { id: number })
   | { is: "reply"; id: number; value: unknown }
   /**
-   * Asks for the logged calls after `after` that were made from `since` on, and for all later ones. From revision 5 on, `received` and
+   * Asks for the logged calls after `after` that were made from `since` on, and for all later ones. `received` and
    * `applied` are the asking server's positions. That server keeps the link's calls after `received`, and gets only calls that it needs.
    */
-  | { is: "resume"; token: number; after: number; since: number; received?: number; applied?: number }
+  | { is: "resume"; token: number; after: number; since: number; received: number; applied: number }
   /** Precedes the replay, and names the last call that the log has dropped. */
   | { is: "resumed"; token: number; droppedSeq: number; droppedAt: number }
   /** The receiver has been sent all calls up to `seq` that it needs. `at` is the time of that call. */
@@ -109,7 +109,7 @@ export type Control =
   | { is: "unwatch" }
   | { is: "goodbye" }
   /** The sender has the calls of the server `id` up to `seq`, which was made at `at`. The receiver answers with its own progress. */
-  | { is: "progress"; id: string; seq: number; at: number; hasClosed: boolean; isAnswer: boolean; isLiving?: boolean }
+  | { is: "progress"; id: string; seq: number; at: number; hasClosed: boolean; isAnswer: boolean; isLiving: boolean }
   /** The member `name` does not answer the sender, so the receiver passes the sender's calls on. */
   | { is: "unreached"; name: string }
   | { is: "relay"; id: string; at: number; call: string };
@@ -125,11 +125,19 @@ const shapes: Record<Control["is"], Record<string, string>> = {
   sync: { id: "number" },
   find: { id: "number", pid: "string" },
   watch: { id: "number", holder: "string" },
-  release: { id: "number", pids: "array", until: "array", deadline: "number" },
+  release: {
+    id: "number",
+    pids: "array",
+    until: "array",
+    deadline: "number",
+    move: "number",
+    table: "number",
+    offsets: "array",
+  },
   settle: { id: "number", move: "number", taken: "array", refused: "array" },
   adopt: { id: "number", pids: "array" },
   reply: { id: "number" },
-  resume: { token: "number", after: "number", since: "number" },
+  resume: { token: "number", after: "number", since: "number", received: "number", applied: "number" },
   resumed: { token: "number", droppedSeq: "number", droppedAt: "number" },
   position: { seq: "number", at: "number" },
   answer: { seq: "number", items: "array", total: "number" },
@@ -165,7 +173,7 @@ export function malformed(cause?: unknown): NodeError {
 }
 
 /** Without its lists, a call would select all clients. */
-export function checkCall<T extends Call>(call: T): T {
+function checkCall(call: NumberedCall): NumberedCall {
   const { type, rooms, except, flags, argument } = call;
   const list = type === CallType.broadcast ? (argument as Packet | undefined)?.data : argument;
   const needsList =
@@ -203,7 +211,6 @@ export function readControl(text: string): Control {
     if ((Array.isArray(control[field]) ? "array" : typeof control[field]) !== type) throw malformed();
   }
   if (control.is === "release" && !control.until.every(Array.isArray)) throw malformed();
-  if (control.is === "resume" && ![control.received ?? 0, control.applied ?? 0].every(Number.isFinite))
-    throw malformed();
+  if (control.is === "resume" && ![control.received, control.applied].every(Number.isFinite)) throw malformed();
   return control;
 }

@@ -182,7 +182,7 @@ export class Origins {
     // The peer accepts no call after a gap.
     const calls = origin.kept?.after(seq) ?? [];
     if (calls[0]?.seq === seq + 1) for (const { at, text } of calls) peer.tell({ is: "relay", id, at, call: text });
-    // A sender of 0.4.0 takes a server with a backlog for unreachable. Relays would bypass its window.
+    // An answer would bring relays, which bypass the window of a living origin's link.
     const isBusy = origin.hasBacklog && origin.goneAt === undefined;
     if (!isAnswer && !isBusy) tellProgress(peer, origin, true);
     if (seq <= origin.knownSeq) return;

@@ -3,7 +3,7 @@
  * a link is wanted. `Peer.intake` says whether arriving calls are held back.
  */
 
-import { FrameKind, linkRevision } from "../protocol/frames.ts";
+import { FrameKind } from "../protocol/frames.ts";
 import type { LoggedCall } from "./call-log.ts";
 import { ANY_TIME, type HoldBack } from "./hold-back.ts";
 import { Link, type LinkHost, type LinkListener, MAX_QUEUE_BYTES } from "./link.ts";
@@ -18,7 +18,6 @@ const STARTING_MS = 60_000;
 
 /** The facts about a member that decide on its link. */
 export interface Listing {
-  readonly revision: number;
   readonly hasFailed: boolean;
   readonly refusesConnections: boolean;
 }
@@ -81,7 +80,7 @@ export class Peer implements LinkListener {
   readonly link: Link;
   readonly requests: OpenRequests;
   readonly #context: PeerContext;
-  #listing: Listing = { revision: linkRevision, hasFailed: false, refusesConnections: false };
+  #listing: Listing = { hasFailed: false, refusesConnections: false };
   #presence: Presence = { is: "alive", refusedAt: undefined };
   #hasLeft = false;
   #downSince: number;

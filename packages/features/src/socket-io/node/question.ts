@@ -22,41 +22,31 @@ const NO_PROGRESS: Progress = { arrived: 0, total: Number.POSITIVE_INFINITY };
 
 /** A question ends when each living one of the asked servers has answered in full. */
 export class Question {
-  readonly nsp: string;
   /** Set while the node waits for its join, so that the servers are not known. */
   awaitsJoin = false;
-  /** The living servers of 0.3.0. Undefined until they are known. */
-  oldServers: readonly string[] | undefined = [];
   /** Settles the caller's promise. Only the first call has an effect. */
   readonly end: (error?: Error) => void;
+  readonly #nsp: string;
   readonly #asking: Asking;
   readonly #progress = new Map<string, Progress>();
   readonly #awaited = new Set<string>();
 
   constructor(nsp: string, asking: Asking, end: Question["end"]) {
-    this.nsp = nsp;
+    this.#nsp = nsp;
     this.#asking = asking;
     this.end = end;
   }
 
   awaitPeers(peers: Iterable<Peer>): void {
-    for (const { name, status } of peers) if (status === "alive") this.#await(name);
-    this.#endIfAnswered();
-  }
-
-  /** The first list names the awaited servers of 0.3.0. Later lists only end the wait for those that are gone. */
-  onOldServers(living: readonly string[]): void {
-    if (!this.oldServers) for (const name of living) this.#await(name);
-    else for (const name of this.oldServers) if (!living.includes(name)) this.#awaited.delete(name);
-    this.oldServers = living;
+    for (const { name, status } of peers) if (status === "alive" && !this.#hasAnswered(name)) this.#awaited.add(name);
     this.#endIfAnswered();
   }
 
   /** @param total the number of items in all parts of the answer */
-  onAnswer(name: string, items: readonly unknown[], total: number | undefined): void {
+  onAnswer(name: string, items: readonly unknown[], total: number): void {
     if (this.#hasAnswered(name)) return;
-    const before = this.#progress.get(name) ?? NO_PROGRESS;
-    this.#progress.set(name, { arrived: before.arrived + items.length, total: total ?? before.total });
+    const { arrived } = this.#progress.get(name) ?? NO_PROGRESS;
+    this.#progress.set(name, { arrived: arrived + items.length, total });
     for (const item of items) this.#asking.onItem(item);
     if (this.#hasAnswered(name)) this.stopAwaiting(name);
     else this.#awaited.add(name);
@@ -70,7 +60,7 @@ export class Question {
     const silent = [...this.#awaited].join(", ") || "a member";
     const problem = this.awaitsJoin ? "the node did not join its pool" : `${silent} did not answer`;
     const { timeoutMs } = this.#asking;
-    this.end(new NodeError("TIMED_OUT", `Socket.IO namespace ${this.nsp}: ${problem} within ${timeoutMs} ms`));
+    this.end(new NodeError("TIMED_OUT", `Socket.IO namespace ${this.#nsp}: ${problem} within ${timeoutMs} ms`));
   }
 
   #hasAnswered(name: string): boolean {
@@ -78,11 +68,7 @@ export class Question {
     return arrived >= total;
   }
 
-  #await(name: string): void {
-    if (!this.#hasAnswered(name)) this.#awaited.add(name);
-  }
-
   #endIfAnswered(): void {
-    if (this.#awaited.size === 0 && !this.awaitsJoin && this.oldServers) this.end();
+    if (this.#awaited.size === 0 && !this.awaitsJoin) this.end();
   }
 }

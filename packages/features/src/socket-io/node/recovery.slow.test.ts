@@ -1,8 +1,7 @@
 /** Connection state recovery on a pool in memory. */
 import { Rng } from "@hearsay/core";
-import { describe, expect, test, vi } from "vitest";
+import { describe, expect, test } from "vitest";
 import { fullOnly, isFullTier } from "../../../../../tests/tiers.ts";
-import { OldServers } from "./old-servers.ts";
 import { type Client, type ClusterOptions, range, startCluster } from "./testing/cluster.ts";
 
 describe.each([...fullOnly(undefined), "rooms"] as const)("routing %s", (routing) => {
@@ -201,17 +200,6 @@ describe.each([...fullOnly(undefined), "rooms"] as const)("routing %s", (routing
     await pool.until(cluster.stop(0));
     expect([(await client.connect(1)).recovered, (await other.connect(1)).recovered]).toEqual([false, true]);
     expect(cluster.errors).toMatchObject([{ code: "BAD_VALUE", message: expect.stringContaining("cannot transfer") }]);
-  });
-
-  test("a closing server hands over no session while a server of 0.3.0 runs", async () => {
-    const { cluster, pool, client } = await start();
-    const mocks = [
-      vi.spyOn(OldServers.prototype, "mayExist", "get").mockReturnValue(true),
-      vi.spyOn(OldServers.prototype, "others").mockResolvedValue(["old"]),
-    ];
-    const restore = () => mocks.forEach((mock) => void mock.mockRestore());
-    await pool.until(cluster.stop(0)).finally(restore);
-    expect((await client.connect(1)).recovered).toBe(false);
   });
 
   // With seed 4, a server learns of a restarted server while it closes.

@@ -7,7 +7,15 @@ import { Session } from "./sessions.ts";
 const events = Array.from({ length: 12 }, (_, i) => ({ offset: `o${i}`, text: `[${i}]`, at: 0, bytes: 0 }));
 
 function write(writer: SessionWriter, log = events): Release {
-  const release: Release = { sessions: [], events: [], ended: [], first: writer.eventCount };
+  const release: Release = {
+    sessions: [],
+    events: [],
+    ended: [],
+    first: writer.eventCount,
+    positions: [],
+    living: [],
+    handled: 1,
+  };
   writer.write(release, Object.assign(new Session("/", "sid", "pid", 0), { events: log }), [], []);
   return decode(encode(release)) as Release;
 }
@@ -22,9 +30,8 @@ test("each session gets its own events, and each event travels once", () => {
   fc.assert(property);
 });
 
-test("only revision 5 gets runs of indexes", () => {
-  const indexes = [1, undefined].map((table) => write(new SessionWriter(table)).sessions[0]!.events);
-  expect(indexes).toEqual([[0, -11], [...events.keys()]]);
+test("consecutive indexes travel as a run", () => {
+  expect(write(new SessionWriter(1)).sessions[0]!.events).toEqual([0, -11]);
 });
 
 test.each<[string, object, unknown[]]>([

@@ -20,34 +20,33 @@ interface MovedSession {
   /** The encoded rooms and data. */
   state: Uint8Array;
   floor: string | undefined;
-  /** Indexes into the table of events. From revision 5 on, -n stands for the n indexes after the previous one. */
+  /** Indexes into the table of events. An entry -n stands for the n indexes after the previous one. */
   events: number[];
   /** The positions that differ from `Release.positions`. */
   positions: Positions;
 }
 
-/** The optional fields exist from revision 5 on. */
 export interface Release {
   sessions: MovedSession[];
   /** The table of events, from the index `first` on. Earlier moves have carried the others. */
   events: [offset: string, bytes: Uint8Array][];
-  first?: number;
-  positions?: Positions;
+  first: number;
+  positions: Positions;
   /** The ids of the servers that cannot return, and of the servers whose calls the holder still expects. */
   ended: string[];
-  living?: string[];
+  living: string[];
   /** The number of requested sessions that this move deals with. The others did not fit. */
-  handled?: number;
+  handled: number;
 }
 
 /** Writes sessions for one taker, and each of their events once. */
 export class SessionWriter {
-  /** The taker's id of the table. Undefined for revision 4. */
-  readonly table: number | undefined;
+  /** The taker's id of the table. */
+  readonly table: number;
   eventCount = 0;
   readonly #indexes = new WeakMap<LoggedEvent, number>();
 
-  constructor(table: number | undefined) {
+  constructor(table: number) {
     this.table = table;
   }
 
@@ -62,8 +61,7 @@ export class SessionWriter {
       return bytes > SESSION_BYTES;
     });
     const floor = session.events[lastOmitted]?.offset ?? session.floor;
-    const indexes = session.events.slice(lastOmitted + 1).map((event) => this.#indexOf(event, release));
-    const events = this.table === undefined ? indexes : toRuns(indexes);
+    const events = toRuns(session.events.slice(lastOmitted + 1).map((event) => this.#indexOf(event, release)));
     release.sessions.push({ nsp, sid, pid, since, storedAt, state, floor, events, positions });
     return bytes + positions.length * EVENT_COST_BYTES;
   }
@@ -88,7 +86,7 @@ export class SessionReader {
   }
 
   /** @throws if the release is malformed */
-  read({ sessions, events, first = 0, positions = [] }: Release, now: number) {
+  read({ sessions, events, first, positions }: Release, now: number) {
     if (first !== 0 && first !== this.#events.length) throw malformed();
     this.#events.length = first;
     for (const [offset, bytes] of events) {

@@ -5,7 +5,7 @@ import { MiB, type Positions, type Report, type Request } from "./messages.ts";
 import { type Origin, tellProgress } from "./origins.ts";
 import type { Peer, Subscription } from "./peer.ts";
 import { SILENCE_MS } from "./peers.ts";
-import { type Release, SESSION_BYTES, SessionWriter } from "./session-codec.ts";
+import { type Release, SessionWriter } from "./session-codec.ts";
 import type { Session, Sessions } from "./sessions.ts";
 
 /** Most sessions in one move. */
@@ -15,8 +15,6 @@ const BATCH_BYTES = MiB / 4;
 /** The size after a full batch that took less than `FAST_MS`. */
 const FAST_BATCH_BYTES = MiB;
 const FAST_MS = 600;
-/** The first revision of the protocol with `isLiving` in `progress`. */
-const LIVING_REVISION = 7;
 
 type ReleaseRequest = Request & { is: "release" };
 
@@ -33,15 +31,13 @@ export class SessionReleases {
     this.#report = report;
   }
 
-  /** @param arrivals the moves that still bring requested sessions to this server */
-  async release(taker: Peer, request: ReleaseRequest, arrivals: unknown[]): Promise<Release | undefined> {
+  async release(taker: Peer, request: ReleaseRequest): Promise<Release | undefined> {
     const { peers, origins } = this.#exchange;
     const { subscription } = taker;
     const { until, deadline } = request;
     // A stop has little time.
     const waitMs = Math.min(SILENCE_MS, peers.stop.leftMs / 4);
     const end = taker.link.localTime(deadline);
-    await Promise.all(arrivals);
     const isAwaited = ([id, seq]: Positions[number]) => {
       const origin = origins.all.get(id);
       if (!origin || origin.appliedSeq >= seq) return false;
@@ -78,9 +74,7 @@ export class SessionReleases {
       ({ id, kept, goneAt, hasBacklog }) => kept && goneAt === undefined && !hasBacklog && !answered.has(id),
     );
     if (silent.length === 0) return;
-    const helpers = peers
-      .linked()
-      .filter(({ hello, listing }) => answered.has(hello!.id) && listing.revision >= LIVING_REVISION);
+    const helpers = peers.linked().filter(({ hello }) => answered.has(hello!.id));
     for (const peer of helpers) for (const origin of silent) tellProgress(peer, origin);
     await Promise.all(helpers.map((peer) => peers.request(peer, { is: "sync" }, waitMs)));
     await peers.until(() => !silent.some(({ hasBacklog }) => hasBacklog), waitMs);
@@ -93,38 +87,43 @@ export class SessionReleases {
 
   #write(taker: Peer, { pids, move, table, offsets }: ReleaseRequest): Release {
     // The program's handlers of "disconnect" make calls, so all connections end before the positions are read.
-    const claimed = pids.slice(0, BATCH_SESSIONS).map((pid, i) => this.#sessions.claim(pid, offsets?.[i]));
+    const claimed = pids.slice(0, BATCH_SESSIONS).map((pid, i) => this.#sessions.claim(pid, offsets[i]));
     const origins = [...this.#exchange.origins.all.values()];
     const common = new Map(origins.map(({ id, appliedSeq }) => [id, appliedSeq]));
     common.set(this.#exchange.peers.hello.id, this.#exchange.seq);
-    const isOld = move === undefined;
     const previous = this.#writers.get(taker.subscription);
-    const writer = previous && !isOld && previous.writer.table === table ? previous.writer : new SessionWriter(table);
+    const writer = previous?.writer.table === table ? previous.writer : new SessionWriter(table);
     const now = this.#exchange.peers.now();
     const maxBytes = previous && now < previous.filledAt + FAST_MS ? FAST_BATCH_BYTES : BATCH_BYTES;
 
     const ended = origins.filter(({ cannotReturn }) => cannotReturn).map(({ id }) => id);
+    const living = origins.filter(({ goneAt }) => goneAt === undefined).map(({ id }) => id);
     // The taker may never learn of a loss that this server knows of.
     const lossy = origins.filter(({ hasKnownLoss }) => hasKnownLoss);
-    const release: Release = { sessions: [], events: [], ended };
-    const first = writer.eventCount;
-    let [handled, bytes] = [0, 0];
-    while (handled < claimed.length && bytes <= (isOld ? SESSION_BYTES : maxBytes)) {
-      const session = claimed[handled++];
+    const release: Release = {
+      sessions: [],
+      events: [],
+      ended,
+      first: writer.eventCount,
+      positions: [...common],
+      living,
+      handled: 0,
+    };
+    let bytes = 0;
+    while (release.handled < claimed.length && bytes <= maxBytes) {
+      const session = claimed[release.handled++];
       if (!session || !this.#sessions.stored.has(session) || lossy.some((origin) => lacksCallsOf(session, origin)))
         continue;
       try {
-        const positions = [...new Map([...(isOld ? common : []), ...ownPositions(session, common)])];
-        bytes += writer.write(release, session, this.#sessions.roomsOf(session), positions);
-        if (!isOld) this.#setSent(session, keyOf(taker, move));
+        bytes += writer.write(release, session, this.#sessions.roomsOf(session), ownPositions(session, common));
+        this.#setSent(session, keyOf(taker, move));
       } catch (error) {
         this.#report(`cannot transfer the session of socket ${session.sid} to ${taker.name}`, error);
+        this.#sessions.remove(session);
       }
-      if (session.sentIn === undefined) this.#sessions.remove(session);
     }
     this.#writers.set(taker.subscription, { writer, filledAt: bytes > maxBytes ? now : Number.NEGATIVE_INFINITY });
-    const living = origins.filter(({ goneAt }) => goneAt === undefined).map(({ id }) => id);
-    return isOld ? release : { ...release, first, positions: [...common], living, handled };
+    return release;
   }
 }
 
