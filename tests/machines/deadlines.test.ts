@@ -23,7 +23,7 @@ const machines: Readonly<Record<string, () => Timed>> = {
     return machine;
   },
   channels() {
-    const peers = { name: "self", living: () => ["peer"], isAlive: () => true };
+    const peers = { name: "self", living: () => ["peer"], isAlive: () => true, isListed: () => true };
     const machine = new Channels(peers, new Rng(1), 1, 1300);
     machine.subscribe("x", 0);
     machine.publish("x", Uint8Array.of(1), 0);

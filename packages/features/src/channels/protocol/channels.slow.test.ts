@@ -2,7 +2,6 @@
 import { Rng } from "@hearsay/core";
 import { describe, expect, it } from "vitest";
 import { Channels } from "./channels.ts";
-import { decodeChannelMessage } from "./peers/messages.ts";
 import { type Node, Pool, texts, value } from "./testing/channel-pool.ts";
 
 describe("a channel", () => {
@@ -380,27 +379,6 @@ describe("a channel", () => {
     expect(b.machine.bytes).toBe(0);
   });
 
-  it("asks for the start of a sender in a form that earlier versions understand", () => {
-    const pool = new Pool(2);
-    const [a, b] = pool.nodes as [Node, Node];
-    pool.stop(a);
-    b.machine.subscribe("x", pool.now);
-    pool.run(500);
-    pool.start(a);
-    const { machine } = a;
-    const handle = machine.handlePacket.bind(machine);
-    const startedAt = pool.now;
-    machine.handlePacket = (from, bytes, now) => {
-      const message = decodeChannelMessage(bytes);
-      if (message?.type !== "hello" || (!message.all && now > startedAt + 50)) handle(from, bytes, now);
-    };
-    pool.run(60);
-    const id = machine.publish("x", value("1"), pool.now)!;
-    pool.run(5000);
-    expect(texts(b)).toEqual(["1"]);
-    expect(a.published.has(id)).toBe(true);
-  });
-
   it("repeats nothing of a removed sender that another member received later", () => {
     const pool = new Pool(4, { maxAgeMs: 20_000 });
     const [a, b, c, d] = pool.nodes as [Node, Node, Node, Node];
@@ -435,7 +413,12 @@ it("goes on with waiting packets at its deadline, whatever the time is", () => {
   const peers = Array.from({ length: 200 }, (_, i) => `peer-${i}`);
   const times = Array.from({ length: 200 }, (_, i) => 4 + 0.7371 * i);
   const isStuck = (time: number) => {
-    const channels = new Channels({ name: "me", living: () => peers, isAlive: () => true }, new Rng(1), 1, 1200);
+    const channels = new Channels(
+      { name: "me", living: () => peers, isAlive: () => true, isListed: () => true },
+      new Rng(1),
+      1,
+      1200,
+    );
     channels.subscribe("x", time, new Map(), 0);
     channels.handleTimeout(time);
     while (channels.pollPacket()) {

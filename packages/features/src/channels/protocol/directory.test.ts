@@ -1,21 +1,8 @@
-/** Announcements of subscriptions, and members of earlier revisions beside them. */
+/** Announcements of subscriptions. */
 import { expect, test } from "vitest";
 import { decodeListMessage, encodeListMessage, isListMessage, type List } from "./peers/list-messages.ts";
 import { decodeChannelMessage, encodeRun } from "./peers/messages.ts";
 import { type Node, Pool, texts, value } from "./testing/channel-pool.ts";
-
-test("members of both revisions receive each other's messages despite lost packets", () => {
-  const pool = new Pool(4, { old: [1, 3], loss: 0.2 });
-  for (const { machine } of pool.nodes) machine.subscribe("x", pool.now);
-  pool.run(3500);
-  const sent = Array.from({ length: 30 }, (_, i) => `${i}`);
-  for (const text of sent) {
-    for (const { machine } of pool.nodes) machine.publish("x", value(text), pool.now);
-    pool.run(5);
-  }
-  pool.run(3000);
-  for (const node of pool.nodes) for (const from of pool.nodes) expect(texts(node, from)).toEqual(sent);
-});
 
 test("a restarted subscriber whose list is late does not begin at the subscription of its earlier process", () => {
   const pool = new Pool(2);

@@ -103,12 +103,12 @@ test("128 packets are sent in five milliseconds, and the next ones at the deadli
 });
 
 test("packets that wait for too long a queue are dropped and counted, and so are malformed ones", () => {
-  const peers = Array.from({ length: 700 }, (_, i) => `p${i}`);
-  const channels = start({}, { living: () => peers });
+  const peers = Array.from({ length: 700 }, (_, i) => `p${i}.a`);
+  const channels = start({}, { name: "me.a", living: () => peers, others: { bridges: () => [] } });
   for (let i = 0; i < 100; i++) channels.subscribe(`x${i}`, 0);
   channels.handleTimeout(0);
   expect(channels.stats).toEqual({ malformed: 0, unsent: 70_000 - 65_536, full: 0 });
-  channels.handlePacket("p1", Uint8Array.of(1), 0);
+  channels.handlePacket("p1.a", Uint8Array.of(1), 0);
   expect(channels.stats.malformed).toBe(1);
 });
 

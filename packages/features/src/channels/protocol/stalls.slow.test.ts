@@ -3,13 +3,13 @@ import { describe, expect, test } from "vitest";
 import { Pool, texts, value } from "./testing/channel-pool.ts";
 
 describe.each([
-  ["the directory", []],
-  ["handshakes", [0]],
-])("with %s", (_, old) => {
+  ["the directory", false],
+  ["handshakes", true],
+])("with %s", (_, isWide) => {
   const stalls = [290, 590, 890, 1250, 2500].flatMap((ms) => [1, 10].map((count) => [count, ms] as const));
 
   test.each(stalls)("%i stalls of %i ms after a partition make no start late", (count, ms) => {
-    const pool = new Pool(2, { old });
+    const pool = new Pool(isWide ? 3 : 2, { isWide });
     const [sender, reader] = [pool.nodes[0]!, pool.nodes[1]!];
     const publish = (text: string, thenMs: number) => {
       sender.machine.publish("x", value(text), pool.now);
@@ -32,7 +32,7 @@ describe.each([
   });
 
   test("all subscriptions together wait less than a second for a paused member", () => {
-    const pool = new Pool(3, { old });
+    const pool = new Pool(3, { isWide });
     const reader = pool.nodes[1]!;
     pool.nodes[0]!.pausedUntil = 60_000;
     for (let i = 0; i < 10; i++) {

@@ -179,7 +179,7 @@ test("messages that are dropped within 100 ms share a mark, also when the list o
 
 test("a log that begins or continues at any record yields only whole messages", () => {
   const sizes = fc.array(fc.integer({ min: 1, max: 3 }), { minLength: 1, maxLength: 6 });
-  const ways = fc.constantFrom("start", "doubted start", "skip", "doubted skip");
+  const ways = fc.constantFrom("start", "skip");
   fc.assert(
     fc.property(sizes, fc.nat(), ways, (counts, pick, way) => {
       const records = counts.flatMap((count, i) =>
@@ -187,17 +187,13 @@ test("a log that begins or continues at any record yields only whole messages", 
       );
       const index = pick % records.length;
       const place = { index, seq: records[index - 1]?.seq ?? 0 };
-      // An older member takes its first record for the beginning of a message.
-      const named = way === "start" ? place : { index, seq: records[index]!.seq - 1 };
-      const log = new SenderLog("a", 1, 0, way.endsWith("start") ? named : undefined);
-      if (way === "doubted start") log.doubtStart();
-      if (way.endsWith("skip")) log.skipTo(way === "skip" ? place : { index, seq: unknownSeq }, 0);
+      const log = new SenderLog("a", 1, 0, way === "start" ? place : undefined);
+      if (way === "skip") log.skipTo(place, 0);
       for (let i = records.length; i > index; i--) log.add(i, records[i - 1]!, 0);
       const read = [];
       for (let message = log.read(); message; message = log.read()) read.push(message);
       for (const { seq, value } of read) expect([...value]).toEqual([0, 1, 2].slice(0, counts[seq - 1]));
-      const whole = counts.length - place.seq;
-      expect(whole - read.length).toBeLessThanOrEqual(way.startsWith("doubted") ? 1 : 0);
+      expect(read).toHaveLength(counts.length - place.seq);
     }),
   );
 });

@@ -189,19 +189,6 @@ test("messages from before the subscription are kept for others, but not deliver
   expect([delivered(sender, 100), sender.logAt(100)?.positionAt(100).last]).toEqual([["1.3"], 2]);
 });
 
-test("a start that the sender confirms loses no message, although an older member has named it first", () => {
-  const sender = new Sender("a");
-  const start = { index: 3, seq: 1 };
-  const second = { seq: 2, isEnd: true, bytes: Uint8Array.of(2) };
-  sender.log(1, 0);
-  const doubted = sender.propose(1, start, "estimated", 0)!;
-  doubted.doubtStart();
-  doubted.add(4, second, 0);
-  expect(delivered(sender, 0)).toEqual([]);
-  sender.propose(1, start, "exact", 0)!.add(4, second, 0);
-  expect(delivered(sender, 0)).toEqual(["1.2"]);
-});
-
 test.each([
   { publishedAt: 0, expected: "2.1 !" },
   { publishedAt: 200, expected: "2.1 -1 !" },

@@ -1,5 +1,5 @@
 /**
- * Encodes the calls between members of revision 5, and their replies. After the type byte come MessagePack values:
+ * Encodes the calls between the members of one zone, and their replies. After the type byte come MessagePack values:
  * the kind, the `CallHead`, and these fields.
  *
  *     compare   sender, digests                                        reply: the channels whose checksums differ
@@ -19,10 +19,7 @@ import {
   writeRecords,
 } from "./messages.ts";
 
-/** The first revision of the protocol with calls. */
-export const callRevision = 5;
-/** The first revision with marks in `keep`, and their greatest number. */
-export const markRevision = 7;
+/** Most marks in `keep`. */
 export const maxSentMarks = 16;
 
 type LogPlace = Holding["start"];

@@ -77,7 +77,7 @@ export class Calls {
   handleTimeout(now: number): void {
     this.nextDeadline = Number.POSITIVE_INFINITY;
     for (const [name, line] of this.#lines) {
-      // The member may have restarted with an earlier revision.
+      // The member may have failed before a call was added.
       if (!this.#takesCalls(name)) {
         this.onPeerGone(name, now);
         continue;

@@ -1,5 +1,5 @@
 /**
- * The subscriptions of all members of revision 3 and later in a zone. A member that uses channels sends the changes of its own list to each other
+ * The subscriptions of all members of a zone. A member that uses channels sends the changes of its own list to each other
  * member, one batch at a time, until the batch is answered. The answer says where each subscription begins. A member that has never used
  * a channel keeps no lists: it answers that it needs none, and asks for all of them at its first use.
  *
@@ -31,7 +31,7 @@ const manyChanges = 256;
 interface DirectoryHost {
   /** Generation of this process. */
   readonly generation: number;
-  /** Names of the other live members of revision 3. */
+  /** Names of the other live members. */
   living(): readonly string[];
   /** See `Listed.opens`. */
   opens(): number;
@@ -215,7 +215,7 @@ export class Directory {
     this.ask(name, now);
   }
 
-  /** @param forGood the member is not expected to return, or not with this revision */
+  /** @param forGood the member is not expected to return, or not with channels */
   onPeerGone(name: string, forGood: boolean, now: number): void {
     const peer = this.#peers.get(name);
     if (!peer) return;

@@ -90,13 +90,12 @@ export class Handshakes {
     this.#asked?.delete(name);
   }
 
-  /** The members that are greeted now. `all`: the greeting asks for the positions of all senders. */
+  /** The members that are greeted now. `all`: the greeting asks for the positions of all senders, which each call of `askForAll` does once. */
   take(isAlive: (name: string) => boolean, now: number): { readonly name: string; readonly all: boolean }[] {
     for (const name of this.#unanswered ?? []) if (!isAlive(name)) this.#unanswered!.delete(name);
     const names = [...(this.#unanswered ?? [])];
     const pauseMs = now < this.#waitUntil ? greetEveryMs : greetLaterMs;
     this.#greetAt = names.length > 0 ? now + pauseMs : Number.POSITIVE_INFINITY;
-    // Members of earlier versions do not answer if `all` is set, so it is sent once.
     return names.map((name) => ({ name, all: this.#asked?.delete(name) === true }));
   }
 }

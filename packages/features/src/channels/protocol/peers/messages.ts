@@ -14,14 +14,11 @@
  * `list-messages.ts` encodes the kinds `list` and `listed`, and `call-messages.ts` encodes calls and their replies.
  *
  * A message of a channel is one record, or several if it is too large for a packet. The records of a sender have consecutive
- * indexes. In channels over several zones, some structures have further fields at their end. Only members of `datedRevision` get
- * queries, and runs with a clock and ages.
+ * indexes. In channels over several zones, some structures have further fields at their end. Only the members that the directory
+ * covers get queries, and runs with a clock and ages.
  */
 import { channelMessageType } from "@hearsay/core";
 import { Reader, utf8Length, Writer } from "@hearsay/wire";
-
-/** The first revision of the protocol that dates records by their publication, and answers queries. */
-export const datedRevision = 4;
 
 /** What a member does in a channel over several zones. */
 export interface Part {
@@ -44,7 +41,7 @@ export interface Position {
   readonly seq: number;
   /** The member wants no record from this index on: the end of a gap after `last`, or of its window. 0: no limit. */
   readonly next: number;
-  /** Over several zones, and from revision 5 on: see `Data.droppedMs`. */
+  /** See `Data.droppedMs`. */
   readonly droppedMs?: number;
 }
 
@@ -72,9 +69,9 @@ export interface Positions {
   /** The list is complete for senders with names in this range; "" is open. Undefined: it is not complete. */
   readonly range: readonly [from: string, to: string] | undefined;
   readonly positions: readonly Position[];
-  /** In the answer to a hello: its `ageMs`. Earlier versions leave it out. */
+  /** In the answer to a hello: its `ageMs`. A member that has not opened the channel omits it. */
   readonly helloAgeMs?: number;
-  /** Over several zones: the sender is a bridge, but in as many channels as it can be. Earlier versions leave it out. */
+  /** Over several zones: the sender is a bridge, but in as many channels as it can be. */
   readonly isFull?: boolean;
   /** Over several zones. */
   readonly part?: Part;
@@ -101,7 +98,7 @@ export interface Data {
   readonly records: readonly ChannelRecord[];
   /**
    * Over several zones: time since the latest record before `first` was published, by this process or an earlier one: ms. 0: there was
-   * none. Members up to 0.12.0 count an earlier process only if they have dropped all its messages.
+   * none.
    */
   readonly droppedMs?: number;
   /** Whether it has arrived as a run. */
@@ -196,7 +193,6 @@ export function encodeChannelMessage(message: ChannelMessage): Uint8Array {
       .text(channel);
   switch (message.type) {
     case "hello":
-      // Earlier versions refuse the third field.
       begin(message.part ? 4 : message.all ? 3 : 2)
         .bool(message.subscribed)
         .uint(Math.round(message.ageMs));
@@ -221,7 +217,7 @@ export function encodeChannelMessage(message: ChannelMessage): Uint8Array {
       break;
     case "positions": {
       const { subscribed, reply, greeting, more, range, positions, helloAgeMs, isFull, part, passed } = message;
-      // Without a range, earlier versions ignore the text.
+      // Without a range, its text carries the age of the hello and `isFull`.
       const text = range ?? [helloAgeMs === undefined ? "" : `${Math.round(helloAgeMs)}`, isFull ? fullText : ""];
       begin(part ? 10 : 7)
         .bool(subscribed)
@@ -276,7 +272,7 @@ export function writeRecords(writer: Writer, records: readonly ChannelRecord[]):
 
 /**
  * The parts of a frame. The records must be consecutive, and of one zone.
- * @param datedBy generation of this process. Undefined: the receiver is older than `datedRevision`
+ * @param datedBy generation of this process. Undefined: the run has no clock and no ages
  */
 export function encodeRun(run: Data, datedBy?: number): Uint8Array[] {
   const { channel, sender, generation, first, index, segment, reply, records, datedAt = 0 } = run;

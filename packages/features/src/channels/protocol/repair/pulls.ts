@@ -5,7 +5,7 @@
 import type { SenderLog } from "../model/sender-log.ts";
 import type { Senders } from "../model/senders.ts";
 import type { ChannelContext } from "../model/types.ts";
-import { type Data, datedRevision, type Position } from "../peers/messages.ts";
+import type { Data, Position } from "../peers/messages.ts";
 import type { Subscribers } from "../subscribers/subscribers.ts";
 import { firstWindow, minTimeoutMs, Pull, upTo } from "./pull.ts";
 import { transitMs } from "./retransmitter.ts";
@@ -91,13 +91,12 @@ export class Pulls {
   }
 
   /**
-   * Members before revision 4, and those in a channel of several zones, answer an omitted position with the whole log. While no known
+   * In a channel of several zones, members answer an omitted position with the whole log. While no known
    * holder has the next record, all members are asked for it.
    */
   #controls(to: string, log: SenderLog): boolean {
     const isReceived = log !== this.#senders.own && !log.start.isOpen;
-    const obeys = (this.#context.revisionOf(to) ?? 0) >= datedRevision;
-    return isReceived && obeys && !log.reception.gapAfter(log.last);
+    return isReceived && this.#context.isListed(to) && !log.reception.gapAfter(log.last);
   }
 
   /** Whether the connection that brings a log's records fills this node's link. No connection brings the records of an ended process. */

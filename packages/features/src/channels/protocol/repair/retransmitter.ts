@@ -1,12 +1,12 @@
 /**
  * The holder's side of a retransmission: answers a reported position with records. It omits a record whose earlier copy may still be on its
- * way. That check protects the subscribers that do not limit their requests: older members, and those in a channel of several zones.
+ * way. That check protects the subscribers of a channel of several zones, which do not limit their requests.
  */
 import type { DataPackets } from "../model/packets.ts";
 import type { SenderLog } from "../model/sender-log.ts";
 import { type ChannelContext, isElsewhere } from "../model/types.ts";
 
-/** Packets sent for one reported position, in all versions. If the position is repeated at once, the next packets follow. */
+/** Packets sent for one reported position. Subscribers size their requests by it. If the position is repeated at once, the next packets follow. */
 export const batchPackets = 64;
 /** Packets that were sent to a member are not sent again within this time: ms. */
 const resendMs = 100;

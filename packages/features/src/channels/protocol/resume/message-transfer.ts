@@ -20,7 +20,7 @@ interface MessageTransferHost {
   stays(name: string): boolean;
   /** Whether no other member stays or may return. */
   isLast(): boolean;
-  keepsFor(heir: string, span: Span): KeepCall[];
+  keepsFor(span: Span): KeepCall[];
 }
 
 interface Heir {
@@ -120,7 +120,7 @@ export class MessageTransfer implements Transfer {
   #send(heir: Heir, spans: readonly Span[], now: number): void {
     const { calls, keepsFor, share } = this.#host;
     // Positions take memory, too.
-    const keeps = spans.slice(0, share / logBytes).map((span) => keepsFor(heir.name, span));
+    const keeps = spans.slice(0, share / logBytes).map((span) => keepsFor(span));
     const positions = keeps.map((ofSpan) => ofSpan.shift()!);
     for (const { make, messages } of [...positions, ...keeps.flat()]) {
       const done = (reply: Reply | undefined, at: number) => {

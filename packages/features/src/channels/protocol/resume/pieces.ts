@@ -73,7 +73,7 @@ export function messagesOf(span: Span) {
 }
 
 /** Makes the calls that transfer a span. The first one has its position and its marks, and is short. */
-export function keepsOf(span: Span, isHeir: boolean, bytes: number, takesMarks: boolean): KeepCall[] {
+export function keepsOf(span: Span, isHeir: boolean, bytes: number): KeepCall[] {
   const { channel, log, omittedAfter = span.after } = span;
   let after = Math.max(span.after, log.first - 1);
   const upTo = Math.max(after, span.upTo);
@@ -84,7 +84,7 @@ export function keepsOf(span: Span, isHeir: boolean, bytes: number, takesMarks: 
       const records = piece.records.map(({ seq, isEnd, bytes, at }) => ({ seq, isEnd, bytes, ageMs: ageOf(at, now) }));
       const marks = dated.map(({ index, seq, until }) => ({ index, seq, ageMs: Math.floor(ageOf(until, now)) }));
       const keep: Keep = { type: "keep", channel, isHeir, start, end, piece: { ...piece, records } };
-      return takesMarks && marks.length > 0 ? { ...keep, marks } : keep;
+      return marks.length > 0 ? { ...keep, marks } : keep;
     },
   });
   const size = log.bytesAfter(after) - log.bytesAfter(upTo) + (upTo - after) * (recordOverhead + ageBytes);

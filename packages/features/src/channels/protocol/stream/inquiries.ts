@@ -6,7 +6,6 @@
 import type { LogPlace } from "../model/log-start.ts";
 import type { ChannelContext } from "../model/types.ts";
 import { answerMs, greetEveryMs, type Handshakes } from "../peers/handshakes.ts";
-import { datedRevision } from "../peers/messages.ts";
 import type { Subscribers } from "../subscribers/subscribers.ts";
 
 /** Most subscribers that are asked, apart from those that have offered messages. */
@@ -109,23 +108,19 @@ export class Inquiries {
     if (subscribers.length > maxAsked)
       return Array.from({ length: maxAsked }, () => subscribers[rng.below(subscribers.length)]!);
     const members = directory && directory.living.length <= maxAsked ? directory.living : [];
-    return [...subscribers, ...members.filter((name) => name !== sender && this.#takesQueries(name))];
+    return [...subscribers, ...members.filter((name) => name !== sender)];
   }
 
-  /** Older members get a digest and a hello, which they answer in this order. */
+  /** In a channel of several zones, members get a digest and a hello, which they answer in this order. */
   #ask(inquiry: Inquiry, names: readonly string[], needsStart: boolean, now: number): void {
     const { handshakes } = this.#host;
-    const greeted = names.filter((name) => !this.#takesQueries(name));
+    const greeted = names.filter((name) => !this.#context.isListed(name));
     if (greeted.length > 0) handshakes.addMore(greeted, now);
     if (needsStart) for (const name of greeted) handshakes.askForAll(name, now);
     for (const name of names) inquiry.unanswered.add(name);
     inquiry.isGreeting ||= greeted.length > 0;
     inquiry.sendAt = now;
     this.nextDeadline = now;
-  }
-
-  #takesQueries(name: string): boolean {
-    return (this.#context.revisionOf(name) ?? 0) >= datedRevision;
   }
 
   /** A member has answered the query about a sender. */
@@ -147,7 +142,7 @@ export class Inquiries {
 
   /** A member has answered a hello. */
   onHandshake(from: string, now: number): void {
-    if (!this.#takesQueries(from)) for (const sender of this.#open?.keys() ?? []) this.onAnswer(from, sender, now);
+    if (!this.#context.isListed(from)) for (const sender of this.#open?.keys() ?? []) this.onAnswer(from, sender, now);
   }
 
   /** A subscriber is new, or alive again. It may hold what the open inquiries look for. */
@@ -180,7 +175,7 @@ export class Inquiries {
       }
       if (now >= inquiry.sendAt) {
         for (const name of inquiry.unanswered)
-          if (this.#takesQueries(name)) this.#host.query(name, sender, inquiry, now);
+          if (this.#context.isListed(name)) this.#host.query(name, sender, inquiry, now);
         inquiry.sendAt = now + greetEveryMs;
       }
       this.nextDeadline = Math.min(this.nextDeadline, inquiry.sendAt, until);

@@ -1,6 +1,6 @@
 /**
- * How a channel and the other members learn of each other's subscriptions. The way is chosen for each peer: the directory of the node, or
- * a handshake in this channel.
+ * How a channel and the other members learn of each other's subscriptions. In one zone they use the directory of the node, and
+ * a handshake only with a member that holds messages of ended processes. Over several zones they use handshakes in this channel.
  */
 
 import type { ChannelContext } from "../model/types.ts";

@@ -3,7 +3,6 @@
  */
 import { Rng } from "@hearsay/core";
 import { type ChannelEvent, type ChannelSettings, Channels } from "../channels.ts";
-import { datedRevision } from "../peers/messages.ts";
 
 export type Message = Extract<ChannelEvent, { type: "channel-message" }>;
 
@@ -29,8 +28,8 @@ export interface PoolOptions extends Partial<ChannelSettings> {
   readonly seed?: number;
   /** A packet takes from 1 ms to this time. Default 1. */
   readonly latencyMs?: number;
-  /** The members with these numbers are of an earlier revision: they are greeted in each channel. */
-  readonly old?: readonly number[];
+  /** Whether the channels cover several zones, and so use handshakes. All nodes are in one zone, and the last one is its bridge. */
+  readonly isWide?: boolean;
 }
 
 interface Packet {
@@ -49,16 +48,16 @@ export class Pool {
   readonly #loss: number;
   readonly #settings: Partial<ChannelSettings>;
   readonly #latencyMs: number;
-  readonly #old: readonly string[];
+  readonly #isWide: boolean;
   #transit: Packet[] = [];
 
-  constructor(count: number, { loss = 0, seed = 1, latencyMs = 1, old = [], ...settings }: PoolOptions = {}) {
+  constructor(count: number, { loss = 0, seed = 1, latencyMs = 1, isWide = false, ...settings }: PoolOptions = {}) {
     this.#rng = new Rng(seed);
     this.#loss = loss;
     this.#latencyMs = latencyMs;
     this.#settings = settings;
-    const names = Array.from({ length: count }, (_, i) => `n${String(i).padStart(3, "0")}`);
-    this.#old = names.filter((_, i) => old.includes(i));
+    this.#isWide = isWide;
+    const names = Array.from({ length: count }, (_, i) => `n${String(i).padStart(3, "0")}${isWide ? ".zone" : ""}`);
     this.nodes = names.map((name) => {
       const node = {
         name,
@@ -87,14 +86,15 @@ export class Pool {
     const living = () =>
       this.nodes.filter((other) => other !== node && this.#connected(node, other)).map(({ name }) => name);
     const rng = this.#rng.fork(`${node.name} ${node.generation}`);
-    const isListed = (name: string) => !this.#old.includes(name) && !this.#old.includes(node.name);
+    const scope = this.#isWide ? { others: { bridges: () => [] } } : { isListed: () => true };
     node.machine = new Channels(
-      { name: node.name, living, isAlive, isListed, revisionOf: (name) => (isListed(name) ? datedRevision : 2) },
+      { name: node.name, living, isAlive, ...scope },
       rng,
       node.generation,
       1300,
       this.#settings,
     );
+    if (this.#isWide && node === this.nodes.at(-1)) node.machine.setBridge(true, this.now);
     for (const other of this.nodes) {
       if (other !== node && this.#connected(node, other))
         other.machine?.onPeer(node.name, this.now, node.generation > 1 ? node : undefined);

@@ -158,7 +158,7 @@ test("a channel is refused while living bridges refuse it, and no other one take
   expect(link.refusing).toEqual([]);
 });
 
-test("a new bridge greets all bridges of other zones, in a form that earlier versions answer", () => {
+test("a new bridge greets all bridges of other zones", () => {
   const { link, handshakes } = setUp();
   link.open(false, 0);
   link.handleTimeout(0);
