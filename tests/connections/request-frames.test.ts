@@ -1,14 +1,22 @@
-/** The machine of requests among simulated members: with an older member, and with frames that no correct member sends. */
+/** The machine of requests among simulated members: with a member without extensions, and with frames that no correct member sends. */
 import { headOf, readMessage, requestHead } from "@hearsay/features/requests/protocol/messages";
 import { Requests } from "@hearsay/features/requests/protocol/requests";
+import type { Tags } from "@hearsay/serf";
 import { expect, test } from "vitest";
 import { FramePool } from "./connection-pool.ts";
 
 const none = new Uint8Array(0);
 
-function setUp(revision = 4) {
+/** The member d has no tag `hs`. */
+class MixedPool extends FramePool {
+  protected override tagsOf(name: string, tags: Tags) {
+    return name === "d" ? tags : super.tagsOf(name, tags);
+  }
+}
+
+function setUp() {
   const before = [(scope: ConstructorParameters<typeof Requests>[0]) => new Requests(scope)];
-  const pool = new FramePool({}, (name) => ({ before, revision: name === "d" ? 2 : revision }));
+  const pool = new MixedPool({}, () => ({ before }));
   pool.addConverged(4);
   const act = (
     i: number,
@@ -27,10 +35,10 @@ function setUp(revision = 4) {
   };
 }
 
-test("a member of revision 2 gets no request", () => {
+test("a member without the tag hs gets no request", () => {
   const { call, notices } = setUp();
   call(0, "d");
-  expect([notices(0), notices(3)]).toEqual([[["end", 1, none, "old"]], []]);
+  expect([notices(0), notices(3)]).toEqual([[["end", 1, none, "unsupported"]], []]);
 });
 
 test("only the callee's reply with the id of this process ends a call", () => {
@@ -51,11 +59,8 @@ test("a repeated request starts no second job", () => {
   expect(notices(1)).toHaveLength(1);
 });
 
-test.each([
-  [4, "leaving"],
-  [3, "lost"],
-])("with revision %i, a request that a leaving member has not read ends as %s", (revision, outcome) => {
-  const { pool, act, call, notices } = setUp(revision);
+test("a request that a leaving member has not read ends as leaving", () => {
+  const { pool, act, call, notices } = setUp();
   call(0, "b", 1);
   const callee = pool.nodes[1]!;
   callee.machine.scope.get(Requests).onFrame = () => true;
@@ -65,7 +70,7 @@ test.each([
   pool.world.crash(callee);
   pool.world.run(100);
   const outcomes = Object.fromEntries(notices(0).map(([, number, , end]) => [number, end]));
-  expect(outcomes).toEqual({ 1: "lost", 2: outcome, 3: outcome });
+  expect(outcomes).toEqual({ 1: "lost", 2: "leaving", 3: "leaving" });
 });
 
 test("the bytes of a request are fixed, and a shortened or unknown frame is malformed", () => {

@@ -6,19 +6,9 @@
  *     0xe7 2   …                                                  the same; the asker had another id before
  *     0xe7 3                                                      question of a leaving node: which status has it there?
  *     0xe7 4 | 5                                                  answer: leaving | left
- *     0xe7 6   (name, id u32)…                                    on a stream from revision 4: the ids of new processes
  */
 import { processMessageType } from "@hearsay/core";
 import { FixedReader, FixedWriter } from "@hearsay/wire";
-
-/** The first revision of the protocol with these messages. */
-export const processRevision = 3;
-
-/** The first revision whose claims name their process. */
-export const namedClaimRevision = 6;
-
-/** The reply to a list of ids. Its sender then asks each member directly. */
-export const emptyIdList = Uint8Array.of(processMessageType, 6);
 
 export const Kind = { question: 0, answer: 1, answerToRestarted: 2, leaveQuestion: 3, leaving: 4, left: 5 } as const;
 export type Kind = (typeof Kind)[keyof typeof Kind];

@@ -15,10 +15,7 @@ const failures: Readonly<Record<Exclude<Outcome, "replied">, readonly [NodeError
   unknown: ["UNKNOWN_MEMBER", `no member has this name; ${REQUEST_USAGE} with a member of node.alive()`],
   gone: ["MEMBER_GONE", "the member has failed or left"],
   leaving: ["MEMBER_GONE", "the member is leaving"],
-  old: [
-    "OLD_MEMBER",
-    "the member does not accept requests: it runs Serf or a version before 0.3.0, or was started with state: false",
-  ],
+  unsupported: ["OLD_MEMBER", "the member does not accept requests: it runs Serf, or was started with state: false"],
   unreachable: ["UNREACHABLE", "the member cannot be reached over TCP on its gossip port"],
   unsent: ["UNREACHABLE", "the connection closed before the request was sent; try again"],
   crowded: ["OVERLOADED", "this node or the member has too many connections in use; try again later"],

@@ -10,10 +10,6 @@
 import { requestMessageType } from "@hearsay/core";
 import { encodeUtf8, readUtf8 } from "@hearsay/wire";
 
-/** The first revision of the protocol with the message `closed`. */
-export const closedRevision = 4;
-/** The first revision with the message `headed`. */
-export const headersRevision = 4;
 export const maxHeaderBytes = 1024;
 
 /** The outcomes that a callee reports. */

@@ -10,7 +10,7 @@ test("refusals wait for a full connection, and those beyond the limit are counte
   const [sent, drops]: [unknown[], unknown[]] = [[], []];
   const send = (_: string, [head]: Uint8Array[]) => (isFull ? undefined : sent.push(readMessage(head!)!.kind));
   const drop = (reason: string) => drops.push(reason);
-  const scope = { name: "b", revision: 4, rng: new Rng(1), peers: new CapablePeers(), connections: { send }, drop };
+  const scope = { name: "b", rng: new Rng(1), peers: new CapablePeers(), connections: { send }, drop };
   const requests = new Requests(scope as never);
   requests.beginLeaving();
   for (let id = 0; id <= 32_768; id++) requests.onFrame({ name: "a" } as CapablePeer, requestHead(id, "x", 1000), 0);
