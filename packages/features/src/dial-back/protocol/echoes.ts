@@ -1,7 +1,7 @@
 /** Echoes: tests whether a new TCP connection to a member carries full-sized packets in both directions. */
 import type { ZoneScope } from "@hearsay/mesh/model/extension";
 import { dialMs } from "./extension.ts";
-import { decodePath, encodePath, PathKind, pathRevision } from "./path-messages.ts";
+import { decodePath, encodePath, PathKind } from "./path-messages.ts";
 
 /** "unknown": the member answers no echoes, or this process was too busy to tell. */
 export type EchoResult = "passed" | "failed" | "unknown";
@@ -26,7 +26,7 @@ export class Echoes {
 
   /** Includes failed members, because an unreachable member is often declared failed. */
   supports(name: string): boolean {
-    return (this.#scope.peers.find(name)?.revision ?? 0) >= pathRevision;
+    return this.#scope.peers.find(name) !== undefined;
   }
 
   isRunning(to: string): boolean {

@@ -15,7 +15,7 @@ class Pool extends PoolOfSerfs<ExtendedSerf, { type: string }> {
   /** The verdict of each node whenever it has changed. */
   readonly #verdicts = new Map<Node, string[]>();
 
-  /** Nodes whose name begins with "old" cannot dial back. All nodes join the first one. */
+  /** Nodes whose name begins with "plain" cannot dial back. All nodes join the first one. */
   constructor(members: readonly (string | Partial<SerfOptions>)[], seed = 1) {
     super({ seed });
     for (const one of members) this.add(typeof one === "string" ? { name: one } : one);
@@ -31,7 +31,7 @@ class Pool extends PoolOfSerfs<ExtendedSerf, { type: string }> {
   protected make({ extensions: _, ...options }: SerfOptions) {
     return new ExtendedSerf(options, [
       () => plain,
-      (scope) => (options.name.startsWith("old") ? {} : new DialBack(scope)),
+      (scope) => (options.name.startsWith("plain") ? {} : new DialBack(scope)),
     ]);
   }
 
@@ -58,7 +58,7 @@ test.each([
   ["UDP and TCP", ["a", "b", "c"], "UDP,TCP cut off"],
   ["UDP and TCP", ["a", "b"], "UDP,TCP cut off"],
   // One witness is too few where a second member exists.
-  ["UDP and TCP", ["a", "old", "c"], "UDP,TCP"],
+  ["UDP and TCP", ["a", "plain", "c"], "UDP,TCP"],
 ])("blocked %s in the pool %j is found within 30 s, and the fault ends with the block", (protocols, names, verdict) => {
   const pool = new Pool(names);
   const node = pool.nodes.at(-1)!;
@@ -95,7 +95,7 @@ test("a worker on the same host does not hide a block", () => {
 });
 
 test("members that cannot dial back get no request, and prove nothing", () => {
-  const pool = new Pool(["old-1", "old-2", "c"]);
+  const pool = new Pool(["plain-1", "plain-2", "c"]);
   pool.block(pool.nodes[2]!, "UDP and TCP");
   pool.world.run(60_000);
   expect(pool.verdictsOf(pool.nodes[2]!)).toEqual([]);
@@ -156,7 +156,7 @@ test("a member makes one check at its start, in a pool of any size", () => {
       pool.world.run(120_000);
       return requests.reduce((sum, { streams }) => sum + streams.nextAccepted - 1, 0);
     };
-    expect([opened("old"), opened("new")]).toEqual([0, size]);
+    expect([opened("plain"), opened("new")]).toEqual([0, size]);
   }
 });
 

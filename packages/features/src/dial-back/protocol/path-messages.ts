@@ -9,8 +9,6 @@
 import { pathMessageType } from "@hearsay/core";
 import { FixedReader, FixedWriter } from "@hearsay/wire";
 
-/** The first revision of the protocol with these messages. */
-export const pathRevision = 8;
 const maxPaddingBytes = 16 * 1024;
 
 export const PathKind = { echo: 0, question: 1, answer: 2, notice: 3 } as const;

@@ -5,11 +5,11 @@
  * A question travels both in a packet and on a stream. A node without TCP gets the answer in a packet, and a node with a wrong
  * advertised address gets it on its own stream.
  */
-import { Capability, type Endpoint, minStallMs, pathMessageType, type Rng, TokenBucket } from "@hearsay/core";
+import { type Endpoint, minStallMs, pathMessageType, type Rng, TokenBucket } from "@hearsay/core";
 import type { Extension, ExtensionEvent, ZoneScope } from "@hearsay/mesh/model/extension";
-import { type CapablePeer, isAble } from "@hearsay/mesh/peers/capable-peers";
+import type { CapablePeer } from "@hearsay/mesh/peers/capable-peers";
 import { Echoes, type EchoResult, maxStallMs, paddingBytes } from "./echoes.ts";
-import { DialBack, type DialBackEvent, dialMs, replyMs } from "./extension.ts";
+import { type DialBackEvent, dialMs, replyMs } from "./extension.ts";
 import { decodePath, encodePath, type Finding, PathKind } from "./path-messages.ts";
 
 /** Numbers of witnesses. A silent witness is in none of them. */
@@ -176,9 +176,8 @@ export class Witnesses implements Extension {
     this.#rounds.set(id, round);
     for (const name of names) {
       const witness = this.#scope.peers.find(name);
-      if (this.echoes.supports(name)) this.#sendQuestion(id, witness!, partner ?? name);
-      else if (isAble(witness, Capability.dialBack)) this.#requestDialBack(id, witness);
-      else continue;
+      if (!witness) continue;
+      this.#sendQuestion(id, witness, partner ?? name);
       round.awaited.add(name);
     }
     if (round.awaited.size === 0) this.#end(id, now);
@@ -195,14 +194,6 @@ export class Witnesses implements Extension {
         const answer = reply && decodePath(reply);
         if (answer?.kind === PathKind.answer) this.#onFinding(id, name, answer.finding);
       },
-    });
-  }
-
-  /** An older member tests no partner. If even its packets do not arrive, the probes that keep it alive replace that test. */
-  #requestDialBack(id: number, witness: CapablePeer): void {
-    this.#scope.get(DialBack).request(witness.endpoint, (arrived) => {
-      const failure = arrived.has("UDP") ? "reaches-neither" : "reaches-only-partner";
-      this.#onFinding(id, witness.name, arrived.has("TCP") ? "reaches-asker" : failure);
     });
   }
 
