@@ -1,9 +1,6 @@
 /** The crash of a quarter of a large pool: its traffic, and how members of each kind learn of it. */
-import { CrashExtension } from "@hearsay/features/detectors/protocol/crash/extension";
-import { decodeReports } from "@hearsay/features/detectors/protocol/crash/messages";
-import type { SerfOptions, Tags } from "@hearsay/serf";
 import { ExtendedPool } from "@hearsay/sim/pools/extended-pool";
-import { expect, it, vi } from "vitest";
+import { expect, it } from "vitest";
 
 const size = 64;
 const crashes = size / 4;
@@ -11,19 +8,6 @@ const pairs = crashes * (size - crashes);
 const nameOf = (i: number) => `worker-of-the-web-shop-${i}`;
 
 const settings = { seed: 1, nameOf, extensions: () => ({ isWhole: true }) };
-const isOlder = (name: string) => /[02468]$/.test(name);
-
-/** Every second member has revision 6. */
-class MixedPool extends ExtendedPool {
-  protected override make(options: SerfOptions) {
-    return super.make({ ...options, ...(isOlder(options.name) && { revision: 6 }) });
-  }
-
-  protected override tagsOf(name: string, tags: Tags): Tags {
-    const all = super.tagsOf(name, tags);
-    return isOlder(name) ? { ...all, hs: all.hs!.replace(/^\d+/, "6") } : all;
-  }
-}
 
 function crashQuarter(pool = new ExtendedPool(settings)) {
   const { world } = pool;
@@ -48,21 +32,6 @@ it("a survivor gets less than 900 bytes for each crashed member, and knows two o
   const observers = expect.stringMatching(/^worker\S+, worker/);
   for (const { serf } of survivors)
     expect(serf.why(nameOf(size - 1))).toContainEqual(expect.objectContaining({ type: "refused", observers }));
-});
-
-it("members of revision 6 get only full reports, and know as soon", () => {
-  const { world, survivors, unaware } = crashQuarter(new MixedPool(settings));
-  const gotShort = new Set<string>();
-  for (const { name, scope } of survivors) {
-    const detector = scope.get(CrashExtension);
-    vi.spyOn(detector, "handleMessage").mockImplementation((body, now) => {
-      decodeReports(body, () => void gotShort.add(name));
-      return CrashExtension.prototype.handleMessage.call(detector, body, now);
-    });
-  }
-  world.run(500);
-  expect(unaware()).toEqual([]);
-  expect(gotShort).toEqual(new Set(survivors.map(({ name }) => name).filter((name) => !isOlder(name))));
 });
 
 it("a single Serf agent suspects all crashed members within two seconds", () => {

@@ -1,6 +1,6 @@
 /**
- * The living members that take no part in the broadcast tree: Serf agents, and older versions. They get as many copies of each
- * broadcast as by memberlist's gossip, which chooses its receivers at random among all members.
+ * The living members that take no part in the broadcast tree: Serf agents, and members with `state: false`. They get as many
+ * copies of each broadcast as by memberlist's gossip, which chooses its receivers at random among all members.
  */
 import type { Rng } from "@hearsay/core";
 import type { OwnZone } from "@hearsay/mesh/peers/own-zone";

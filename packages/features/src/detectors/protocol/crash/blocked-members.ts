@@ -6,8 +6,6 @@
 import type { RapidGossip } from "@hearsay/mesh/rapid-gossip";
 import type { BlockedReport, CrashReport } from "./messages.ts";
 
-/** The first revision of the protocol with these reports. */
-export const blockedRevision = 4;
 /** Time for which a report holds: ms. Watchers dial at least every 72 s, and one report in `renewMs` spreads. */
 const keptMs = 120_000;
 const renewMs = 30_000;

@@ -2,13 +2,11 @@
  * The few members that judge a single crash in a large pool: those before the reported member on the ring, which include its watchers.
  * Reports spread only among these judges. Each judge sends the evidence, and later the dead message, straight to its share of the pool.
  *
- * A member that is no judge in its own view, or is of an older release, forwards a report to the whole pool. All members then judge.
+ * A member that is no judge in its own view forwards a report to the whole pool. All members then judge.
  */
 import { angleOf, Ring, type RingShape } from "@hearsay/mesh/peers/ring";
 import { watchRing } from "./watched-members.ts";
 
-/** The first revision of the protocol with reports of the kind "evidence". */
-export const juryRevision = 6;
 export const judgeCount = 8;
 const shape: RingShape = { ...watchRing, count: judgeCount, sides: -1 };
 

@@ -8,9 +8,6 @@ import { finish, hashText } from "@hearsay/mesh/peers/hash";
 import type { RecordFormat } from "@hearsay/mesh/rapid-gossip";
 import { type CrashReport, encodeReports, type ObserverReport, reportLength, type ShortReport } from "./messages.ts";
 
-/** The first revision of the protocol that reads short reports. */
-export const shortRevision = 7;
-
 interface Named {
   readonly name: string;
   readonly endpoint: Endpoint;
