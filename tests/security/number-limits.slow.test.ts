@@ -146,7 +146,7 @@ describe.each(audiences)("sent to %s", (audience) => {
     it.each(Object.keys(claims))("%s", (claim) => {
       const scene = new Scene(audience, mode === "enforce");
       const limit = () => alwaysAccepted + Math.floor(scene.pool.world.now / 1000);
-      // The last limits are those of earlier versions, and the end of the range.
+      // The last two limits are at the end of the range.
       const limits = [
         () => alwaysAccepted,
         limit,
@@ -330,7 +330,7 @@ describe.each(audiences)("sent to %s", (audience) => {
   });
 });
 
-describe("a claim above the limit, which Serf's agents and earlier versions believe", () => {
+describe("a claim above the limit, which Serf's agents believe", () => {
   const incarnation = 0xc000_0000;
   /** Incarnations above the limit that the subject sends after the input. */
   function answersTo(input: (scene: Scene) => void): number[] {

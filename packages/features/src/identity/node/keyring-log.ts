@@ -42,7 +42,7 @@ export class KeyringLog {
     this.#hasWarned = true;
     this.#logger?.warn(
       { member: name },
-      `keyring: ${name} cannot sign key queries; while the pool has such members (unsignedMembers, versions before 0.3.0), anyone with the encryption key can impersonate them to change the keyring`,
+      `keyring: ${name} cannot sign key queries; while the pool has such members (unsignedMembers), anyone with the encryption key can impersonate them to change the keyring`,
     );
     return true;
   }

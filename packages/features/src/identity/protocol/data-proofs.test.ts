@@ -31,7 +31,7 @@ const proofsOf = (name: string, start: number, mode: "observe" | "enforce" = "en
       keyOf: (member) => (member === "revoked" ? undefined : member),
       startOf: () => latestStart,
     },
-    (member) => member !== "old",
+    (member) => member !== "plain",
     () => 0,
   );
 const proof = proofsOf("a", 7).prove(statement);
@@ -46,7 +46,7 @@ describe("data of a member", () => {
     { of: "a", what: "signed before its last restart", given: earlier, enforce: "refused", observe: "accepted" },
     { of: "a", what: "with half a signature", given: proof.subarray(0, 30), enforce: "refused", observe: "accepted" },
     { of: "revoked", what: "whose key is not valid", given: proof, enforce: "refused", observe: "accepted" },
-    { of: "old", what: "whose version signs nothing", given: undefined, enforce: "accepted", observe: "accepted" },
+    { of: "plain", what: "that signs nothing", given: undefined, enforce: "accepted", observe: "accepted" },
     { of: "serf", what: "that needs no key", given: undefined, enforce: "accepted", observe: "accepted" },
   ] as const)("$what: $enforce", ({ of, given, enforce, observe }) => {
     expect(proofsOf("c", 1).judge(of, given, () => statement)).toBe(enforce);
@@ -76,7 +76,7 @@ describe("data of a member", () => {
 
 it("data without a signature are not sent to be believed: members of the mode enforce have to prove theirs", () => {
   const mustProve = (mode: "observe" | "enforce") =>
-    ["a", "old", "serf"].map((name) => proofsOf("c", 1, mode).mustProve(name));
+    ["a", "plain", "serf"].map((name) => proofsOf("c", 1, mode).mustProve(name));
   expect([mustProve("enforce"), mustProve("observe")]).toEqual([
     [true, false, false],
     [false, false, false],

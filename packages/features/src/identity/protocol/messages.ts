@@ -10,7 +10,7 @@
  *     0xed   7   reason, u8   key, space, name      the sender refuses the process with this key (or none) and name, in UTF-8
  *
  * The ticket (`ticket.ts`) may be missing. Types 4 to 6 go only to members with the capability `revocations`. Type 7 goes only to
- * processes of revision 2, also to those that do not sign.
+ * processes with the tag `hs`, also to those that do not sign.
  *
  * The claims prove themselves, so their senders need not be members yet.
  */

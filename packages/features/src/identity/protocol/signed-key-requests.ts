@@ -3,7 +3,7 @@
  * request. Members that cannot sign are the exception, so any holder of the encryption key can send a request in their name.
  */
 import type { MemberView } from "@hearsay/core";
-import { revisionOf } from "@hearsay/mesh/peers/capabilities";
+import { capabilitiesOf } from "@hearsay/mesh/peers/capabilities";
 import { decodeTags, type KeyGuard, type KeyVerdict } from "@hearsay/serf";
 import { encodeUtf8 } from "@hearsay/wire";
 import type { SignedClaims } from "./signed-claims.ts";
@@ -39,6 +39,6 @@ export class SignedKeyRequests implements KeyGuard {
 
   /** Whether requests in this member's name need no signature, although the mode is `enforce`. */
   isExempt({ name, meta }: MemberView): boolean {
-    return this.#isEnforced && (this.#claims.isUnsigned(name) || revisionOf(decodeTags(meta)) < 2);
+    return this.#isEnforced && (this.#claims.isUnsigned(name) || capabilitiesOf(decodeTags(meta)) === "");
   }
 }
