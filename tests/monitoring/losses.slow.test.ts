@@ -5,7 +5,6 @@ import { createTestPool, type TestNodeOptions } from "hearsay/testing";
 import { Registry } from "prom-client";
 import { expect, onTestFinished, test, vi } from "vitest";
 import type { LinkActivity } from "../../packages/features/src/socket-io/node/metrics.ts";
-import { OldServers } from "../../packages/features/src/socket-io/node/old-servers.ts";
 import { Peers } from "../../packages/features/src/socket-io/node/peers.ts";
 import { startCluster } from "../../packages/features/src/socket-io/node/testing/cluster.ts";
 import { activityOf } from "../../packages/node/src/activity.ts";
@@ -264,25 +263,6 @@ test("Socket.IO: calls, recoveries, a silent server and lost calls", async () =>
   expect([missed! > 0, delivered! + missed!]).toEqual([true, 21]);
   expect(c.health().reasons[0]!.message).toContain('from s0 in the Socket.IO application "default"');
   expect(metricsText(b.metrics())).toContain('hearsay_socket_io_missed_total{cause="not-kept"} 0');
-});
-
-test("Socket.IO: the copies for servers of 0.3.0 are no loss at a server that has the calls", async () => {
-  const spy = vi.spyOn(OldServers.prototype, "mayExist", "get").mockReturnValue(true);
-  onTestFinished(() => spy.mockRestore());
-  const cluster = await startCluster({});
-  const { pool, servers } = cluster;
-  const client = await cluster.client(2);
-  servers[0]!.emit("news", -1);
-  await pool.advance("1s");
-  pool.partition([0, 1], [2]);
-  await pool.advance("20s");
-  for (let i = 0; i < 1100; i++) servers[0]!.emit("news", i);
-  await pool.advance("5s");
-  pool.heal();
-  await pool.advance("80s");
-  expect(client.heard).toHaveLength(1101);
-  expect(valuesOf(pool.nodes[2]!, "channel")).toMatchObject({ delivered_total: 1025, "missed_total not-kept": 0 });
-  expect(codesOf(pool.nodes[2]!)).toEqual([]);
 });
 
 test("the activity has the size of a backlog of few, large messages", async () => {

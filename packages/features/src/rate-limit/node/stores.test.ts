@@ -117,6 +117,17 @@ test.each([2000, 90_000])("a block of Nest lasts %i ms on all servers, whatever 
   expect([await hit(1), await hit(0)]).toEqual([["1 false 0"], ["2 false 0"]]);
 });
 
+test("a member with state: false owns no keys, so the counts outlast its join and a leave beside it", async () => {
+  const { pool, stores, hit, first } = await setUp();
+  expect(await hit()).toEqual(keys.map(() => 1));
+  await pool.add({ name: "like-serf", state: false });
+  await pool.until(pool.nodes[2]!.leave());
+  expect(await hit(stores[1])).toEqual(keys.map(() => 2));
+  await pool.advance("5s");
+  expect(await hit()).toEqual(keys.map(() => 3));
+  expect(metric(first, "rate_limit_fallbacks_total")).toBe(0);
+});
+
 test("wrong options and malformed hits are refused", async () => {
   const { pool, first } = await setUp();
   for (const options of [{ timeout: 1 }, { timeoutMs: 0 }, { tags: "web" }])
