@@ -162,7 +162,7 @@ describe.each(kinds)("%s", (kind) => {
     async (version) => {
       await using fleet = await Fleet.open(kind, { size: 1 });
       await expect(fleet.start(version)).rejects.toMatchObject({ code: "BAD_OPTION" });
-      // As an earlier release starts it.
+      // Any member can write a plan, and a state file can hold one.
       await fleet.forge("\0rollout/app", {
         id: "x",
         version,

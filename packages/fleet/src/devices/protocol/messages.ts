@@ -19,7 +19,7 @@ import { addressBytes, addressText, deviceMessageType, type Endpoint } from "@he
 import { FixedReader, FixedWriter } from "@hearsay/wire";
 import { maxScheduleMs, msSinceWake, type Schedule } from "./schedule.ts";
 
-/** Largest report: bytes. Devices of revision 1 accept no larger orders either. */
+/** Largest report: bytes. Devices before 0.3.0 accept no larger orders either. */
 const maxReportBytes = 400;
 /** Largest orders, which contain a signed plan if the device asks for it: bytes. */
 export const maxOrderBytes = 16 * 1024;

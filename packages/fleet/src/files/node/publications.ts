@@ -14,7 +14,7 @@ import { NodeError } from "@hearsay/node/api/errors";
 import { decodeManifest, encodeManifest, type Manifest, signedBytes, withdrawalBytes } from "../protocol/manifest.ts";
 import type { FileNetwork } from "./file-network.ts";
 
-/** Follows the key of a publication in the key of its withdrawal. Earlier versions of Hearsay ignore these keys. */
+/** Follows the key of a publication in the key of its withdrawal. */
 const withdrawnSuffix = "\0withdrawn";
 /** How long the pool keeps a withdrawal: ms. */
 const withdrawalMs = 30 * 86_400_000;
@@ -134,7 +134,7 @@ export class Publications {
       const withdrawal = this.#signed({ ...manifest, publishedAt }, withdrawalBytes);
       const isWide = this.#network.isWide?.(key) ?? false;
       await this.#network.publish(key + withdrawnSuffix, encodeManifest(withdrawal), withdrawalMs, isWide);
-      // Members without `publishers`, and those of earlier versions, follow the key alone.
+      // Members without `publishers` follow the key alone.
       await this.#network.unpublish(key);
     }
   }

@@ -64,6 +64,7 @@ test("a roll-out to devices only", async () => {
     members: { healthy: 0, unhealthy: 0, pending: 0, failed: 0 },
     versions: [],
     problems: [],
+    findings: { count: 1, first: [{ name: "meter-17", isDevice: true, state: "unhealthy", text: "2.0: no radio" }] },
     devices,
   });
   expect(await stand.ok("rollout", "status", "firmware")).toBe(`roll-out    firmware 2.0, before 1.0
@@ -77,6 +78,7 @@ VERSION  DEVICES  HEALTHY
 1.0      1900     1900
 2.0      20       19
 
-meter-17  2.0: exit status 1: no radio
+NOW                STATE      REASON
+meter-17 (device)  unhealthy  2.0: no radio
 `);
 });

@@ -29,6 +29,7 @@ const status: RolloutStatus = {
     { version: "1.5", members: 2, healthy: 1 },
   ],
   problems: [{ member: "web-7", problem: "1.5: exit status 1: no space" }],
+  findings: { count: 1, first: [{ name: "web-7", state: "unhealthy", text: "1.5: exit status 1: no space" }] },
 };
 
 /** Lets the node show this roll-out, and accept any start without a change. */
@@ -98,7 +99,8 @@ VERSION  MEMBERS  HEALTHY
 1.4      78       78
 1.5      2        1
 
-web-7  1.5: exit status 1: no space
+NOW    STATE      REASON
+web-7  unhealthy  1.5: exit status 1: no space
 `);
   const read = JSON.parse(await stand.ok("rollout", "status", "-format=json", "app"));
   expect(read).toEqual({ ...status, time: status.time.toISOString() });
@@ -129,6 +131,7 @@ test("members and devices, a limit, and no earlier version", async () => {
     atLeast: 2,
     aggregate: { name: "errors", most: 0.5 },
     problems: [],
+    findings: { count: 1, first: [{ name: "d-7", isDevice: true, state: "unhealthy", text: "no radio" }] },
     devices: {
       healthy: 19,
       unhealthy: 1,
@@ -156,7 +159,8 @@ VERSION  MEMBERS  HEALTHY
 VERSION  DEVICES  HEALTHY
 1.5      20       19
 
-d-7  no radio
+NOW           STATE      REASON
+d-7 (device)  unhealthy  no radio
 `);
   show({ ...mixed, phase: "paused" });
   expect(await stand.ok("rollout", "status", "app")).not.toContain("waiting");

@@ -203,7 +203,7 @@ function findingsTable(title: string, { count, first }: RolloutFindings): string
 }
 
 function text(status: RolloutStatus): string {
-  const { name, version, from, time, members, versions, problems, findings, causes, warnings = [], devices } = status;
+  const { name, version, from, time, members, versions, findings, causes, warnings = [], devices } = status;
   // Devices alone take the place of the members.
   const isForDevices = devices !== undefined && versions.length === 0;
   const facts = [
@@ -225,11 +225,5 @@ function text(status: RolloutStatus): string {
   if (devices) parts.push(versionTable(devices.versions));
   if (findings?.count) parts.push(findingsTable("NOW", findings));
   if (causes?.count) parts.push(findingsTable(status.phase === "back" ? "AT THE ROLLBACK" : "AT THE STOP", causes));
-  // Agents of earlier versions have no findings.
-  const all = [
-    ...problems.map(({ member, problem }) => [member, problem]),
-    ...(devices?.problems ?? []).map(({ device, problem }) => [device, problem]),
-  ];
-  if (!findings && all.length > 0) parts.push(table(all));
   return parts.join("\n");
 }

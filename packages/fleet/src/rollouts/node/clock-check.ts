@@ -4,11 +4,11 @@
  */
 
 import { stateDefaults } from "@hearsay/features/state/protocol/config/config";
-import { revisionOf } from "@hearsay/mesh/peers/capabilities";
+import { capabilitiesOf } from "@hearsay/mesh/peers/capabilities";
 import { NodeError } from "@hearsay/node/api/errors";
 import type { NodePort } from "@hearsay/node/port/node-port";
 
-/** Name of the query. Only members of revision 2 get it, and their programs do not. The answer is ms since 1970, in decimal. */
+/** Name of the query. Only members with the tag `hs` get it, and their programs do not. The answer is ms since 1970, in decimal. */
 export const clockQuery = "_hearsay_clock";
 const MOST_ASKED = 5;
 const TIMEOUT_MS = 2000;
@@ -21,7 +21,7 @@ export async function requireRightClock(port: NodePort, self: string, signal: Ab
   if (port.scheduler.time.isCommon) return;
   const able = port
     .members()
-    .filter((one) => one.status === "alive" && one.name !== self && revisionOf(one.reservedTags) >= 2);
+    .filter((one) => one.status === "alive" && one.name !== self && capabilitiesOf(one.reservedTags) !== "");
   const step = Math.ceil(able.length / MOST_ASKED);
   // Long names would exceed the size limit of a query.
   const filterNodes = able

@@ -4,6 +4,7 @@ import { expect, test } from "vitest";
 import { errorText, plainText } from "../../../../node/src/testing/plain-text.ts";
 import type { DeviceCount, GatewayCount } from "../protocol/device-count.ts";
 import type { Report } from "../protocol/member.ts";
+import { emptyRecords } from "../protocol/testing/empty-records.ts";
 import type { RolloutStartOptions } from "./model/rollout-api.ts";
 import { changeRollout, startRollout } from "./operator.ts";
 import { deviceOverview, statusOf } from "./progress/status.ts";
@@ -208,7 +209,7 @@ const deviceCount = (id: string, cutoff: number): DeviceCount => ({
     { version: "2", devices: 3, healthy: 2 },
   ],
   problems: [{ device: "d", problem: "no space" }],
-  rollout: { id, cutoff, stage, silent: 0 },
+  rollout: { id, cutoff, stage, silent: 0, ...emptyRecords },
   positions: [],
 });
 const gatewayCount = (count: DeviceCount): GatewayCount => ({

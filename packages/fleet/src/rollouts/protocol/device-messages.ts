@@ -1,6 +1,6 @@
 /**
  * What a device reports to its gateway about a roll-out, and what the gateway answers. Both are JSON, and small, because they travel
- * with the check-in of each wake-up. Revision 1 ignores the elements after `problem` and after the time limit.
+ * with the check-in of each wake-up. Devices before 0.3.0 send no flags, and ignore the elements after the time limit.
  *
  *     report   [name, period in ms, health, version, target, id, before, problem, flags]   [name "", period]: takes part in no roll-out
  *     order    [id, running, version, new, file, time limit in ms, files required, signed roll-out]   version "": any

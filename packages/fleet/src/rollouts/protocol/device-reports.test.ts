@@ -12,11 +12,12 @@ import { DeviceReports } from "./device-reports.ts";
 import type { Report } from "./member.ts";
 import { shareOf } from "./share.ts";
 import { cutoffOver } from "./stage.ts";
+import { emptyLog, emptyRecords } from "./testing/empty-records.ts";
 
 const gate = { healthy: 0.99, forMs: 60_000, atLeast: 1 };
 const plan = { id: "x", version: "2", stages: [0.1, 1], gate };
 const marks = { stage: 0, cutoff: 0.5, isComplete: false, isPaused: false };
-const rollouts = new Map([["app", { plan, marks }]]);
+const rollouts = new Map([["app", { plan, marks, ...emptyLog }]]);
 const old: Report = { version: "1", health: "healthy" };
 const hour = 3_600_000;
 
@@ -80,7 +81,7 @@ test("devices that fall silent after the new version count as lost, if others do
       others: 100 - othersAway,
       othersAway,
     };
-    const rollout: RolloutCount = { id: "x", cutoff: 0.5, stage, silent };
+    const rollout: RolloutCount = { id: "x", cutoff: 0.5, stage, silent, ...emptyRecords };
     const one = { devices: 0, away: 0, versions: [], problems: [], positions: [], rollout };
     return countDevices(plan, marks, [one])!.lost;
   };

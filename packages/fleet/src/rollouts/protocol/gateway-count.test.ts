@@ -4,6 +4,7 @@ import { addCounts, countDevices, type DeviceCount, readGatewayCount } from "./d
 import { DeviceReports, type KnownRollout } from "./device-reports.ts";
 import type { Report } from "./member.ts";
 import { shareOf } from "./share.ts";
+import { emptyLog, emptyRecords } from "./testing/empty-records.ts";
 
 const second = 1000;
 const minute = 60 * second;
@@ -12,7 +13,7 @@ const day = 24 * hour;
 const plan = { id: "x", version: "2", stages: [0.1, 1], gate: { healthy: 1, forMs: 0, atLeast: 1 } };
 const marks = { stage: 0, cutoff: 0.5, isComplete: false, isPaused: false };
 const known = (changes: Partial<KnownRollout["marks"]> = {}) =>
-  new Map([["app", { plan, marks: { ...marks, ...changes } }]]);
+  new Map([["app", { plan, marks: { ...marks, ...changes }, ...emptyLog }]]);
 const old: Report = { version: "1", health: "healthy" };
 const has = (version: string, health: Report["health"] = "healthy"): Report => ({ version, health, rollout: "x" });
 /** Devices of the stage, and others. */
@@ -58,7 +59,7 @@ test("versions, problems, positions and the stage of one roll-out", () => {
           { device: e, problem: "2: unhealthy" },
         ],
         findings: {
-          count: 4,
+          count: 5,
           moving: 2,
           first: expect.arrayContaining([{ name: b, state: "unhealthy", text: "2: no network" }]),
         },
@@ -66,6 +67,8 @@ test("versions, problems, positions and the stage of one roll-out", () => {
           id: "x",
           cutoff: 0.5,
           silent: 0,
+          unaccounted: emptyRecords.unaccounted,
+          unwoken: { ...emptyRecords.unwoken, awaited: 1 },
           stage: { healthy: 1, unhealthy: 2, pending: 2, lost: 0, away: 0, others: 1, othersAway: 0 },
         },
       },
@@ -178,7 +181,7 @@ test("the devices of a stage are those of all gateways, once all have counted it
     versions: [],
     problems: [],
     positions: [],
-    rollout: { id, cutoff, stage, silent: 0 },
+    rollout: { id, cutoff, stage, silent: 0, ...emptyRecords },
   });
   const sum = { healthy: 2, unhealthy: 4, pending: 6, lost: 8, away: 10, others: 12, othersAway: 14 };
   expect([addCounts([stage, stage]), countDevices(plan, marks, [count(), count()])]).toEqual([sum, sum]);
@@ -191,7 +194,9 @@ test("more devices must fall silent in the stage than outside it until the versi
   const lostOf = (silent: number, counts: object) => {
     const stage = { ...addCounts([]), ...counts, away: silent + 4 };
     const one = { devices: 0, away: 0, versions: [], problems: [], positions: [] };
-    const sum = countDevices(plan, marks, [{ ...one, rollout: { id: "x", cutoff: 0.5, stage, silent } }])!;
+    const sum = countDevices(plan, marks, [
+      { ...one, rollout: { id: "x", cutoff: 0.5, stage, silent, ...emptyRecords } },
+    ])!;
     expect(sum.away + sum.lost).toBe(silent + 4 + (stage.lost ?? 0));
     return sum.lost - stage.lost;
   };
@@ -218,7 +223,7 @@ test("the lists of another gateway are shortened, and their wrong entries left o
     versions: many({ version: "1", devices: 1, healthy: 1 }),
     problems: many({ device: "a", problem: "p" }),
     positions: many(0.5),
-    rollout: { id: "x", cutoff: 1, stage, silent: 0 },
+    rollout: { id: "x", cutoff: 1, stage, silent: 0, ...emptyRecords },
   };
   const gateway = { devices: 1, away: 0, longestPeriodMs: 0, isLearning: true };
   const read = (one: object) => readGatewayCount({ ...gateway, rollouts: { app: { ...app, ...one } } })!.rollouts.app;
@@ -238,6 +243,8 @@ test("the lists of another gateway are shortened, and their wrong entries left o
   expect(read({ versions: counts })!.versions).toEqual([]);
   for (const wrong of [{ id: 1 }, { cutoff: "1" }, { silent: -1 }, { stage: { ...stage, lost: 0.5 } }])
     expect(read({ rollout: { ...app.rollout, ...wrong } })).not.toHaveProperty("rollout");
+  for (const missing of [{ unaccounted: undefined }, { unwoken: undefined }])
+    expect(read({ rollout: { ...app.rollout, ...missing } })).not.toHaveProperty("rollout");
   for (const wrong of [{ devices: -1 }, { away: "1" }]) expect(read(wrong)).toBeUndefined();
   const some = readGatewayCount({ ...gateway, rollouts: { a: null, b: 5, app } })!.rollouts;
   expect([Object.keys(some), some.app]).toEqual([["app"], read({})]);

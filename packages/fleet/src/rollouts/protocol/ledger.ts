@@ -135,14 +135,6 @@ export class Ledger {
     return moved;
   }
 
-  /** Closes the installations that `unaccounted` would count. */
-  closeUnaccounted(answersFor: (gateway: string) => boolean, isRemembered: (device: string) => boolean): void {
-    for (const installations of this.#open.values()) {
-      for (const [id, { gateway, device }] of installations)
-        if (answersFor(gateway) && (device === undefined || !isRemembered(device))) this.#close([id]);
-    }
-  }
-
   /** Closes the installations whose devices have been silent for too long. */
   closeSilent(isTooLong: SilenceTest, now: number): void {
     for (const installations of this.#open.values()) {

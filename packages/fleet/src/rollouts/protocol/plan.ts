@@ -26,11 +26,11 @@ export interface Plan {
   readonly revoked?: readonly string[];
   /** Versions of earlier roll-outs that were stopped before their last stage had passed. Members keep them, but never roll back to them. */
   readonly unproven?: readonly string[];
-  /** No member applies a version without its file. Members of revision 1 ignore this. */
+  /** No member applies a version without its file. */
   readonly requiresFiles?: true;
   /** The version is a published file with the name of the roll-out. Members fetch it before they apply the version. */
   readonly isFile?: true;
-  /** Time in which a member has to fetch and apply a version: ms. Members of earlier versions ignore it. */
+  /** Time in which a member has to fetch and apply a version: ms. */
   readonly applyTimeoutMs?: number;
   /** Share of the members in each stage, in rising order. The last one is 1, or the roll-out ends before all have the version. */
   readonly stages: readonly number[];

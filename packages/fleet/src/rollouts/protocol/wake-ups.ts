@@ -3,7 +3,7 @@
  * check and still break the sleep timer or the next boot, and the last report of such a device says that it is healthy.
  */
 
-import { type DeviceCount, usuallySilent } from "./device-count.ts";
+import { type RolloutCount, usuallySilent } from "./device-count.ts";
 import { isNetworkFault, judge, type StageCount } from "./gate.ts";
 import type { Gate } from "./plan.ts";
 
@@ -23,13 +23,11 @@ export type WakeUps = "woken" | "too-few" | "none-yet" | "none";
 export function judgeWakeUps(
   gate: Gate,
   stage: StageCount,
-  counts: readonly DeviceCount[],
+  counts: readonly RolloutCount[],
   hasAnyWoken: boolean,
 ): WakeUps {
   const sum = { awaited: 0, latecomers: 0, missed: 0, unheard: 0, pending: 0 };
-  for (const { rollout } of counts) {
-    // Devices may wake up at an older gateway, which does not report that.
-    if (!rollout?.unwoken) return "woken";
+  for (const rollout of counts) {
     const { awaited, latecomers, missed, sampled } = rollout.unwoken;
     sum.awaited += awaited;
     sum.latecomers += latecomers;

@@ -3,7 +3,7 @@
  * that these devices still count after a change of the gateways. No device waits for a place in the sample.
  */
 
-import { countsWakeUps, type Unaccounted } from "../../protocol/device-count.ts";
+import type { Unaccounted } from "../../protocol/device-count.ts";
 import { expectedPeriod, isAway, isForgotten } from "../../protocol/device-reports.ts";
 import type { Plan } from "../../protocol/plan.ts";
 import { type LedgerContext, type LedgerKind, LedgerStore } from "./ledger-store.ts";
@@ -11,7 +11,6 @@ import { type LedgerContext, type LedgerKind, LedgerStore } from "./ledger-store
 const sampleKind: LedgerKind = {
   list: "canaries",
   most: 100,
-  isKeptBy: countsWakeUps,
   // A new gateway needs one more period to learn how many devices fall silent outside the stage.
   isLost: (silentMs, periodMs) => isAway(silentMs - periodMs, periodMs),
   writeProblem: "failed to record which devices are canaries, so this gateway will lose track of them if it restarts",

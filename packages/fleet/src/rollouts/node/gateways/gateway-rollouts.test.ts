@@ -244,24 +244,6 @@ test("a pause during the wait leaves only the installation of a device that has 
   expect(await openLater()).toBe(1);
 });
 
-test("installations that may have succeeded at an older gateway do not count after its upgrade", async () => {
-  const { announce, counts, openLater, own, plan, pool, state } = await inFirstStage();
-  await announce("d1");
-  await announce("d2");
-  await own.writeInstallations("app", plan, { gateway: "gone", open: [7], closed: [], periodMs: 60_000, successes: 0 });
-  expect(await openLater()).toBe(3);
-  const count = counts.at(-1)!.count!;
-  const { unaccounted: _, ...rollout } = count.rollouts.app!.rollout!;
-  const older = pool.join("other");
-  await older.reportDevices({ ...count, rollouts: { app: { ...count.rollouts.app!, rollout } } });
-  state.gateways = ["gw", "other"];
-  state.isMoved = (device) => device === "d2";
-  await openLater();
-  await older.reportDevices(undefined);
-  expect(await openLater()).toBe(1);
-  expect(counts.at(-1)!.count!.rollouts.app!.rollout!.unaccounted).toMatchObject({ pending: 0, lost: 0 });
-});
-
 test.each(["1", "2"])(
   "a device that has reported version %s here and succeeds elsewhere is not lost",
   async (version) => {

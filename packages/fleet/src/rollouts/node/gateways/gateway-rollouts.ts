@@ -13,7 +13,7 @@ import {
   isDeviceVersion,
   maxDeviceVersionBytes,
 } from "../../protocol/device-messages.ts";
-import { DeviceReports, hasTried, type KnownRollout } from "../../protocol/device-reports.ts";
+import { DeviceReports, hasTried, type KnownRollout, type LoggedRollout } from "../../protocol/device-reports.ts";
 import { judge as judgeStage } from "../../protocol/gate.ts";
 import { countStage, fallbackOf, keyPrefix, originOf, type Report, wantedVersion } from "../../protocol/member.ts";
 import { applyTimeoutOf, isOpen, type Plan, phaseOf, versionProblem } from "../../protocol/plan.ts";
@@ -148,7 +148,7 @@ export class GatewayRollouts {
     if (!known || !report) return order;
     const { plan, marks } = known;
     const version = wantedVersion(plan, marks, shareOf(plan.id, device), report);
-    // Devices of revision 1 would apply any version.
+    // Devices before 0.3.0 would apply any version.
     if (version === undefined || !isDeviceVersion(version) || versionProblem(version)) return order;
     const isNew = version === plan.version;
     // Only the end of a roll-out cannot be changed by records that are still to come.
@@ -160,7 +160,7 @@ export class GatewayRollouts {
     return { ...order, version, isNew, isFile, requiresFile, timeoutMs: applyTimeoutOf(plan) };
   }
 
-  /** Tells the pool of the first installation, for judges that cannot rely on the records of installations. */
+  /** Tells the pool that a device has begun to install the version. */
   #noteBegin(name: string, plan: Plan, report: Report): void {
     const { records } = this.#context;
     if (report.rollout !== plan.id || report.target !== plan.version || records.hasBegun(name, plan)) return;
@@ -249,7 +249,7 @@ export class GatewayRollouts {
     const { records } = this.#context;
     const wanted = new Map<string, readonly string[]>();
     for (const [name, { plan, marks }] of rollouts) {
-      // Older gateways name no images, but count the versions of their devices.
+      // A failed gateway names no images, but its last count has the versions of its devices.
       const counted = records.gateways().flatMap(({ count }) => count.rollouts[name]?.versions ?? []);
       const origins = [...this.#reports.originsOf(name, plan), ...counted.map(({ version }) => version)];
       const fallbacks = origins.flatMap((origin) => fallbackOf(plan, origin) ?? []);
@@ -266,7 +266,7 @@ export class GatewayRollouts {
     const others = this.#context.records.gateways().filter(({ name }) => name !== this.#context.self);
     const longest = Math.max(0, ...others.map(({ count }) => count.longestPeriodMs));
     const operators = this.#context.records.operators()?.map(keyPrefix);
-    const logged = new Map<string, KnownRollout>();
+    const logged = new Map<string, LoggedRollout>();
     for (const [name, known] of rollouts) {
       const log = this.#logs.get(name);
       const unaccounted = log?.count() ?? noDevices;

@@ -1,7 +1,7 @@
 /** A gateway's write-ahead log for one roll-out: puts each installation into the pool's records before the device may begin it. */
 
 import { pause } from "@hearsay/node/time/pause";
-import { isOlderGateway, type Unaccounted } from "../../protocol/device-count.ts";
+import type { Unaccounted } from "../../protocol/device-count.ts";
 import { expectedPeriod, hasTried, isAway } from "../../protocol/device-reports.ts";
 import type { Ledger } from "../../protocol/ledger.ts";
 import { type Report, targetOf } from "../../protocol/member.ts";
@@ -14,7 +14,6 @@ const SPREAD_MS = 500;
 
 const installationsKind: LedgerKind = {
   list: "devices",
-  isKeptBy: (count) => !isOlderGateway(count),
   isLost: isAway,
   writeProblem: "failed to record installations, so canary updates are on hold",
 };

@@ -5,7 +5,7 @@ import type { Logger } from "@hearsay/node/api/api";
 import { rendezvous } from "@hearsay/node/selection/rendezvous";
 import { pause } from "@hearsay/node/time/pause";
 import type { TimeSource } from "@hearsay/node/time/scheduler";
-import type { DeviceCount, Unaccounted } from "../../protocol/device-count.ts";
+import type { Unaccounted } from "../../protocol/device-count.ts";
 import type { DeviceReports } from "../../protocol/device-reports.ts";
 import { capacityOf, closedPerOpen, compacted, type InstallationRecord } from "../../protocol/installations.ts";
 import { Ledger, type SilenceTest } from "../../protocol/ledger.ts";
@@ -31,8 +31,6 @@ export interface LedgerKind {
   readonly list: DeviceList;
   /** Most devices in one gateway's record. Default: as many as fit. */
   readonly most?: number;
-  /** Whether the gateway that has published this count keeps such a record. */
-  readonly isKeptBy: (count: DeviceCount) => boolean;
   /** Whether a device that is in no gateway's memory counts as lost. */
   readonly isLost: SilenceTest;
   /** The warning about a failed write. */
@@ -85,8 +83,7 @@ export class LedgerStore {
     this.#read();
     if (this.#isChanged(this.ledger.record)) void this.write();
     const counting = records.gateways().filter(({ isReachable, count }) => isReachable && count.rollouts[this.#name]);
-    const recording = counting.filter(({ count }) => this.#kind.isKeptBy(count.rollouts[this.#name]!));
-    const names = [...new Set([self, ...recording.map(({ name }) => name)])];
+    const names = [...new Set([self, ...counting.map(({ name }) => name)])];
     const former = this.#stored.map(({ gateway }) => gateway).filter((gateway) => !names.includes(gateway));
     const inherited = new Set(former.filter((gateway) => rendezvous(gateway, names)[0] === self));
     // A gateway that has just started may have outdated copies.
@@ -94,11 +91,6 @@ export class LedgerStore {
       this.#compact(inherited);
     const answersFor = (gateway: string) => gateway === self || inherited.has(gateway);
     const isRemembered = (device: string) => reports.has(device);
-    if (recording.length < counting.length) {
-      // These devices may have reported to an older gateway, which closes no entry.
-      this.ledger.closeUnaccounted(answersFor, isRemembered);
-      void this.write();
-    }
     return this.ledger.unaccounted(answersFor, isRemembered, time.now(), this.#kind.isLost);
   }
 

@@ -7,9 +7,8 @@ import type { Logger } from "@hearsay/node/api/api";
 import {
   addCounts,
   countDevices,
-  countsWakeUps,
   type DeviceCount,
-  isOlderGateway,
+  type RolloutCount,
   type Unaccounted,
   usuallySilent,
 } from "../../protocol/device-count.ts";
@@ -100,11 +99,12 @@ export class StageJudge {
     const withBlocked = { ...count, pending: count.pending - blocked, unhealthy: count.unhealthy + blocked };
     const observed = isFirst ? "widen" : gate.watch.observe(withBlocked, now, isExceeded, lacksMean);
     const longestPeriodMs = Math.max(0, ...gateways.map(({ count: { longestPeriodMs: ms } }) => ms));
-    const wakeUps = judgeWakeUps(plan.gate, count, devices, records.hasWoken(this.#name, plan));
+    const ofRollout = devices.flatMap(({ rollout }) => rollout ?? []);
+    const wakeUps = judgeWakeUps(plan.gate, count, ofRollout, records.hasWoken(this.#name, plan));
     const isEmpty = devices.length > 0 && insideOf(deviceStage) === 0;
-    const hasVanished = isEmpty && this.#mayHaveBricked(plan, devices);
+    const hasVanished = isEmpty && this.#mayHaveBricked(plan);
     const settled = hasVanished ? "fail" : withWakeUps(observed, wakeUps);
-    const isIncomplete = () => isLearning || !this.#countsAllRecords(plan, devices);
+    const isIncomplete = () => isLearning || !this.#countsAllRecords(plan, ofRollout);
     const verdict = settled !== "wait" && observed !== "fail" && isIncomplete() ? "wait" : settled;
     if (verdict !== gate.verdict) Object.assign(gate, { verdict, since: now });
     const failsBySilence = hasVanished || (wakeUps === "none" && observed !== "fail");
@@ -135,31 +135,30 @@ export class StageJudge {
     });
   }
 
-  /** Whether each record with open entries is in the count of a living gateway. Beside a gateway that lacks a kind of record, that kind does not count. */
-  #countsAllRecords(plan: Plan, devices: readonly DeviceCount[]): boolean {
-    const isCounted = (list: DeviceList, counts: readonly (Unaccounted | undefined)[]) => {
-      const counted = new Set(counts.flatMap((count) => count?.gateways ?? []));
+  /** Whether each record with open entries is in the count of a living gateway. */
+  #countsAllRecords(plan: Plan, ofRollout: readonly RolloutCount[]): boolean {
+    const isCounted = (list: DeviceList, counts: readonly Unaccounted[]) => {
+      const counted = new Set(counts.flatMap(({ gateways }) => gateways));
       const records = compacted(this.#context.records.installations(this.#name, plan, list));
       return records.every(({ gateway, open }) => open.length === 0 || counted.has(gateway));
     };
-    if (devices.some(isOlderGateway)) return true;
-    const installations = devices.map(({ rollout }) => rollout?.unaccounted);
-    const samples = devices.map(({ rollout }) => rollout?.unwoken?.sampled);
-    return isCounted("devices", installations) && (!devices.every(countsWakeUps) || isCounted("canaries", samples));
+    const installations = ofRollout.map(({ unaccounted }) => unaccounted);
+    const samples = ofRollout.map(({ unwoken }) => unwoken.sampled);
+    return isCounted("devices", installations) && isCounted("canaries", samples);
   }
 
   /**
-   * For a stage of which the gateways know no device: whether the version may be the cause. The records lack the installations of older
-   * gateways, and the devices that fell silent after a success. A stage tolerates a few of the latter, once a device has woken again.
+   * For a stage of which the gateways know no device: whether the version may be the cause. The records lack the devices that
+   * fell silent after a success. A stage tolerates a few of those, once a device has woken again.
    */
-  #mayHaveBricked(plan: Plan, devices: readonly DeviceCount[]): boolean {
+  #mayHaveBricked(plan: Plan): boolean {
     const { records } = this.#context;
     if (!records.hasBegun(this.#name, plan)) return false;
     // Only devices with a period enter the sample.
     const awaitsWakeUp = records.installations(this.#name, plan, "canaries").length > 0;
-    if (awaitsWakeUp && devices.every(countsWakeUps) && !records.hasWoken(this.#name, plan)) return true;
+    if (awaitsWakeUp && !records.hasWoken(this.#name, plan)) return true;
     const successes = records.installations(this.#name, plan).reduce((sum, record) => sum + record.successes, 0);
-    return devices.some(isOlderGateway) || successes === 0 || successes > usuallySilent;
+    return successes === 0 || successes > usuallySilent;
   }
 
   /** The pending members of the stage whose time limit has passed: they miss the plan, or wait for its file without a limit. */

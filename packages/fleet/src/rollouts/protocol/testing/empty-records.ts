@@ -1,0 +1,13 @@
+/** The counts of a gateway whose records of installations and canaries are empty. */
+import type { Unaccounted } from "../device-count.ts";
+
+const noDevices: Unaccounted = { pending: 0, lost: 0, gateways: [] };
+
+/** For a `LoggedRollout`. */
+export const emptyLog = { markedAt: 0, unaccounted: noDevices, sampled: noDevices };
+
+/** For a `RolloutCount`. */
+export const emptyRecords = {
+  unaccounted: noDevices,
+  unwoken: { awaited: 0, latecomers: 0, missed: 0, sampled: noDevices },
+};
