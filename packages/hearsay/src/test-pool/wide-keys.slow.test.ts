@@ -72,9 +72,7 @@ test("nothing is changed while a zone cannot be reached, is not encrypted, or a 
   const [pool, node] = await startZones([...nodesOf("eu", 3), ...nodesOf("us", 2), ...nodesOf("lab", 1, plain)]);
   const notReady = (message: string) => ({ code: "ZONES_NOT_READY", message: expect.stringContaining(message) });
   const install = () => pool.until(node.keys.install(next, all), "5m");
-  await expect(install()).rejects.toMatchObject(
-    notReady("lab: its bridges run an older version or do not use encryption"),
-  );
+  await expect(install()).rejects.toMatchObject(notReady("lab: its bridges do not use encryption"));
   const lab = pool.nodes[5]!;
   await expect(lab.keys.install(next, all)).rejects.toMatchObject({ code: "UNSUPPORTED" });
   await pool.until(lab.leave());

@@ -4,7 +4,7 @@
  */
 
 import { warnOnce } from "@hearsay/node/log/process-warning";
-import type { AggregateSummary } from "../../levels/protocol/messages.ts";
+import type { NoticeAggregate } from "../../levels/protocol/messages.ts";
 import type { AggregateEstimate } from "../protocol/aggregate-config.ts";
 import type { AggregateReading } from "./aggregate-api.ts";
 
@@ -44,7 +44,7 @@ export function readingFor(estimate: AggregateEstimate): AggregateReading {
  */
 export function wideReading(
   own: AggregateReading | undefined,
-  all: AggregateSummary | undefined,
+  all: NoticeAggregate | undefined,
   now: number,
 ): AggregateReading | undefined {
   if (!own || !all) return undefined;

@@ -10,11 +10,9 @@ import {
 } from "../protocol/key-messages.ts";
 import { changeKeysOfAll } from "./key-change.ts";
 
-type Counts = Omit<ZoneKeyResult, "devices" | "failed">;
-
 const key = Buffer.alloc(16, 1);
 const name = key.toString("base64");
-const result = (changes: Partial<Counts> = {}): Counts => ({
+const result = (changes: Partial<ZoneKeyResult> = {}): ZoneKeyResult => ({
   error: "",
   nodes: 2,
   responses: 2,
@@ -23,6 +21,7 @@ const result = (changes: Partial<Counts> = {}): Counts => ({
   silent: [],
   keys: { [name]: 2 },
   primaryKeys: {},
+  devices: null,
   ...changes,
 });
 const failed = result({ error: "1/2 nodes reported failure", errors: 1, messages: { b: "disk full" } });
@@ -34,7 +33,8 @@ function setUp(answers: Answers = {}, known = 4, zones = ["as", "sa", "us"], lis
   const asked: string[] = [];
   const change = async (operation: string): Promise<KeyResult> => {
     asked.push(`eu ${operation}`);
-    return { ok: true, ...result() };
+    const { devices: _, failed: __, ...counts } = result();
+    return { ok: true, ...counts };
   };
   const ask = async ({ zone, operation }: { zone: string; operation: string }): Promise<ZoneKeyReply | undefined> => {
     if (zone === "") return { type: "zones", zones: zones.map((one) => ({ zone: one, problem: "" })) };
@@ -101,15 +101,15 @@ test("the error names ten zones at most", async () => {
   );
 });
 
-test("the count of devices is incomplete behind an older bridge, and in a zone that has not answered", async () => {
+test("the count of devices is incomplete in a zone that has not answered", async () => {
   const counted = { ...result(), devices: { keys: { [name]: 5 }, incomplete: [] } };
   const { devices } = await setUp({ as: { type: "result", result: counted }, us: undefined }).run("remove");
-  const incomplete = ["sa: a bridge running version 0.6.0 or older cannot report on gateways", "us: no answer"];
+  const incomplete = ["us: no answer"];
   expect(devices).toEqual({ keys: { [name]: 5 }, incomplete });
 });
 
 test("the failed members of another zone cross the bridges, and do not stop the change", async () => {
-  const sent = encodeZoneKeyReply({ type: "result", result: { ...result(), devices: null, failed: ["c"] } });
+  const sent = encodeZoneKeyReply({ type: "result", result: result({ failed: ["c"] }) });
   const all = await setUp({ sa: decodeZoneKeyReply(sent) }).run("install");
   expect(all).toMatchObject({ ok: true, failed: ["c.sa"] });
   expect(all.zones!.map((zone) => zone.failed)).toEqual([undefined, undefined, ["c"], undefined]);

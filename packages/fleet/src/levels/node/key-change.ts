@@ -15,7 +15,7 @@ const ATTEMPTS = 3;
 /** Number of zones that an error names. */
 const MAX_NAMED = 10;
 
-/** The problem of a zone without a living bridge, as bridges of all versions report it. */
+/** The problem of a zone without a living bridge, as the bridges of other zones report it. */
 export const UNREACHABLE = "cannot be reached";
 const ZONE_BY_ZONE =
   "restore the link, or rotate the key zone by zone: omit the scope, and do each step in every zone before the next step";
@@ -41,6 +41,7 @@ const nothing: ZoneKeyResult = {
   silent: [],
   keys: {},
   primaryKeys: {},
+  devices: null,
 };
 
 interface Outcome {
@@ -84,7 +85,7 @@ export async function changeKeysOfAll(
 async function findOthers({ known, ask }: ZonesToChange): Promise<readonly ReachableZone[]> {
   const reply = await ask(listOf(""));
   if (reply?.type !== "zones") {
-    const reason = "no bridge in this zone can change keys: the bridges are being replaced or run an older version";
+    const reason = "no bridge in this zone can change keys: the bridges are being replaced or do not use encryption";
     throw notReady(reply?.type === "refusal" ? reply.reason : reason);
   }
   // A bridge that has lost its links, or has just started, must not pass for a pool of few zones.
@@ -207,9 +208,7 @@ function devicesOfAll(outcomes: readonly Outcome[]): DeviceKeyCount | undefined 
   for (const { zone, result, problem } of outcomes) {
     if (result?.devices === null) continue;
     add(keys, result?.devices?.keys ?? {});
-    const reasons = result?.devices?.incomplete ?? [
-      result ? "a bridge running version 0.6.0 or older cannot report on gateways" : problem,
-    ];
+    const reasons = result?.devices?.incomplete ?? [problem];
     incomplete.push(...reasons.map((reason) => `${zone}: ${reason}`));
   }
   return { keys, incomplete };

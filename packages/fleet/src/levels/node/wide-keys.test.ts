@@ -102,12 +102,16 @@ test("a member asks others until one is a bridge", async () => {
 });
 
 test("a bridge asks the next one of another zone, unless the first may still be at work", async () => {
-  const upper = new FakePool({ failed: undefined, works: { type: "result", result }, spare: undefined });
+  const upper = new FakePool({
+    failed: undefined,
+    works: { type: "result", result: { ...result, devices: null } },
+    spare: undefined,
+  });
   const { keys } = setUp(new FakePool({}), upper);
   expect((await keys.change("list", undefined)).ok).toBe(true);
   expect(upper.asked).toEqual(["failed", "works"]);
 
-  const slow = new FakePool({ slow: "silent", spare: { type: "result", result } });
+  const slow = new FakePool({ slow: "silent", spare: { type: "result", result: { ...result, devices: null } } });
   const waiting = setUp(new FakePool({}), slow).keys.change("list", undefined);
   while (slow.asked.length === 0) await undefined;
   slow.now = 25_000;

@@ -151,9 +151,7 @@ export class WideKeys {
     if (request.zone === "") {
       const problemOf = (bridges: readonly string[]) => {
         if (bridges.length === 0) return UNREACHABLE;
-        return bridges.some((name) => able.has(name))
-          ? ""
-          : "its bridges run an older version or do not use encryption";
+        return bridges.some((name) => able.has(name)) ? "" : "its bridges do not use encryption";
       };
       return { type: "zones", zones: zones.map(({ zone, bridges }) => ({ zone, problem: problemOf(bridges) })) };
     }

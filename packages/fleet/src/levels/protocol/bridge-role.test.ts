@@ -67,20 +67,3 @@ test("a member that cannot enter the upper pool tries again after a minute", () 
     expect(changeOf(role, names, 10_000)).toBe(60_000);
   }
 });
-
-test("the first member that knows all data of other zones is a bridge although older versions have all places", () => {
-  const later = names.filter((name) => name !== first && name !== second);
-  const isBridge = (name: string, count: number, upToDate?: readonly string[]) => {
-    const role = new BridgeRole(name, count);
-    role.start(0);
-    for (const at of [6000, 7000]) role.review(names, at, upToDate);
-    return role.isBridge;
-  };
-  expect([isBridge(third, 2, later), isBridge(third, 2), isBridge(second, 1, later.concat(first))]).toEqual([
-    true,
-    false,
-    false,
-  ]);
-  // Only the seeds may send to other zones.
-  expect(isBridge(third, 0, later)).toBe(false);
-});

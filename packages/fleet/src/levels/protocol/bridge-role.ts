@@ -37,12 +37,9 @@ export class BridgeRole {
   /**
    * Compares the role with the choice. Returns whether the role has changed.
    * @param others living members of the zone that can be bridges
-   * @param upToDate those of them that know all data of other zones, and this rule: the first of them is always a bridge. Otherwise
-   * members of older versions could have all places, and cut the zone off from data that they do not know
    */
-  review(others: readonly string[], now: number, upToDate = others): boolean {
-    const isFirst = (names: readonly string[], count: number) => rankOf(this.#name, names, 0, count) < count;
-    const isChosen = this.isSeed || isFirst(others, this.#count) || (this.#count > 0 && isFirst(upToDate, 1));
+  review(others: readonly string[], now: number): boolean {
+    const isChosen = this.isSeed || rankOf(this.#name, others, 0, this.#count) < this.#count;
     if (isChosen === this.#isBridge) {
       this.#changingSince = Number.POSITIVE_INFINITY;
       return false;

@@ -15,6 +15,7 @@ const failure = { zone: "eu", name: "x", incarnation: 1, wallMs: 0, hasReturned:
 let now: number;
 let log: string[];
 let notices: Notice[];
+const quality = { takenAt: 0, meanError: 0, countError: 0 };
 let summary: ZoneSummary;
 let members: string[];
 let known: Uint8Array | undefined;
@@ -222,13 +223,13 @@ test("changes are collected for half a second, and aggregates are read every fiv
   }
   expect(run(bridge, 4000)).toEqual(["3500 zone 8"]);
   state.hasAggregates = true;
-  summary = { ...summary, aggregates: [{ name: "load", count: 1, mean: 1, variance: 0, min: 1, max: 1 }] };
+  summary = { ...summary, aggregates: [{ name: "load", count: 1, mean: 1, variance: 0, min: 1, max: 1, quality }] };
   expect(run(bridge, 8500).filter((line) => line.includes("zone"))).toEqual(["8000 zone 8"]);
 });
 
 test("aggregates for which a notice has no space are counted: more than eight, or with names that are too long", () => {
   const notesFor = (count: number, length: number) => {
-    const one = { count: 1, mean: 1.5, variance: 0.1, min: 0.3, max: 1.7 };
+    const one = { count: 1, mean: 1.5, variance: 0.1, min: 0.3, max: 1.7, quality };
     const aggregates = Array.from({ length: count }, (_, i) => ({ ...one, name: `${i}`.padEnd(length, "x") }));
     summary = { ...summary, aggregates, regional: aggregates };
     now = 0;

@@ -1,25 +1,21 @@
 /** Combines the values that several zones have for one aggregate, with their ages and errors. */
 import type { AggregateSummary } from "./messages.ts";
 
-/** Assumed errors of a value that states none: the accuracy from which a bridge reports an estimate. */
-export const unknownErrors = { meanError: 0.05, countError: 0.05 } as const;
+type Values = Omit<AggregateSummary, "quality">;
 
 /**
  * The result is as old as its oldest part. Each part adds to the errors in proportion to its count.
- * A part that states no errors counts like the largest part that does. If no part does, the result states only missing zones.
  * @param parts at least one
  * @param missingMembers members of the zones whose values are unknown
  */
 export function combineAggregates(parts: readonly AggregateSummary[], missingMembers: number): AggregateSummary {
-  const whole = parts.reduce(merge);
+  const values: readonly Values[] = parts;
+  const whole = values.reduce(merge);
   const count = Math.max(1, whole.count);
   let takenAt = Number.POSITIVE_INFINITY;
   let meanShift = 0;
   let countError = 0;
-  const largest = parts.toSorted((a, b) => b.count - a.count).find(({ quality }) => quality);
-  if (!largest && missingMembers === 0) return whole;
-  const assumed = largest?.quality ?? { takenAt, ...unknownErrors };
-  for (const { quality = assumed, ...part } of parts) {
+  for (const { quality, ...part } of parts) {
     const weight = part.count / count;
     takenAt = Math.min(takenAt, quality.takenAt);
     countError += weight * quality.countError;
@@ -32,11 +28,11 @@ export function combineAggregates(parts: readonly AggregateSummary[], missingMem
 }
 
 /** The size to which an error or a change of the mean is relative. */
-export function scaleOf({ mean, variance }: AggregateSummary): number {
+export function scaleOf({ mean, variance }: Values): number {
   return Math.max(Math.abs(mean), Math.sqrt(variance));
 }
 
-function merge(a: AggregateSummary, b: AggregateSummary): AggregateSummary {
+function merge(a: Values, b: Values): Values {
   const count = a.count + b.count;
   if (count === 0) return a;
   const share = b.count / count;

@@ -31,9 +31,9 @@ export interface ZoneKeyRequest {
 
 /** Result of a key operation in one zone. */
 export interface ZoneKeyResult extends Omit<KeyResult, "ok" | "zones" | "devices" | "failed"> {
-  /** Null: the zone has no gateway. Undefined: the result has passed a bridge of version 0.6.0 or older. */
-  readonly devices?: DeviceKeyCount | null | undefined;
-  /** Undefined: no member has failed, or the result has passed a bridge of version 0.6.0 or older. */
+  /** Null: the zone has no gateway. */
+  readonly devices: DeviceKeyCount | null;
+  /** Undefined: no member has failed. */
   readonly failed?: readonly string[] | undefined;
 }
 
@@ -82,10 +82,7 @@ const resultTable = field.struct<ZoneKeyResult>({
   silent: field.list(text, maxNamed),
   keys: counts,
   primaryKeys: counts,
-  devices: {
-    read: field.nullable(field.struct({ keys: counts, incomplete: field.list(text, maxNamed) })),
-    missing: undefined,
-  },
+  devices: field.nullable(field.struct({ keys: counts, incomplete: field.list(text, maxNamed) })),
   failed: { read: field.list(text, maxNamed), missing: undefined },
 });
 const replyTable = field.struct({
@@ -136,9 +133,8 @@ function start(): Writer {
 
 function writeResult(writer: Writer, result: ZoneKeyResult): void {
   const { error, nodes, responses, errors, messages, silent, keys, primaryKeys, devices, failed } = result;
-  const newerFields = failed ? 2 : 1;
   writer
-    .array(devices === undefined ? 8 : 8 + newerFields)
+    .array(failed ? 10 : 9)
     .text(short(error))
     .uint(nodes)
     .uint(responses)
@@ -149,7 +145,6 @@ function writeResult(writer: Writer, result: ZoneKeyResult): void {
   writeNames(writer, silent);
   writeCounts(writer, keys);
   writeCounts(writer, primaryKeys);
-  if (devices === undefined) return;
   if (devices) writeDevices(writer, devices);
   else writer.nil();
   if (failed) writeNames(writer, failed);

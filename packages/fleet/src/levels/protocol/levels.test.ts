@@ -377,28 +377,3 @@ test("a zone chooses three bridges if nothing else is set", () => {
   });
   expect(isChosen).toEqual([true, false]);
 });
-
-// Of the others, one has taken the only place. Capabilities: "b" can be a bridge, "e" knows all data of other zones, "x" also the rule.
-test.each([
-  ["bex", "be", true],
-  ["bex", "bex", false],
-  ["be", "be", false],
-  ["be", "b", true],
-  ["b", "b", false],
-])("a member with the capabilities %s is a bridge in addition to a chosen one with %s: %s", (own, chosen, isBridge) => {
-  const first = ["a", "b", "c", "d"].find((name) => rankOf("web", [name], 0) > 0)!;
-  const lower = machineOf("lower");
-  const living = (letter: string) => (chosen.includes(letter) ? [first] : []);
-  Object.assign(lower.scope, { announced: own, peers: { living } });
-  const host = {
-    lower,
-    upper: undefined,
-    openUpper() {},
-    onEvent() {},
-    run: (_: unknown, run: (at: number) => unknown) => run(now),
-  };
-  const levels = levelsOf({ bridges: 1, host: host as unknown as LevelsHost });
-  levels.start(0);
-  run(levels, 10_000);
-  expect(levels.isBridge).toBe(isBridge);
-});

@@ -9,7 +9,8 @@ const failures = Array.from({ length: 16 }, (_, i) => ({
   hasReturned: i % 2 > 0,
 }));
 const load = { name: "load", count: 3, mean: 0.5, variance: 0.25, min: -1, max: 1 };
-const aggregates = [load, { ...load, quality: { takenAt: -40_000, meanError: 0.0123, countError: 1 } }];
+const measured = { ...load, quality: { takenAt: -40_000, meanError: 0.0123, countError: 1 } };
+const aggregates = [load, measured];
 const notice: Notice = {
   zones: 300,
   members: 100_000,
@@ -35,8 +36,8 @@ const regional: Notice = {
 test("notices and summaries are read as they were written", () => {
   for (const one of [notice, regional, { ...regional, region: undefined }])
     expect(decodeNotice(encodeNotice(one, 9000))).toEqual(one);
-  for (const own of [[], aggregates]) {
-    const summary = { members: 333, failures, aggregates, regional: own };
+  for (const own of [[], [measured]]) {
+    const summary = { members: 333, failures, aggregates: [measured], regional: own };
     expect(decodeSummary(encodeSummary(summary))).toEqual(summary);
   }
 });
@@ -78,15 +79,15 @@ test("a summary with longer lists is read up to their limits, and long names are
   const summary = {
     members: 1,
     failures: many(failures[0]!),
-    aggregates: many(aggregates[0]!),
-    regional: many(aggregates[0]!),
+    aggregates: many(measured),
+    regional: many(measured),
   };
   const read = decodeSummary(encodeSummary(summary))!;
   expect([read.failures.length, read.aggregates.length, read.regional.length]).toEqual([16, 8, 8]);
   const named = (length: number) =>
-    decodeSummary(encodeSummary({ ...summary, aggregates: [{ ...aggregates[0]!, name: "n".repeat(length) }] }));
+    decodeSummary(encodeSummary({ ...summary, aggregates: [{ ...measured, name: "n".repeat(length) }] }));
   expect([named(255) === undefined, named(256)]).toEqual([false, undefined]);
-  const wrong = { ...aggregates[0]!, mean: Number.NaN };
+  const wrong = { ...measured, mean: Number.NaN };
   expect(decodeSummary(encodeSummary({ ...summary, aggregates: [wrong] }))).toBeUndefined();
 });
 

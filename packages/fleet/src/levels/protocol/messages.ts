@@ -7,7 +7,7 @@
  * The other kinds are in `query-messages.ts`, `key-messages.ts` and `links.ts`.
  *
  * Structures are arrays of their fields in the order below. Later versions may append fields. Without regions, a
- * summary and a notice end before their fields for regions, like the messages of older versions.
+ * summary and a notice end before their fields for regions.
  */
 import { type Endpoint, levelsMessageType } from "@hearsay/core";
 import { field, Writer } from "@hearsay/wire";
@@ -18,7 +18,7 @@ export const messageKind = {
   query: 1,
   response: 2,
   link: 3,
-  /** A query for the own region, on its way to a bridge. Not a field of `query`: older bridges would send it to all zones. */
+  /** A query for the own region, on its way to a bridge. */
   regionQuery: 4,
   /** As `link`, for the zones of one region. */
   regionLink: 5,
@@ -33,7 +33,7 @@ export interface RemoteFailure {
   readonly incarnation: number;
   /** ms since 1970, by the clock of a bridge of its zone. */
   readonly wallMs: number;
-  /** It is alive again. Older versions never say so. */
+  /** It is alive again. */
   readonly hasReturned: boolean;
 }
 
@@ -45,7 +45,11 @@ export interface AggregateSummary {
   readonly variance: number;
   readonly min: number;
   readonly max: number;
-  /** Bridges up to 0.6.0 state none. */
+  readonly quality: AggregateQuality;
+}
+
+/** An aggregate in a notice. A full notice omits a usual quality. */
+export interface NoticeAggregate extends Omit<AggregateSummary, "quality"> {
   readonly quality?: AggregateQuality | undefined;
 }
 
@@ -95,7 +99,7 @@ export interface Notice {
   readonly lost: readonly string[];
   /** The latest failures in other zones, latest first. */
   readonly failures: readonly RemoteFailure[];
-  readonly aggregates: readonly AggregateSummary[];
+  readonly aggregates: readonly NoticeAggregate[];
   /** Some of the zones that can be reached: all of them if they are few. */
   readonly sizes: readonly ZoneSize[];
   /** Lamport time of the next user event in the upper pool. */
@@ -105,8 +109,8 @@ export interface Notice {
   /** Some of the regions: all of them if they are few. */
   readonly regions: readonly RegionSize[];
   /** Aggregates over that region. */
-  readonly regional: readonly AggregateSummary[];
-  /** When each zone of `lost` lost its last bridge, in the form of `AggregateQuality.takenAt`. Bridges up to 0.8.0 state no times. */
+  readonly regional: readonly NoticeAggregate[];
+  /** When each zone of `lost` lost its last bridge, in the form of `AggregateQuality.takenAt`. Undefined if no zone is lost. */
   readonly lostSince?: readonly number[] | undefined;
   /** The bridge has inherited no notice, so it may omit lost zones. */
   readonly isTentative?: boolean | undefined;
@@ -154,13 +158,10 @@ const qualityTable = field.struct<AggregateQuality>({
   meanError: relativeError,
   countError: relativeError,
 });
-const aggregateTable = field.struct<AggregateSummary>({
-  name,
-  count: atLeastZero,
-  mean: finite,
-  variance: atLeastZero,
-  min: finite,
-  max: finite,
+const aggregateFields = { name, count: atLeastZero, mean: finite, variance: atLeastZero, min: finite, max: finite };
+const aggregateTable = field.struct<AggregateSummary>({ ...aggregateFields, quality: qualityTable });
+const noticeAggregateTable = field.struct<NoticeAggregate>({
+  ...aggregateFields,
   quality: (reader) => (reader.tryNil() ? undefined : qualityTable(reader)),
 });
 const contactTable = field.struct<Endpoint>({ address: name, port: field.u16 });
@@ -178,20 +179,20 @@ const noticeTable = field.struct<Notice>({
   contacts: field.firstOf(contactTable, maxContacts),
   lost: field.firstOf(name, maxLost),
   failures: field.firstOf(failureTable, maxFailures),
-  aggregates: field.firstOf(aggregateTable, maxAggregates),
+  aggregates: field.firstOf(noticeAggregateTable, maxAggregates),
   sizes: field.firstOf(sizeTable, maxSizes),
   eventTime: field.u53,
   region: regionOrNone,
   regions: field.firstOf(regionTable, maxRegions),
-  regional: field.firstOf(aggregateTable, maxAggregates),
+  regional: field.firstOf(noticeAggregateTable, maxAggregates),
   lostSince: { read: field.firstOf(pastTime, maxLost), missing: undefined },
   isTentative: { read: field.bool, missing: undefined },
   isCopy: { read: field.bool, missing: undefined },
 });
 
 /** Converts the times of a summary or notice between clocks. A sender shifts them by `-now`, and a receiver by `now`. */
-export function shifted<T extends AggregateLists & Pick<Notice, "lostSince">>(message: T, ms: number): T {
-  const shift = ({ quality, ...value }: AggregateSummary) =>
+export function shifted<T extends Pick<Notice, "aggregates" | "regional" | "lostSince">>(message: T, ms: number): T {
+  const shift = ({ quality, ...value }: NoticeAggregate) =>
     quality ? { ...value, quality: { ...quality, takenAt: quality.takenAt + ms } } : value;
   const losses = message.lostSince && { lostSince: message.lostSince.map((since) => since + ms) };
   return { ...message, ...losses, aggregates: message.aggregates.map(shift), regional: message.regional.map(shift) };
@@ -280,12 +281,12 @@ function ageOf(time: number): number {
 }
 
 /** Whether the age and errors of the receiver's own zone can replace the value's age and errors. */
-function hasUsualQuality({ quality }: AggregateSummary): boolean {
+function hasUsualQuality({ quality }: NoticeAggregate): boolean {
   if (!quality) return false;
   return -quality.takenAt <= usualAgeMs && Math.max(quality.meanError, quality.countError) <= usualError;
 }
 
-function withoutUsualQuality(value: AggregateSummary): AggregateSummary {
+function withoutUsualQuality(value: NoticeAggregate): NoticeAggregate {
   return hasUsualQuality(value) ? { ...value, quality: undefined } : value;
 }
 
@@ -308,7 +309,7 @@ function writeFailure(writer: Writer, { zone, name, incarnation, wallMs, hasRetu
   if (hasReturned) writer.bool(true);
 }
 
-function writeAggregate(writer: Writer, { name, count, mean, variance, min, max, quality }: AggregateSummary): void {
+function writeAggregate(writer: Writer, { name, count, mean, variance, min, max, quality }: NoticeAggregate): void {
   writer.array(quality ? 7 : 6).text(name);
   writer.float(count).float(mean).float(variance).float(min).float(max);
   if (!quality) return;

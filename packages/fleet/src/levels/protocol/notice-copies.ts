@@ -69,7 +69,7 @@ export class NoticeCopies {
     const newcomers = this.#host.lower.scope.peers.living(Capability.levels).filter((one) => this.#newcomers.has(one));
     this.#newcomers.clear();
     this.#newcomersAt = Number.POSITIVE_INFINITY;
-    // Members up to 0.8.0 take the sender of a copy for a bridge.
+    // A few senders are enough: the bridges, and the members that are chosen to replace them.
     if (this.#host.upper || this.#isAmongFirst(this.#bridges)) this.send(newcomers, this.#view.notice!, now);
   }
 

@@ -68,26 +68,10 @@ test("the outdated summary of a bridge that takes over replaces no recent value"
   expect(resultOf(aggregates, [load(50, 9, { takenAt: -3_600_000 })], 1000).count).toBe(10);
 });
 
-test("a value without an age grows older while it stands in", () => {
-  const aggregates = newAggregates();
-  resultOf(aggregates, [{ ...load(2, 9), quality: undefined }], 0);
-  expect([1000, 9000].map((now) => resultOf(aggregates, [], now).ageMs)).toEqual([50_000, 58_000]);
-});
-
 test("a zone without bridges and without a value adds an error, unless the zone is lost", () => {
   const aggregates = newAggregates();
   resultOf(aggregates, [], 0);
   expect(resultOf(aggregates, undefined, 20_000).error).toBe(0.25);
   aggregates.update([zone("a", [load(8, 1)])], 21_000, ["b"]);
   expect(resultOf(aggregates, undefined, 21_000).error).toBe(0);
-});
-
-test("a zone that states no errors does not count as exact", () => {
-  const errorBeside = (values: AggregateSummary[]) => {
-    const aggregates = newAggregates();
-    const older = zone("older", [{ ...load(6, 1), quality: undefined }]);
-    aggregates.update([older, ...values.map((value) => zone("a", [value]))], 0);
-    return aggregates.combined(undefined, 0).aggregates[0]!.quality?.countError;
-  };
-  expect([errorBeside([load(2, 1, { countError: 0.25 })]), errorBeside([])]).toEqual([0.25, undefined]);
 });

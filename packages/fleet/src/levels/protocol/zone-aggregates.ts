@@ -5,7 +5,7 @@
  * zone's summary lacks is *expected*: the zone's last value stands in, and without a recent value the zone's members count as an error
  * of the result. At other times, such a zone takes no part in the aggregate.
  */
-import { combineAggregates, unknownErrors } from "./combine-aggregates.ts";
+import { combineAggregates } from "./combine-aggregates.ts";
 import type { AggregateLists, AggregateSummary } from "./messages.ts";
 import type { ZoneReport } from "./zone-report.ts";
 import { type ReachableZone, replacementMs } from "./zone-table.ts";
@@ -80,10 +80,8 @@ export class ZoneAggregates {
       const oldestAt = now - keptEpochs * timing.epochMs - replacementMs;
       // A bridge that takes over may still have the summary of an earlier turn as the first bridge.
       const present = values.get(last.name);
-      if (present && (present.quality?.takenAt ?? now) >= oldestAt) continue;
-      // The values of bridges that state no age are about one epoch old.
-      const quality = last.quality ?? { takenAt: now - timing.epochMs, ...unknownErrors };
-      if (quality.takenAt >= oldestAt) values.set(last.name, { ...last, quality });
+      if (present && present.quality.takenAt >= oldestAt) continue;
+      if (last.quality.takenAt >= oldestAt) values.set(last.name, last);
     }
     return [...values.values()];
   }
