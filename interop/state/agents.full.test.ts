@@ -71,7 +71,7 @@ describe.skipIf(!hasSerf)("keys, counters and aggregates", () => {
     }
     expect([await everybodys.interrupt(), await shared.interrupt()]).toEqual([0, 0]);
     await expect(runCli("hearsay", ["state", "list", `-rpc-addr=${serf.rpc}`])).rejects.toThrow(
-      "this agent does not support replicated state: it is running Serf or an earlier version of Hearsay; use an up-to-date agent in the same pool",
+      "this agent does not support replicated state: it is running Serf; use a Hearsay agent in the same pool",
     );
     // Hearsay agents must not send state messages to a Serf agent.
     expect(serf.output).not.toMatch(/(memberlist|serf): .*(unknown|unrecogni[sz]ed|not supported|decod)/i);

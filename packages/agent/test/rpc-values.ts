@@ -1,6 +1,6 @@
 /**
  * Records the MessagePack values that RPC servers and clients of this process receive. A change of both sides, which no other test
- * notices, breaks the clients of earlier releases.
+ * notices, breaks the clients of the last release, and Serf's.
  */
 import { Reader, readValue } from "@hearsay/wire";
 import { vi } from "vitest";

@@ -124,13 +124,11 @@ test("events continue after an id, and no answer has the content of a message", 
   expect([node.listenerCount("query"), node.listenerCount("user-event")]).toEqual([0, 0]);
 });
 
-test("no data for another member's page, for another site, or after the node's end", async () => {
+test("an answer names its member; no data for another site, or after the node's end", async () => {
   const { pool, node } = await startPool();
   const get = await serve(createDashboard(node, { guarded: true }));
   const own = { "hearsay-member": encodeURIComponent(node.name) };
-  expect(await get("/v1/self", own)).toMatchObject({ status: 200, headers: own });
-  const other = await get("/v1/self", { "hearsay-member": "b" });
-  expect(other).toMatchObject({ status: 204, text: "", headers: { ...own, connection: "close" } });
+  expect(await get("/v1/self")).toMatchObject({ status: 200, headers: own });
   expect((await get("/v1/self", { "sec-fetch-site": "cross-site", "sec-fetch-mode": "cors" })).status).toBe(403);
   expect((await get("/v1/members/%")).status).toBe(400);
   await pool.until(node.close());

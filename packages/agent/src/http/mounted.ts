@@ -17,7 +17,7 @@ import { PageData, type Sources } from "./page-data.ts";
 import { readQuery } from "./request.ts";
 import { Router } from "./router.ts";
 
-/** In a request: the member that an open page of 0.4.0 wants. In an answer: this member. Both are URL-encoded. */
+/** The member that answers, URL-encoded. */
 const MEMBER_HEADER = "hearsay-member";
 
 interface MountOptions {
@@ -91,11 +91,6 @@ export class MountedDashboard {
     if (isPagePath(path) && (await this.#files.answer(request, response, path))) return;
     if (token !== undefined) checkToken(headers.authorization, token, "dashboard");
     response.setHeader(MEMBER_HEADER, this.#member);
-    if ((headers[MEMBER_HEADER] ?? this.#member) !== this.#member) {
-      // A new connection may reach another worker of `node:cluster`. An error status would fill the browser's console.
-      if (request.httpVersionMajor === 1) response.setHeader("connection", "close");
-      return void response.writeHead(204, { "cache-control": "no-store" }).end();
-    }
     if (ended.aborted) throw new HttpProblem(503, "CLOSED", "the node is closed");
     if (path === "/v1/page")
       return send(response, 200, "application/json", JSON.stringify(await this.data.answerPage(whole.searchParams)));

@@ -77,7 +77,7 @@ test("an agent without metrics", async () => {
   await new Promise<void>((resolve) => server.listen(0, "127.0.0.1", resolve));
   const { port } = server.address() as { port: number };
   expect(await failure("info", `-rpc-addr=127.0.0.1:${port}`, "-format=prometheus")).toBe(
-    "Error querying agent: this agent has no metrics: it is running Serf or Hearsay 0.1.0; upgrade it, or use -format=json",
+    "Error querying agent: this agent has no metrics: it is running Serf; use -format=json",
   );
   await new Promise((resolve) => server.close(resolve));
 });

@@ -60,7 +60,7 @@ test("only a member that reports no warning is well", async () => {
   const cases: [Finding["outcome"] | undefined, RegExp][] = [
     [well, /None has failed.*web-20healthy120 ms/],
     [undefined, /health of 1 member is not known.*web-20not known yet/],
-    ["absent", /health of 1 member is not known.*older version/],
+    ["absent", /health of 1 member is not known.*no dashboard/],
     ["silent", /1 of 2 members needs attention.*web-20: No answer/],
     ["invalid", /needs attention.*invalid answer/],
     [{ ...well, warnings: [["health", "<b>\u202e", 0]], omitted: 2 }, /attention.*web-20: <b>\\u202e.*3 warnings/],

@@ -1,4 +1,4 @@
-/** Connects commands that only Hearsay agents support. With a Serf agent, or an earlier version, the error explains what is missing. */
+/** Connects commands that only Hearsay agents support. With a Serf agent, the error explains what is missing. */
 import type { RpcClient } from "../../rpc/client/client.ts";
 import type { Call } from "../spec.ts";
 import { withAgent } from "./rpc-connection.ts";
@@ -10,6 +10,5 @@ export function withHearsayAgent<T>(
   lacks: string,
   use: (client: RpcClient) => Promise<T>,
 ): Promise<T> {
-  const reason = `this agent ${lacks}: it is running Serf or an earlier version of Hearsay`;
-  return withAgent(call, failing, use, `${reason}; use an up-to-date agent in the same pool`);
+  return withAgent(call, failing, use, `this agent ${lacks}: it is running Serf; use a Hearsay agent in the same pool`);
 }

@@ -7,7 +7,7 @@ import { fileProblem } from "../output.ts";
 import { type Call, CommandError } from "../spec.ts";
 
 const FAILING = "Error creating the report";
-const NO_REPORT = "this agent is running Serf or Hearsay 0.1.0; upgrade it";
+const NO_REPORT = "this agent is running Serf, which makes no debug reports";
 
 const CONTENT = `It contains the configuration, the log, the counters, and the names and addresses of all members. Keys, tokens, the values
 of tags, and the commands of event handlers with their output are removed. Review it before sharing it.

@@ -48,7 +48,7 @@ test("json", async () => {
   expect([code, JSON.parse(out)]).toEqual([3, { live: true, ready: false, reasons: [isolated] }]);
 });
 
-test("an older agent: judged from its members and counters", async () => {
+test("a Serf agent: judged from its members and counters", async () => {
   const commands = COMMANDS as Map<string, never>;
   const command = commands.get("health")!;
   commands.delete("health");

@@ -51,9 +51,9 @@ async function readHealth(call: Call): Promise<Health> {
   }
 }
 
-/** The facts that a Serf agent, or an older version of Hearsay, reports. */
+/** The facts that a Serf agent reports. */
 async function knownFacts(client: RpcClient): Promise<HealthFacts> {
-  const { agent, serf, hearsay } = await client.stats();
+  const { agent, serf } = await client.stats();
   const members = await client.members();
   const own = members.find(({ name }) => name === agent?.name);
   const count = (status: string) => members.filter((member) => member !== own && member.status === status).length;
@@ -61,7 +61,8 @@ async function knownFacts(client: RpcClient): Promise<HealthFacts> {
     others: { alive: count("alive"), failed: count("failed") },
     isLeaving: own !== undefined && own.status !== "alive",
     queues: {
-      member: Number(hearsay?.member_queue ?? 0),
+      // Serf does not report memberlist's queue.
+      member: 0,
       intent: Number(serf?.intent_queue ?? 0),
       event: Number(serf?.event_queue ?? 0),
       query: Number(serf?.query_queue ?? 0),

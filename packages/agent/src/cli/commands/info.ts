@@ -3,7 +3,7 @@ import { json, parseFormat, printable, sorted } from "../output.ts";
 import { type Call, UsageError } from "../spec.ts";
 
 const FAILING = "Error querying agent";
-const NO_METRICS = "this agent has no metrics: it is running Serf or Hearsay 0.1.0; upgrade it, or use -format=json";
+const NO_METRICS = "this agent has no metrics: it is running Serf; use -format=json";
 
 export async function run(call: Call): Promise<number> {
   const wanted = call.flags.text("format");

@@ -12,7 +12,7 @@ import { json, parseFormat, printable, sorted, table } from "../output.ts";
 import { scopeOf } from "../scope.ts";
 import { type Call, CommandError, type Io, UsageError } from "../spec.ts";
 
-/** What a Serf agent, or an earlier version, lacks for the scope `all`. It supports the other one. */
+/** What a Serf agent lacks for the scope `all`. It supports the other one. */
 const lacking = "cannot manage keys across zones";
 
 type KeyScope = NonNullable<KeyOptions["scope"]>;

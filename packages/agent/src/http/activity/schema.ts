@@ -32,8 +32,7 @@ const socketIo = v.object({
 });
 
 const job = { name, owner: v.optional(name), isRunning: v.boolean(), ...numbers("runs", "failures") };
-/** Members of 0.5.0 do not report `lastMinute`. */
-const reads = { ...numbers("hits", "misses"), lastMinute: v.optional(v.object(numbers("hits", "misses"))) };
+const reads = { ...numbers("hits", "misses"), lastMinute: v.object(numbers("hits", "misses")) };
 const owned = v.variant("kind", [
   v.object({ kind: v.literal("rate-limit"), ...numbers("hits", "fallbacks", "keys", "evicted") }),
   v.object({ kind: v.literal("cache"), name, ...reads, ...numbers("evictions", "bytes", "maxBytes") }),

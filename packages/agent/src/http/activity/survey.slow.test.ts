@@ -29,8 +29,8 @@ async function start(...others: TestNodeOptions[]) {
 }
 
 test("an agent reports its own warnings within the limits of a report, and no other data", async () => {
-  const { pool, peer, survey } = await start({ name: "older" });
-  expect(await survey()).toMatchObject({ "web-2": { warnings: [] }, older: "absent" });
+  const { pool, peer, survey } = await start({ name: "plain" });
+  expect(await survey()).toMatchObject({ "web-2": { warnings: [] }, plain: "absent" });
   for (const condition of ["accused", "udp-blocked", "send-failed", "socket", "clients-full"])
     peer.log.warn({ condition }, "x".repeat(400));
   await pool.advance("5s");

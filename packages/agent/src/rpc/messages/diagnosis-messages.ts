@@ -1,5 +1,5 @@
 /**
- * Messages of the commands `health` and `debug`, which Serf and older versions of Hearsay do not have. The requests have no
+ * Messages of the commands `health` and `debug`, which Serf does not have. The requests have no
  * body. The bodies of the answers are
  *
  *     { Live, Ready, Reasons: [ { Code, Severity, Message }, … ] }

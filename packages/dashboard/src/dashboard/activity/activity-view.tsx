@@ -221,10 +221,9 @@ const cachesOf = ({ ring = [] }: Features) =>
 type CacheRow = ReturnType<typeof cachesOf>[number];
 
 const isCold = ({ lastMinute }: CacheRow): boolean =>
-  lastMinute !== undefined && lastMinute.misses >= COLD_MISSES && lastMinute.misses > lastMinute.hits;
+  lastMinute.misses >= COLD_MISSES && lastMinute.misses > lastMinute.hits;
 
 function hitRatioText({ lastMinute }: CacheRow): string {
-  if (lastMinute === undefined) return "not known";
   const reads = lastMinute.hits + lastMinute.misses;
   return reads > 0 ? `${Math.floor((100 * lastMinute.hits) / reads)} %` : "no reads";
 }

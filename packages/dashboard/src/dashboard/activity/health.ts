@@ -29,7 +29,7 @@ const SENTENCES: Readonly<Record<Warning[0], (subject: string, figure: number) =
 
 const UNREPORTED = {
   unasked: { status: "not known yet", warnings: [] },
-  absent: { status: "not known: Serf, an older version, or no dashboard", warnings: [] },
+  absent: { status: "not known: Serf, or no dashboard", warnings: [] },
   silent: { status: "no answer", warnings: ["No answer in time: the member is slow, frozen or unreachable."] },
   invalid: { status: "invalid answer", warnings: ["The member sent an invalid health report."] },
 };

@@ -16,7 +16,7 @@ export const troubleOfJob = (status: Status | undefined) =>
 
 export function Jobs({ features: { ring = [], schedule = [] } }: Pick<Activity, "features">): JSX.Element {
   const registered = ring.filter((row) => row.kind === "job");
-  // A job has no status while only members of 0.5.0 have owned it.
+  // A job has no status while it has no owner.
   const names = new Set([...registered, ...schedule].map(({ name }) => name));
   const statusOf = (name: string) => schedule.find((row) => row.name === name);
   return (

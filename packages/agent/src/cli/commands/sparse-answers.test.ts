@@ -1,4 +1,4 @@
-/** Commands with agents that report less: Serf agents, and earlier versions of Hearsay. */
+/** Commands with agents that report less, such as Serf agents. */
 import { afterEach, beforeEach, expect, test } from "vitest";
 import { CliStand } from "../../../test/cli.ts";
 import { memberRecord, showMembers } from "../../../test/members.ts";
@@ -17,7 +17,7 @@ test("an agent that does not report its name: the commands that need it say what
   expect(await stand.fails("rtt", "n2")).toBe("1 The agent did not report its own name; specify both node names\n");
 });
 
-test("the health of an older agent: its members and its queues are counted", async () => {
+test("the health of a Serf agent: its members and its queues are counted", async () => {
   const commands = COMMANDS as Map<string, never>;
   const command = commands.get("health")!;
   commands.delete("health");
@@ -36,11 +36,9 @@ test("the health of an older agent: its members and its queues are counted", asy
     // A pool of one has no reason `queue`.
     members.length = 2;
     Object.assign(queues, {
-      hearsay: { member_queue: "201" },
       serf: { intent_queue: "202", event_queue: "203", query_queue: "204" },
     });
     expect((await reasons()).map(({ message }) => message.split(" queue:")[0])).toEqual([
-      "201 messages are waiting in the member",
       "202 messages are waiting in the intent",
       "203 messages are waiting in the event",
       "204 messages are waiting in the query",
