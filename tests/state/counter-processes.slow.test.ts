@@ -1,4 +1,4 @@
-/** The limit on processes that have counted, also beside a member of an earlier revision. */
+/** The limit on processes that have counted. */
 
 import { Counters } from "@hearsay/features/counters/protocol/extension";
 import { generationId } from "@hearsay/features/counters/protocol/table/counter-generation";
@@ -27,14 +27,11 @@ test("processes that take the last place at the same time count, and the next pr
   expect(network.machines.map(({ counters }) => counters.value("n"))).toEqual([102n, 102n, 102n]);
 });
 
-test.each([4, 5])("beside a member of revision %i, its limit counts", (revision) => {
+test("65,540 processes use a sixteenth of the default limit", () => {
   const network = new Network();
   const machine = network.add({});
-  network.add({}, {}, { revision });
   age(machine, 65_540);
-  expect(machine.counters.value("n")).toBe(65_540n);
-  expect(machine.scope.get(Counters).processUsage).toBeCloseTo(revision === 4 ? 1 : 1 / 16);
-  const add = () => machine.addTo("n", 1, network.now);
-  if (revision === 4) expect(add).toThrow(full);
-  else add();
+  machine.addTo("n", 1, network.now);
+  expect(machine.counters.value("n")).toBe(65_541n);
+  expect(machine.scope.get(Counters).processUsage).toBeCloseTo(1 / 16);
 });

@@ -36,8 +36,8 @@ export class CounterMachine extends TransportAdapter<CounterSync> {
     const waiting: Call[] = [];
     const sync = createSync({
       now,
-      isCurrent: () => true,
-      signs: () => false,
+      isListed: () => true,
+      needsWriters: () => false,
       request: (peer, message, onReply) => void waiting.push({ peer, message, onReply }),
     });
     super(sync, memberList, codec);

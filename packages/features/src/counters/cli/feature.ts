@@ -41,8 +41,7 @@ loses the additions that have reached no other member.`,
     args: "NAME",
     summary: "Deletes a counter",
     about: `Deletes a counter in the whole pool. This includes additions that other members make before they receive the
-deletion. The exit code is 1 if the counter does not exist, or while a member of Hearsay 0.1.0 is
-alive, which would keep the counter.`,
+deletion. The exit code is 1 if the counter does not exist.`,
     flags: [COUNTER_SCOPE, ...RPC_FLAGS],
     load: async () => ({ run: (await import("./counter.ts")).remove }),
   },

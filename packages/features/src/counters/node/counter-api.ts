@@ -17,17 +17,15 @@ export interface Counter {
    * @param options `ttl`: the counter ends on all members this long after its first `add`: ms. Use it for counters for each
    * minute or user. For an existing counter it has no effect. Members whose clocks differ end the counter at different moments. If members
    * create hundreds of counters within seconds, those with a `ttl` of whole seconds can end up to 10 s late.
-   * @throws NodeError BAD_OPTION (amount, ttl), OLD_MEMBER (`ttl`: see `delete`), COUNTER_OVERFLOW (the additions of this
-   * process would exceed 2^53 - 1), TOO_MANY_COUNTERS, STATE_FILE (the addition counts but could not be written), UNSUPPORTED,
-   * LEFT, CLOSED, ABORTED
+   * @throws NodeError BAD_OPTION (amount, ttl), COUNTER_OVERFLOW (the additions of this process would exceed 2^53 - 1),
+   * TOO_MANY_COUNTERS, STATE_FILE (the addition counts but could not be written), UNSUPPORTED, LEFT, CLOSED, ABORTED
    */
   add(amount?: number, options?: SetOptions): Promise<void>;
   /**
    * Deletes the counter on all members, with what they add before they learn of the deletion. The next `add` begins at 0.
    * Resolves to whether the counter existed. A member that returns after more than seven days brings the counter back; sooner if
    * thousands of deletions crowd the shared map.
-   * @throws NodeError OLD_MEMBER (a living member cannot delete counters), TOO_MANY_KEYS (a
-   * deletion takes one shared key for that time), UNSUPPORTED, LEFT, CLOSED, ABORTED
+   * @throws NodeError TOO_MANY_KEYS (a deletion takes one shared key for that time), UNSUPPORTED, LEFT, CLOSED, ABORTED
    */
   delete(options?: CallOptions): Promise<boolean>;
   /** Sum of all additions that have arrived here. */

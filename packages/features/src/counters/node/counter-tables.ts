@@ -21,8 +21,7 @@ export const counterTables: FeatureTables = {
   ],
   limits: {
     counters: "new counters will be rejected; delete some, or give short-lived counters a ttl",
-    "counter-processes":
-      "counter updates from new processes will be rejected; upgrade older members, or delete old counters",
+    "counter-processes": "counter updates from new processes will be rejected; delete old counters",
   },
   dropTexts: {
     "counters: gap": normal("an earlier update of this counter was lost and will be resent"),

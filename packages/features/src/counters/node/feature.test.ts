@@ -75,7 +75,6 @@ test.each<[CounterErrorCode, string]>([
   ["counter-overflow", "COUNTER_OVERFLOW"],
   ["counters-full", "TOO_MANY_COUNTERS"],
   ["counter-snapshot", "STATE_FILE"],
-  ["counter-old-member", "OLD_MEMBER"],
 ])("a program gets the code of %s", async (reason, code) => {
   const cause = new CounterError(reason, "why");
   const add = () => {

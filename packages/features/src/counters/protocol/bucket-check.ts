@@ -2,8 +2,9 @@
 import type { CounterMessage } from "./table/counter-codec.ts";
 import type { CounterTable } from "./table/counter-table.ts";
 
-export abstract class BucketCheck {
-  abstract readonly direction: "pull" | "push";
+export class BucketCheck {
+  /** "pull": a fetch. "push": a handoff, which omits the buckets without counts. */
+  readonly direction: "pull" | "push";
   readonly peer: string;
   readonly open: Set<number>;
   /** Buckets whose bulk transfer has failed. Its repetition adds no steps. */
@@ -12,12 +13,15 @@ export abstract class BucketCheck {
   sums: Uint32Array | undefined;
   /** Grows as the check comes closer to its end. */
   steps = 0;
-  protected readonly table: CounterTable;
+  readonly #table: CounterTable;
 
-  constructor(peer: string, table: CounterTable) {
+  constructor(direction: "pull" | "push", peer: string, table: CounterTable) {
+    this.direction = direction;
     this.peer = peer;
-    this.table = table;
-    this.open = new Set(table.checksums().keys());
+    this.#table = table;
+    const buckets = [...table.checksums().keys()];
+    const hasCounts = (bucket: number) => table.idsOf(bucket).some((id) => table.versionOf(id) > 0);
+    this.open = new Set(direction === "pull" ? buckets : buckets.filter(hasCounts));
   }
 
   get isDone(): boolean {
@@ -37,15 +41,7 @@ export abstract class BucketCheck {
   /** Evaluates a message from the peer, after its changes were merged. */
   take(message: CounterMessage): void {
     if (message.type === "buckets") this.sums = message.checksums;
-    const ours = this.table.checksums();
+    const ours = this.#table.checksums();
     for (const bucket of this.open) if (ours[bucket] === this.sums?.[bucket]) this.close(bucket);
-  }
-
-  /** For a peer without bulk transfers: deliberately wrong checksums make it list its generations in the open buckets. */
-  question(): CounterMessage {
-    const sums = this.sums!;
-    // A leaving peer takes its own checksums in a question for a confirmation.
-    const others = this.direction === "pull" ? this.table.checksums() : sums;
-    return { type: "buckets", checksums: others.map((sum, bucket) => (this.open.has(bucket) ? ~sums[bucket]! : sum)) };
   }
 }

@@ -1,7 +1,7 @@
 /** Small parts of the counters: numbers of names, packets of signed changes, and the confirmations of a handover. */
 import { expect, test } from "vitest";
+import { BucketCheck } from "./bucket-check.ts";
 import { packSigned } from "./counter-batch.ts";
-import { CounterHandoff } from "./counter-handoff.ts";
 import { encodeCounterMessage } from "./table/counter-codec.ts";
 import type { SignedDelta } from "./table/counter-generation.ts";
 import { instanceName } from "./table/counter-names.ts";
@@ -42,42 +42,17 @@ test("signed changes are sent in order, in packets up to their size, or alone", 
   expect(packSigned(deltas, 600, 2)).toEqual(packets.slice(0, 2));
 });
 
-test("a peer confirms a count by the same contents, or by a later version", () => {
+test("a handover needs equal checksums only for the buckets with counts, and a fetch for all", () => {
   const table = new CounterTable({ writer: "me", counterGeneration: 1 });
   table.add("hits", 1);
-  table.add("hits", 1);
-  const id = table.ownId;
-  const isConfirmed = (version: number, content: number) => {
-    const handoff = new CounterHandoff("b", table);
-    const bounds = { first: "0".repeat(16), last: "f".repeat(16) };
-    handoff.take({ type: "digest", ...bounds, have: [{ id, version }], contents: Uint32Array.of(content) });
-    return handoff.isDone;
+  const isDone = (direction: "pull" | "push", checksums: Uint32Array) => {
+    const check = new BucketCheck(direction, "b", table);
+    check.take({ type: "buckets", checksums });
+    return check.isDone;
   };
-  const content = table.contentOf(id);
-  expect([isConfirmed(1, content), isConfirmed(2, content + 1), isConfirmed(2, content), isConfirmed(3, 0)]).toEqual([
-    false,
-    false,
-    true,
-    true,
-  ]);
-  const equal = new CounterHandoff("b", table);
-  equal.take({ type: "buckets", checksums: table.checksums() });
-  expect(equal.isDone).toBe(true);
-});
-
-test("a question of a handover inverts the checksums of all open buckets", () => {
-  const table = new CounterTable({ writer: "me", counterGeneration: 1 });
-  for (let i = 0; i < 200; i++) {
-    const other = new CounterTable({ writer: `w${i}`, counterGeneration: 1 });
-    other.add("hits", 1);
-    for (const delta of other.deltas()) table.merge(delta);
-  }
-  const handoff = new CounterHandoff("b", table);
-  const theirs = new Uint32Array(64);
-  handoff.take({ type: "buckets", checksums: theirs });
-  const question = handoff.question() as { checksums: Uint32Array };
-  expect(question.checksums).toEqual(table.checksums().map((sum) => (sum === 0 ? 0 : ~0)));
-  expect(theirs.every((sum) => sum === 0)).toBe(true);
+  const withMore = table.checksums().map((sum) => sum || 1);
+  expect([isDone("push", new Uint32Array(64)), isDone("push", withMore)]).toEqual([false, true]);
+  expect([isDone("pull", withMore), isDone("pull", table.checksums())]).toEqual([false, true]);
 });
 
 test("adding nothing changes nothing for others", () => {

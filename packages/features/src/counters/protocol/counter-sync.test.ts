@@ -8,7 +8,7 @@ import { CounterNet } from "./testing/counter-net.ts";
 test("a late answer shortens the digests for half a minute", () => {
   let now = 0;
   const table = new CounterTable({ writer: "a", counterGeneration: 0 });
-  const streams = { now: () => now, isCurrent: () => true, signs: () => false, request() {} };
+  const streams = { now: () => now, isListed: () => true, needsWriters: () => false, request() {} };
   const sync = new CounterSync(table, new Rng(1), now, {}, undefined, undefined, streams);
   let version = 0;
 

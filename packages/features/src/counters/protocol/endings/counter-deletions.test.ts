@@ -1,5 +1,4 @@
 import { Rng } from "@hearsay/core";
-import { CapablePeers } from "@hearsay/mesh/peers/capable-peers";
 import { expect, test } from "vitest";
 import { ReplicatedState } from "../../../state/protocol/replicated-state.ts";
 import { CounterTable } from "../table/counter-table.ts";
@@ -13,7 +12,7 @@ function setUp(ownKeys: number) {
   state.start(0, 1_800_000_000_000);
   for (let i = 0; i < ownKeys; i++) state.setShared(`key/${i}`, Uint8Array.of(1), 0);
   const table = new CounterTable({ writer: "a", counterGeneration: 1 });
-  const counters = new EndingCounters(table, state, new CapablePeers());
+  const counters = new EndingCounters(table, state);
   /** Deletes a new counter, and returns the life of its record. */
   const remove = (name: string, ttlMs?: number) => {
     counters.add(name, 1, ttlMs);

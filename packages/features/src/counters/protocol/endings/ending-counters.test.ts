@@ -1,7 +1,5 @@
-/** Deletion and expiry of counters are refused while a member of the first release is alive, which supports neither. */
+/** Deletion and expiry of counters, and the watermark of a full table. */
 import { Rng } from "@hearsay/core";
-import { Capability } from "@hearsay/mesh/peers/capabilities";
-import { CapablePeers } from "@hearsay/mesh/peers/capable-peers";
 import { expect, test } from "vitest";
 import { ReplicatedState } from "../../../state/protocol/replicated-state.ts";
 import { CounterTable } from "../table/counter-table.ts";
@@ -11,27 +9,12 @@ function setUp() {
   const state = new ReplicatedState({ name: "a", generation: 1, rng: new Rng(1) });
   state.start(0, 1_800_000_000_000);
   const table = new CounterTable({ writer: "a", counterGeneration: 1 });
-  const peers = new CapablePeers();
-  const endpoint = { address: "10.0.0.2", port: 7946 };
-  const set = (can: string, alive = true) => peers.set({ name: "b", endpoint, can, alive });
-  // A new member does not make up for an old one.
-  peers.set({ name: "c", endpoint, can: Object.values(Capability).join(""), alive: true });
-  return { table, counters: new EndingCounters(table, state, peers), set };
+  return { table, counters: new EndingCounters(table, state) };
 }
 
-test("with an old member alive, deletions and times to live are refused; without, they work", () => {
-  const { counters, set, table } = setUp();
+test("deleted and expired counters read as 0, and are dropped later", () => {
+  const { counters, table } = setUp();
   counters.add("n", 1, undefined);
-  set("sca");
-  const refusal = expect.objectContaining({ code: "counter-old-member", message: expect.stringContaining('"b"') });
-  expect(() => counters.delete("n")).toThrow(refusal);
-  expect(() => counters.add("m", 1, 1000)).toThrow(refusal);
-  expect(counters.instances.names()).toEqual(["n"]);
-  // The old member's limit of counters.
-  for (let i = 1; i < 1024; i++) counters.add(`n${i}`, 1, undefined);
-  expect(() => counters.add("one more", 1, undefined)).toThrow(expect.objectContaining({ code: "counters-full" }));
-  set("sca", false);
-  counters.add("one more", 1, undefined);
   counters.add("m", 1, 1000);
   expect(counters.delete("n")).toBe(true);
   expect([counters.instances.value("n"), counters.instances.value("m")]).toEqual([0n, 1n]);
@@ -53,19 +36,6 @@ test("the length of a counter name is limited by the instance suffix", () => {
   expect(counters.instances.value(name)).toBe(0n);
 });
 
-test("the errors name the old member, and what to do", () => {
-  const { counters, set } = setUp();
-  set("sca");
-  for (let i = 0; i < 1024; i++) counters.add(`n${i}`, 1, undefined);
-  const rest = 'while member "b" runs a version that cannot remove counters; upgrade that member first';
-  expect(() => counters.delete("n0")).toThrow(`cannot delete a counter ${rest}`);
-  expect(() => counters.add("m", 1, 1000)).toThrow(`cannot set a ttl on a counter ${rest}`);
-  expect(() => counters.add("m", 1, undefined)).toThrow(
-    'cannot create counter "m": member "b" supports only 1024 counters; upgrade that member',
-  );
-  counters.add("n0", 1, undefined);
-});
-
 test("void counters are dropped when the wall clock passes a full minute", () => {
   const { counters, table } = setUp();
   counters.add("n", 1, 1000);
@@ -85,7 +55,7 @@ test("a full table takes saved and received counters in place of expired ones, a
   state.start(0, 1_800_000_000_000);
   const [writer, full, roomy] = [9, 2, 9].map((maxCounters, i) => {
     const table = new CounterTable({ writer: `w${i}`, counterGeneration: 1, maxCounters });
-    return new EndingCounters(table, state, new CapablePeers());
+    return new EndingCounters(table, state);
   }) as [EndingCounters, EndingCounters, EndingCounters];
   for (const one of [full, roomy]) for (const name of ["old", "live"]) one.add(name, 1, name === "old" ? 1000 : 9000);
   writer.add("new", 1, undefined);
@@ -101,7 +71,7 @@ test("the watermark of a member with a fast clock drops no counter that is live 
   const state = new ReplicatedState({ name: "a", generation: 1, rng: new Rng(1) });
   state.start(0, 1_800_000_000_000);
   const [fast, exact] = ["fast", "exact"].map((writer) => {
-    const counters = new EndingCounters(new CounterTable({ writer, counterGeneration: 1 }), state, new CapablePeers());
+    const counters = new EndingCounters(new CounterTable({ writer, counterGeneration: 1 }), state);
     counters.add("n", 1, 120_000);
     return counters;
   }) as [EndingCounters, EndingCounters];
@@ -112,11 +82,4 @@ test("the watermark of a member with a fast clock drops no counter that is live 
   exact.onInput(120_000);
   exact.sweep();
   expect(exact.instances.table.size).toBe(0);
-});
-
-test("expired counters keep their places while a member of revision 2 is alive", () => {
-  const { counters, table } = setUp();
-  counters.add("n", 1, 1000);
-  counters.onInput(2000);
-  expect([table.makeRoom(), counters.instances.dropExpired()]).toEqual([false, true]);
 });

@@ -1,15 +1,11 @@
 /**
  * Counters that can be deleted, or expire after a time to live. This part carries out their operations and drops void counters
- * (deleted or expired ones) from the table. Members of the first release do not support this and would keep the counters. While
- * such a member is alive, both operations are refused.
+ * (deleted or expired ones) from the table.
  */
 
-import { Capability } from "@hearsay/mesh/peers/capabilities";
-import type { CapablePeers } from "@hearsay/mesh/peers/capable-peers";
 import { StateError } from "../../../state/protocol/config/errors.ts";
 import type { ReplicatedState } from "../../../state/protocol/replicated-state.ts";
-import { CounterError } from "../table/counter-errors.ts";
-import { dropEveryMs, firstReleaseCounters } from "../table/counter-limits.ts";
+import { dropEveryMs } from "../table/counter-limits.ts";
 import { parseInstance } from "../table/counter-names.ts";
 import type { CounterTable } from "../table/counter-table.ts";
 import { DeletionRecords, decodeDeletion, encodeDeletion, watermarkKey } from "./counter-deletions.ts";
@@ -17,8 +13,6 @@ import { CounterInstances } from "./counter-instances.ts";
 import { DropLag } from "./drop-lag.ts";
 import { ExactAllowance } from "./instance-times.ts";
 
-/** The first revision of the protocol that follows the watermark. An earlier member would refuse the new counters. */
-const watermarkRevision = 3;
 /** How long the watermark stays a shared key: ms. The grace time of its instances ends earlier. */
 const watermarkKeptMs = 15 * 60_000;
 
@@ -28,7 +22,6 @@ export class EndingCounters {
   readonly #allowance: ExactAllowance;
   readonly #lag: DropLag;
   readonly #state: ReplicatedState;
-  readonly #peers: CapablePeers;
   protected now = 0;
   /** Number of the wall-clock interval of the last drop. */
   #droppedIn = 0;
@@ -36,9 +29,8 @@ export class EndingCounters {
   #sharedWatermark = 0;
 
   /** @param members number of members that can create counters, this node included */
-  constructor(table: CounterTable, state: ReplicatedState, peers: CapablePeers, members: () => number = () => 1) {
+  constructor(table: CounterTable, state: ReplicatedState, members: () => number = () => 1) {
     this.#state = state;
-    this.#peers = peers;
     this.instances = new CounterInstances(
       table,
       (key) => state.getShared(key)?.value,
@@ -51,11 +43,10 @@ export class EndingCounters {
       () => this.#wallMs,
       () => this.#highestWatermark,
     );
-    // If one member kept void counters and others dropped them, every exchange would find a difference.
-    table.isVoid = (name) => this.#oldMember === undefined && this.instances.isVoid(name);
+    table.isVoid = (name) => this.instances.isVoid(name);
     table.mayReturn = (name) => this.#outlastsItsDeletion(name);
     table.judge = this.#lag;
-    table.makeRoom = () => this.#knowsWatermark && this.instances.dropExpired();
+    table.makeRoom = () => this.instances.dropExpired();
   }
 
   /** Sets the time for the methods below: monotonic ms. To be called first on every input. */
@@ -68,20 +59,12 @@ export class EndingCounters {
    * @param ttlMs ms; applies if this call creates the counter
    */
   add(counter: string, amount: number, ttlMs: number | undefined): void {
-    const { table } = this.instances;
-    if (ttlMs !== undefined) this.#requireNew("set a ttl on a counter");
-    const name = this.instances.target(counter, ttlMs, this.#allowance);
-    if (!table.has(name) && table.size >= firstReleaseCounters && this.#oldMember !== undefined)
-      throw new CounterError(
-        "counters-full",
-        `cannot create counter "${counter}": member "${this.#oldMember}" supports only ${firstReleaseCounters} counters; upgrade that member`,
-      );
-    table.add(name, amount);
+    const { instances } = this;
+    instances.table.add(instances.target(counter, ttlMs, this.#allowance), amount);
   }
 
   /** Deletes a counter. Returns whether it existed. Throws CounterError, StateError. */
   delete(counter: string): boolean {
-    this.#requireNew("delete a counter");
     const ms = this.instances.deletionFor(counter);
     if (ms === undefined) return false;
     this.deletions.write(counter, ms, this.now);
@@ -98,8 +81,7 @@ export class EndingCounters {
   /** The used share of the limit on counters. An expired counter frees its place on demand. */
   get counterUsage(): number {
     const { table } = this.instances;
-    const used = this.#knowsWatermark ? table.countUnexpired(this.#wallMs) : table.size;
-    return used / (this.#oldMember === undefined ? table.limits.maxCounters : firstReleaseCounters);
+    return table.countUnexpired(this.#wallMs) / table.limits.maxCounters;
   }
 
   /** Drops void counters, at most once in each interval of the wall clock. */
@@ -145,27 +127,5 @@ export class EndingCounters {
 
   get #highestWatermark(): number {
     return Math.max(this.instances.watermark, decodeDeletion(this.#state.getShared(watermarkKey)?.value));
-  }
-
-  get #knowsWatermark(): boolean {
-    const peers = this.#peers;
-    if (peers.allSpeak(watermarkRevision)) return true;
-    return peers.living(Capability.counters).every((name) => (peers.find(name)!.revision ?? 0) >= watermarkRevision);
-  }
-
-  /** A live member that supports counters but not their deletion and expiry. */
-  get #oldMember(): string | undefined {
-    const all = this.#peers.living(Capability.counters);
-    const able = this.#peers.living(Capability.counterEnds);
-    return all.length === able.length ? undefined : all.find((name) => !able.includes(name));
-  }
-
-  #requireNew(what: string): void {
-    const old = this.#oldMember;
-    if (old === undefined) return;
-    throw new CounterError(
-      "counter-old-member",
-      `cannot ${what} while member "${old}" runs a version that cannot remove counters; upgrade that member first`,
-    );
   }
 }

@@ -10,7 +10,7 @@
  *     signed   [5, [[generation as above, with from 0, proof, above, is last, number | nil], ...]]
  *                                                 signed changes: see `counter-proofs.ts`
  *
- * From revision 5 on (`counter-digests.ts`; on streams only, `counter-bulk.ts`):
+ * Partial digests (`counter-digests.ts`), and the messages of streams (`counter-bulk.ts`):
  *
  *     digest   [6, the fields of a digest, checksum, count, is final]   some generations of a bucket, and a summary of the rest
  *     list     [7, first, bytes]                  requests a digest from this id on

@@ -12,8 +12,6 @@ export type CounterErrorCode =
   | "counter-overflow"
   /** The table has `maxCounters` counters already, or the pool has no room for another generation. */
   | "counters-full"
-  /** A member with an earlier version would keep counting a counter that was deleted or has expired. */
-  | "counter-old-member"
   /** The writer's name or generation is invalid. */
   | "counter-writer"
   /** The saved bytes are not a snapshot of counters, or are damaged. */

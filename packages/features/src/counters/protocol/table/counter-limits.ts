@@ -1,12 +1,6 @@
 /** Limits shared by all parts of the counters. */
 
 export const maxCounterNameBytes = 128;
-/** Maximum number of counters in the table of a member of the first release. It refuses further ones. */
-export const firstReleaseCounters = 1_024;
-/** The first revision of the protocol with bulk transfers, partial digests, and room for more than `earlierGenerations`. */
-export const historyRevision = 5;
-/** Maximum number of generations in the table of a member of an earlier revision. */
-export const earlierGenerations = 65_536;
 /** The full life of a deletion's record: ms, 7 days. A member or state file that was away for longer brings the counter back. */
 export const deletionKeptMs = 7 * 24 * 3600 * 1000;
 /** Interval between drops of void instances: ms. Each member drops them when its wall clock passes a multiple of it. */
