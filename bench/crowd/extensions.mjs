@@ -7,7 +7,6 @@ import * as core from "@hearsay/core";
 import * as dialBack from "../../packages/features/dist/dial-back/protocol/messages.js";
 import * as processes from "../../packages/features/dist/processes/protocol/messages.js";
 import { encodeDelta, MessageBuilder } from "../../packages/features/dist/state/protocol/codec/encode.js";
-import { noStamp } from "../../packages/features/dist/state/protocol/codec/hlc.js";
 import { Section } from "../../packages/features/dist/state/protocol/codec/messages.js";
 import { generationHash } from "../../packages/features/dist/state/protocol/maps/process-generations.js";
 import { ReplicatedState } from "../../packages/features/dist/state/protocol/replicated-state.js";
@@ -57,7 +56,7 @@ export class Extensions {
     builder.add(Section.deltas, encodeDelta({ owner, generation, from: 0, to: 0, lastGcVersion: 0 }, []));
     this.#replica.handleStreamPush(
       endpoint,
-      builder.finish({ mode: "push-pull", initiator: false, rumour: false, gc: noStamp, roots: undefined }),
+      builder.finish({ mode: "push-pull", initiator: false, rumour: false, roots: undefined }),
       now(),
     );
   }

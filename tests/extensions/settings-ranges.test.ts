@@ -81,7 +81,6 @@ const ranges: Record<string, [check: (settings: object) => unknown, Record<strin
       heartbeatBudgetPerSecond: [0.001, none],
       heartbeatMult: [1, none],
       heartbeatsPerPacket: [1, none],
-      maxEvents: [1, none],
     },
   ],
   "synchronisation of counters": [

@@ -139,7 +139,7 @@ export interface Age {
 }
 
 /** Limits that a history reaches with tens of keys, and within seconds. */
-export const agedLimits = { maxSharedKeys: 32, maxKeysPerOwner: 64, maxEvents: 32, maxDriftMs: 5000 };
+export const agedLimits = { maxSharedKeys: 32, maxKeysPerOwner: 64, maxDriftMs: 5000 };
 
 /** The new image of a roll-out to devices. */
 export interface Firmware {

@@ -1,6 +1,6 @@
 /** Tests the buffers between the changes of keys and their readers. */
 
-import { expect, onTestFinished, test, vi } from "vitest";
+import { expect, test } from "vitest";
 import { createTestPool } from "../../packages/hearsay/src/test-pool/index.ts";
 
 // The HTTP API starts again with all keys at the first `dropped`, so it would never reach the last key.
@@ -16,15 +16,4 @@ test("a watch reports skipped changes only after its initial keys", async () => 
     { key: "busy", dropped: 5 },
   ])
     expect((await pool.until(changes.next())).value).toMatchObject(expected);
-});
-
-test("state.maxEvents says that it has no effect", async () => {
-  const emitted = vi.spyOn(process, "emitWarning").mockImplementation(() => {});
-  onTestFinished(() => emitted.mockRestore());
-  await using pool = await createTestPool({ nodes: [{ state: { syncNodes: 2 } }] });
-  expect(emitted).not.toHaveBeenCalled();
-  await pool.add({ state: { maxEvents: 100 } });
-  expect(emitted.mock.calls).toMatchObject([
-    [expect.stringContaining("state.maxEvents"), { code: "HEARSAY_IGNORED_OPTION" }],
-  ]);
 });

@@ -188,11 +188,12 @@ describe("the history file", () => {
     expect(total(await pool.restart(0))).toBe(80_005);
   });
 
-  test("returns into the state file when the node closes, for a rollback", async () => {
+  test("stays when the node closes", async () => {
     await using pool = await start(aged(1000, 80));
     await pool.until(pool.nodes[0]!.close());
-    expect(pool.disk(0).paths()).not.toContain("/s.history");
-    expect(text(pool, "/s")).toContain(logOf(1000, 80));
+    expect(text(pool, "/s.history")).toBe(logOf(1000, 80));
+    expect(text(pool, "/s").length).toBeLessThan(1000);
+    expect(total(await pool.restart(0))).toBe(80_000);
   });
 
   test("loses a deleted counter", async () => {

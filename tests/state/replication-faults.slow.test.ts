@@ -482,25 +482,6 @@ describe("forged messages", () => {
     for (const node of net.nodes) expect(valuesOf(node, nameOf(2))).toEqual({ again: "yes" });
   });
 
-  it("a watermark of any age deletes no shared key", () => {
-    const net = pool(5, { config: { tombstoneGraceMs: hour, maxDriftMs: 300_000 } });
-    net.nodes[0]!.setShared("old", bytes("v"), net.now);
-    net.until(() => net.isEqual(), 20_000);
-    net.run(2 * hour);
-    net.nodes[0]!.setShared("young", bytes("v"), net.now);
-    net.until(() => net.isEqual(), 20_000);
-    const nothing = [{ tree: 1, node: 0, complete: true, owners: [], keys: [] }] as const;
-    for (const ahead of [0, hour, -hour, 301_000 - hour, 2 ** 47]) {
-      const ms = wallStartMs + net.now + ahead;
-      for (let i = 0; i < 5; i++) {
-        forge(net, i, { gc: { ms, count: 0xffff }, digests: nothing });
-        forge(net, i, { gc: { ms, count: 0xffff }, roots: net.nodes[i]!.roots });
-      }
-      net.run(10_000);
-    }
-    for (const node of net.nodes) expect(sharedKeys(node)).toEqual(["old", "young"]);
-  });
-
   it("timestamps at the drift limit with a full counter: all writes still count, and the clocks recover", () => {
     const maxDriftMs = 60_000;
     const net = pool(6, { config: { maxDriftMs } });

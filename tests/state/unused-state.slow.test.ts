@@ -161,8 +161,7 @@ describe("heartbeats", () => {
     expect(nodes[0]!.machine.phi(newcomer.machine.name, pool.world.now)).toBeDefined();
   });
 
-  it("are sent while a member of an old version is alive, which always expects them", () => {
-    // Such a member also sends heartbeats, and has the same tag as a member that uses phi accrual.
+  it("are sent while a member that has started with phi accrual is alive", () => {
     const { pool, nodes } = resting(5, { extensions: (name) => ({ usesPhi: name === "node-4" }) });
     expect(heardBy(pool, nodes[4]!)).toBe(4);
     expect(heardBy(pool, nodes[0]!)).toBe(4);

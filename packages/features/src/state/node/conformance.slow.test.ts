@@ -66,7 +66,7 @@ describe.each(variants)("$where", (variant) => {
   });
 
   here("listeners and idle watches get every key of a transfer that exceeds their buffers", async () => {
-    const [a, b] = [await start("a"), await start("b", { state: { maxEvents: 100 } })];
+    const [a, b] = [await start("a"), await start("b")];
     const keys = Array.from({ length: 1500 }, (_, i) => `k${i}`).sort();
     await Promise.all(keys.flatMap((key) => [a.state.set(key, 1), a.shared.set(key, 1)]));
     let events = 0;

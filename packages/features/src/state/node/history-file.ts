@@ -22,8 +22,6 @@ const MIN_BYTES = 1_000_000;
 const MIN_GENERATIONS = 256;
 /** Most generations in a state file beside a history file. Their lines are made without a pause. */
 const MAX_CHANGED = 4096;
-/** Most generations that releases without a history file take. */
-const EARLIER_GENERATIONS = 65_536;
 
 export class HistoryFile {
   readonly path: string;
@@ -75,11 +73,6 @@ export class HistoryFile {
     }
   }
 
-  /** Whether the state file can take the history back, so that an earlier release reads all of it. */
-  get fitsStateFile(): boolean {
-    return this.size > 0 && this.size <= EARLIER_GENERATIONS;
-  }
-
   /**
    * Saves the table. The snapshot is renewed when the saves since have cost as much, or when it has counts that must not return.
    * @param writeState writes the state file with these generations, and the number of generations in this file
@@ -87,14 +80,13 @@ export class HistoryFile {
    */
   async save(
     table: SavedTable,
-    isWhole: boolean,
     writeState: (lives: Iterable<SavedGeneration>, history: number) => Promise<void>,
   ): Promise<void> {
     if (this.orphanPath && this.#disk.sync.exists(this.path))
       await this.#guard(this.#disk.rename(this.path, this.orphanPath));
     this.orphanPath = undefined;
     const exists = this.#disk.sync.exists(this.path);
-    if (isWhole || !this.#isNeeded(table)) {
+    if (!this.#isNeeded(table)) {
       await writeState(table.deltas(), 0);
       if (exists) await this.#guard(this.#disk.rm(this.path, { force: true }));
       this.#snapshot = undefined;

@@ -28,6 +28,10 @@ test.each(wrong)("%o is refused", (options, option) => {
   expect(() => settingsOf(options)).toThrow(expect.objectContaining({ code: "BAD_OPTION", option }));
 });
 
+test("an unknown setting of replicated state is refused by its name", () => {
+  expect(() => settingsOf({ state: { maxEvents: 100 } } as StateNodeOptions)).toThrow("unknown option state.maxEvents");
+});
+
 test("a protocol without tags has neither a state file nor another detector", () => {
   for (const [options, option] of [
     [{ stateFile: "/x" }, "stateFile"],

@@ -274,11 +274,7 @@ export class StateStore {
       // still save them.
       this.#closeLog();
       if (!this.#machine) return;
-      // The short save comes first, in case the time does not suffice for the whole history.
-      const saved = this.save().then(() =>
-        this.#history.fitsStateFile ? this.#do(() => this.#write(true)) : undefined,
-      );
-      await within(this.#time, DISK_TIMEOUT_MS, saved, () => {
+      await within(this.#time, DISK_TIMEOUT_MS, this.save(), () => {
         throw stateFileError(this.#path, `could not be flushed to disk within ${DISK_TIMEOUT_MS} ms`);
       });
     } catch (error) {
@@ -372,8 +368,7 @@ export class StateStore {
     return this.#highestGeneration;
   }
 
-  /** @param isWhole without a history file */
-  async #write(isWhole = false): Promise<void> {
+  async #write(): Promise<void> {
     try {
       this.#requireOwnership();
     } catch (error) {
@@ -385,7 +380,7 @@ export class StateStore {
     // The next start refuses keys that are ahead of this time. The protocol machine learns of a changed clock with a delay.
     const keysMs = state.isUncorrected ? this.#savedMs : state.wallAt(this.#time.now());
     const saved = { generation, savedMs: Math.max(this.#time.wallNow(), keysMs), shared: state.saveShared() };
-    await this.#history.save(counters, isWhole, (lives, history) =>
+    await this.#history.save(counters, (lives, history) =>
       writeStateFile(this.#path, { ...saved, lives, history, hadHistory: this.#hadHistory || history > 0 }, this.#disk),
     );
     this.#savedChecksum = checksum;

@@ -104,7 +104,6 @@ test("a node describes what it holds", () => {
     ],
     sharedKeys: 2,
     sharedTombstones: 1,
-    sharedGc: { ms: 0, count: 0 },
     rumours: 0,
     heldWrites: 0,
     heartbeats: 0,
@@ -120,14 +119,6 @@ test("a node describes what it holds", () => {
   expect([a, b, start()].map((node) => node.holdsAnything)).toEqual([true, true, false]);
   expect(start().getShared("x")).toBeUndefined();
   expect([b.isLivePeer("node-0"), b.isLivePeer("node-1")]).toEqual([true, false]);
-});
-
-test("events that the driver does not read in time are replaced by their number", () => {
-  const node = start("n", { maxEvents: 3 });
-  for (const key of ["a", "b", "c", "d", "e"]) node.setShared(key, bytes("v"), 0);
-  expect(eventsOf(node)).toMatchObject([{ type: "state-overflow", lost: 2 }, { key: "c" }, { key: "d" }, { key: "e" }]);
-  node.setShared("f", bytes("v"), 0);
-  expect(eventsOf(node)).toMatchObject([{ type: "shared-change", key: "f" }]);
 });
 
 test("the keys of a removed member disappear, and each visible one is reported", () => {

@@ -2,7 +2,6 @@
 import { describe, expect, it } from "vitest";
 import { decodeStateMessage } from "./codec/decode.ts";
 import { encodeDigest, encodeKeyWant, encodeTreeNode, MessageBuilder } from "./codec/encode.ts";
-import { noStamp } from "./codec/hlc.ts";
 import { Section, type SectionId, Tree } from "./codec/messages.ts";
 import { forged } from "./testing/forge.ts";
 import { bytes, endpointOf, Net, nameOf, wallStartMs } from "./testing/net.ts";
@@ -10,7 +9,7 @@ import { bytes, endpointOf, Net, nameOf, wallStartMs } from "./testing/net.ts";
 function messageOf(section: SectionId, parts: readonly Uint8Array[]): Uint8Array {
   const builder = new MessageBuilder(Number.POSITIVE_INFINITY);
   for (const part of parts) builder.add(section, part);
-  return builder.finish({ mode: "push-pull", initiator: true, rumour: false, gc: noStamp, roots: undefined });
+  return builder.finish({ mode: "push-pull", initiator: true, rumour: false, roots: undefined });
 }
 
 function crowded(): Net {

@@ -1,10 +1,7 @@
 /** The merge of the shared map after a partition that has outlasted the tombstones. */
 import { Rng } from "@hearsay/core";
 import { expect, test } from "vitest";
-import { decodeStateMessage } from "./codec/decode.ts";
-import { noStamp } from "./codec/hlc.ts";
-import { forged } from "./testing/forge.ts";
-import { bytes, endpointOf, Net, text, wallStartMs } from "./testing/net.ts";
+import { bytes, Net, text } from "./testing/net.ts";
 
 const graceMs = 20_000;
 
@@ -35,20 +32,4 @@ test.each([1, 2, 3])("the last write or deletion of each key wins, on whichever 
   net.run(graceMs);
   for (const node of net.nodes)
     expect(new Map(node.sharedEntries().map(({ key, value }) => [key, text(value)]))).toEqual(expected);
-});
-
-test("a node repeats an older member's watermark only in an answer that lists no shared keys", () => {
-  const node = new Net({ nodes: 2 }).nodes[0]!;
-  const nextMessage = () => decodeStateMessage(node.pollPacket()!.bytes, 99);
-  const gc = { ms: wallStartMs - 1e9, count: 3 };
-  node.setShared("key", bytes("v"), 0);
-  node.handlePacket(endpointOf(1), forged({ gc, roots: [0, node.roots[1]] }), 0);
-  expect(nextMessage()).toMatchObject({ gc, initiator: false });
-  node.handlePacket(endpointOf(1), forged({ gc, roots: [0, 0] }), 0);
-  expect(nextMessage()).toMatchObject({ gc: noStamp, initiator: false });
-  node.handleTimeout(2000);
-  expect([nextMessage(), nextMessage()]).toMatchObject([
-    { gc: noStamp, rumour: false },
-    { gc: noStamp, rumour: true },
-  ]);
 });

@@ -1,8 +1,5 @@
 /** A key with a time to live expires at the same time on every member, whether its owner is alive or not. */
 import { describe, expect, it } from "vitest";
-import { stateDefaults } from "./config/config.ts";
-import { NodeMaps } from "./maps/node-maps.ts";
-import { OwnerMap } from "./maps/owner-map.ts";
 import { bytes, Net, text } from "./testing/net.ts";
 
 const seenBy = (net: Net, key = "busy") => [...net.up].map((i) => text(net.nodes[i]!.getOf("node-0", key)));
@@ -109,20 +106,5 @@ describe("a key with a time to live", () => {
       }
       net.run(1000);
     }
-  });
-
-  it("gets its expiry from a later message if a member of the first release omitted it", () => {
-    const copy = new OwnerMap("o", 1);
-    const write = { key: "k", version: 1, value: bytes("v") };
-    const delta = { owner: "o", generation: 1, from: 0, to: 1, lastGcVersion: 0, writes: [write] };
-    copy.apply(delta, 10, 0, () => {});
-    expect(copy.endsAt).toBe(Number.POSITIVE_INFINITY);
-    expect(copy.apply({ ...delta, writes: [{ ...write, leftMs: 500 }] }, 10, 100, () => {})).toBe("stale");
-    expect(copy.endsAt).toBe(600);
-    const maps = new NodeMaps("n", 1, stateDefaults, () => {});
-    maps.admit("o");
-    expect([maps.apply(delta, 0), maps.expiresAt]).toEqual(["applied", Number.POSITIVE_INFINITY]);
-    expect(maps.apply({ ...delta, writes: [{ ...write, leftMs: 500 }] }, 100)).toBe("stale");
-    expect(maps.expiresAt).toBe(600);
   });
 });

@@ -151,7 +151,7 @@ describe("a thousand watched members", () => {
       name: nameOf(0),
       generation: 1,
       rng: new Rng(36),
-      config: { heartbeatIntervalMs: 1000, maxEvents: 4096 },
+      config: { heartbeatIntervalMs: 1000 },
     });
     const watch = new HeartbeatWatch(state);
     watch.start(0, wallStartMs);
@@ -204,6 +204,5 @@ function beatsOf(count: number, heartbeat: number): Uint8Array {
 }
 
 function finished(builder: MessageBuilder): Uint8Array {
-  const gc = { ms: 0, count: 0 };
-  return builder.finish({ mode: "push-pull", initiator: true, rumour: true, gc, roots: undefined });
+  return builder.finish({ mode: "push-pull", initiator: true, rumour: true, roots: undefined });
 }

@@ -21,15 +21,12 @@ import {
   encodeDigest,
   encodeKeyLine,
   encodeKeyWant,
-  encodeOlderWrite,
   encodeOwnerLine,
-  encodeSharedWrite,
   encodeTreeNode,
   MessageBuilder,
   messageOverhead,
 } from "../codec/encode.ts";
 import { fanOut, firstChild, type HashTree, isLeaf, treeNodes } from "../codec/hash-tree.ts";
-import { noStamp, type Stamp } from "../codec/hlc.ts";
 import {
   type DeletionLine,
   type RateLine,
@@ -120,14 +117,13 @@ export class Exchange {
   /**
    * Encodes the first message of an exchange.
    * @param rates with flow control: this node's write rates
-   * @param isOlder whether the peer may be below `recordRevision`
    */
-  open(rates: RateLine | undefined, isOlder = false): Uint8Array {
+  open(rates: RateLine | undefined): Uint8Array {
     const builder = new MessageBuilder(this.#config.maxPacketBytes);
     this.#heartbeats.fill(builder);
     const { mode } = this.#config;
     const { size, root } = this.#tree(Tree.deletions);
-    const roots = isOlder || size === 0 ? this.#roots() : ([...this.#roots(), root] as const);
+    const roots = size === 0 ? this.#roots() : ([...this.#roots(), root] as const);
     return builder.finish({ mode, initiator: true, rumour: false, roots, rates });
   }
 
@@ -162,19 +158,6 @@ export class Exchange {
     this.#compareHashes({ ...answer, nodes: answer.nodes.filter(({ node }) => node > 0) }, plan);
     const places = [...plan.places, ...answer.digests.map(({ tree, node }) => ({ tree, node }))];
     return onePerNode(places.filter(({ tree, node }) => tree === Tree.keys && node > 0));
-  }
-
-  /**
-   * The shared keys that an answer wants. A member of 0.7.0 or earlier wants no key below its watermark, but lists the leaves that
-   * lack such keys. See `StateMessage.gc`.
-   */
-  keysWantedBy({ keyWants, digests, gc }: StateMessage): readonly string[] {
-    if (gc.ms === noStamp.ms) return keyWants;
-    const leaves = onePerNode(digests).filter(
-      ({ tree, node, complete }) => tree === Tree.keys && complete && isLeaf(node),
-    );
-    const listed = new Set(leaves.flatMap(({ keys }) => keys.map(({ key }) => key)));
-    return [...keyWants, ...leaves.flatMap(({ node }) => this.#keys.names(node).filter((key) => !listed.has(key)))];
   }
 
   /** Number of items under these tree nodes. */
@@ -224,9 +207,8 @@ export class Exchange {
     if (builder.isEmpty && rates === undefined) return { bytes: undefined, overflowed, gave, hasWants };
     // Not on a stream: it would take all waiting heartbeats, but only one peer would receive them.
     if (maxBytes <= this.#config.maxPacketBytes) this.#heartbeats.fill(builder);
-    const gc = watermarkOfAnswer(message, places);
     const hasMore = partBytes !== undefined && !overflowed.isEmpty;
-    const head = { mode, initiator: !initiator, rumour: false, gc, roots: undefined, rates };
+    const head = { mode, initiator: !initiator, rumour: false, roots: undefined, rates };
     return { bytes: builder.finish({ ...head, partBytes, hasMore, isBusy }), overflowed, gave, hasWants };
   }
 
@@ -264,19 +246,17 @@ export class Exchange {
     overflowed: OverflowedDeltas,
     now: number,
   ): void {
-    const isOlder = this.#peers.isOlder(peer);
     const { order } = this.#config;
     const writes = [...plan.writes.values()];
     const deltas = new Map(plan.deltas.values());
     const proofOf = this.#peers.takesProofs(peer) ? (map: OwnerMap) => this.#maps.proofOf(map) : undefined;
-    const encode = isOlder ? encodeOlderWrite : encodeSharedWrite;
     // In random order, so that neither kind of map can starve the other.
     if (this.#rng.below(2) === 0) {
-      packDeltas(deltas, builder, order, totalBytes, overflowed, this.#rng, now, proofOf, !isOlder);
-      packWrites(writes, builder, totalBytes, overflowed, this.#rng, encode);
+      packDeltas(deltas, builder, order, totalBytes, overflowed, this.#rng, now, proofOf);
+      packWrites(writes, builder, totalBytes, overflowed, this.#rng);
     } else {
-      packWrites(writes, builder, totalBytes, overflowed, this.#rng, encode);
-      packDeltas(deltas, builder, order, totalBytes, overflowed, this.#rng, now, proofOf, !isOlder);
+      packWrites(writes, builder, totalBytes, overflowed, this.#rng);
+      packDeltas(deltas, builder, order, totalBytes, overflowed, this.#rng, now, proofOf);
     }
   }
 
@@ -414,15 +394,6 @@ export class Exchange {
     shuffle(parts, this.#rng);
     for (const part of parts) if (builder.remainingBytes - part.length >= keepFree) builder.add(section, part);
   }
-}
-
-/**
- * An answer repeats an older peer's watermark, so that the peer accepts old keys: see `StateMessage.gc`. An answer that may list shared
- * keys has no watermark: if the peer has restarted meanwhile and lost its own, it would delete the keys that the list lacks.
- * @param places the tree nodes that the answer describes
- */
-function watermarkOfAnswer(message: StateMessage, places: readonly Place[]): Stamp {
-  return places.some(({ tree }) => tree === Tree.keys) ? noStamp : message.gc;
 }
 
 /** Keeps the last entry for each tree node, so that repetitions in a message cause no extra work. */

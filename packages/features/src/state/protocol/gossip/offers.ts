@@ -7,7 +7,6 @@
  *
  * Both messages of a stream also carry their sender's waiting offers. A node has one such stream to a peer at a time, and pulls an
  * item from one peer at a time. So a write arrives once, and a slow link sets the pace.
- * Members of 0.8.0 and earlier take an offer for a digest of anti-entropy, and answer it with their wants.
  */
 
 import { type Endpoint, evictOldest, type Lateness, type Rng, setNewest } from "@hearsay/core";
@@ -249,7 +248,7 @@ export class Offers {
     // A leaving node needs its link for the heir.
     if (message === undefined || this.#parts.isLeaving) return;
     const wanted = this.#parts.exchange.packWanted(from, message, maxChunkBytes, now).builder;
-    if (!wanted.isEmpty) this.#request(from, wanted.finish({ ...requestHead, gc: message.gc }), [], now);
+    if (!wanted.isEmpty) this.#request(from, wanted.finish(requestHead), [], now);
   }
 
   #request(to: Endpoint, bytes: Uint8Array, wants: readonly Line[], now: number, onReply?: OnReply): void {

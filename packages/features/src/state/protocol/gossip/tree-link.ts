@@ -3,7 +3,7 @@
  *
  * | Phase | The neighbour | Next phase |
  * | --- | --- | --- |
- * | flooding | finds the pool calm, is silent, or runs 0.12.0 or earlier | willing, after a rumour that wants the trees |
+ * | flooding | finds the pool calm, or is silent | willing, after a rumour that wants the trees |
  * | willing | would use the trees, but still needs the flood | open, after receipts that echo this node's clock |
  * | open | sends receipts, and gets only its share of the trees | willing, when its receipts stop |
  *

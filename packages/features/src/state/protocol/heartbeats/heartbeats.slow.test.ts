@@ -39,8 +39,7 @@ function begin(maps: NodeMaps, owner: string, generation: number): void {
 }
 
 function read(builder: MessageBuilder): StateMessage {
-  const gc = { ms: 0, count: 0 };
-  const bytes = builder.finish({ mode: "push", initiator: true, rumour: true, gc, roots: undefined });
+  const bytes = builder.finish({ mode: "push", initiator: true, rumour: true, roots: undefined });
   return decodeStateMessage(bytes, 100) as StateMessage;
 }
 
@@ -232,8 +231,7 @@ describe("an implausible heartbeat", () => {
     const builder = new MessageBuilder(1300);
     for (let i = 1; i < 10; i++)
       builder.add(Section.heartbeats, encodeHeartbeat({ owner: nameOf(i), generation: wallStartMs, heartbeat: 1e9 }));
-    const gc = { ms: 0, count: 0 };
-    const lie = builder.finish({ mode: "push", initiator: true, rumour: true, gc, roots: undefined });
+    const lie = builder.finish({ mode: "push", initiator: true, rumour: true, roots: undefined });
     net.nodes[0]!.handlePacket(endpointOf(99), lie, net.now);
     expect(net.nodes[0]!.counters.drops.get("beat-leap")).toBe(9);
     for (const events of net.events) events.length = 0;

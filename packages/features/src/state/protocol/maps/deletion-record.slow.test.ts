@@ -6,7 +6,7 @@ import { noStamp } from "../codec/hlc.ts";
 import { keyIdOf } from "../codec/key-id.ts";
 import { type DeletionLine, maxDeletions, Section, Tree } from "../codec/messages.ts";
 import { decodeSnapshot, encodeSnapshot } from "../codec/snapshot.ts";
-import { bytes, endpointOf, Net, nameOf, wallStartMs } from "../testing/net.ts";
+import { bytes, endpointOf, Net, wallStartMs } from "../testing/net.ts";
 
 const line = (key: string, ms: number) => ({ id: keyIdOf(key), ms, count: 0 });
 const lines = (from: number, length: number) => Array.from({ length }, (_, i) => line(`key ${from + i}`, from + i));
@@ -20,7 +20,7 @@ function restore(net: Net, i: number, deletions: DeletionLine[]): void {
 function message(deletions: DeletionLine[]): Uint8Array {
   const builder = new MessageBuilder(Number.POSITIVE_INFINITY);
   builder.add(Section.digests, encodeDigest(Tree.deletions, 0, false, deletions.map(encodeDeletionLine)));
-  return builder.finish({ mode: "push-pull", initiator: false, rumour: false, gc: noStamp, roots: undefined });
+  return builder.finish({ mode: "push-pull", initiator: false, rumour: false, roots: undefined });
 }
 
 test("full records agree on the latest deletions, and one more costs a few packets", () => {
@@ -45,13 +45,9 @@ test.each(["push", "pull", "push-pull"] as const)("records agree by packets alon
   expect(recordOf(net, 2)).toEqual([...lines(2, 199), line("key 1", 999)]);
 });
 
-test.each([
-  [5, 3000],
-  [4, 0],
-])("a leaving node hands a peer of revision %i a record of %i lines", (revision, count) => {
+test("a leaving node hands its record to a peer", () => {
   const net = new Net({ nodes: 2 });
   const node = net.nodes[0]!;
-  node.updatePeer({ name: nameOf(1), endpoint: endpointOf(1), alive: true, revision }, net.now);
   restore(net, 0, lines(1, 3000));
   node.beginLeaving();
   node.handOff(endpointOf(1), net.now);
@@ -59,9 +55,7 @@ test.each([
     node.askHandoff();
     net.run(100);
   }
-  expect([node.isHandedOff, recordOf(net, 1).length]).toEqual([true, count]);
-  net.run(5000);
-  expect(recordOf(net, 1)).toHaveLength(count);
+  expect([node.isHandedOff, recordOf(net, 1).length]).toEqual([true, 3000]);
 });
 
 test.each([5000, 60_000])("keys with a ttl leave no line in the record, with maxDriftMs %i", (maxDriftMs) => {

@@ -21,8 +21,7 @@ function pack(wanted: ReadonlyMap<OwnerMap, number>, order: DeltaOrder, limits: 
   const builder = new MessageBuilder(limits.bytes, limits.writes);
   const overflowed = new OverflowedDeltas();
   packDeltas(wanted, builder, order, builder.remainingBytes, overflowed, new Rng(seed), 0);
-  const gc = { ms: 0, count: 0 };
-  const packet = builder.finish({ mode: "push", initiator: true, rumour: false, gc, roots: undefined });
+  const packet = builder.finish({ mode: "push", initiator: true, rumour: false, roots: undefined });
   return { deltas: (decodeStateMessage(packet, 2000) as StateMessage).deltas, overflowed, bytes: packet.length };
 }
 

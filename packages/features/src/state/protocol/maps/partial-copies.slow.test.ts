@@ -8,7 +8,7 @@ import { packDelta } from "./packing.ts";
 
 function partFor(source: OwnerMap, copy: OwnerMap, writes: number): OwnerDelta | undefined {
   const from = source.neededFrom(copy.line());
-  const packed = from === undefined ? undefined : packDelta(source, from, 1e6, writes, 0, undefined, true);
+  const packed = from === undefined ? undefined : packDelta(source, from, 1e6, writes, 0);
   if (!packed) return undefined;
   const builder = new MessageBuilder(2e6);
   builder.add(Section.deltas, packed.bytes);

@@ -94,7 +94,7 @@ export class PendingLocalWrites {
       else if (all || this.#rate!.take(now)) {
         this.#held.delete(key);
         if (isOver) this.#maps.delete(key, now);
-        else this.#maps.set(key, value, leftMs(expiresAt, now), now, true);
+        else this.#maps.set(key, value, leftMs(expiresAt, now), now);
       } else return;
     }
   }
@@ -111,7 +111,7 @@ export class PendingLocalWrites {
 
   /** The oldest queued key. If the map is full, new keys wait for a deletion. */
   #nextKey(): string {
-    const isFull = this.#maps.own.liveCount >= this.#maps.maxKeys;
+    const isFull = this.#maps.own.liveCount >= this.#config.maxKeysPerOwner;
     let first: string | undefined;
     for (const [key, { value }] of this.#held) {
       first ??= key;
@@ -123,8 +123,8 @@ export class PendingLocalWrites {
 
   /** Checks the limit on keys, with queued writes counted as written. */
   #checkLimits(key: string): void {
-    const { own, maxKeys } = this.#maps;
-    if (this.get(key) !== null || own.liveCount + this.#held.size < maxKeys) return;
+    const { own } = this.#maps;
+    if (this.get(key) !== null || own.liveCount + this.#held.size < this.#config.maxKeysPerOwner) return;
     let live = own.liveCount;
     for (const [other, { value }] of this.#held) {
       live += (value === null ? 0 : 1) - (own.get(other) === null ? 0 : 1);

@@ -21,8 +21,6 @@ export type ClockEvent =
 
 const length = 9;
 
-/** The first revision of the protocol that answers the question. */
-export const clockQuestionRevision = 7;
 export const clockQuestion = Uint8Array.of(clockNoticeType, ...new Uint8Array(length));
 
 /** @param wallMs ms since 1970 */

@@ -10,7 +10,6 @@ import {
   encodeTreeNode,
   MessageBuilder,
 } from "../codec/encode.ts";
-import { noStamp, type Stamp } from "../codec/hlc.ts";
 import {
   type Heartbeat,
   type OwnerDelta,
@@ -22,7 +21,6 @@ import {
 
 export interface Forgery {
   readonly rumour?: boolean;
-  readonly gc?: Stamp;
   readonly roots?: readonly [number, number];
   readonly nodes?: readonly TreeNode[];
   readonly digests?: readonly SubtreeDigest[];
@@ -42,6 +40,6 @@ export function forged(parts: Forgery): Uint8Array {
     builder.add(Section.deltas, encodeDelta(delta, delta.writes.map(encodeNodeWrite)));
   for (const write of parts.writes ?? []) builder.add(Section.writes, encodeSharedWrite(write));
   for (const heartbeat of parts.heartbeats ?? []) builder.add(Section.heartbeats, encodeHeartbeat(heartbeat));
-  const { rumour = false, gc = noStamp, roots } = parts;
-  return builder.finish({ mode: "push-pull", initiator: true, rumour, gc, roots });
+  const { rumour = false, roots } = parts;
+  return builder.finish({ mode: "push-pull", initiator: true, rumour, roots });
 }

@@ -24,8 +24,6 @@ export interface NetOptions {
   readonly nonMembers?: boolean;
   /** Signatures of a member. Default: none. */
   readonly attestor?: (name: string) => Attestor | undefined;
-  /** The class of a node's state machine, for pools with other versions. Default: the current class. */
-  readonly classOf?: (i: number) => typeof ReplicatedState;
   /** Wraps each state machine. */
   readonly around?: (node: ReplicatedState, i: number) => Driven;
 }
@@ -73,7 +71,6 @@ export class Net {
   readonly #tickMs: number;
   readonly #noStreams: boolean;
   readonly #attestor: NetOptions["attestor"];
-  readonly #classOf: NetOptions["classOf"];
   readonly #flying = new Map<number, Flying[]>();
   /** Side of a partition by node. Only nodes on the same side can communicate. */
   #side: (node: number) => number = () => 0;
@@ -84,7 +81,6 @@ export class Net {
     this.#tickMs = options.tickMs ?? 10;
     this.#noStreams = options.noStreams ?? false;
     this.#attestor = options.attestor;
-    this.#classOf = options.classOf;
     this.loss = options.loss ?? 0;
     this.config = options.config ?? {};
     this.#around = options.around ?? ((node) => node);
@@ -94,8 +90,7 @@ export class Net {
 
   /** Starts a node, or restarts it without its data. */
   boot(i: number, generation: number, name = nameOf(i), config: Partial<StateConfig> = {}): ReplicatedState {
-    const State = this.#classOf?.(i) ?? ReplicatedState;
-    const node = new State({
+    const node = new ReplicatedState({
       name,
       generation,
       config: { ...this.config, ...config },
@@ -215,13 +210,7 @@ export class Net {
       const answer = this.nodes[to]!.handleStreamRequest(endpointOf(i), payload, this.now);
       this.streamBytes += payload.length + (answer?.length ?? 0);
       if (answer === undefined) node.handleStreamEnd(request.id);
-      else {
-        // The machines of 0.9.0 and earlier return the writes for a second stream.
-        const push = node.handleStreamReply(request.id, answer, this.now);
-        if (push === undefined) continue;
-        this.streamBytes += push.length;
-        this.nodes[to]!.handleStreamPush(endpointOf(i), push, this.now);
-      }
+      else node.handleStreamReply(request.id, answer, this.now);
     }
     const driven = this.#driven[i]!;
     for (let event = driven.pollEvent(); event !== undefined; event = driven.pollEvent()) this.events[i]!.push(event);

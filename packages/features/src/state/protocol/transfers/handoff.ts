@@ -41,21 +41,13 @@ export class StateHandoff {
   readonly #absent = new Set<string>();
   #wasSending = false;
 
-  /** @param isOlder whether the peer is below `recordRevision` */
-  constructor(
-    config: StateConfig,
-    maps: NodeMaps,
-    shared: SharedMap,
-    keys: HashTree,
-    wallMs: number,
-    isOlder: boolean,
-  ) {
+  constructor(config: StateConfig, maps: NodeMaps, shared: SharedMap, keys: HashTree, wallMs: number) {
     this.#config = config;
     this.#maps = maps;
     this.#shared = shared;
     this.#wallMs = wallMs;
     this.#trees = [maps.tree, keys, shared.record.tree];
-    for (const tree of treeIds) if (!isOlder || tree !== Tree.deletions) this.#add(tree, 0);
+    for (const tree of treeIds) this.#add(tree, 0);
   }
 
   /** Whether the peer has confirmed everything. */
