@@ -70,9 +70,6 @@ export interface ChannelSubscription<T = StateValue> extends AsyncIterableIterat
   close(): void;
 }
 
-/** `NoInfer`, also for TypeScript before 5.4. */
-type NotInferred<T> = [T][T extends unknown ? 0 : never];
-
 /** A publish/subscribe (pub/sub) channel. Messages arrive once and in each sender's order; `missed` counts lost messages. */
 export interface Channel<T = StateValue, Published = T> extends AsyncIterable<ChannelMessage<T>> {
   /** The channel's name. */
@@ -88,13 +85,7 @@ export interface Channel<T = StateValue, Published = T> extends AsyncIterable<Ch
    * than the messages costs no memory: `missed` counts the messages that it lost. The result works with `using`.
    * @throws NodeError BAD_OPTION, LEFT, CLOSED
    */
-  subscribe<Extra = Disposable>(options?: SubscribeOptions): ChannelSubscription<T> & NotInferred<Extra>;
-  // These overloads keep unions of channels, and a program's own subscriptions, compiling (CONTRIBUTING.md, "Overloads").
-  subscribe<Self>(
-    this: Self & Omit<Channel<unknown>, "subscribe">,
-    options?: SubscribeOptions,
-  ): Self extends AsyncIterable<ChannelMessage<infer Value>> ? ChannelSubscription<Value> : never;
-  subscribe<_>(options?: SubscribeOptions): ChannelSubscription<T>;
+  subscribe(options?: SubscribeOptions): ChannelSubscription<T> & Disposable;
   /**
    * The sorted names of the living members that subscribe, this node included. Only in the scope `zone`.
    * @throws NodeError TIMED_OUT (a living member has not said for 30 s whether it subscribes), UNSUPPORTED, ABORTED, LEFT, CLOSED

@@ -120,8 +120,6 @@ export interface MemberState extends ReadValue {
    * @param prefix only keys that begin with it; default: all
    */
   entries<T = StateValue>(prefix?: string): StateEntry<T>[];
-  // The overloads with `<_>` keep untyped uses compiling (CONTRIBUTING.md, "Overloads").
-  entries<_>(prefix?: string): StateEntry[];
   /**
    * As `entries` at the time of the first read, but decodes each value only when it is read. For large maps.
    * @param after only keys that sort after it
@@ -155,11 +153,6 @@ export interface NodeState extends MemberState, WriteValue {
    * @param prefix only keys that begin with it; default: all
    */
   watch<T = StateValue>(prefix?: string, options?: WatchOptions): AsyncIterable<Watched<StateChange<T>>>;
-  watch<_>(
-    prefix?: string,
-    options?: WatchOptions & { scope?: never },
-  ): AsyncIterable<Watched<StateChange | SharedChange>>;
-  watch<_>(prefix?: string, options?: WatchOptions): AsyncIterable<Watched<StateChange>>;
 }
 
 /**
@@ -182,8 +175,9 @@ export interface SharedState extends ReadValue, WriteValue {
   set(key: string, value: StateValue, options?: SetOptions & ScopeOptions): Promise<void>;
   /** As `MemberState.entries`. */
   entries<T = StateValue>(prefix?: string, options?: ScopeOptions): SharedEntry<T>[];
-  entries<_>(prefix?: string): StateEntry[];
-  entries<_>(prefix?: string): SharedEntry[];
+  // For `prefixes.flatMap(node.shared.entries)`, which passes an index. With the same type parameter as `NodeState.entries`, the
+  // method can also be called on `NodeState | SharedState`.
+  entries<T = StateValue>(prefix?: string): SharedEntry<T>[];
   /** As `MemberState.scan`. */
   scan(prefix?: string, after?: string, options?: ScopeOptions): IterableIterator<SharedEntry>;
   /** Number of keys. */
@@ -198,11 +192,6 @@ export interface SharedState extends ReadValue, WriteValue {
     prefix?: string,
     options?: WatchOptions & ScopeOptions,
   ): AsyncIterable<Watched<SharedChange<T>>>;
-  watch<_>(
-    prefix?: string,
-    options?: WatchOptions & { scope?: never },
-  ): AsyncIterable<Watched<StateChange | SharedChange>>;
-  watch<_>(prefix?: string, options?: WatchOptions & ScopeOptions): AsyncIterable<Watched<SharedChange>>;
 }
 
 /** The functions of a node for keys. */
