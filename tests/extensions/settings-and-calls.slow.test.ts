@@ -7,7 +7,6 @@ import type { ExtendedSerf } from "../facade.ts";
 import { endpointOf, Network } from "../machine-network.ts";
 
 const value = Uint8Array.of(1, 2);
-const nothing = new Uint8Array(0);
 const signer = {
   publicKey: "k".repeat(43),
   start: 1,
@@ -65,10 +64,9 @@ test("what is announced already is not announced again", () => {
 });
 
 test("events go through the tree between its members, and by gossip to all others", () => {
-  const bytesOf = (usesTree: boolean, tags = {}, laterTags = tags) => {
+  const bytesOf = (usesTree: boolean) => {
     network = new Network();
-    const [a] = [network.add({ usesTree }, tags), network.add({}), network.add(undefined)];
-    if (laterTags !== tags) a.setTags(laterTags, network.now);
+    const [a] = [network.add({ usesTree }), network.add({}), network.add(undefined)];
     network.run(3000);
     const before = a.traffic!.bytesSent;
     a.userEvent("deploy", new Uint8Array(300), false, network.now);
@@ -77,14 +75,7 @@ test("events go through the tree between its members, and by gossip to all other
     expect(arrived).toEqual([1, 1]);
     return a.traffic!.bytesSent - before > 300;
   };
-  // Tags that leave no space for the letter of the tree.
-  const long = { x: "x".repeat(495) };
-  expect([bytesOf(true), bytesOf(false), bytesOf(true, long), bytesOf(true, {}, long)]).toEqual([
-    true,
-    false,
-    false,
-    false,
-  ]);
+  expect([bytesOf(true), bytesOf(false)]).toEqual([true, false]);
 });
 
 test("the largest message of an extension fits a packet", () => {
@@ -96,10 +87,8 @@ test("the largest message of an extension fits a packet", () => {
   expect(network.last(1, "levels-message")?.payload).toEqual(message);
 });
 
-test("channels, aggregates and phi accrual work between two members", () => {
-  // This network has no long-lived connections.
-  const [a, b] = [network.add({}, {}, { revision: 2 }), network.add({}, {}, { revision: 2 })];
-  a.subscribe("news", new Map(), 0, network.now);
+test("aggregates and phi accrual work between two members", () => {
+  const [a, b] = [network.add({}), network.add({})];
   for (const [machine, load] of [
     [a, 1],
     [b, 3],
@@ -108,15 +97,8 @@ test("channels, aggregates and phi accrual work between two members", () => {
   expect(a.phi("n1", network.now)).toBeUndefined();
   a.usePhi(network.now);
   network.run(12_000);
-  b.publish("news", value, network.now);
-  network.run(500);
-  expect(network.last(0, "channel-message")).toMatchObject({ channel: "news", from: "n1", value });
   expect(a.estimate("load", network.now)).toMatchObject({ mean: expect.closeTo(2, 3), count: expect.closeTo(2, 3) });
   expect([a.aggregates(), a.phi("n1", network.now)?.suspected]).toEqual([["load"], false]);
-  a.unsubscribe("news", network.now);
-  b.publish("news", nothing, network.now);
-  network.run(2000);
-  expect(network.events[0]!.filter(({ type }) => type === "channel-message")).toHaveLength(1);
   expect([a.closeAggregate("load"), a.closeAggregate("load"), a.aggregates()]).toEqual([true, false, []]);
 });
 

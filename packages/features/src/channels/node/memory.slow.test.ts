@@ -80,6 +80,6 @@ test("a quiet channel reserves no space for further messages", async () => {
   await publish(pool, channels.slice(channels.length / 2), 1, 50);
   await pool.advance("2s");
   expect(heard.count).toBe(1.5 * channels.length);
-  // Both nodes together. The limit is 1 % above release 0.11.0 on Node.js 20.
+  // Both nodes together. The limit is 1 % above the measured value on Node.js 20.
   expect((liveBytes() - before) / channels.length).toBeLessThanOrEqual(17_600);
 });

@@ -91,8 +91,8 @@ export class Pulls {
   }
 
   /**
-   * In a channel of several zones, members answer an omitted position with the whole log. While no known
-   * holder has the next record, all members are asked for it.
+   * In a channel of several zones, members answer an omitted position with the whole log. While no known holder has the next
+   * record, all members are asked for it.
    */
   #controls(to: string, log: SenderLog): boolean {
     const isReceived = log !== this.#senders.own && !log.start.isOpen;
