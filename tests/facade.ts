@@ -50,7 +50,6 @@ export class Facade extends HearsayMachine {
   aggregates() { return this.scope.get(AggregatesExtension).names(); }
   estimate(name: string, now: number) { return this.scope.get(AggregatesExtension).estimate(name, now); }
 
-  get channelSettings() { return this.scope.get(ChannelsExtension).settings; }
   publish(channel: string, value: Bytes, now: number) { return this.#in(ChannelsExtension, now, (it) => it.publish(channel, value.slice(), now)); }
   subscribe(channel: string, start: ChannelPosition, ageMs: number, now: number) { this.#in(ChannelsExtension, now, (it) => it.subscribe(channel, now, start, ageMs)); }
   unsubscribe(channel: string, now: number) { this.#in(ChannelsExtension, now, (it) => it.unsubscribe(channel, now)); }
@@ -64,7 +63,6 @@ export class Facade extends HearsayMachine {
   fileServers() { return this.livingWith(Capability.files); }
   requestFile(member: string, body: Bytes, timeoutMs: number, now: number) { return this.#in(FileStreams, now, (it) => it.request(member, body.slice(), timeoutMs)); }
   answerFile(id: number, body: Bytes | undefined, bulk: Bytes, onEnd: () => void, now: number) { this.run(now, () => this.scope.answer(id, body, bulk, onEnd)); }
-  answerDevice(id: number, body: Bytes | undefined, bulk: Bytes, onEnd: () => void, now: number) { this.answerFile(id, body, bulk, onEnd, now); }
   refuseDevice(id: number, from: Endpoint, now: number) { this.answerLevels(id, undefined, now); this.scope.drop("extension-malformed", from); }
 
   setCanBridge(canBridge: boolean, now: number) { this.run(now, () => this.scope.find(LevelsPort)?.setCanBridge(canBridge)); }
