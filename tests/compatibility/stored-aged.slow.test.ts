@@ -9,6 +9,7 @@ import { readFileSync } from "node:fs";
 import { schedule } from "hearsay/app";
 import { createTestPool } from "hearsay/testing";
 import { describe, expect, test } from "vitest";
+import { storedFile, versionsSince } from "./samples.ts";
 
 const input = readFileSync(new URL("stored-aged.tar.gz", import.meta.url));
 const diskWith = (...names: string[]) =>
@@ -48,13 +49,12 @@ test("a state file with the field hadHistory is whole", async () => {
   expect(new TextDecoder().decode(pool.disk(0).read("/s"))).toContain('"hadHistory":true');
 });
 
-describe.each(["0.5.0", "0.6.0", "0.7.0", "0.8.0", "0.9.0"])("%s", (version) => {
+describe.each(versionsSince("0.5.0"))("%s", (version) => {
   test.each([
     ["27h", []],
     ["75h", ["2026-01-04T00:00:00.000Z"]],
     ["87601h", ["2035-12-30T00:00:00.000Z"]],
   ])("the counts, deletions and job records are whole after %s", async (later, missedTicks) => {
-    const input = readFileSync(new URL(`stored-${version}.tar.gz`, import.meta.url));
     await using pool = await createTestPool({
       disk: "memory",
       nodes: [{ stateFile: "/stale" }, { stateFile: "/state" }],
@@ -62,10 +62,7 @@ describe.each(["0.5.0", "0.6.0", "0.7.0", "0.8.0", "0.9.0"])("%s", (version) => 
     for (const [i, names] of [["stale"], ["state", "state.log", "state.history"]].entries()) {
       pool.crash(i);
       pool.setClock(i, later);
-      for (const name of names)
-        pool
-          .disk(i)
-          .write(`/${name}`, execFileSync("tar", ["-xzOf", "-", `./aged/${name}`], { input, maxBuffer: 2 ** 22 }));
+      for (const name of names) pool.disk(i).write(`/${name}`, storedFile(version, `aged/${name}`));
     }
     expect((await pool.restart(0)).shared.get("deleted")).toBe(true);
     const ticks: string[] = [];

@@ -18,15 +18,8 @@ import { beforeEach, describe, expect, test } from "vitest";
 import { readTagsFile } from "../../packages/agent/src/config/tags-file.ts";
 import { FakeRecords } from "../../packages/fleet/src/rollouts/node/testing/fake-records.ts";
 import { openSnapshot } from "../../packages/node/src/snapshot/snapshot.ts";
+import { archiveOf, samples } from "./samples.ts";
 
-const samples = [
-  { version: "0.4.0", writtenAt: Date.parse("2026-12-28T00:28:00Z"), port: 53505, devicePort: 49570 },
-  { version: "0.5.0", writtenAt: Date.parse("2026-12-29T12:59:00Z"), port: 55757, devicePort: 59811 },
-  { version: "0.6.0", writtenAt: Date.parse("2026-12-30T04:20:00Z"), port: 58259, devicePort: 37605 },
-  { version: "0.7.0", writtenAt: Date.parse("2026-12-31T06:27:00Z"), port: 46638, devicePort: 56301 },
-  { version: "0.8.0", writtenAt: Date.parse("2026-12-31T18:35:00Z"), port: 54424, devicePort: 37976 },
-  { version: "0.9.0", writtenAt: Date.parse("2027-01-01T08:41:00Z"), port: 40814, devicePort: 54271 },
-];
 const bind = "127.0.0.1:0";
 let folder: string;
 let keys: Record<"authorityKey" | "publicKey" | "lostKey", string>;
@@ -35,15 +28,14 @@ const path = (name: string) => join(folder, name);
 describe.each(samples)("$version", ({ version, writtenAt, port, devicePort }) => {
   beforeEach(() => {
     folder = mkdtempSync(join(tmpdir(), "hearsay-"));
-    const input = readFileSync(new URL(`stored-${version}.tar.gz`, import.meta.url));
-    execFileSync("tar", ["-xzf", "-"], { cwd: folder, input });
+    execFileSync("tar", ["-xzf", "-"], { cwd: folder, input: archiveOf(version) });
     keys = JSON.parse(readFileSync(path("public-keys.json"), "utf8"));
     return () => rmSync(folder, { recursive: true, force: true });
   });
 
   test.each([0, 3650])("a node starts with all its data and without a warning, %i days later", async (days) => {
     const { authorityKey, publicKey, lostKey } = keys;
-    const aheadMs = writtenAt + days * 86_400_000 - Date.now();
+    const aheadMs = Date.parse(writtenAt) + days * 86_400_000 - Date.now();
     const scheduler = new Scheduler({ ...systemTime, wallNow: () => Date.now() + aheadMs });
     const warnings: string[] = [];
     const [ignore, warn] = [() => {}, (_: object, line: string) => void warnings.push(line)];

@@ -1,10 +1,10 @@
 // @ts-check
 /**
- * Runs the build of a release, 0.8.0 or later, and keeps its files as samples for the tests `stored-*`:
+ * Runs the build of a release, and keeps its files as samples for the tests `stored-*`:
  *
  *   node tests/compatibility/write-samples.mjs COMMIT tests/compatibility/stored-X.Y.Z.tar.gz
  *
- * The keys in the samples protect nothing.
+ * Add the printed row to `samples.ts`. The keys in the samples protect nothing.
  */
 import { execFileSync, spawn } from "node:child_process";
 import { once } from "node:events";
@@ -177,7 +177,40 @@ writeFileSync("canaries.json", JSON.stringify(canaries));
 await fleet.close();
 if (!readFileSync("canaries.state").includes("/canaries/")) throw new Error("the gateway has no sample of canaries");
 
+// Eight servers with clocks up to 2 s apart take 100 orders, each with a counter that is deleted soon.
+// One key and one counter expire after an hour.
+const shop = await createTestPool({ disk: "memory", nodes: Array(8).fill({ stateFile: "/state" }) });
+/** @param {number} order */
+const serverOf = (order) => /** @type {import("hearsay").HearsayNode} */ (shop.nodes[order % 8]);
+for (const i of shop.nodes.keys()) shop.setClock(i, Math.round((2000 * i) / 7) - 1000);
+await shop.advance("1m");
+await shop.until(serverOf(0).shared.set("expiring", true, { ttl: 3_600_000 }));
+await shop.until(serverOf(0).counter("expiring").add(2, { ttl: 3_600_000 }));
+for (let order = 0; order < 100; order++) {
+  await shop.until(serverOf(order).counter("orders").add());
+  await shop.until(serverOf(order).counter(`parts/${order}`).add());
+  await shop.advance(200);
+  if (order >= 2)
+    await shop.until(
+      serverOf(order - 2)
+        .counter(`parts/${order - 2}`)
+        .delete(),
+    );
+}
+await shop.advance("10s");
+mkdirSync("shop");
+const orders = [];
+for (const [i, server] of shop.nodes.entries()) {
+  await shop.until(server.saveState());
+  writeFileSync(`shop/${i}.state`, /** @type {Uint8Array} */ (shop.disk(i).read("/state")));
+  orders.push(Number(server.counter("orders").value()));
+}
+writeFileSync("shop/orders.json", JSON.stringify(orders));
+await shop.close();
+
 for (const file of ["source", "lost", "authority"]) rmSync(file);
 writeFileSync("public-keys.json", JSON.stringify({ authorityKey, publicKey, lostKey }));
 execFileSync("tar", ["--numeric-owner", "-czf", archive, "."]);
+const devicePort = JSON.parse(readFileSync("device/device.json", "utf8")).port;
+console.log({ writtenAt: new Date().toISOString(), port: node.port, devicePort });
 rmSync(folder, { recursive: true });
