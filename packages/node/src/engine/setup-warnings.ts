@@ -103,6 +103,8 @@ export class SetupWarnings {
     const failure = failures.find(({ cause }) => cause === "rejected") ?? failures[0];
     if (failure === undefined) return undefined;
     const problem = failure.error.includes(failure.address) ? failure.error : `${failure.address}: ${failure.error}`;
+    // The refusal of a member list names its own remedy.
+    if (failure.code === "list-refused") return `the seed ${problem}`;
     return `the seed ${problem}; ${this.#remedy(failure)}`;
   }
 
