@@ -58,8 +58,8 @@ export class FramePool extends PoolOfSerfs<ExtendedSerf, { type: string }> {
     return new ExtendedSerf({ ...options, ...own }, [...before, () => new Recorder()]);
   }
 
-  protected override tagsOf(name: string, tags: Tags) {
-    return withCapabilities(tags, "scam", this.#own(name).revision);
+  protected override tagsOf(_name: string, tags: Tags) {
+    return withCapabilities(tags, "scam");
   }
 
   send(from: Node, to: Node, id: number, length?: number) {

@@ -116,11 +116,6 @@ describe("a connection", () => {
     expect([idsAt(b), tableOf(a).counters.queuedBytes]).toEqual([[2], 0]);
   });
 
-  test("is not offered to or by a member of revision 2", () => {
-    const { pool, a, b } = start(3, {}, (name) => (name === "b" ? { revision: 2 } : {}));
-    expect([pool.send(a, b, 1), pool.send(b, a, 2)]).toEqual([undefined, undefined]);
-  });
-
   test("waits for a member that does not know the dialling one yet", () => {
     const { pool, world, a, b } = start(8);
     const newcomer = pool.add();
@@ -428,9 +423,8 @@ describe("with encryption", () => {
 
 describe("after a restart of the peer", () => {
   /** Stands in for the exchange of process ids. */
-  function connected(revision: number) {
-    const ids: Record<string, number> = { a: 1, b: -2 };
-    const started = start(2, {}, () => ({ revision, before: [() => ({ processIdOf: (name) => ids[name] })] }));
+  function connected(ids: Record<string, number> = { a: 1, b: -2 }) {
+    const started = start(2, {}, () => ({ before: [() => ({ processIdOf: (name) => ids[name] })] }));
     started.pool.send(started.a, started.b, 1);
     started.world.run(3000);
     const tell = () => {
@@ -441,20 +435,23 @@ describe("after a restart of the peer", () => {
   }
 
   test("the connection to the earlier process ends, although that process still runs", () => {
-    const { a, ids, tell } = connected(4);
+    const { a, ids, tell } = connected();
     ids.b = 3;
     tell();
     expect(causesAt(a)).toEqual(["lost"]);
   });
 
-  test.each([3, 4])("a connection to the new process stays, with revision %i", (revision) => {
-    const { a, b, tell } = connected(revision);
+  test.each([
+    ["has", undefined],
+    ["has not", {}],
+  ])("a connection to the new process stays, if the peer %s named its process", (_, ids) => {
+    const { a, b, tell } = connected(ids);
     tell();
     expect([causesAt(a), tableOf(a).isOpen("b"), dropsOf(b)["extension-unknown-type"] ?? 0]).toEqual([[], true, 0]);
   });
 
-  test("with revision 3, the reset by the peer's host is asked for at once", () => {
-    const { pool, world, a, b, tell } = connected(3);
+  test("if the peer has not named its process, the reset by the peer's host is asked for at once", () => {
+    const { pool, world, a, b, tell } = connected({});
     world.crash(b, { host: true });
     pool.restart(b, a);
     tell();

@@ -33,17 +33,17 @@ test.each<[string, Partial<ExtensionSettings>, string, Partial<ExtendedOptions>?
   ["nothing special", {}, "scadwqkhtm"],
   ["phi accrual as detector", { detector: "phi" }, "scadwkhtm"],
   ["phi accrual", { usesPhi: true }, "scadwkhtm"],
-  ["the cut detector", { detector: "cut" }, "scadwqkohtm"],
+  ["the cut detector", { detector: "cut" }, "scadwqkhtom"],
   ["no search for ended processes", { crashGraceMs: 0 }, "scadwqhtm"],
   ["no tree", { usesTree: false }, "scadwqkhm"],
   ["no gossip", {}, "scadwqkhm", gossipless],
   ["files and devices", { servesFiles: true, servesDevices: true }, "scadwqkhtfvm"],
-  ["levels", { hasLevels: true }, "scalbguedwqkhtxm"],
-  ["a key", { identity }, "scaipdwqkhtm"],
-  ["an authority", { identity: { ...identity, trust: { authority: "a" } } }, "scaiprdwqkhtm"],
+  ["levels", { hasLevels: true }, "scadwqkhtlbgeuxm"],
+  ["a key", { identity }, "scadwqkhtipm"],
+  ["an authority", { identity: { ...identity, trust: { authority: "a" } } }, "scadwqkhtirpm"],
 ])("a member with %s says so", (_, settings, letters, more) => {
   const { tags } = network.add(settings, {}, more).serf.local();
-  expect([tags[capabilityTag], tags.hk]).toEqual([`9${letters}`, settings.identity && signer.publicKey]);
+  expect([tags[capabilityTag], tags.hk]).toEqual([`10${letters}`, settings.identity && signer.publicKey]);
 });
 
 test("what is announced already is not announced again", () => {

@@ -19,8 +19,8 @@ export interface RecordFormat<T> {
   readonly headBytes: number;
   length(record: T): number;
   encode(records: readonly T[]): Uint8Array;
-  /** Another format for this receiver, if it gets one. */
-  variantFor?(to: string): RecordFormat<T> | undefined;
+  /** Another format for the present round, if the round needs one. */
+  variant?(): RecordFormat<T> | undefined;
 }
 
 interface Waiting<T> {
@@ -77,12 +77,8 @@ export class RapidGossip<T> {
   handleTimeout(now: number): void {
     if (now < this.#nextRoundAt) return;
     this.#lastRoundAt = now;
-    const messages = new Map<RecordFormat<T>, readonly Uint8Array[]>();
-    for (const name of this.#pick(fanOut)) {
-      const format = this.#format.variantFor?.(name) ?? this.#format;
-      if (!messages.has(format)) messages.set(format, this.#messages(format, now));
-      for (const message of messages.get(format)!) this.#send(name, message);
-    }
+    const messages = this.#messages(this.#format.variant?.() ?? this.#format, now);
+    for (const name of this.#pick(fanOut)) for (const message of messages) this.#send(name, message);
     for (const [name, waiting] of this.#waiting) if (--waiting.roundsLeft === 0) this.#waiting.delete(name);
     this.#nextRoundAt = this.#waiting.size > 0 ? now + intervalMs : Number.POSITIVE_INFINITY;
   }

@@ -7,7 +7,7 @@
  *     later      0xe5   2                     instead of a welcome: dial again soon
  *     crowded    0xe5   2   1                 the same, because the acceptor has too many connections
  *     confirm    proof                        the first item of the first batch
- *     process    0xe5   2   process id, u32   a frame of each side, between members of `processFrameRevision`
+ *     process    0xe5   2   process id, u32   a frame of each side
  */
 import { connectionMessageType, emptyBytes } from "@hearsay/core";
 import { encodeUtf8, FixedReader, FixedWriter } from "@hearsay/wire";
@@ -17,8 +17,6 @@ export const nonceBytes = 12;
 export const Step = { hello: 0, welcome: 1, later: 2, confirm: 3 } as const;
 export const later = Uint8Array.of(connectionMessageType, Step.later);
 export const crowded = Uint8Array.of(...later, 1);
-/** The first revision of the protocol in which both sides of a connection name their processes. */
-export const processFrameRevision = 4;
 /** Differs from the flags of `packet-detour.ts` and `packet-copies.ts`, whose frames have the same type. */
 const processFlag = 2;
 

@@ -9,8 +9,6 @@ export interface MeshOptions extends Omit<SerfOptions, "extensions"> {
   readonly wallOffsetMs?: number;
   /** Several machines of one pool in one process may share it. Default: none. */
   readonly seenPeers?: SeenPeers;
-  /** The revision of the protocol to announce. Below 3 the machine has no connections. Default: `protocolRevision`. */
-  readonly revision?: number;
   /** See `ZoneScope.maxSmallPool`. Tests lower it. Default: `defaultMaxSmallPool`. */
   readonly maxSmallPool?: number | undefined;
   /** A cryptographic source for the nonces of connections. Default: `rng`, which suits only simulations. */

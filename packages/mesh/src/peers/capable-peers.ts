@@ -9,10 +9,6 @@ export interface CapablePeer {
   readonly endpoint: Endpoint;
   /** Capability letters, see `Capability`. */
   readonly can: string;
-  /** The revision of the protocol that it speaks. Undefined: not known, as over several zones. */
-  readonly revision?: number;
-  /** Over several zones: the revision of this neighbour. The members behind it may have any revision. */
-  readonly linkRevision?: number;
   readonly alive: boolean;
 }
 
@@ -41,19 +37,12 @@ interface Living {
 export class CapablePeers {
   readonly #all: NameMap<CapablePeer>;
   readonly #names: NameTable;
-  /** The number of live peers, by revision. */
-  readonly #revisions = new Map<number, number>();
   /** Cache. */
   #living: Living[] = [];
 
   constructor(names = new NameTable()) {
     this.#all = new NameMap(names);
     this.#names = names;
-  }
-
-  /** Whether all live peers are known to speak this revision, or a later one. */
-  allSpeak(revision: number): boolean {
-    return [...this.#revisions.keys()].every((spoken) => spoken >= revision);
   }
 
   find(name: string): CapablePeer | undefined {
@@ -81,8 +70,6 @@ export class CapablePeers {
 
   /** A list without the member is updated in place: after a crash, every member does this at the same moment. */
   #updateLiving(before: CapablePeer | undefined, after: CapablePeer | undefined): void {
-    this.#countRevision(before, -1);
-    this.#countRevision(after, 1);
     let areValid = true;
     for (const living of this.#living) {
       const was = countOf(before, living.letters);
@@ -108,14 +95,6 @@ export class CapablePeers {
     const place = living.ids.indexOf(this.#names.find(name));
     living.names.splice(place, 1);
     living.ids.splice(place, 1);
-  }
-
-  #countRevision(peer: CapablePeer | undefined, step: number): void {
-    if (!peer?.alive) return;
-    const { revision = 0 } = peer;
-    const count = (this.#revisions.get(revision) ?? 0) + step;
-    if (count > 0) this.#revisions.set(revision, count);
-    else this.#revisions.delete(revision);
   }
 
   /** Names of the live peers with this capability. The array is valid until the next change. */
@@ -157,8 +136,6 @@ function isSamePeer(a: CapablePeer, b: CapablePeer): boolean {
   return (
     a.alive === b.alive &&
     a.can === b.can &&
-    a.revision === b.revision &&
-    a.linkRevision === b.linkRevision &&
     a.endpoint.port === b.endpoint.port &&
     a.endpoint.address === b.endpoint.address
   );
