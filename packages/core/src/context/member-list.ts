@@ -21,7 +21,6 @@ export class MemberList {
   #probeIndex = 0;
   #alive = 0;
   #left = 0;
-  #version = 0;
   /** Computed at its first use, and kept up to date from then on. */
   #checksum: number | undefined;
   readonly #seen: SeenMembers | undefined;
@@ -40,11 +39,6 @@ export class MemberList {
   /** Entries that are alive or suspect. */
   get aliveCount(): number {
     return this.#alive;
-  }
-
-  /** Increases with every change of a member. */
-  get version(): number {
-    return this.#version;
   }
 
   /** Entries that have left. */
@@ -132,7 +126,7 @@ export class MemberList {
     this.#store.filter((member) => {
       if (!isDeadOrLeft(member) || now - member.since <= forgetAfterMs || member.name === self) return true;
       this.#count(member, -1);
-      this.#noteChange(member.name);
+      this.onChange?.(member.name);
       onForget(member.name);
       return false;
     });
@@ -170,12 +164,7 @@ export class MemberList {
     this.#store.set(member);
     this.#seen?.set(member.name, member);
     this.#count(member, 1);
-    this.#noteChange(member.name);
-  }
-
-  #noteChange(name: string): void {
-    this.#version++;
-    this.onChange?.(name);
+    this.onChange?.(member.name);
   }
 
   #count({ state }: Member, step: number): void {

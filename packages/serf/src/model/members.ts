@@ -38,7 +38,6 @@ export class SerfMembers {
   /** The left members that had failed before. Only their times are out of order in `left`. */
   readonly backdated = new Map<number, Gone>();
   #length = 0;
-  #version = 0;
   /** See `Serf.watchMembers`. */
   onChange: ((name: string) => void) | undefined;
 
@@ -49,11 +48,6 @@ export class SerfMembers {
   /** Number of known members of any status. */
   get length(): number {
     return this.#length;
-  }
-
-  /** Increases with every change of a member's status. */
-  get version(): number {
-    return this.#version;
   }
 
   /** Failed members by number, oldest first. */
@@ -104,7 +98,7 @@ export class SerfMembers {
     this.setStatusLTime(id, statusLTime);
     this.#since[id] = now;
     this.#length++;
-    this.#noteChange(name);
+    this.onChange?.(name);
     return id;
   }
 
@@ -115,7 +109,7 @@ export class SerfMembers {
     this.backdated.delete(id);
     this.#statuses[id] = Status.none;
     this.#length--;
-    this.#noteChange(this.names.nameOf(id));
+    this.onChange?.(this.names.nameOf(id));
     this.names.release(id);
   }
 
@@ -140,13 +134,8 @@ export class SerfMembers {
     this.#setStatus(id, status, now);
   }
 
-  #noteChange(name: string): void {
-    this.#version++;
-    this.onChange?.(name);
-  }
-
   #setStatus(id: number, status: Status, now: number): void {
-    this.#noteChange(this.names.nameOf(id));
+    this.onChange?.(this.names.nameOf(id));
     if (this.#statuses[id] !== status) this.#since[id] = now;
     this.#statuses[id] = status;
   }
