@@ -161,9 +161,9 @@ describe.each([undefined, "rooms"] as const)("routing %s", (routing) => {
       [[1], []],
       [[], ["MESSAGES_MISSED"]],
     ];
-    // If the cut ends at once, TCP may still retransmit the call.
+    // After a cut of a few seconds, TCP may still retransmit the call.
     expect(routing ? [heard, told] : [heard]).toContainEqual(await outcomeOfCut(0));
-    expect(await outcomeOfCut(3000)).toEqual(routing ? told : heard);
+    expect(await outcomeOfCut(30_000)).toEqual(routing ? told : heard);
   });
 
   test("a server that closes while it is cut off reports that its last calls may be lost", async () => {
