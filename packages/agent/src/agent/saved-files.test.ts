@@ -54,8 +54,6 @@ const encodings: Readonly<Record<string, (text: string) => Uint8Array>> = {
   "UTF-8 with a mark": (text) => Buffer.from(`\ufeff${text}`),
   "UTF-16 LE with a mark": (text) => utf16(`\ufeff${text}`, "LE"),
   "UTF-16 BE with a mark": (text) => utf16(`\ufeff${text}`, "BE"),
-  "UTF-16 LE": (text) => utf16(text, "LE"),
-  "UTF-16 BE": (text) => utf16(text, "BE"),
   "CR LF": (text) => Buffer.from(text.replaceAll("\n", "\r\n")),
   CR: (text) => Buffer.from(text.replaceAll("\n", "\r")),
   "no last line end": (text) => Buffer.from(text.trimEnd()),
@@ -89,7 +87,8 @@ describe.each(Object.entries(kinds))("%s", (_, kind) => {
   });
 
   test.each([
-    ["Latin-1", (text: string) => Buffer.from(`${text}é`, "latin1"), /:\d+:\d+: the byte e9 is not valid UTF-8/],
+    ["Latin-1", (text: string) => Buffer.from(`${text}é`, "latin1"), /:\d+:\d+: not valid UTF-8/],
+    ["UTF-16 without a mark", (text: string) => utf16(text, "LE"), /:1:2: .*UTF-16 without a byte-order mark/],
     ["zeros", () => new Uint8Array(100), /:1:1: unexpected null character/],
     [
       "half of a character",

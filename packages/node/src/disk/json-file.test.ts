@@ -111,26 +111,34 @@ test("encodings", async () => {
   for (const bytes of [
     utf8,
     marked([0xef, 0xbb, 0xbf], utf8),
-    little,
     marked([0xff, 0xfe], little),
-    big,
     marked([0xfe, 0xff], big),
   ]) {
     expect(await read(bytes)).toBe('{"a":"ä"}');
   }
+  const nul =
+    "unexpected null character, as in UTF-16 without a byte-order mark, UTF-32 or binary data; save the file as UTF-8";
   const latin = Buffer.from('{\n"aä": 1}', "latin1");
   expect([
     await read(latin),
     await read(marked([0xef, 0xbb, 0xbf], latin)),
     await read('{"a\0": 1}'),
+    await read(little),
+    await read(big),
     await read(marked([0xff, 0xfe], Uint8Array.of(0x7b, 0, 0, 0xd8, 0x7d, 0))),
   ]).toEqual([
-    "F:2:3: the byte e4 is not valid UTF-8; save the file as UTF-8",
-    "F:2:3: the byte e4 is not valid UTF-8; save the file as UTF-8",
-    "F:1:4: unexpected null character; is this a text file?",
-    "F:1:2: not valid UTF-16; save the file as UTF-8",
+    "F:2:3: not valid UTF-8; save the file as UTF-8",
+    "F:2:3: not valid UTF-8; save the file as UTF-8",
+    `F:1:4: ${nul}`,
+    `F:1:2: ${nul}`,
+    `F:1:1: ${nul}`,
+    "F:1:2: not valid UTF-16LE; save the file as UTF-8",
   ]);
   expect([decodeText(new Uint8Array(0), "F"), decodeText(Uint8Array.of(0x61), "F")]).toEqual(["", "a"]);
+});
+
+test("keeps a U+FFFD that the file really contains", async () => {
+  expect(await read('{"a": "\ufffd"}')).toBe('{"a":"\ufffd"}');
 });
 
 test("the place of a value", () => {

@@ -1,7 +1,6 @@
 /**
- * Reads JSON files that users write. Comments, trailing commas, unusual white space and any Unicode encoding are accepted,
- * because their meaning is clear. Other mistakes are errors with file, line and column. No message quotes the content, which
- * may be a key or a token.
+ * Reads JSON files that users write. Comments, trailing commas and unusual white space are accepted, because their meaning is
+ * clear. Other mistakes are errors with file, line and column. No message quotes the content, which may be a key or a token.
  */
 
 import { type DocumentNode, evaluate, parse, type ValueNode } from "@humanwhocodes/momoa";
