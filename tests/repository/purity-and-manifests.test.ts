@@ -65,6 +65,15 @@ describe("the repository", () => {
     expect(optional.filter((name) => lock.packages[`node_modules/${name}`] === undefined)).toEqual([]);
   });
 
+  it("has only optional peer dependencies, and tests the minor version of Socket.IO that it requires", () => {
+    const manifest = JSON.parse(readFileSync(join(root, "package.json"), "utf8"));
+    const required = Object.keys(manifest.peerDependencies).filter(
+      (name) => !manifest.peerDependenciesMeta[name]?.optional,
+    );
+    expect(required).toEqual([]);
+    expect(manifest.peerDependencies["socket.io"]).toBe(manifest.devDependencies["socket.io"].replace(/\d+$/, "0"));
+  });
+
   it("works in a folder whose name has spaces: the pathname of a URL is not a file path", () => {
     const wrong = walk(root).filter((path) =>
       /import\.meta\.url\)\.pathname/.test(readFileSync(join(root, path), "utf8")),
