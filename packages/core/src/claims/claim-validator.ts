@@ -23,7 +23,7 @@ export class ClaimValidator {
     this.limits = new IncarnationLimits(shared);
   }
 
-  /** The claim of an alive message; undefined if the message is refused. Port 0, which old peers send, becomes this node's port. */
+  /** The claim of an alive message; undefined if the message is refused. Port 0, which old versions of memberlist send, becomes this node's port. */
   validAlive(message: Alive, known: Member | undefined, from: Endpoint | undefined): ValidAlive | undefined {
     const s = this.#s;
     if (!hasSaneVersions(message)) return this.#refuse("version-vector", from);

@@ -85,7 +85,7 @@ export function serving<M extends Selectable>(members: readonly M[], tags: Tags,
   return stable.length > 0 ? stable : all;
 }
 
-/** Whether a member can own keys among the members with these tags. A ring omits a shell by its drain entry, as in 0.6.0. */
+/** Whether a member can own keys among the members with these tags. A ring omits a shell by its drain entry. */
 export function isCandidate(member: Selectable, tags: Tags): boolean {
   return (member.state === "alive" || member.state === "suspect") && hasTags(member, tags);
 }

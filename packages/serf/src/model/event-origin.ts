@@ -15,7 +15,7 @@ export interface EventOrigin {
   /** Region of that node. Only with the scope "region". */
   readonly region?: string;
   /**
-   * The event's age when it entered the WAN pool: whole ms. Only in that pool, and unknown to versions up to 0.8.0. In the message's own
+   * The event's age when it entered the WAN pool: whole ms. Only in that pool. In the message's own
    * field `Age`, it would make a restarted bridge withhold the event from its whole zone.
    */
   readonly priorAgeMs?: number;
