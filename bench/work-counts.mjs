@@ -3,13 +3,13 @@
  * Counts the function calls, packets and streams of a member, beside the last release: at rest, in a common start, and for each kind of
  * change. Whole nodes run in virtual time with one seed, so a busy machine gives the same table as an idle one.
  *
- *   node bench/work-counts.mjs [--n 40] [--release 0.11.0]
+ *   node bench/work-counts.mjs [--n 40]
  */
 import { join } from "node:path";
 import { parseArgs } from "node:util";
 import { isMain, root, run, runMain, SetupError } from "../scripts/bootstrap.mjs";
 import { build } from "../scripts/build.mjs";
-import { released, releases } from "../scripts/released.mjs";
+import { lastRelease, released } from "../scripts/released.mjs";
 
 /** @typedef {import("./work-counts/count.mjs").Row} Row */
 
@@ -31,11 +31,10 @@ export async function countWork(checkout, size) {
 }
 
 /** @param {Row[]} own
- *  @param {Row[]} other the same rows of a release
- *  @param {string} version of that release
+ *  @param {Row[]} other the same rows of the last release
  *  @param {number} size */
-export function tableOf(own, other, version, size) {
-  const heads = places.flatMap(([key]) => [key, `${key} in ${version}`]).toSpliced(2, 0, "ratio of calls");
+export function tableOf(own, other, size) {
+  const heads = places.flatMap(([key]) => [key, `${key} in ${lastRelease.version}`]).toSpliced(2, 0, "ratio of calls");
   const rows = own.map((row, i) => {
     const before = other[i] ?? row;
     const cells = places.flatMap(([key, digits]) => [row, before].map((one) => rounded(one[key], digits)));
@@ -53,20 +52,14 @@ function rounded(count, digits) {
 }
 
 async function main() {
-  // The first release has no test pool.
-  const versions = Object.keys(releases).slice(1);
-  const { values: flags } = parseArgs({
-    options: { n: { type: "string", default: "40" }, release: { type: "string", default: versions.at(-1) ?? "" } },
-  });
+  const { values: flags } = parseArgs({ options: { n: { type: "string", default: "40" } } });
   const size = Number(flags.n);
   if (!Number.isInteger(size) || size < 2)
     throw new SetupError(`--n must be an integer of at least 2, received ${JSON.stringify(flags.n)}`);
-  if (!versions.includes(flags.release))
-    throw new SetupError(`--release must be one of ${versions.join(", ")}, received ${JSON.stringify(flags.release)}`);
   await build();
-  const checkout = await released(releases[flags.release]);
+  const checkout = await released();
   const [own, other] = await Promise.all([countWork(root, size), countWork(checkout, size)]);
-  console.log(tableOf(own, other, flags.release, size));
+  console.log(tableOf(own, other, size));
   return 0;
 }
 

@@ -38,7 +38,7 @@ export const prometheus = peers.prometheus;
 export const alertmanager = peers.alertmanager;
 
 const hearsayBin = fileURLToPath(new URL("../packages/hearsay/bin/hearsay.mjs", import.meta.url));
-/** Path of the `hearsay` command in a checkout of an older version, see `scripts/released.mjs`. */
+/** Path of the `hearsay` command in a built checkout, see `scripts/released.mjs`. */
 const releasedBin = "packages/hearsay/bin/hearsay.mjs";
 
 /**
@@ -114,7 +114,6 @@ export class Agent {
   output = "";
   readonly exited: Promise<{ code: number | null; signal: NodeJS.Signals | null }>;
   readonly #child: ChildProcess;
-  readonly #isOlder: boolean;
 
   constructor(
     kind: Kind,
@@ -127,7 +126,6 @@ export class Agent {
     this.port = options.port;
     this.host = options.host;
     this.token = options.token;
-    this.#isOlder = options.checkout !== undefined;
     this.rpc = `${options.address}:${options.port === 7946 ? 7373 : options.port + 1}`;
     const joins = [options.join ?? []].flat().map((to) => (typeof to === "string" ? to : to.gossip));
     const [command, ...args] = [
@@ -172,9 +170,7 @@ export class Agent {
   async terminate(): Promise<void> {
     this.#child.kill("SIGTERM");
     const { code, signal } = await this.exited;
-    // Older versions sometimes exit with 0, before they have saved their files.
-    if (code !== 1 && !this.#isOlder)
-      throw new Error(`${this.name} ended with ${signal ?? code}, not with 1:\n${this.output}`);
+    if (code !== 1) throw new Error(`${this.name} ended with ${signal ?? code}, not with 1:\n${this.output}`);
   }
 
   /** Declares the end of the agent as expected. Any other end fails the test, except by `kill`, `terminate` and `leave`. */

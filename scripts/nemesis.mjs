@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { root, runMain } from "./bootstrap.mjs";
 import { build } from "./build.mjs";
-import { released, thirdRelease } from "./released.mjs";
+import { released } from "./released.mjs";
 
 await runMain(async () => {
   await build();
@@ -15,5 +15,5 @@ await runMain(async () => {
   const input = join(root, "interop/nemesis/main.ts");
   await bundle({ input, platform: "node", external: "rolldown", output: { file } });
   const { main } = await import(pathToFileURL(file).href).finally(() => rmSync(file));
-  return main(process.argv.slice(2), root, () => released(thirdRelease));
+  return main(process.argv.slice(2), root, released);
 });

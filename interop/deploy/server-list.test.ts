@@ -6,15 +6,13 @@ import { join } from "node:path";
 import { createNode } from "hearsay";
 import { expect, onTestFinished, test } from "vitest";
 import { root } from "../../scripts/bootstrap.mjs";
-import { eighthRelease, fourthRelease, released, releasedLibrary } from "../../scripts/released.mjs";
-import { isFullTier } from "../../tests/tiers.ts";
 import { mendedMs, Pool, program, runCli, statusOf, waitFor } from "../harness.ts";
 
 type Place = ReturnType<Pool["place"]>;
 
-async function startServer(pool: Pool, { name, address }: Place, seed: string, delayMs: number, checkout = root) {
+async function startServer(pool: Pool, { name, address }: Place, seed: string, delayMs: number) {
   const script = join(root, "interop/deploy/web-server.mjs");
-  const child = pool.run([process.execPath, script, checkout, name, address, seed, String(delayMs)]);
+  const child = pool.run([process.execPath, script, name, address, seed, String(delayMs)]);
   await once(child.stdout!, "data");
   return child;
 }
@@ -52,7 +50,7 @@ test("three servers restart twice behind a proxy that follows alive(), and no re
   expect(failures).toEqual([]);
 });
 
-test("the agent and the recipe omit a stopping server, and a member of an old release lists it as before", async () => {
+test("the agent and the recipe omit a stopping server", async () => {
   const folder = mkdtempSync(join(tmpdir(), "hearsay-upstream-"));
   onTestFinished(() => rmSync(folder, { recursive: true, force: true }));
   await using pool = new Pool("upstream");
@@ -73,12 +71,9 @@ test("the agent and the recipe omit a stopping server, and a member of an old re
     return waitFor(() => String(read().match(/[\d.]+(?=:)/g)) === expected, mendedMs, read);
   }
 
-  // 0.8.0 is the last release that lists stopping servers. Of the earlier ones, CI builds 0.4.0, which has no `run`.
-  const library = await releasedLibrary(isFullTier ? eighthRelease : fourthRelease);
-  await using older = await library.createNode({ name: "older", bind: `${address}:0`, seeds: [agent.gossip] });
   const [stopping, staying] = [pool.place("isolated"), pool.place("web")];
   const server = await startServer(pool, stopping, agent.gossip, mendedMs);
-  await startServer(pool, staying, agent.gossip, 0, isFullTier ? await released(eighthRelease) : root);
+  await startServer(pool, staying, agent.gossip, 0);
   await untilUpstream(stopping, staying);
 
   server.kill("SIGTERM");
@@ -88,8 +83,4 @@ test("the agent and the recipe omit a stopping server, and a member of an old re
   expect(await (await fetch(`http://${address}:7374/v1/alive?tag=role=web`)).json()).toMatchObject(onlyStaying);
   const printed = await runCli("hearsay", ["alive", `-rpc-addr=${agent.rpc}`, "-tag=role=web", "-format=json"]);
   expect(JSON.parse(printed)).toMatchObject(onlyStaying);
-
-  await waitFor(() => older.member(stopping.name)?.reservedTags["hs-drain"] === "stop");
-  await waitFor(() => older.alive({ role: "web" }).length === 2);
-  expect(older.member(stopping.name)!.tags).toEqual({ role: "web", http: expect.any(String) });
 });

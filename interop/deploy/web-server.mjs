@@ -1,13 +1,10 @@
-// A web server under `run`. Arguments: a built checkout, the name, the address, a seed, and `delayMs`.
+// A web server under `run`. Arguments: the name, the address, a seed, and `delayMs`.
 import { once } from "node:events";
 import { createServer } from "node:http";
-import { createRequire } from "node:module";
-import { join } from "node:path";
+import { createNode } from "hearsay";
+import { run } from "hearsay/app";
 
-const [checkout, name, address, seed, delayMs] = process.argv.slice(2);
-const require = createRequire(join(checkout, "packages/hearsay/package.json"));
-const { createNode } = require("hearsay");
-const { run } = require("hearsay/app");
+const [name, address, seed, delayMs] = process.argv.slice(2);
 
 // The port is open before peers can choose this member.
 const server = createServer((request, response) => {

@@ -3,7 +3,7 @@ import { createInterface } from "node:readline";
 import { fileURLToPath } from "node:url";
 import type { NodeOptions } from "hearsay";
 import { describe, expect, it } from "vitest";
-import { eleventhRelease, released } from "../../scripts/released.mjs";
+import { released } from "../../scripts/released.mjs";
 import { canNetns, hasSerf, mendedMs, Pool, waitFor } from "../harness.ts";
 import { Network } from "../network.ts";
 
@@ -59,8 +59,8 @@ describe.skipIf(!hasSerf || !canNetns).concurrent("without UDP", () => {
     expect(linesOf(all, /member-failed m[014]/)).toEqual([]);
   });
 
-  it("0.11.0 and a Serf agent stay members, and get no frame that they do not know", async () => {
-    const checkout = await released(eleventhRelease);
+  it("the last release and a Serf agent stay members, and get no frame that they do not know", async () => {
+    const checkout = await released();
     await using network = new Network(4);
     await using pool = new Pool("tcp-mixed");
     network.blockUdp();

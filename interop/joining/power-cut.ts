@@ -12,7 +12,7 @@ import { Network } from "../network.ts";
 export interface PowerCutOptions {
   readonly hearsay: number;
   readonly serf: number;
-  /** Agents of an older version, run from this built checkout. */
+  /** Agents of the last release, run from this built checkout. */
   readonly older?: { readonly count: number; readonly checkout: string };
   readonly cuts: number;
   readonly lateNetworks: number;

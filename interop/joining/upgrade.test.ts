@@ -1,9 +1,9 @@
 /**
- * A pool of Serf agents and agents of the releases, upgraded one by one. The hosts have a private and a public network, and the seeds
+ * A pool of Serf agents and agents of the last release, upgraded one by one. The hosts have a private and a public network, and the seeds
  * are on the public one, so each upgraded agent has to find out from the older ones that its private address works.
  */
 import { beforeAll, expect, it } from "vitest";
-import { buildReleases, buildTimeoutMs, testedReleases } from "../../scripts/released.mjs";
+import { buildTimeoutMs, released } from "../../scripts/released.mjs";
 import {
   type Agent,
   all,
@@ -18,15 +18,12 @@ import {
 } from "../harness.ts";
 import { key, networks, Site } from "./sample-pool.ts";
 
-let checkouts: string[];
-beforeAll(async () => {
-  checkouts = await buildReleases(testedReleases.map(([, commit]) => commit));
-}, buildTimeoutMs);
+beforeAll(() => released(), buildTimeoutMs);
 
 it.skipIf(!hasSerf || !canNetns)(
   "an upgrade gives no warning, changes no address and leaves every member ready",
   async () => {
-    await using site = new Site(2 + checkouts.length);
+    await using site = new Site(4);
     await using pool = new Pool("upgrade");
     networks.privateBesidePublic(site);
     const optionsOf = (index: number, seed?: number) => ({
@@ -38,7 +35,8 @@ it.skipIf(!hasSerf || !canNetns)(
       join: seed === undefined ? [] : `203.0.113.${seed + 1}:7946`,
     });
     const agents = [await pool.serf(optionsOf(0)), await pool.serf(optionsOf(1, 0))];
-    for (const checkout of checkouts) agents.push(await pool.hearsay({ ...optionsOf(agents.length, 0), checkout }));
+    const checkout = await released();
+    for (const index of [2, 3]) agents.push(await pool.hearsay({ ...optionsOf(index, 0), checkout }));
     const addresses = agents.map((_, i) => `web-${i + 1} 10.0.0.${i + 1}:7946`).sort();
     const expectSettled = async () => {
       await untilAllSee(agents, all(agents));

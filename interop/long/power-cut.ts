@@ -8,7 +8,7 @@ describe.skipIf(!hasSerf || !canNetns)("sixteen members without seeds are one po
   it("eight and eight, after twenty power cuts and five late networks", () =>
     measure({ hearsay: 8, serf: 8, cuts: 20, lateNetworks: 5, withoutNetworkMs: 20_000 }));
 
-  it("with members of the first release, after five power cuts", async () => {
+  it("with members of the last release, after five power cuts", async () => {
     const older = { count: 5, checkout: await released() };
     await measure({ hearsay: 6, serf: 5, older, cuts: 5, lateNetworks: 0, withoutNetworkMs: 0 });
   });

@@ -1,6 +1,6 @@
 /**
- * Twenty agents that are stopped with SIGTERM and started again, one after the other: Hearsay's, Serf's, and those of the first
- * version of Hearsay. `npm test -- --project long restarts`.
+ * Twenty agents that are stopped with SIGTERM and started again, one after the other: Hearsay's, Serf's, and those of Hearsay's
+ * last release. `npm test -- --project long restarts`.
  */
 import { describe, expect, it } from "vitest";
 import { released } from "../../scripts/released.mjs";

@@ -6,11 +6,11 @@ import type { OwnerFact } from "../../tests/owner-model/facts.ts";
 
 export const VARIANTS = ["plain", "encrypted", "isolate", "grace", "signed", "old"] as const;
 export const NAMES = ["n0", "n1", "n2", "n3", "n4"] as const;
-/** The member that runs 0.3.0 in the variant `old`. */
+/** The member that runs the last release in the variant `old`. */
 export const OLD_NAME = "n1";
 /** The hits after which the rate limit blocks a client. */
 export const LIMIT = 10;
-/** The tags of the ring with a hand-over, which the member of 0.3.0 lacks. */
+/** The tags of the ring with a hand-over. */
 export const DOCUMENT_TAGS = { serves: "documents" };
 
 export interface Plan {

@@ -1,5 +1,5 @@
 /** The events of a fault test, indexed for the checkers. */
-import { type Event, nameOf, OLD_NAME, type Operation, type Phase, type Plan } from "./events.ts";
+import type { Event, Operation, Phase, Plan } from "./events.ts";
 
 export const NEVER = Number.POSITIVE_INFINITY;
 
@@ -77,11 +77,6 @@ export class History {
   /** When the runner began to end a process, by a signal or a leave. */
   stoppedAt(process: string): number {
     return this.#stoppedAt.get(process) ?? NEVER;
-  }
-
-  /** Whether a member, or its process, runs 0.3.0. */
-  isOld(process: string): boolean {
-    return this.plan.variant === "old" && nameOf(process) === OLD_NAME;
   }
 
   /** The time within a period for which a process was paused or had no CPU: ms. */

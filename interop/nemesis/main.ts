@@ -19,7 +19,7 @@ Exit codes: 0 all promises held; 1 violations; 2 no verdict, because the machine
 /** If a process had no CPU for this share of the time, the promises of speed are not judged. */
 const STARVED_SHARE = 0.15;
 
-/** @param buildOld resolves to the built checkout of 0.3.0 */
+/** @param buildOld resolves to the built checkout of the last release */
 export async function main(args: string[], root: string, buildOld: () => Promise<string>): Promise<number> {
   const order = readArguments(args);
   if (!order) {

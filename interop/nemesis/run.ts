@@ -33,7 +33,7 @@ export interface Places {
   readonly folder: string;
   /** The built checkout of this version. */
   readonly root: string;
-  /** The built checkout of 0.3.0, for the variant `old`. */
+  /** The built checkout of the last release, for the variant `old`. */
   readonly old?: string | undefined;
 }
 
@@ -64,12 +64,12 @@ class Run {
     this.#scale = Math.min(1, plan.seconds / 120);
     this.#key = plan.variant === "encrypted" || plan.variant === "signed" ? newKey() : undefined;
     this.#members = NAMES.map((name, i) => {
-      const isOld = this.#isOld(name);
+      const isOld = plan.variant === "old" && name === OLD_NAME;
       const options = this.#optionsOf(name, i);
       if (options.keyringFile) writeFileSync(options.keyringFile, JSON.stringify([this.#key]), { mode: 0o600 });
       const jobOf = (process: string) => ({
         ...places,
-        plan: isOld ? { ...plan, routing: undefined } : plan,
+        plan,
         process,
         checkout: isOld ? places.old! : places.root,
         options,
@@ -101,10 +101,6 @@ class Run {
     }
   }
 
-  #isOld(name: string): boolean {
-    return this.#plan.variant === "old" && name === OLD_NAME;
-  }
-
   #optionsOf(name: string, i: number): NodeOptions {
     const { variant } = this.#plan;
     const file = (kind: string) => join(this.#places.folder, `${name}.${kind}`);
@@ -113,7 +109,7 @@ class Run {
       name,
       bind: addresses[i]!,
       seeds: addresses,
-      ...(!this.#isOld(name) && { tags: DOCUMENT_TAGS }),
+      tags: DOCUMENT_TAGS,
       channels: { maxMessages: retainedBy(this.#plan) },
       ...(hasStateFile(name) && { stateFile: file("state") }),
       ...(this.#key && { keyringFile: file("keys") }),
@@ -128,7 +124,7 @@ class Run {
     await this.#members[0]!.ask({ do: "block" });
     this.#record({ type: "phase", phase: "deploy" });
     await this.#setDeploying(true);
-    const leavers = this.#members.slice(this.#scale < 1 ? -2 : 1).filter(({ name }) => !this.#isOld(name));
+    const leavers = this.#members.slice(this.#scale < 1 ? -2 : 1);
     for (const leaver of leavers) {
       const others = this.#members.filter((member) => member !== leaver);
       const bursts = others.map((member) => member.ask({ do: "burst", leaver: leaver.name }));

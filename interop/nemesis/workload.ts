@@ -32,17 +32,14 @@ function idIfWhole(value: unknown): string | undefined {
   return typeof id === "string" && typeof length === "number" && padding === paddingOf(id, length) ? id : undefined;
 }
 
-export async function loadLibrary({ checkout, root }: Setting) {
+export async function loadLibrary({ checkout }: Setting) {
   const load = (file: string) => import(pathToFileURL(join(checkout, "dist", file)).href);
   return {
     ...((await load("index.js")) as typeof import("hearsay")),
     ...((await load("rate-limit.js")) as typeof import("hearsay/rate-limit")),
     ...((await load("socket.io.js")) as typeof import("hearsay/socket.io")),
-    // 0.3.0 lacks these entry points.
-    owners: checkout === root && {
-      ...((await load("app.js")) as typeof import("hearsay/app")),
-      ...((await load("cache.js")) as typeof import("hearsay/cache")),
-    },
+    ...((await load("app.js")) as typeof import("hearsay/app")),
+    ...((await load("cache.js")) as typeof import("hearsay/cache")),
   };
 }
 
@@ -76,7 +73,7 @@ export class Workload {
     const subscribed = channels.map((channel) => this.#subscribe(channel));
     this.#ring = node.ring();
     this.#handleJobs();
-    this.#ownerWork = library.owners ? ownerWork(node, library.owners, setting.process, this.#random, record) : [];
+    this.#ownerWork = ownerWork(node, library, setting.process, this.#random, record);
     this.#stores = { hit: this.#openStore(120_000), "blocked-hit": this.#openStore(3_600_000) };
     const { Server } = createRequire(join(setting.root, "package.json"))("socket.io") as typeof import("socket.io");
     const { routing } = setting.plan;

@@ -1,5 +1,5 @@
 /**
- * Programs written against the declarations of a release still compile: every exported name, with all its members.
+ * Programs written against the declarations of the last release still compile: every exported name, with all its members.
  * Signatures must stay, too. Additions pass.
  */
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
@@ -7,23 +7,21 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
 import { root } from "../../scripts/bootstrap.mjs";
-import { firstRelease, isInTier, released, releases } from "../../scripts/released.mjs";
+import { released } from "../../scripts/released.mjs";
 import { breaksBetween } from "./declarations.ts";
 
 const entryPoints = ["index", "client", "sim", "testing", "rate-limit", "socket.io", "dashboard", "app", "cache"];
-/** The entry points of the releases that lack some. */
-const earlyEntryPoints: Record<string, string[]> = {
-  "0.2.0": entryPoints.slice(0, 4),
-  "0.3.0": entryPoints.slice(0, 6),
-  "0.4.0": entryPoints.slice(0, 7),
-};
-const compared = Object.entries(releases).filter(([, commit]) => commit !== firstRelease && isInTier(commit));
 
-test.each(compared)("the entry points keep the types of %s", async (version, commit) => {
-  const checkout = await released(commit);
-  const files = (earlyEntryPoints[version] ?? entryPoints).map((entry) => `dist/${entry}.d.cts`);
+/** The intended breaks. Each has an upgrade step in CHANGELOG.md. */
+const intended: readonly RegExp[] = [];
+
+test("the entry points keep the types of the last release", async () => {
+  const checkout = await released();
+  const files = entryPoints.map((entry) => `dist/${entry}.d.cts`);
   const breaks = breaksBetween(files.map((file) => [join(checkout, file), join(root, file)]));
-  expect(breaks.flatMap((lines, i) => lines.map((line) => `${files[i]}: ${line}`))).toEqual([]);
+  const found = breaks.flatMap((lines, i) => lines.map((line) => `${entryPoints[i]}: ${line}`));
+  expect(found.filter((line) => !intended.some((pattern) => pattern.test(line)))).toEqual([]);
+  expect(intended.filter((pattern) => !found.some((line) => pattern.test(line)))).toEqual([]);
 });
 
 const DECLARATIONS = `

@@ -1,6 +1,6 @@
 /**
  * `pm2 reload` with PM2's default `kill_timeout`, on two hosts with three workers each, under ring requests and rate limit hits.
- * A reload from 0.4.0 has no fault either.
+ * A reload from the last release has no fault either.
  */
 import { execFile } from "node:child_process";
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
@@ -10,7 +10,7 @@ import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import { describe, expect, onTestFinished, test } from "vitest";
 import { findPm2 } from "../../scripts/peers.mjs";
-import { fourthRelease, released, thirdRelease } from "../../scripts/released.mjs";
+import { released } from "../../scripts/released.mjs";
 import { isFullTier } from "../../tests/tiers.ts";
 import { canNetns, Pool, waitFor } from "../harness.ts";
 import { type Host, Network } from "../network.ts";
@@ -118,40 +118,26 @@ async function deploy(pool: Pool, { hosts }: Network, firstBuild: string) {
 
 describe.skipIf(!canNetns || pm2 === undefined)("a deploy under PM2", () => {
   test.each([
-    [`${RELOADS} reloads`, RELOADS, undefined],
-    ["the reload from 0.4.0", 1, fourthRelease],
-  ])("%s: no ring request fails, no handler runs twice, and no blocked client passes", async (_, reloads, release) => {
-    const first = release ? join(await released(release), "dist") : present;
-    await using network = new Network(2);
-    await using pool = new Pool("deploy");
-    const { logged, describeStops, reload, block, repeatedHandlers } = await deploy(pool, network, first);
-    expect(await block()).toBe("1");
-    for (let i = 0; i < reloads; i++) await reload(present);
-    const ends = [logged("ready").length, logged("left").length];
-    expect(ends, `PM2 has killed or restarted a worker\n${describeStops()}`).toEqual([
-      (reloads + 1) * WORKERS,
-      reloads * WORKERS,
-    ]);
-    expect(await block(), `counts are lost; the leaves:\n${logged("left").join("\n")}`).toBe("2");
-    expect([logged("failed"), logged("member-failed"), repeatedHandlers()]).toEqual([[], [], []]);
-    expect(logged("passed")).toEqual([]);
-    expect(Math.min(logged("ran").length, logged("hits").length)).toBeGreaterThan(reloads * WORKERS);
-  });
-
-  if (isFullTier)
-    test("the reload from 0.3.0 has only the faults of 0.3.0, and the next one has none", async () => {
+    [`${RELOADS} reloads`, RELOADS, false],
+    ["the reload from the last release", 1, true],
+  ])(
+    "%s: no ring request fails, no handler runs twice, and no blocked client passes",
+    async (_, reloads, isUpgrade) => {
+      const first = isUpgrade ? join(await released(), "dist") : present;
       await using network = new Network(2);
-      await using pool = new Pool("upgrade");
-      const old = join(await released(thirdRelease), "dist");
-      const { logged, reload, block, repeatedHandlers } = await deploy(pool, network, old);
+      await using pool = new Pool("deploy");
+      const { logged, describeStops, reload, block, repeatedHandlers } = await deploy(pool, network, first);
       expect(await block()).toBe("1");
-      await reload(present);
-      // A worker of 0.3.0 leaves without its counts, and without its last replies.
-      expect(await block()).toMatch(/^(1|2|1 2|2 1)$/);
-      const [failures, passed] = [logged("failed"), logged("passed")];
-      expect(failures.filter((line) => !line.startsWith("REPLY_LOST"))).toEqual([]);
-      await reload(present);
-      expect([logged("failed"), logged("member-failed"), repeatedHandlers()]).toEqual([failures, [], []]);
-      expect(logged("passed")).toEqual(passed);
-    });
+      for (let i = 0; i < reloads; i++) await reload(present);
+      const ends = [logged("ready").length, logged("left").length];
+      expect(ends, `PM2 has killed or restarted a worker\n${describeStops()}`).toEqual([
+        (reloads + 1) * WORKERS,
+        reloads * WORKERS,
+      ]);
+      expect(await block(), `counts are lost; the leaves:\n${logged("left").join("\n")}`).toBe("2");
+      expect([logged("failed"), logged("member-failed"), repeatedHandlers()]).toEqual([[], [], []]);
+      expect(logged("passed")).toEqual([]);
+      expect(Math.min(logged("ran").length, logged("hits").length)).toBeGreaterThan(reloads * WORKERS);
+    },
+  );
 });

@@ -1,15 +1,11 @@
-/** Event handlers through restarts, moves and prunes, in pools that also have a Serf agent and an agent of an old release. */
+/** Event handlers through restarts, moves and prunes, in pools that also have a Serf agent and an agent of the last release. */
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, describe, expect, test } from "vitest";
 import { findHttpPeers } from "../../scripts/peers.mjs";
-import { released, releases } from "../../scripts/released.mjs";
-import { isFullTier } from "../../tests/tiers.ts";
+import { released } from "../../scripts/released.mjs";
 import { type Agent, all, hasSerf, mendedMs, Pool, runCli, untilAllSee, waitFor } from "../harness.ts";
-
-/** A release whose states have no ages of events: the last one, or the one that CI builds. */
-const oldVersion = isFullTier ? "0.7.0" : "0.4.0";
 
 const { nginx } = findHttpPeers();
 const folder = mkdtempSync(join(tmpdir(), "hearsay-restarts-"));
@@ -18,9 +14,9 @@ afterAll(() => rmSync(folder, { recursive: true, force: true }));
 const cli = (at: Agent, command: string, ...args: string[]) =>
   runCli("serf", [command, `-rpc-addr=${at.rpc}`, ...args]);
 
-/** A Serf agent and an agent of an old release. */
-async function olderAgents(pool: Pool, seed: Agent): Promise<[Agent, Agent]> {
-  const checkout = await released(releases[oldVersion]);
+/** A Serf agent and an agent of the last release. */
+async function otherAgents(pool: Pool, seed: Agent): Promise<[Agent, Agent]> {
+  const checkout = await released();
   return Promise.all([pool.serf({ join: seed }), pool.hearsay({ join: seed, checkout })]);
 }
 
@@ -36,7 +32,7 @@ mv next web.conf
 kill -HUP "$(cat nginx.pid)"
 `;
 
-describe.skipIf(!hasSerf || !nginx)(`with a Serf agent and an agent of ${oldVersion}`, () => {
+describe.skipIf(!hasSerf || !nginx)("with a Serf agent and an agent of the last release", () => {
   test("a reboot event stops each new agent once, whichever member finds it afterwards", async () => {
     await using pool = new Pool("reboot");
     const log = join(folder, "events");
@@ -51,7 +47,7 @@ describe.skipIf(!hasSerf || !nginx)(`with a Serf agent and an agent of ${oldVers
       return agent;
     };
     const first = await Promise.all([1, 2, 3].map(() => boot(pool.place("new"))));
-    const [serf, old] = await olderAgents(pool, first[0]!);
+    const [serf, old] = await otherAgents(pool, first[0]!);
     await cli(serf, "join", ...first.map(({ gossip }) => gossip));
     await untilAllSee(pool.agents, all(pool.agents));
 
@@ -60,7 +56,7 @@ describe.skipIf(!hasSerf || !nginx)(`with a Serf agent and an agent of ${oldVers
     await waitFor(() => first.every(({ running }) => !running));
     const second = await Promise.all(first.map(boot));
     for (const [i, finder] of [serf, old, second[0]!].entries()) await cli(finder, "join", second[i]!.gossip);
-    // Both older agents read states with ages, and send their history once more.
+    // Both other agents read states with ages, and send their history once more.
     for (const finder of [serf, old]) await cli(finder, "join", ...second.map(({ gossip }) => gossip));
 
     await cli(old, "event", "-coalesce=false", "deploy");
@@ -70,7 +66,7 @@ describe.skipIf(!hasSerf || !nginx)(`with a Serf agent and an agent of ${oldVers
 
     // A member that reads the ages wrongly would get no event from such a state.
     const replaying = { join: second[0]!, flags: ["-replay"] };
-    const checkout = await released(releases[oldVersion]);
+    const checkout = await released();
     await Promise.all([serf.kill(), old.kill()]);
     const readers = await Promise.all([pool.serf(replaying), pool.hearsay({ ...replaying, checkout })]);
     await waitFor(() => readers.every(({ output }) => output.includes("user-event: reboot")));
@@ -115,7 +111,7 @@ describe.skipIf(!hasSerf || !nginx)(`with a Serf agent and an agent of ${oldVers
 
     const handler = `-event-handler=member-join,member-leave,member-failed=sh ${folder}/balancer.sh`;
     const balancer = await pool.hearsay({ flags: [handler] });
-    const staying = [balancer, ...(await olderAgents(pool, balancer))];
+    const staying = [balancer, ...(await otherAgents(pool, balancer))];
     const web = await pool.serf({ name: "web", join: balancer });
     await untilListed(...staying, web);
 

@@ -18,12 +18,10 @@ interface Faults {
   readonly routing?: "rooms" | undefined;
   /** The folder of a built release, which the servers run until their first restart. */
   readonly upgradeFrom?: string;
-  /** The routing of the servers of that release. */
-  readonly oldRouting?: "rooms" | undefined;
 }
 
 /** Returns the time from each crash to the result of `fetchSockets`, in ms, and the number of broadcasts that clients have received. */
-export async function runFaults({ crashes, pauseMs, routing, upgradeFrom, oldRouting }: Faults) {
+export async function runFaults({ crashes, pauseMs, routing, upgradeFrom }: Faults) {
   const addresses = [await closedAddress(), await closedAddress(), await closedAddress()];
   const problems: string[] = [];
   /** By process: its last tick that any client has received. */
@@ -31,7 +29,7 @@ export async function runFaults({ crashes, pauseMs, routing, upgradeFrom, oldRou
   let received = 0;
 
   async function start(i: number, checkout = current) {
-    const options = JSON.stringify({ routing: checkout === current ? routing : oldRouting });
+    const options = JSON.stringify({ routing });
     const child = launch([process.execPath, program, checkout, options, `s${i}`, addresses[i]!, ...addresses]);
     createInterface(child.stderr!).on("line", (line) => problems.push(`s${i}: ${line}`));
     latest.set(child.pid!, 0);
@@ -95,7 +93,7 @@ export async function runFaults({ crashes, pauseMs, routing, upgradeFrom, oldRou
     servers[i] = await start(i);
     await settle();
     // Each version replays its calls for the other one.
-    if (oldRouting && i === 0) for (const paused of [0, 1]) await pause(paused, 1500);
+    if (upgradeFrom && i === 0) for (const paused of [0, 1]) await pause(paused, 1500);
   }
 
   await pause(1, pauseMs);

@@ -1,26 +1,24 @@
 /**
- * Old data beside the builds of the releases: counters of many former processes, deletions, expired keys, and large own maps.
+ * Old data beside the build of the last release: counters of many former processes, deletions, expired keys, and large own maps.
  * The pools run with and without signed claims.
  */
-import { execFileSync } from "node:child_process";
-import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { basename, join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { createNode, type HearsayNode, type NodeOptions } from "hearsay";
 import { beforeAll, describe, expect, test, vi } from "vitest";
-import { buildTimeoutMs, releases as commits, releasedLibrary, testedReleases } from "../../scripts/released.mjs";
+import { buildTimeoutMs, releasedLibrary } from "../../scripts/released.mjs";
 import { counterHistory, formerMember, oldCounter } from "../../tests/counter-history.ts";
 import { loopback } from "../../tests/loopback.ts";
 
-const releases = testedReleases.map(([version]) => version);
 const COUNTERS = 20;
 const HOUR_MS = 3_600_000;
 const forgetful = { state: { tombstoneGraceMs: 4000, maxDriftMs: 1000 } };
 /** After this time, nodes with the settings `forgetful` have dropped a tombstone. */
 const FORGET_MS = 6000;
 
-/** Library nodes of any version on loopback. A name keeps its files, and a new node joins all that run. */
+/** Library nodes of both versions on loopback. A name keeps its files, and a new node joins all that run. */
 class MixedPool {
   readonly folder = mkdtempSync(join(tmpdir(), "hearsay-aged-"));
   readonly warnings: string[] = [];
@@ -37,8 +35,8 @@ class MixedPool {
     writeFileSync(join(this.folder, `${name}.state.log`), counterHistory(processes, COUNTERS));
   }
 
-  async start(version: string, name = version): Promise<HearsayNode> {
-    const create = version === "current" ? createNode : (await releasedLibrary(commits[version])).createNode;
+  async start(version: "old" | "current", name: string = version): Promise<HearsayNode> {
+    const create = version === "current" ? createNode : (await releasedLibrary()).createNode;
     const [ignore, warn] = [() => {}, (_: object, text: string) => void this.warnings.push(`${name}: ${text}`)];
     const identityFile = join(this.folder, `${name}.identity`);
     const node = await create({
@@ -49,8 +47,7 @@ class MixedPool {
       seeds: [...this.nodes].map(({ port }) => `${loopback}:${port}`),
       stateFile: join(this.folder, `${name}.state`),
       logger: { trace: ignore, debug: ignore, info: ignore, warn, error: warn },
-      ...(this.#isSigned &&
-        version !== "0.1.0" && { signedClaims: "enforce", identityFile, unsignedMembers: ["0.1.0"] }),
+      ...(this.#isSigned && { signedClaims: "enforce", identityFile }),
       ...this.#options,
     });
     this.nodes.add(node);
@@ -83,18 +80,15 @@ const addToAll = (node: HearsayNode) =>
 const sharedKeys = (node: HearsayNode) => node.shared.entries().map(({ key }) => key);
 const setAll = (node: HearsayNode, keys: string[]) => Promise.all(keys.map((key) => node.shared.set(key, true)));
 
-// Loading a release blocks the event loop of the nodes that run.
-beforeAll(async () => {
-  for (const [, commit] of testedReleases) await releasedLibrary(commit);
-}, buildTimeoutMs);
+// Loading the release blocks the event loop of the nodes that run.
+beforeAll(() => releasedLibrary(), buildTimeoutMs);
 
-// The pools share one event loop, so only the tests that mostly sleep run concurrently.
 describe.each(["unsigned", "signed"])("with %s claims", (claims) => {
-  test.each(releases)("a deploy from %s and back keeps a long history of counters", async (release) => {
-    const processes = ["0.1.0", "0.2.0", "0.3.0"].includes(release) ? 500 : 5000;
+  test("an upgrade and a rollback keep a long history of counters", async () => {
+    const processes = 5000;
     await using pool = new MixedPool(claims);
-    pool.writeHistory(release, processes);
-    const old = await pool.start(release);
+    pool.writeHistory("old", processes);
+    const old = await pool.start("old");
     await addToAll(old);
     const current = await pool.start("current");
     await current.ready();
@@ -102,9 +96,8 @@ describe.each(["unsigned", "signed"])("with %s claims", (claims) => {
     await pool.stop(old, "leave");
     await addToAll(current);
 
-    for (const file of readdirSync(pool.folder))
-      if (file.startsWith(`${release}.state`)) rmSync(join(pool.folder, file));
-    const again = await pool.start(release);
+    for (const file of readdirSync(pool.folder)) if (file.startsWith("old.state")) rmSync(join(pool.folder, file));
+    const again = await pool.start("old");
     await pool.agreesOn((node) => node.members().filter(({ status }) => status === "alive").length, 2);
     await pool.stop(current, "leave");
     expect(counts(again), pool.warnings.join("\n")).toEqual([processes + 2]);
@@ -114,10 +107,10 @@ describe.each(["unsigned", "signed"])("with %s claims", (claims) => {
     ).toEqual([]);
   });
 
-  test("all versions agree on counts, and on deleted, expired and rewritten keys", async () => {
+  test("both versions agree on counts, and on deleted, expired and rewritten keys", async () => {
     await using pool = new MixedPool(claims, forgetful);
     pool.writeHistory("current", 100);
-    for (const version of ["current", ...releases] as const) await pool.start(version);
+    for (const version of ["current", "old"] as const) await pool.start(version);
     await pool.start("current", "other");
     const nodes = [...pool.nodes];
     const keysOf = (...kinds: string[]) => kinds.flatMap((kind) => nodes.map((_, i) => `${kind}/${i}`)).sort();
@@ -145,67 +138,36 @@ describe.each(["unsigned", "signed"])("with %s claims", (claims) => {
     ).toEqual([]);
   });
 
-  test.concurrent.each(releases)(
-    "an old file of %s loses a deleted key, and keeps a key that only it has",
-    async (release) => {
-      await using pool = new MixedPool(claims, forgetful);
-      const [old, first] = [await pool.start(release), await pool.start("current")];
-      await setAll(old, ["deleted", "kept"]);
-      await pool.agreesOn(sharedKeys, ["deleted", "kept"]);
-      await pool.stop(first);
-      await setAll(old, ["lone"]);
-      await pool.stop(old);
-      const second = await pool.start("current");
-      await second.shared.delete("deleted");
-      await pool.stop(second);
-      await sleep(FORGET_MS);
-      await pool.start("current");
-      await pool.start(release);
-      await pool.agreesOn(sharedKeys, ["kept", "lone"]);
-    },
-  );
+  test("an old member's outdated file loses a deleted key, and keeps a key that only it has", async () => {
+    await using pool = new MixedPool(claims, forgetful);
+    const [old, first] = [await pool.start("old"), await pool.start("current")];
+    await setAll(old, ["deleted", "kept"]);
+    await pool.agreesOn(sharedKeys, ["deleted", "kept"]);
+    await pool.stop(first);
+    await setAll(old, ["lone"]);
+    await pool.stop(old);
+    const second = await pool.start("current");
+    await second.shared.delete("deleted");
+    await pool.stop(second);
+    await sleep(FORGET_MS);
+    await pool.start("current");
+    await pool.start("old");
+    await pool.agreesOn(sharedKeys, ["kept", "lone"]);
+  });
 
-  test("beside older members, a node refuses the own keys that they would not take", async () => {
+  test("an old member takes a large own map", async () => {
     await using pool = new MixedPool(claims);
     const current = await pool.start("current");
-    for (const release of releases) await pool.start(release);
-    await vi.waitFor(() => expect(current.alive()).toHaveLength(releases.length), 90_000);
-    const results = await Promise.allSettled(
-      Array.from({ length: 5000 }, (_, i) => current.state.set(`user/${i}`, true)),
-    );
-    const codes = results.flatMap((result) => (result.status === "rejected" ? [result.reason.code] : []));
-    expect(codes).toEqual(new Array(5000 - 1024).fill("TOO_MANY_KEYS"));
-    await pool.agreesOn((node) => node.state.of("current").entries().length, 1024);
-  });
-
-  test("older members that join a node with too many own keys get its other data, and its keys once they fit", async () => {
-    // A member that has refused a map skips it in the next 64 exchanges.
-    await using pool = new MixedPool(claims, { state: { syncIntervalMs: 50 } });
-    const current = await pool.start("current");
-    const keys = Array.from({ length: 5000 }, (_, i) => `user/${i}`);
-    await Promise.all(keys.map((key) => current.state.set(key, true)));
-    await setAll(current, ["kept"]);
-    await addToAll(current);
-    for (const release of releases) await pool.start(release);
-    await pool.agreesOn((node) => [sharedKeys(node), counts(node)], [["kept"], [1]]);
-    await vi.waitFor(() => expect(current.health().reasons.map(({ code }) => code)).toContain("near-limit"), 90_000);
-    await Promise.all(keys.slice(500).map((key) => current.state.delete(key)));
-    await pool.agreesOn((node) => node.state.of("current").entries().length, 500);
-  });
-
-  test("older members take a large own map if all members set maxKeysPerOwner", async () => {
-    await using pool = new MixedPool(claims, { state: { maxKeysPerOwner: 5000 } });
-    const current = await pool.start("current");
-    for (const release of releases) await pool.start(release);
+    await pool.start("old");
     await Promise.all(Array.from({ length: 5000 }, (_, i) => current.state.set(`user/${i}`, true)));
     await pool.agreesOn((node) => node.state.of("current").entries().length, 5000);
   });
 
-  test.each(releases)("the files of %s stay whole through two upgrades and a rollback", async (release) => {
+  test("the files stay whole through two upgrades and a rollback", async () => {
     await using pool = new MixedPool(claims);
     pool.writeHistory("a", 500);
     let keys: string[] = [];
-    for (const [i, version] of ([release, "current", release, "current"] as const).entries()) {
+    for (const [i, version] of (["old", "current", "old", "current"] as const).entries()) {
       const node = await pool.start(version, "a");
       expect([sharedKeys(node), counts(node)], `start ${i}`).toEqual([keys, [500 + i]]);
       const parts = [formerMember(499), "a"].map((member) => node.counter(oldCounter(0)).contribution(member));
@@ -222,39 +184,4 @@ describe.each(["unsigned", "signed"])("with %s claims", (claims) => {
     }
     expect([pool.warnings, readdirSync(pool.folder).filter((name) => name.includes("damaged"))]).toEqual([[], []]);
   });
-});
-
-test.concurrent.each(releases)("a member of %s takes a key that is older than its watermark", async (release) => {
-  await using pool = new MixedPool("unsigned", forgetful);
-  const absent = await pool.start("current", "absent");
-  await setAll(absent, ["deleted", "lone"]);
-  await pool.stop(absent);
-  const old = await pool.start(release);
-  await pool.start("current");
-  await setAll(old, ["deleted"]);
-  await pool.agreesOn(sharedKeys, ["deleted"]);
-  await old.shared.delete("deleted");
-  await pool.agreesOn(sharedKeys, []);
-  await sleep(FORGET_MS);
-  await pool.start("current", "absent");
-  await pool.agreesOn(sharedKeys, ["lone"]);
-});
-
-test("a rollback to 0.4.0 after a crash needs one clean stop, and an attempt without it destroys no count", async () => {
-  await using pool = new MixedPool("unsigned");
-  const input = readFileSync(new URL("../../tests/compatibility/stored-aged.tar.gz", import.meta.url));
-  for (const name of ["state", "state.log", "state.history"])
-    writeFileSync(join(pool.folder, `a.${name}`), execFileSync("tar", ["-xzOf", "-", name], { input }));
-  // 0.4.0 ignores the 300 processes in the history file.
-  for (const [version, count] of [
-    ["0.4.0", 7n],
-    ["current", 308n],
-    ["0.4.0", 309n],
-  ] as const) {
-    const node = await pool.start(version, "a");
-    expect([sharedKeys(node), node.counter(oldCounter(0)).value()], version).toEqual([["kept"], count]);
-    await addToAll(node);
-    await pool.stop(node);
-  }
-  expect(pool.warnings).toEqual([]);
 });

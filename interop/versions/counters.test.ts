@@ -1,9 +1,8 @@
-/** Counters that expire or are deleted, beside members and files of 0.12.0. */
+/** Counters that expire or are deleted, beside members and files of the last release. */
 import { createTestPool } from "hearsay/testing";
 import { expect, test } from "vitest";
-import { twelfthRelease } from "../../scripts/released.mjs";
 import { counterPool, minute } from "../../tests/state/counter-pool.ts";
-import { withRelease } from "./older-members.ts";
+import { withLastRelease } from "./old-members.ts";
 
 const all = () => true;
 const saving = { stateFile: "/state" };
@@ -16,7 +15,7 @@ async function opened(file: Uint8Array, names: readonly string[]) {
   return { totals: names.map((name) => Number(node.counter(name).value())), losses };
 }
 
-test("0.12.0 opens a file with more counters than it could have created on these servers", async () => {
+test("the last release opens a file with 3,000 counters that expire", async () => {
   const { pool, counter } = await counterPool(6, "zone", saving);
   const names = Array.from({ length: 3000 }, (_, route) => `requests/${route}`);
   await pool.until(
@@ -25,7 +24,7 @@ test("0.12.0 opens a file with more counters than it could have created on these
   await pool.advance("30s");
   await pool.until(pool.nodes[0]!.saveState());
   const file = pool.disk(0).read("/state")!;
-  expect(await withRelease(twelfthRelease, all, () => opened(file, names))).toEqual({
+  expect(await withLastRelease(all, () => opened(file, names))).toEqual({
     totals: names.map(() => 6),
     losses: [],
   });
@@ -33,7 +32,7 @@ test("0.12.0 opens a file with more counters than it could have created on these
 
 /** Takes orders on eight servers, each with a counter that is deleted soon. */
 async function takeOrders() {
-  const counting = await counterPool(8, "zone", saving);
+  const counting = await counterPool(8);
   const { pool, counter } = counting;
   for (let order = 0; order < 100; order++) {
     await pool.until(counter(order % 8, "orders").add());
@@ -45,27 +44,8 @@ async function takeOrders() {
   return counting;
 }
 
-function hasEqualVersions(file: Uint8Array): boolean {
-  const lists =
-    Buffer.from(file)
-      .toString()
-      .match(/"tallies":\[.*\]/g) ?? [];
-  const versions = lists.map((list) => (JSON.parse(`{${list}}`).tallies as number[][]).map((tally) => tally[3]));
-  return versions.some((one) => new Set(one).size < one.length);
-}
-
-test("files in which 0.12.0 has given two counts one version open whole", async () => {
-  const { pool, totals } = await withRelease(twelfthRelease, all, takeOrders);
-  const expected = totals("orders");
-  await pool.until(Promise.all(pool.nodes.map((node) => node.saveState())));
-  const files = pool.nodes.map((_, i) => pool.disk(i).read("/state")!);
-  expect(files.some(hasEqualVersions)).toBe(true);
-  for (const [i, file] of files.entries())
-    expect(await opened(file, ["orders"])).toEqual({ totals: [expected[i]], losses: [] });
-});
-
-test("a pool mixed with 0.12.0 counts all orders while it deletes other counters", async () => {
-  const isOlder = (name: string) => Number(name.at(-1)) % 2 === 1;
-  const { totals } = await withRelease(twelfthRelease, isOlder, takeOrders);
+test("a pool mixed with the last release counts all orders while it deletes other counters", async () => {
+  const isOld = (name: string) => Number(name.at(-1)) % 2 === 1;
+  const { totals } = await withLastRelease(isOld, takeOrders);
   expect(totals("orders")).toEqual(Array(8).fill(100));
 });

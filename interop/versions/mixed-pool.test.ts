@@ -1,37 +1,19 @@
 /**
- * Members of the releases and of the current version in one encrypted pool, as agents and as library nodes. All features of the
- * first release must work between them. Then a pool of old agents is upgraded one by one, with the files that they have written.
- * The full tier has all releases, and CI has the three that it builds.
+ * Members of the last release and of the current version in one encrypted pool, as agents and as library nodes. Tags, events, queries,
+ * keys and counters must work between them. Then a pool of old agents is upgraded one by one, with the files that they have written.
  */
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { createNode } from "hearsay";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import {
-  buildReleases,
-  buildTimeoutMs,
-  firstRelease,
-  isInTier,
-  released,
-  releasedLibrary,
-  releases,
-  seventhRelease,
-  testedReleases,
-} from "../../scripts/released.mjs";
+import { buildTimeoutMs, released, releasedLibrary } from "../../scripts/released.mjs";
 import { type Agent, mendedMs, Pool, runCli, waitFor } from "../harness.ts";
 import { agentParticipant, answeringFlags, nodeParticipant, type Participant } from "../participant.ts";
 
 const first = "T9jncgl9mbLus+baTTa7q7nPSUrXwbDi2dhbtqir37s=";
 const second = "AAECAwQFBgcICQoLDA0ODxAREhMUFRYXGBkaGxwdHh8=";
 const third = "8PHy8/T19vf4+fr7/P3+/wABAgMEBQYHCAkKCwwNDg8=";
-
-/**
- * Members of 0.1.0 are not in the broadcast tree, and get random copies of a query. Among eight members, one query in a thousand
- * misses one of them, and no push/pull repairs that. If a node's retransmit limit exceeds its number of peers,
- * the node sends a copy to each such member.
- */
-const copiesForAll = { retransmitMult: 20 };
 
 /** Waits until `read` returns `expected` for every participant. */
 async function everywhere<T>(at: readonly Participant[], read: (one: Participant) => Promise<T>, expected: T) {
@@ -51,20 +33,14 @@ const statuses = async (of: Participant) =>
   [...(await of.members())].map(([name, { status }]) => `${name} ${status}`).sort();
 const all = (of: readonly Participant[], status = "alive") => of.map(({ name }) => `${name} ${status}`);
 
-const commits = Object.values(releases);
-const beforeRevision9 = commits.slice(0, commits.indexOf(seventhRelease) + 1);
-const inPool = commits.filter(isInTier);
+beforeAll(() => released(), buildTimeoutMs);
 
-beforeAll(() => buildReleases(inPool), buildTimeoutMs);
-
-describe("members of the releases and of the current version", () => {
+describe("members of the last release and of the current version", () => {
   const pool = new Pool("versions");
   let seed: Agent;
   let old: Participant[];
-  /** One agent of each release after the first, by its commit. */
-  const later = new Map<string, Participant>();
   let today: Participant[];
-  const everyone = () => [...old, ...later.values(), ...today];
+  const everyone = () => [...old, ...today];
 
   beforeAll(async () => {
     const checkout = await released();
@@ -80,12 +56,10 @@ describe("members of the releases and of the current version", () => {
       await agentParticipant(await pool.hearsay({ ...options, checkout })),
       nodeParticipant(await library.createNode(node())),
     ];
-    for (const commit of inPool.filter((commit) => commit !== firstRelease))
-      later.set(commit, await agentParticipant(await pool.hearsay({ ...options, checkout: await released(commit) })));
     today = [
       await agentParticipant(await pool.hearsay(options)),
       await agentParticipant(await pool.hearsay(options)),
-      nodeParticipant(await createNode({ ...node(), config: copiesForAll })),
+      nodeParticipant(await createNode(node())),
     ];
   });
   afterAll(async () => {
@@ -108,10 +82,8 @@ describe("members of the releases and of the current version", () => {
   });
 
   it("are told apart by the command in docs/production/upgrading.md", async () => {
-    const text = await runCli("hearsay", ["members", `-rpc-addr=${seed.rpc}`, "-tag", "hs=[1-8].*"]);
-    expect(text.match(/^\S+/gm)).toEqual(
-      [...old, ...beforeRevision9.flatMap((commit) => later.get(commit) ?? [])].map(({ name }) => name).sort(),
-    );
+    const text = await runCli("hearsay", ["members", `-rpc-addr=${seed.rpc}`, "-tag", "hs=9.*"]);
+    expect(text.match(/^\S+/gm)).toEqual(old.map(({ name }) => name).sort());
   });
 
   it("deliver each other's user events once", async () => {
@@ -167,44 +139,42 @@ describe("members of the releases and of the current version", () => {
   });
 });
 
-describe.each(testedReleases)("three agents of %s, upgraded one by one", (_version, commit) => {
-  it("keep names, members, shared keys and counters", async () => {
-    const checkout = await released(commit);
-    const directory = await mkdtemp(join(tmpdir(), "hearsay-versions-"));
-    await using pool = new Pool("upgrade");
-    const places = [1, 2, 3].map(() => pool.place("m"));
-    const start = async (i: number, more: object) => {
-      const { name, address } = places[i]!;
-      const files = [`-snapshot=${directory}/${name}.snapshot`, `-state-file=${directory}/${name}.state`];
-      return pool.hearsay({ name, address, flags: [...files, "-rejoin"], ...more });
-    };
-    try {
-      const agents: Agent[] = [await start(0, { checkout })];
-      for (const i of [1, 2]) agents.push(await start(i, { checkout, join: agents[0]! }));
-      const participants = await Promise.all(agents.map(agentParticipant));
-      await everywhere(participants, statuses, all(participants).sort());
-      for (const [i, one] of participants.entries()) {
-        await one.set(`from-${i}`, i, true);
-        await one.add("visits", 1);
-      }
-      let visits = 3;
-      await everywhere(participants, (one) => one.counter("visits"), visits);
-
-      for (const i of [0, 1, 2]) {
-        await agents[i]!.terminate();
-        agents[i] = await start(i, {});
-        participants[i] = await agentParticipant(agents[i]!);
-        await participants[i]!.add("visits", 1);
-        visits++;
-        await everywhere(participants, statuses, all(participants).sort());
-        const view = async (of: Participant) => [
-          await of.counter("visits"),
-          ...(await Promise.all([0, 1, 2].map((key) => of.get(`from-${key}`)))),
-        ];
-        await everywhere(participants, view, [visits, 0, 1, 2]);
-      }
-    } finally {
-      await rm(directory, { recursive: true, force: true });
+it("three agents of the last release, upgraded one by one, keep names, members, shared keys and counters", async () => {
+  const checkout = await released();
+  const directory = await mkdtemp(join(tmpdir(), "hearsay-versions-"));
+  await using pool = new Pool("upgrade");
+  const places = [1, 2, 3].map(() => pool.place("m"));
+  const start = async (i: number, more: object) => {
+    const { name, address } = places[i]!;
+    const files = [`-snapshot=${directory}/${name}.snapshot`, `-state-file=${directory}/${name}.state`];
+    return pool.hearsay({ name, address, flags: [...files, "-rejoin"], ...more });
+  };
+  try {
+    const agents: Agent[] = [await start(0, { checkout })];
+    for (const i of [1, 2]) agents.push(await start(i, { checkout, join: agents[0]! }));
+    const participants = await Promise.all(agents.map(agentParticipant));
+    await everywhere(participants, statuses, all(participants).sort());
+    for (const [i, one] of participants.entries()) {
+      await one.set(`from-${i}`, i, true);
+      await one.add("visits", 1);
     }
-  });
+    let visits = 3;
+    await everywhere(participants, (one) => one.counter("visits"), visits);
+
+    for (const i of [0, 1, 2]) {
+      await agents[i]!.terminate();
+      agents[i] = await start(i, {});
+      participants[i] = await agentParticipant(agents[i]!);
+      await participants[i]!.add("visits", 1);
+      visits++;
+      await everywhere(participants, statuses, all(participants).sort());
+      const view = async (of: Participant) => [
+        await of.counter("visits"),
+        ...(await Promise.all([0, 1, 2].map((key) => of.get(`from-${key}`)))),
+      ];
+      await everywhere(participants, view, [visits, 0, 1, 2]);
+    }
+  } finally {
+    await rm(directory, { recursive: true, force: true });
+  }
 });

@@ -2,7 +2,7 @@
 import { expect, test } from "vitest";
 import { countWork, tableOf } from "../../bench/work-counts.mjs";
 import { root } from "../../scripts/bootstrap.mjs";
-import { buildTimeoutMs, released, releases } from "../../scripts/released.mjs";
+import { buildTimeoutMs, released } from "../../scripts/released.mjs";
 
 const SIZE = 6;
 /** The limit for the calls and packets of an idle member, as a multiple of the last release's. */
@@ -11,10 +11,9 @@ const MAX_GROWTH = 1.05;
 test("counts repeat, and an idle member does no more than in the last release", {
   timeout: buildTimeoutMs,
 }, async () => {
-  const [version, commit] = Object.entries(releases).at(-1)!;
   const own = await countWork(root, SIZE);
-  const other = await countWork(await released(commit), SIZE);
-  const table = tableOf(own, other, version, SIZE);
+  const other = await countWork(await released(), SIZE);
+  const table = tableOf(own, other, SIZE);
   expect(await countWork(root, SIZE)).toEqual(own);
   expect(table).not.toMatch(/NaN|Infinity/);
 

@@ -1,4 +1,4 @@
-/** Programs written for the first public version compile with old and new compilers, and run. */
+/** Programs that use the core of the API compile with old and new compilers, and run. */
 
 import { spawnSync } from "node:child_process";
 import { existsSync, mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from "node:fs";

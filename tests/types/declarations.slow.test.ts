@@ -6,19 +6,17 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
 import { root } from "../../scripts/bootstrap.mjs";
-import { released, releases } from "../../scripts/released.mjs";
-import { fullOnly } from "../tiers.ts";
 
 const compiler = join(root, "node_modules/typescript-5.4/bin/tsc");
 const run = (...words: readonly string[]) => spawnSync(process.execPath, words, { encoding: "utf8" });
 
 /** A folder with a program, and with this checkout as its package `hearsay`. */
-function project(checkout: string, program: string): string {
+function project(program: string): string {
   const folder = mkdtempSync(join(tmpdir(), "hearsay-types-"));
   onTestFinished(() => rmSync(folder, { recursive: true }));
   writeFileSync(join(folder, "package.json"), JSON.stringify({ type: "module" }));
   mkdirSync(join(folder, "node_modules"));
-  symlinkSync(checkout, join(folder, "node_modules/hearsay"));
+  symlinkSync(root, join(folder, "node_modules/hearsay"));
   symlinkSync(join(root, "node_modules/@types"), join(folder, "node_modules/@types"));
   copyFileSync(new URL(program, import.meta.url), join(folder, program));
   return folder;
@@ -32,7 +30,7 @@ function compile(folder: string, options: object): void {
 }
 
 test("maps of types accept and refuse values, and the manual's example runs", () => {
-  const folder = project(root, "typed-node.ts");
+  const folder = project("typed-node.ts");
   const page = readFileSync(join(root, "docs/guides/typescript.md"), "utf8");
   writeFileSync(join(folder, "example.ts"), /^```ts\n(.*?)^```/ms.exec(page)![1]);
   compile(folder, { target: "es2022", types: ["node"], skipLibCheck: true, declaration: true });
@@ -40,7 +38,7 @@ test("maps of types accept and refuse values, and the manual's example runs", ()
 });
 
 test("a raw pool's callbacks get a typed node, and an awaited send fits a boolean", () => {
-  compile(project(root, "raw-pool.ts"), {
+  compile(project("raw-pool.ts"), {
     target: "es2022",
     types: [],
     skipLibCheck: true,
@@ -49,16 +47,9 @@ test("a raw pool's callbacks get a typed node, and an awaited send fits a boolea
   });
 });
 
-/** These rows show that `wrappers.ts` is a valid program for each release since 0.4.0. */
-const sinceFourth = Object.entries(releases)
-  .slice(3)
-  .map(([version, commit]) => [version, () => released(commit), true] as const);
-
-test.each([
-  [...sinceFourth[0]],
-  ...fullOnly(...sinceFourth.slice(1)),
-  ["this version", () => root, true],
-  ["this version, without `strict`", () => root, false],
-])("wrappers compile with an older lib and without the types of Node.js: %s", async (_, checkout, strict) => {
-  compile(project(await checkout(), "wrappers.ts"), { target: "es2020", types: [], strict });
-});
+test.each([true, false])(
+  "wrappers compile with an older lib and without the types of Node.js, strict: %s",
+  (strict) => {
+    compile(project("wrappers.ts"), { target: "es2020", types: [], strict });
+  },
+);

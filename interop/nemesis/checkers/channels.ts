@@ -33,8 +33,6 @@ export const checkChannels: Checker = function* (history) {
     history.stalledMs(holder, at - RECOVERY_MS, at) < 1000;
 
   for (const { process, channel, at: begunAt } of history.all("subscribe")) {
-    // The model binds only subscribers of this version.
-    if (history.isOld(process)) continue;
     const hasHolder = (message: Publication, reading?: Reading) => {
       const until = reading?.at ?? Number.MAX_VALUE;
       if (history.stoppedAt(message.process) > until) return true;

@@ -13,7 +13,7 @@ export const checkProcesses: Checker = function* (history) {
   for (const { of, at, status } of history.all("exit"))
     if (history.stoppedAt(of) > at) yield always("processes: crash", at, `${of} has ended by itself with ${status}`);
 
-  const usages = history.all("usage").filter(({ process }) => !history.isOld(process));
+  const usages = history.all("usage");
   const before = usages.filter(({ at }) => at < history.beginOf("deploy"));
   const most = (field: "descriptors" | "heapBytes") => Math.max(...before.map((usage) => usage[field]));
   // Compiled code, and ten streams of retained messages of 2 kB each.

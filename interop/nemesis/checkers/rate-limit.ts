@@ -39,8 +39,6 @@ function highestAt(time: number, hits: readonly Hit[]): number {
 }
 
 function* checkBlocked(hits: readonly Hit[], history: History): Iterable<Violation> {
-  // A member of 0.3.0 takes over no counts.
-  if (history.plan.variant === "old") return;
   const deployAt = history.beginOf("deploy");
   const isBlocked = hits.some((hit) => hit.at < deployAt && isAnswered(hit) && countOf(hit) >= LIMIT);
   if (!isBlocked) return;

@@ -56,8 +56,8 @@ function isFailedByDeploy(call: Request, history: History): boolean {
   const { at, end, process } = call;
   if (!end?.code || at < history.beginOf("deploy") || end.at > history.beginOf("storm")) return false;
   if (end.code === "HANDLER_FAILED" || (call.op === "request" && NOT_RUN.includes(end.code))) return false;
-  // The promise is for short handlers of running processes, and for callers of this version that stay.
-  if (history.hasStall(at, end.at) || history.isOld(process) || history.stoppedAt(process) < end.at) return false;
+  // The promise is for short handlers of running processes, and for callers that stay.
+  if (history.hasStall(at, end.at) || history.stoppedAt(process) < end.at) return false;
   // The shortest limit can pass before the leave is known. A ring then rejects with the code of its last attempt.
   return call.limitMs > 300 || (end.code !== "TIMED_OUT" && !NOT_RUN.includes(end.code));
 }

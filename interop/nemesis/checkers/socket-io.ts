@@ -3,13 +3,12 @@ import { type Answers, nameOf } from "../events.ts";
 import { always, type Checker, groupBy, hasSucceeded, inTime } from "../history.ts";
 
 export const checkSocketIo: Checker = function* (history) {
-  // The adapter of 0.3.0 reads a subscription of that version.
-  const questions = history.all("io-asked").filter(({ process }) => !history.isOld(process));
+  const questions = history.all("io-asked");
   for (const [, again] of groupBy(questions, ({ process, id }) => `${process} ${id}`).values())
     if (again) yield always("socket.io: twice", again.at, again);
 
   for (const call of history.callsOf("ask")) {
-    if (!hasSucceeded(call) || history.isOld(call.process)) continue;
+    if (!hasSucceeded(call)) continue;
     const endAt = call.end!.at;
     const { names, living } = call.end!.value as Answers;
     const hasServed = (name: string) =>
@@ -28,7 +27,7 @@ export const checkSocketIo: Checker = function* (history) {
             event.at > call.at - 5000 &&
             event.at < endAt + 5000,
         );
-    const isOwed = (name: string) => !history.isOld(name) && hasServed(name) && !hasChanged(name);
+    const isOwed = (name: string) => hasServed(name) && !hasChanged(name);
     if (new Set(names).size < names.length) yield always("socket.io: answered twice", call.at, call);
     if (living.some((name) => !names.includes(name) && isOwed(name)))
       yield inTime("socket.io: answer missing", call.at, call);

@@ -1,7 +1,4 @@
-/**
- * Conventions of Node.js for emitters, loggers and values, which the types must support in addition to the API of the first
- * version.
- */
+/** Conventions of Node.js for emitters, loggers and values, which the types must support. */
 import { type EventEmitter, getEventListeners, on, once, setMaxListeners } from "node:events";
 import type { HearsayNode, Memberlist, NodeOptions, StateValue } from "hearsay";
 

@@ -1,7 +1,4 @@
-/**
- * A program that uses every function, option, event and type of the first public version (0.1.0) of the library. It must
- * compile and run with every later version. Lines may be added here, but never changed.
- */
+/** A program that uses the functions, options, events and types of members, user events, queries, keys, counters and raw pools. */
 import {
   type Aggregate,
   type AggregateOptions,

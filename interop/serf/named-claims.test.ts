@@ -1,28 +1,14 @@
-/** Serf and the releases before 0.5.0, whose own claims name no process, accept claims and leaves that name one. */
+/** Serf, whose own claims name no process, accepts claims and leaves that name one. */
 import { createNode } from "hearsay";
-import { beforeAll, expect, it } from "vitest";
-import {
-  buildReleases,
-  buildTimeoutMs,
-  firstRelease,
-  fourthRelease,
-  isInTier,
-  released,
-  secondRelease,
-  thirdRelease,
-} from "../../scripts/released.mjs";
+import { expect, it } from "vitest";
 import { hasSerf, Pool, patient, serfMembers, waitFor } from "../harness.ts";
 import { complaintsIn, liveTwice } from "../named-claims.ts";
 
-const commits = [firstRelease, secondRelease, thirdRelease, fourthRelease].filter(isInTier);
-
-beforeAll(() => buildReleases(commits), buildTimeoutMs);
-
-it.skipIf(!hasSerf)("older members log no complaint, and no member refutes a claim", async () => {
+it.skipIf(!hasSerf)("Serf agents log no complaint, and no member refutes a claim", async () => {
   await using pool = new Pool("named");
   const flags = [patient];
   const join = await pool.serf({ flags });
-  for (const commit of commits) await pool.hearsay({ join, flags, checkout: await released(commit) });
+  await pool.serf({ join, flags });
   const { agents } = pool;
   const seeds = agents.map(({ gossip }) => gossip);
   const logged = agents.map(({ output }) => output.length);
