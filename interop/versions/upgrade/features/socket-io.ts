@@ -4,6 +4,7 @@
  */
 import { once } from "node:events";
 import { createServer } from "node:http";
+import type { NodeError } from "hearsay";
 import { Server } from "socket.io";
 import { io as connect } from "socket.io-client";
 import type { Feature } from "../feature.ts";
@@ -19,7 +20,10 @@ export const socketIo: Feature = {
     const connectionStateRecovery = { maxDisconnectionDuration: SESSION_MS };
     const io = new Server(http, { adapter: library.createAdapter(node), connectionStateRecovery });
     const { adapter } = io.of("/");
-    adapter.on("error", (error) => record("problem", { value: String(error) }));
+    adapter.on("error", (error: NodeError) => {
+      // A closing server waits only 0.5 s for a confirmation of its last messages. The clients show whether these have arrived.
+      if (error.code !== "CLOSED") record("problem", { value: String(error) });
+    });
     // Only a recovered session is in the room after a replacement.
     io.on("connection", (socket) => socket.on("join", async (joined) => joined(await socket.join("news"))));
     await adapter.init();
