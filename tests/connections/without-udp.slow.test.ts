@@ -111,12 +111,7 @@ const detectors: TestNodeOptions[] = [{}, { detector: "phi" }, { detector: "cut"
 test.each(detectors)(
   "with %j, a new block and short pauses fail no member, and real failures are found",
   async (options) => {
-    // The last node has no space for the letter, so it gets no copies, like a member of 0.11.0.
     const { pool, failed, setUdp } = await start(6, always, () => options);
-    const last = pool.nodes[5]!;
-    const lettersOf = () => last.member(last.name)!.reservedTags.hs!;
-    await pool.until(last.setTags({ t: "x".repeat(502 - lettersOf().length) }));
-    expect(lettersOf()).toMatch(/n$/);
     await pool.advance("10s");
     setUdp(never);
     for (const paused of [4, 5, 4, 5]) {

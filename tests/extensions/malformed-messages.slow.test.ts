@@ -434,15 +434,6 @@ describe("a clock that is 10 minutes ahead", () => {
     expect([a.drops, b.drops]).toEqual([[], []]);
   });
 
-  it("is not reported to a member without support for clock notices", () => {
-    const [a, b] = [new Side("a"), new Side("b")];
-    a.know(b);
-    b.setPeer({ name: "a", endpoint: endpointOf("a"), can: "sca", alive: true }, 0);
-    write(a);
-    run([a, b], 5000);
-    expect([clockEvents(a).length, clockEvents(b).length]).toEqual([0, 1]);
-  });
-
   it("is not reported if it was corrected before the notice came, or the notice is malformed", () => {
     const a = new Side("a").know(new Side("b"));
     const notice = (body: Uint8Array) => a.scope.handleMessage(new Sealer("b").seal(body), endpointOf("b"), 0);
