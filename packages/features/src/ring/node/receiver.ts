@@ -30,7 +30,7 @@ export async function awaitReceiver(host: HandOverHost, handOver: KeyHandOver, l
   }
 
   /** @param exitedAs the incarnation that has announced this node's exit */
-  function promisesOwner({ holders, standing, incarnation = 0 }: Answer, exitedAs: number): boolean {
+  function promisesOwner({ holders, standing, incarnation }: Answer, exitedAs: number): boolean {
     if (holders.some(([name]) => !markOf(node.member(name)?.reservedTags ?? {}, ring.id))) return true;
     if (!standing) return false;
     return incarnation < exitedAs || (standing.state !== "out" && standing.state !== "releasing");
