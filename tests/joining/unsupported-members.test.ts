@@ -1,4 +1,6 @@
 /** Members of a release before the previous one are refused. A plain Serf machine with the tag `hs` plays such a member. */
+import { encodeTags } from "@hearsay/serf";
+import { createMemberlist, createNode } from "hearsay";
 import { expect, test } from "vitest";
 import { endpointOf, Network } from "../machine-network.ts";
 
@@ -38,17 +40,35 @@ test("a joiner refuses a pool with such a member, until that member has left", (
   expect(namesAt(network, 2)).toEqual(["n0", "n2"]);
 });
 
-test("such a member that has joined through a Serf agent is never listed", () => {
+test("such a member that has joined through a Serf agent is never listed, and is reported until it has left", () => {
   const network = new Network();
   network.add(undefined);
   const member = network.add({});
-  network.add(undefined, tooOld);
+  const old = network.add(undefined, tooOld);
   network.run(120_000);
   expect([namesAt(network, 0), namesAt(network, 1)]).toEqual([
     ["n0", "n1", "n2"],
     ["n0", "n1"],
   ]);
   expect(member.swim.counters.drops["member-unsupported"]).toBeGreaterThan(0);
+  expect(member.swim.recentRefusal).toBe(refusal("n2"));
+
+  old.leave(network.now);
+  network.run(100_000);
+  expect(member.swim.recentRefusal).toBeUndefined();
+});
+
+test("a node's health names such a member", async () => {
+  const common = { bind: "127.0.0.1:0", keys: [Buffer.alloc(32, 1)] };
+  await using node = await createNode({ ...common, name: "new" });
+  const meta = encodeTags(tooOld);
+  await using old = await createMemberlist({ ...common, name: "old", meta, delegateVersions: [2, 5, 5] });
+  const { failures } = await old.join([`127.0.0.1:${node.member("new")!.port}`]);
+  expect(failures[0]?.error).toContain(refusal("old"));
+  expect(node.health()).toMatchObject({
+    ready: true,
+    reasons: [{ code: "unsupported-member", severity: "warning", message: refusal("old") }],
+  });
 });
 
 test.each([

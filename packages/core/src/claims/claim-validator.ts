@@ -9,14 +9,19 @@ import type { Shared } from "../context/shared.ts";
 import { type Accusation, isSamePlace, type ValidAlive } from "../model/claim.ts";
 import type { DropReason } from "../model/drop-reason.ts";
 import { addressText, type Endpoint } from "../model/endpoint.ts";
+import { pushPullScale } from "../model/formulas.ts";
 import type { Member } from "../model/member.ts";
 import type { Alive } from "../model/messages.ts";
 import { emptyBytes, equalBytes } from "../util/bytes.ts";
 import { IncarnationLimits } from "./incarnations.ts";
 
+/** For how many push/pull intervals a refused member counts as present after its latest claim. */
+const rememberedExchanges = 3;
+
 export class ClaimValidator {
   readonly limits: IncarnationLimits;
   readonly #s: Shared;
+  #latestRefusal: { readonly text: string; readonly at: number } | undefined;
 
   constructor(shared: Shared) {
     this.#s = shared;
@@ -42,7 +47,16 @@ export class ClaimValidator {
     const { options, name: self } = this.#s;
     const meta = claimed ?? emptyBytes;
     if (name === self || (known && equalBytes(meta, known.meta))) return undefined;
-    return options.refusalOf?.(name, meta);
+    const text = options.refusalOf?.(name, meta);
+    if (text !== undefined) this.#latestRefusal = { text, at: this.#s.now };
+    return text;
+  }
+
+  /** See `Swim.recentRefusal`. A peer that lists the member repeats its claim in each push/pull. */
+  get recentRefusal(): string | undefined {
+    const { now, config, members } = this.#s;
+    const lastsMs = rememberedExchanges * config.pushPullIntervalMs * pushPullScale(members.length);
+    return this.#latestRefusal && now <= this.#latestRefusal.at + lastsMs ? this.#latestRefusal.text : undefined;
   }
 
   /** Whether the claim may add an unknown member to the list. */
