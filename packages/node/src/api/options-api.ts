@@ -36,10 +36,15 @@ export interface PoolOptions {
   /** Replaces single settings of the profile. */
   readonly config?: Partial<SwimConfig>;
   /**
-   * AES keys of 16, 24 or 32 bytes, as bytes or base64. The first key encrypts, all keys decrypt. Default: none, which sends
-   * everything unencrypted.
+   * AES keys of 16, 24 or 32 bytes, as bytes or base64. The first key encrypts, all keys decrypt. Without a key, the node
+   * needs a loopback address in `bind`, and admits only the processes of its account.
    */
   readonly keys?: readonly (Uint8Array | string)[];
+  /**
+   * True: without a key, send everything unencrypted on any address, and admit every process that can reach the port, as Serf
+   * does. For a pool that has members without a key. Default false.
+   */
+  readonly insecure?: boolean;
   /**
    * With keys, `false` also accepts unencrypted messages: only while encryption is introduced in a running pool. Default true.
    */
