@@ -1,12 +1,11 @@
 /** Reads the options that differ between the deployments of an application from environment variables. */
 
 import { existsSync } from "node:fs";
-import { badOption, NodeError } from "@hearsay/node/api/errors";
+import { badOption, NodeError, optionError } from "@hearsay/node/api/errors";
 import { checkKeys } from "@hearsay/node/keys/encryption-key";
 import { warnOnce } from "@hearsay/node/log/process-warning";
-import { isLoopback } from "@hearsay/node/network/advertise";
-import { parseTarget } from "@hearsay/node/network/target";
 import { checkAdvertise, checkBindRange, checkSeeds } from "@hearsay/node/options/address-options";
+import { loopbackHost } from "@hearsay/node/options/loopback-rule";
 import { projectPool } from "./project-pool.ts";
 import { warnOfVariables } from "./variable-warnings.ts";
 
@@ -22,6 +21,8 @@ export interface EnvOptions {
   readonly bind: string;
   /** From `HEARSAY_ENCRYPT_KEY`. The first key encrypts. */
   readonly keys?: readonly string[];
+  /** From `HEARSAY_INSECURE`. */
+  readonly insecure?: boolean;
   /** From `HEARSAY_ADVERTISE`. */
   readonly advertise?: string;
   /** From `HEARSAY_NAME`. */
@@ -36,7 +37,7 @@ type Variables = Readonly<Record<string, string | undefined>>;
  * Options for `createNode` from [environment variables](../../../../docs/guides/start-and-shutdown.md#variables). Without variables, the processes of one
  * project form a pool on loopback.
  * @param env default: `process.env`
- * @throws NodeError BAD_OPTION (also for missing seeds with `NODE_ENV=production`), BAD_KEY (also for a missing key beyond loopback)
+ * @throws NodeError BAD_OPTION (also for missing seeds with `NODE_ENV=production`), BAD_KEY (also for a missing key beyond loopback or in production)
  * @example
  * const node = await createNode({ ...optionsFromEnv(), tags: { role: "web" } });
  */
@@ -47,17 +48,9 @@ export function optionsFromEnv(env: Readonly<Record<string, string | undefined>>
   const name = textOf(variables.HEARSAY_NAME);
   const keys = listOf(variables.HEARSAY_ENCRYPT_KEY);
   checkKeys("HEARSAY_ENCRYPT_KEY", keys);
-  if (!loopbackHost(checkBindRange("HEARSAY_BIND", addresses.bind, 7946).host) && keys.length === 0) {
-    const problem = `is not set, and other machines can reach ${addresses.bind}; generate a key with: npx hearsay keygen`;
-    throw new NodeError("BAD_KEY", `HEARSAY_ENCRYPT_KEY: ${problem}`, { option: "HEARSAY_ENCRYPT_KEY" });
-  }
-  if (keys.length === 0 && textOf(variables.NODE_ENV) === "production") {
-    const problem =
-      "HEARSAY_ENCRYPT_KEY is not set, so other applications on this host can join this pool and read its data";
-    const steps = "node_modules/hearsay/docs/production/encryption.md#encrypt-a-running-pool";
-    warnOnce("HEARSAY_NO_KEY", `${problem}; ${KEEP_APART}; for a running pool, follow ${steps}`);
-  }
-  return { ...addresses, ...(keys.length > 0 && { keys }), ...(name && { name }) };
+  const insecure = isInsecure(variables.HEARSAY_INSECURE);
+  if (keys.length === 0 && !insecure) checkKeyless(addresses, variables);
+  return { ...addresses, ...(keys.length > 0 && { keys }), ...(insecure && { insecure }), ...(name && { name }) };
 }
 
 function checkVariables(env: Variables): Variables {
@@ -85,6 +78,7 @@ function addressesOf(env: Variables): EnvOptions {
       "HEARSAY_CONTAINER_ALONE",
       `HEARSAY_SEEDS is not set, so this node cannot find other containers; ${wanted}`,
     );
+  if (bind) checkBindRange("HEARSAY_BIND", bind, 7946);
   if (advertise) checkAdvertise("HEARSAY_ADVERTISE", advertise);
   const hosts = (advertise ? [advertise, ...seeds] : seeds).map(loopbackHost);
   if (hosts.length === 0 && !bind) return projectPool();
@@ -92,12 +86,27 @@ function addressesOf(env: Variables): EnvOptions {
   return { seeds, bind: bind || `${host}:7946-7961`, ...(advertise && { advertise }) };
 }
 
-/** The host of an address in the form for `bind`. Undefined beyond loopback. */
-function loopbackHost(address: string): string | undefined {
-  const target = parseTarget(address);
-  if ("host" in target && target.host.toLowerCase() === "localhost") return "127.0.0.1";
-  if (!("address" in target) || !isLoopback(target.address)) return undefined;
-  return target.address.includes(":") ? `[${target.address}]` : target.address;
+function isInsecure(value: string | undefined): boolean {
+  const text = textOf(value).toLowerCase();
+  if (text === "true" || text === "1") return true;
+  if (text === "" || text === "false" || text === "0") return false;
+  throw optionError("HEARSAY_INSECURE", value, "must be true, false, 1 or 0");
+}
+
+/** The account's key is no protection against other machines, and would merge the account's applications in production. */
+function checkKeyless({ bind, advertise, seeds }: EnvOptions, env: Variables): void {
+  const refuse = (problem: string, remedies: string) => {
+    const steps = "node_modules/hearsay/docs/production/encryption.md#encrypt-a-running-pool";
+    const ofRunningPool = `for a running pool without a key, set HEARSAY_INSECURE=true and follow ${steps}`;
+    const message = `HEARSAY_ENCRYPT_KEY: is not set, and ${problem}; ${remedies}; ${ofRunningPool}`;
+    return new NodeError("BAD_KEY", message, { option: "HEARSAY_ENCRYPT_KEY" });
+  };
+  if (textOf(env.NODE_ENV) === "production") throw refuse("NODE_ENV is production", KEEP_APART);
+  const { host } = checkBindRange("HEARSAY_BIND", bind, 7946);
+  const beyond = [...seeds, advertise ?? host, host].find((address) => !loopbackHost(address));
+  if (beyond === undefined) return;
+  const remedies = "set a key (npx hearsay keygen), or use only loopback addresses such as 127.0.0.1";
+  throw refuse(`${beyond} is not a loopback address`, remedies);
 }
 
 /** `docker run --env-file` and the `set` of Windows pass quotes and spaces on. */

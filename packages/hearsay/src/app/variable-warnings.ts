@@ -4,7 +4,7 @@ import { warnOnce } from "@hearsay/node/log/process-warning";
 import { nearest } from "@hearsay/node/options/nearest";
 
 const PREFIX = "HEARSAY_";
-const KNOWN = ["SEEDS", "ENCRYPT_KEY", "BIND", "ADVERTISE", "NAME"];
+const KNOWN = ["SEEDS", "ENCRYPT_KEY", "INSECURE", "BIND", "ADVERTISE", "NAME"];
 /** The variables that an agent gives to its scripts, and that Kubernetes derives from the names of services. */
 const FOREIGN = /^HEARSAY_ROLL|_SERVICE_|_PORT(_|$)/;
 /** A reference to a variable, in the syntax of shells, Kubernetes, Windows or templates. */

@@ -9,7 +9,7 @@ export interface PoolOptions {
   readonly name?: string;
   /**
    * Address of the UDP and the TCP socket: `host:port`, `host` or `:port`, with IPv6 addresses in brackets. Default
-   * `0.0.0.0:7946`. `[::]` accepts IPv4 and IPv6. Port 0 picks a port that is free for UDP and TCP. A range such as
+   * `0.0.0.0:7946`, which needs a key. `[::]` accepts IPv4 and IPv6. Port 0 picks a port that is free for UDP and TCP. A range such as
    * `:7946-7961` takes its first free port, for several processes on a host.
    */
   readonly bind?: string;

@@ -147,6 +147,7 @@ export interface KeyOptions extends CallOptions {
  * Keys are bytes or base64. Each member checks the length of a key itself. Operations of one node run one after another, `list`
  * included. Each operation resolves when all members have answered, at the latest at the deadline of a query. A member with a
  * `keyringFile` writes the file before it answers; if that fails, the member reports a failure but uses the changed keys.
+ * A member that was started without a key reports a failure for each operation.
  *
  * All methods reject with NodeError BAD_KEY (not base64), QUERY_TOO_LARGE (too long for a key), UNSUPPORTED (Serf protocol
  * below 4), TOO_MANY_QUERIES, LEFT, CLOSED or ABORTED (an operation that has begun continues); with the scope `"all"` also UNSUPPORTED

@@ -19,6 +19,8 @@ export interface PoolSettings {
   readonly readyAlone?: boolean | undefined;
   readonly config: SwimConfig;
   readonly keys: readonly Uint8Array[];
+  /** Whether the user has set neither a key nor `insecure`. `applyLoopbackRule` then fills `keys`. */
+  readonly usesAccountKey: boolean;
   readonly verifyIncoming: boolean;
   readonly verifyOutgoing: boolean;
   readonly label: string;

@@ -6,7 +6,9 @@
 import { type Endpoint, formatEndpoint, type SwimEvent } from "@hearsay/core";
 import { closedError } from "../api/errors.ts";
 import { dropText, dropTexts } from "../log/drop-text.ts";
+import { isLoopback } from "../network/advertise.ts";
 import { lacksDescriptor, systemWords } from "../network/system-words.ts";
+import { ACCOUNT_KEY_REMEDY, beyondLoopback } from "../options/loopback-rule.ts";
 import type { AddressWatch } from "./address-watch.ts";
 import type { JoinEngine, JoinOptions } from "./engine-options.ts";
 import { isKeyMismatch, type JoinFailure } from "./join-failure.ts";
@@ -18,7 +20,7 @@ type Waiter = { resolve(error: JoinFailure | undefined): void; reject(error: Err
 
 export class JoinExchanges {
   readonly #engine: JoinEngine;
-  readonly #options: Pick<JoinOptions, "swim" | "join">;
+  readonly #options: Pick<JoinOptions, "settings" | "swim" | "join">;
   readonly #address: AddressWatch;
   /** The pending push/pulls, by the id of their `join-result` event. */
   readonly #joins = new Map<number, Waiter>();
@@ -26,7 +28,7 @@ export class JoinExchanges {
   /** The joins at seeds that are under way, by address. */
   readonly #openSeeds = new Map<string, Exchange>();
 
-  constructor(engine: JoinEngine, options: Pick<JoinOptions, "swim" | "join">, address: AddressWatch) {
+  constructor(engine: JoinEngine, options: Pick<JoinOptions, "settings" | "swim" | "join">, address: AddressWatch) {
     this.#engine = engine;
     this.#options = options;
     this.#address = address;
@@ -70,6 +72,8 @@ export class JoinExchanges {
   /** Joins one address. Rejects with CLOSED or LEFT. */
   async join(to: Endpoint, replay: boolean): Promise<JoinFailure | undefined> {
     this.#engine.requireOpen();
+    if (this.#options.settings.usesAccountKey && !isLoopback(to.address))
+      return { code: "beyond-loopback", text: beyondLoopback(formatEndpoint(to)) };
     if (!(await this.#address.beforeJoin(to))) return this.#pushPull(to, replay);
     // A seed that started after the pings would learn an unchecked address. If its own is wrong too, the two would never meet.
     const trialError = await this.#tryJoin(to);
@@ -111,6 +115,8 @@ export class JoinExchanges {
    * it adds the likely cause.
    */
   #withDetail({ code, text }: JoinFailure): JoinFailure {
+    if (isKeyMismatch(code) && this.#options.settings.usesAccountKey)
+      return { code, text: `${text}; ${ACCOUNT_KEY_REMEDY}` };
     // For errors of encryption the machine's text has the cause already.
     if (Object.hasOwn(dropTexts, code) && !isKeyMismatch(code))
       return { code, text: `${text.replace(` (${code})`, "")}: ${dropText(code).cause} (${code})` };

@@ -3,8 +3,11 @@
 import type { ExchangeFailure } from "@hearsay/core";
 import type { JoinResult } from "../api/api.ts";
 
-/** `unresolved`: the target has no address. `no-descriptor`: this process could not open a socket. */
-export type JoinFailureCode = ExchangeFailure["code"] | "unresolved" | "no-descriptor";
+/**
+ * `unresolved`: the target has no address. `no-descriptor`: this process could not open a socket. `beyond-loopback`: a node
+ * without a key has not dialled the address.
+ */
+export type JoinFailureCode = ExchangeFailure["code"] | "unresolved" | "no-descriptor" | "beyond-loopback";
 
 export interface JoinFailure {
   readonly code: JoinFailureCode;

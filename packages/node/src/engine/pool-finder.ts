@@ -127,6 +127,7 @@ export class PoolFinder {
     this.warnings = new SetupWarnings({
       scheduler,
       conditions,
+      usesAccountKey: settings.usesAccountKey,
       hasKey: options.hasKey,
       endpoints: () => this.#ownEndpoints(),
       seedFailures: () => this.#seeds.blockingFailures,
@@ -326,6 +327,7 @@ export class PoolFinder {
     if (mayGiveUp && this.#firstJoin.decideAlone(all, leadsHere, swim.lateness, this.#engine.driver.now()))
       this.warnings.onReadyAlone();
     this.#seeds.onTried(all.failures);
+    this.warnings.onSeedsTried(all.failures);
     this.#onJoinResult();
   }
 

@@ -7,6 +7,7 @@ import { isPublic } from "../network/advertise.ts";
 import { NO_DESCRIPTOR } from "../network/system-words.ts";
 import type { Scheduler, TimerHandle } from "../time/scheduler.ts";
 import { readyAloneReason } from "./first-join.ts";
+import { isKeyMismatch } from "./join-failure.ts";
 import type { SeedFailure } from "./join-targets.ts";
 
 /** Time after the start at which the seeds are judged: ms. A seed that starts 20 s late has been reached by then. */
@@ -17,6 +18,7 @@ const DESCRIPTOR_REMEDY = "raise the open file limit (ulimit -n), or close leake
 interface SetupHost {
   readonly scheduler: Scheduler;
   readonly conditions: ConditionLog;
+  readonly usesAccountKey: boolean;
   hasKey(): boolean;
   /** The addresses at which the node listens, and the advertised one. */
   endpoints(): readonly Endpoint[];
@@ -32,6 +34,7 @@ export class SetupWarnings {
   readonly #host: SetupHost;
   #timer: TimerHandle | undefined;
   #hasWarnedOfKey = false;
+  #hasWarnedOfLoopbackRule = false;
 
   constructor(host: SetupHost) {
     this.#host = host;
@@ -68,6 +71,21 @@ export class SetupWarnings {
     host.warn("HEARSAY_NO_KEY", message);
   }
 
+  /**
+   * Warns at once if the loopback rule keeps a seed out, also if other seeds have answered: the members that run on the account's
+   * key find each other, and would form a second pool unnoticed. A logger receives each failure anyway.
+   */
+  onSeedsTried(failures: readonly SeedFailure[]): void {
+    const failure = failures.find((one) => this.#isDueToLoopbackRule(one));
+    if (failure === undefined || this.#hasWarnedOfLoopbackRule) return;
+    this.#hasWarnedOfLoopbackRule = true;
+    this.#host.warn("HEARSAY_SEED_MISMATCH", this.explain([failure])!);
+  }
+
+  #isDueToLoopbackRule({ code }: SeedFailure): boolean {
+    return code === "beyond-loopback" || (this.#host.usesAccountKey && isKeyMismatch(code));
+  }
+
   onReadyAlone(): void {
     this.#host.conditions.warn("ready-alone", "", {}, readyAloneReason.message);
     this.#host.warn("HEARSAY_READY_ALONE", readyAloneReason.message);
@@ -92,7 +110,7 @@ export class SetupWarnings {
   /** A logger has received each failure already. */
   #checkSeeds(): void {
     const failures = this.#host.seedFailures();
-    if (failures.length === 0) return;
+    if (failures.length === 0 || this.#hasWarnedOfLoopbackRule) return;
     const code = failures.some(({ cause }) => cause === "rejected") ? "HEARSAY_SEED_MISMATCH" : "HEARSAY_NO_SEED";
     this.#host.warn(code, `this node has not found its pool and is still trying: ${this.explain(failures)}`);
   }
@@ -103,6 +121,8 @@ export class SetupWarnings {
     const failure = failures.find(({ cause }) => cause === "rejected") ?? failures[0];
     if (failure === undefined) return undefined;
     const problem = failure.error.includes(failure.address) ? failure.error : `${failure.address}: ${failure.error}`;
+    // `JoinExchanges` has added the remedy, which a caller of `join` needs too.
+    if (this.#isDueToLoopbackRule(failure)) return `the seed ${problem}`;
     return `the seed ${problem}; ${this.#remedy(failure)}`;
   }
 

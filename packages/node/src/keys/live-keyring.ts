@@ -16,6 +16,24 @@ const words: Readonly<Record<KeyringErrorCode, string>> = {
   "key-primary": "removing the primary key is not allowed",
 };
 
+const NO_OWN_KEY = "No keyring (the member uses its account's key); start all members with a key from: hearsay keygen";
+
+function refuse(): never {
+  throw new Error(NO_OWN_KEY);
+}
+
+/**
+ * Answers the key queries of a node that runs on its account's key. A change would lock out each process that starts later, and
+ * a list would reveal the key of the account's other pools.
+ */
+export const accountKeyring: KeyringPort = {
+  install: refuse,
+  use: refuse,
+  remove: refuse,
+  keys: () => [],
+  whyEmpty: NO_OWN_KEY,
+};
+
 export class LiveKeyring implements KeyringPort {
   readonly #ring: Keyring;
   readonly #path: string | undefined;

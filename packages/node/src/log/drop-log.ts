@@ -2,7 +2,8 @@
 
 import { type Endpoint, formatEndpoint, RateLimiter } from "@hearsay/core";
 import type { BaseEventMap, Logger } from "../api/api.ts";
-import type { HasDropTexts } from "./drop-text.ts";
+import { ACCOUNT_KEY_REMEDY } from "../options/loopback-rule.ts";
+import type { DropText, HasDropTexts } from "./drop-text.ts";
 import { dropText } from "./drop-text.ts";
 
 const EVENT_INTERVAL_MS = 1000;
@@ -17,6 +18,7 @@ export interface DropLogOptions {
   readonly features?: readonly HasDropTexts[];
   /** Whether this node has an encryption key. */
   isEncrypted(): boolean;
+  readonly usesAccountKey?: boolean;
   members(): readonly { readonly name: string; readonly endpoint: Endpoint }[];
   emit(report: DropReport): void;
 }
@@ -55,8 +57,8 @@ export class DropLog {
   }
 
   #report(reason: string, peer: string, count: number, now: number): void {
-    const { logger, features, isEncrypted, emit } = this.#options;
-    const { cause, isNormal } = dropText(reason, isEncrypted(), features);
+    const { logger, emit } = this.#options;
+    const { cause, isNormal } = this.#textOf(reason);
     const host = peer.replace(/:\d+$/, "");
     const isDue = !isNormal && this.#warnings.take(`${reason} ${host}`, now) > 0;
     const member = isDue && peer !== "" ? this.#memberAt(peer, host) : undefined;
@@ -67,6 +69,13 @@ export class DropLog {
       `dropped ${messages}${sender}: ${cause} (${reason})`,
     );
     emit({ reason, peer, count });
+  }
+
+  #textOf(reason: string): DropText {
+    const { features, isEncrypted, usesAccountKey } = this.#options;
+    if (usesAccountKey && (reason === "not-encrypted" || reason === "decrypt-failed"))
+      return { cause: `its sender has another key or none; ${ACCOUNT_KEY_REMEDY}` };
+    return dropText(reason, isEncrypted(), features);
   }
 
   /**

@@ -3,8 +3,9 @@
 import { addressBytes, mappedBytes } from "@hearsay/core";
 import { optionError, throwIfAborted } from "../api/errors.ts";
 import type { PoolSettings } from "../api/settings.ts";
+import { beyondLoopbackError } from "../options/loopback-rule.ts";
 import { allowedSource } from "./address-ranges.ts";
-import { findAddress, isLinkLocal, isWildcard, listeningAddresses } from "./advertise.ts";
+import { findAddress, isLinkLocal, isLoopback, isWildcard, listeningAddresses } from "./advertise.ts";
 import { Driver, type DriverOptions, type MachineDriver } from "./driver.ts";
 import { type ResolveContext, type Resolver, resolveTarget } from "./resolve.ts";
 import { clientSockets, closeSockets, keepProcess, listenAddress, openSockets, type Sockets } from "./sockets.ts";
@@ -52,6 +53,8 @@ export async function openBinding(
     }
   };
   const bindAddress = await listenAddress(await lookUp("bind", settings.bindHost));
+  // A wrong hosts file can give `localhost` any address.
+  if (settings.usesAccountKey && !isLoopback(bindAddress)) throw beyondLoopbackError("bind", bindAddress);
   const isIPv6Only = bindAddress.includes(":") && bindAddress !== "::";
   const advertised =
     settings.advertiseHost === undefined ? undefined : await lookUp("advertise", settings.advertiseHost, isIPv6Only);

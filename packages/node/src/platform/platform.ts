@@ -16,7 +16,10 @@ import { type Hardware, readHardware } from "./hardware.ts";
 import { freshRng, seenMembers, sharedNames } from "./shared-parts.ts";
 
 export interface Platform {
-  /** The faults of a simulated network are intended, so its nodes emit no process warnings about them. */
+  /**
+   * A simulated network counts as loopback, and its nodes need no key. Its faults are intended, so its nodes emit no process
+   * warnings about them.
+   */
   readonly isSimulated?: boolean;
   /** See `MeshOptions.maxSmallPool`. */
   readonly maxSmallPool?: number | undefined;

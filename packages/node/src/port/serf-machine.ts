@@ -12,7 +12,7 @@ import type { EngineOptions } from "../engine/engine-options.ts";
 import type { FindSeeds } from "../engine/join-targets.ts";
 import type { SnapshotRecorder } from "../engine/snapshot-recorder.ts";
 import { writeKeyringFile } from "../keys/keyring-file.ts";
-import { LiveKeyring } from "../keys/live-keyring.ts";
+import { accountKeyring, LiveKeyring } from "../keys/live-keyring.ts";
 import { logEvent } from "../log/event-log.ts";
 import { allowedBy } from "../network/address-ranges.ts";
 import type { Binding } from "../network/binding.ts";
@@ -78,7 +78,9 @@ export function makeMachine(
     protocol: settings.protocol,
     serfConfig: serfConfigFor(settings),
     coordinates: settings.coordinates,
-    ...(keyring ? { keyring: new LiveKeyring(keyring, settings.keyringFile, write) } : {}),
+    ...(keyring && {
+      keyring: settings.usesAccountKey ? accountKeyring : new LiveKeyring(keyring, settings.keyringFile, write),
+    }),
     ...(recorder?.restored ? { restored: recorder.restored } : {}),
   };
   const extensions = features.flatMap((one) => one.extensions?.(settings, context, saved.get(one.name)) ?? []);
@@ -131,6 +133,7 @@ export function makeEngine(parts: Parts, machine: PoolMachine, hooks: PoolHooks)
     probeTimeoutMs: settings.config.probeTimeoutMs,
     lateness: machine.lateness,
     isEncrypted: hasKey,
+    usesAccountKey: settings.usesAccountKey,
     members: () => machine.serf.members(),
     now: () => engine.driver.now(),
     isAddressOutdated: () => engine.isAddressOutdated,

@@ -54,7 +54,7 @@ function changeKeys(
 ): KeyResponse {
   const response: KeyResponse = { result: false, message: "", keys: null, primaryKey: "" };
   if (!key) response.message = "Invalid key request";
-  else if (!keyring || keyring.keys().length === 0) response.message = noKeyring;
+  else if (!keyring || keyring.keys().length === 0) response.message = keyring?.whyEmpty ?? noKeyring;
   else if (operation === "install" && key.length !== 16 && key.length !== 24 && key.length !== 32) {
     // Only `install` checks the size. As in Serf, the keyring handles the other operations: it has no key of such a size.
     response.message = "key size must be 16, 24 or 32 bytes";
@@ -76,7 +76,7 @@ function changeKeys(
 function listKeys(keyring: KeyringPort | undefined, fits: (bytes: number) => boolean, sizeLimit: number): KeyResponse {
   const keys = keyring?.keys().map(toBase64) ?? [];
   if (keys.length === 0) {
-    return { result: false, message: emptyKeyring, keys: null, primaryKey: "" };
+    return { result: false, message: keyring?.whyEmpty ?? emptyKeyring, keys: null, primaryKey: "" };
   }
   const atMost = Math.min(Math.floor(sizeLimit / bytesPerKey), keys.length);
   for (let count = atMost; count > 0; count--) {

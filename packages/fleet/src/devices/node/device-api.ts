@@ -9,10 +9,13 @@ import type { FetchOptions, FileOptions, PoolFile, RemoveOptions } from "../../f
 export type DevicePower = "mains" | "battery";
 
 export interface BaseDeviceOptions
-  extends Pick<PoolOptions, "verifyIncoming" | "verifyOutgoing" | "label" | "cidrsAllowed" | "compression" | "logger"> {
+  extends Pick<
+    PoolOptions,
+    "insecure" | "verifyIncoming" | "verifyOutgoing" | "label" | "cidrsAllowed" | "compression" | "logger"
+  > {
   /**
    * Encryption keys, as bytes or base64. Each request uses the first key that the gateway or the other device has. During a key
-   * rotation, list the new key first. Default: no encryption.
+   * rotation, list the new key first. Without a key, `bind` and `seeds` must be loopback addresses.
    */
   readonly keys?: Required<PoolOptions>["keys"];
   /** Unique name of this device: 1 to 255 bytes. Default: a random one, which is kept in `files.folder`. */

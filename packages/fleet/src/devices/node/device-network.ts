@@ -2,6 +2,7 @@
 
 import type { Endpoint } from "@hearsay/core";
 import type { Logger } from "@hearsay/node/api/api";
+import { isLoopback } from "@hearsay/node/network/advertise";
 import type { SendReply } from "../../files/node/uploads.ts";
 import {
   type DeviceRequest,
@@ -87,6 +88,8 @@ export class DeviceNetwork {
   async request(to: Endpoint, request: DeviceRequest, timeoutMs: number): Promise<Uint8Array | undefined> {
     const connection = this.#connection;
     if (connection === undefined) return undefined;
+    // The folder can remember gateways from a run with a key.
+    if (this.#settings.usesAccountKey && !isLoopback(to.address)) return undefined;
     this.#sent++;
     const port = this.#schedule.power === "mains" ? connection.port : 0;
     const sender = { name: this.#name, port, schedule: this.#schedule.announced };

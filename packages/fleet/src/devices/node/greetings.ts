@@ -2,6 +2,7 @@
 
 import { type Endpoint, emptyBytes, equalBytes, formatEndpoint } from "@hearsay/core";
 import { resolveTarget } from "@hearsay/node/network/resolve";
+import { ACCOUNT_KEY_REMEDY } from "@hearsay/node/options/loopback-rule";
 import { DEFAULT_PORT } from "@hearsay/node/options/options";
 import { decodeGreetingReply, type GreetingReply } from "../protocol/messages.ts";
 import type { DeviceContext } from "./device-context.ts";
@@ -135,8 +136,9 @@ export class Greetings {
       }
     }
     if (await greetFirst(this.#shuffled(seeds))) return true;
-    const hint =
+    const rule =
       "a gateway is an agent started with -devices, and the device must use the same encryption key and label";
+    const hint = settings.usesAccountKey ? `${rule}; ${ACCOUNT_KEY_REMEDY}` : rule;
     if (!closed.aborted) logger?.warn({}, `no gateway responded; tried ${[...tried].join(", ")} (${hint})`);
     return false;
   }

@@ -6,6 +6,7 @@ import { withCopiedKeys } from "@hearsay/node/keys/encryption-key";
 import { debugLogger } from "@hearsay/node/log/debug-logger";
 import { quietLogger } from "@hearsay/node/log/quiet-logger";
 import { requireSupportedNode } from "@hearsay/node/node-version";
+import { applyLoopbackRule } from "@hearsay/node/options/loopback-rule";
 import type { Platform } from "@hearsay/node/platform/platform";
 import { codecFor, keyringOf } from "@hearsay/node/platform/shared-parts";
 import type { BaseDeviceOptions, Device } from "./device-api.ts";
@@ -24,9 +25,10 @@ export async function startDevice(
 ): Promise<Device> {
   requireSupportedNode();
   const kept = withCopiedKeys(options);
-  const settings = deviceSettings(kept);
+  const checked = deviceSettings(kept);
   const openDuty = checkDuty();
   throwIfAborted(options.signal, "starting");
+  const settings = applyLoopbackRule(checked, platform.isSimulated);
   const logger = quietLogger(options.logger ?? debugLogger("device"));
   const codec = codecFor(settings, keyringOf(settings.keys));
   const parts = { platform, codec, logger, signal: options.signal, openDuty };

@@ -6,6 +6,7 @@ import { newer, normal } from "@hearsay/node/log/drop-text";
 import type { NodeNumbers } from "@hearsay/node/metrics/measures";
 import type { ByLabel, MetricSpec } from "@hearsay/node/metrics/metric-table";
 import type { FeatureTables } from "@hearsay/node/options/feature-tables";
+import { namedAddresses } from "@hearsay/node/options/loopback-rule";
 import type { LevelsNodeOptions } from "./levels-api.ts";
 import { type LevelsSettings, levelsSettings, optionNames } from "./levels-options.ts";
 import { identityInZone } from "./zone-identity.ts";
@@ -46,6 +47,7 @@ export const levelsTables: FeatureTables = {
       signedClaims: earlier.signedClaims && identityInZone(earlier.signedClaims, zone),
     };
   },
+  addresses: ({ levels }: NodeSettings & WithLevels) => (levels ? namedAddresses(levels, "levels.") : []),
   measures: noLevels,
   metrics: (): MetricSpec<NodeNumbers<LevelsMeasures>>[] => [
     {

@@ -12,7 +12,7 @@ import { rolloutDuty } from "./device-rollouts.ts";
  * calls of `wake()` if `periodMs` is 0.
  * @throws NodeError BAD_OPTION, BAD_KEY, FILE_STORAGE, UNSUPPORTED (Node.js is too old), ABORTED
  * @example
- * const device = await createDevice({ seeds: ["127.0.0.1"], files: { folder: "/var/lib/sensor" } });
+ * const device = await createDevice({ bind: "127.0.0.1:0", seeds: ["127.0.0.1"], files: { folder: "/var/lib/sensor" } });
  */
 export async function createDevice(options: DeviceOptions): Promise<Device> {
   return createDeviceOn(systemPlatform(), options);
