@@ -66,6 +66,11 @@ export interface AgentOptions {
   readonly encrypt?: string;
   /** RPC token. Only for Hearsay agents: Serf agents accept a token only from a configuration file. */
   readonly token?: string;
+  /**
+   * Whether a Hearsay agent gets `-insecure`, so that Serf agents, older releases and the `serf` command need no secret of the account.
+   * Default true.
+   */
+  readonly insecure?: boolean;
   /** Gossip port. Default: 7946 for all agents. */
   readonly port?: number;
   /** Default: a loopback address that no other agent uses. */
@@ -137,6 +142,7 @@ export class Agent {
       `-bind=${options.bind ?? this.gossip}`,
       `-rpc-addr=${this.rpc}`,
       "-log-level=debug",
+      ...(kind === "hearsay" && !this.#isOlder && options.insecure !== false ? ["-insecure"] : []),
       ...joins.map((to) => `-join=${to}`),
       ...Object.entries(options.tags ?? {}).flatMap(([key, value]) => ["-tag", `${key}=${value}`]),
       ...(options.encrypt ? [`-encrypt=${options.encrypt}`] : []),
@@ -262,7 +268,7 @@ export class Pool implements AsyncDisposable {
     await waitFor(
       async () => {
         if (!agent.running) throw new Error(`${agent.name} ended at start:\n${agent.output}`);
-        return (await members(hasSerf ? "serf" : "hearsay", agent)).length > 0;
+        return (await members(hasSerf && options.insecure !== false ? "serf" : "hearsay", agent)).length > 0;
       },
       mendedMs,
       () => `${agent.name} does not answer:\n${agent.output}`,

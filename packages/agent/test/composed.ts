@@ -12,6 +12,7 @@ import { validate as validateWith } from "../src/agent/validate.ts";
 import { type Flags, withFlags } from "../src/cli/spec.ts";
 import * as config from "../src/config/config.ts";
 import * as files from "../src/config/config-files.ts";
+import type { Environment } from "../src/config/variables.ts";
 
 export { main, program } from "../../hearsay/src/command-line.ts";
 
@@ -37,6 +38,6 @@ export const mergeLayers = (layers: readonly ConfigLayer[]) => config.mergeLayer
 export const mergeConfig = (layers: readonly ConfigLayer[]) => config.mergeConfig(layers, table) as AgentConfig;
 export const DEFAULT_CONFIG = mergeLayers([]);
 export const readConfigFile = (file: string) => files.readConfigFile(file, table);
-export const loadConfig = (flags: Flags) =>
-  files.loadConfig(flags, table) as Promise<files.LoadedConfig & { config: AgentConfig }>;
-export const validate = (paths: readonly string[]) => validateWith(paths, program);
+export const loadConfig = (flags: Flags, env: Environment = {}) =>
+  files.loadConfig(flags, table, env) as Promise<files.LoadedConfig & { config: AgentConfig }>;
+export const validate = (paths: readonly string[], env: Environment = {}) => validateWith(paths, program, env);

@@ -45,7 +45,7 @@ export interface Client {
  * Creates a client of an agent's HTTP API. It opens no connection before the first call.
  * @param url address of the agent, such as `http://127.0.0.1:7374`
  * @example
- * const client = createClient("http://127.0.0.1:7374", { token: "secret" });
+ * const client = createClient("http://127.0.0.1:7374");
  * const { members } = await client.request("GET /v1/members");
  */
 export function createClient(url: string, options: ClientOptions = {}): Client {

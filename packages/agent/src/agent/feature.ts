@@ -33,6 +33,8 @@ interface PartHost<Config, Node> {
   readonly log: Logger;
   /** Aborted when the agent stops. */
   readonly signal: AbortSignal;
+  /** Variables for the commands that the feature runs. */
+  readonly environment: Readonly<Record<string, string>>;
   /** Whether the agent has addresses to join, and no other member is alive. A reload can change that. */
   seeksPool(): boolean;
 }

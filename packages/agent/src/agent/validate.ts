@@ -4,7 +4,6 @@
  */
 import { hostname } from "node:os";
 import type { Logger } from "@hearsay/node/api/api";
-import { parseRpcAddress } from "../cli/client/rpc-connection.ts";
 import { UsageError } from "../cli/spec.ts";
 import { type AgentConfig, ConfigError, contradictions, mergeLayers, settingTable } from "../config/config.ts";
 import { type ConfigFile, jsonFiles, readConfigFile } from "../config/config-files.ts";
@@ -12,6 +11,8 @@ import { inFlagWords, inKeyWords, settingIn } from "../config/flag-words.ts";
 import { bindAddress, nodeOptions } from "../config/node-options.ts";
 import { settingWarnings } from "../config/setting-effects.ts";
 import { tagsAtStart } from "../config/tags-file.ts";
+import { type Environment, variableLayer } from "../config/variables.ts";
+import { rpcEndpoint } from "../rpc/address.ts";
 import { loadParts, type Program } from "./feature.ts";
 import { checkNodeName } from "./name-watch.ts";
 
@@ -27,7 +28,7 @@ interface Validation {
 type Problem = readonly [setting: string, message: string];
 
 /** @param paths files and directories, as for `-config-file` and `-config-dir` */
-export async function validate(paths: readonly string[], program: Program): Promise<Validation> {
+export async function validate(paths: readonly string[], program: Program, env: Environment): Promise<Validation> {
   const table = settingTable(await loadParts(program));
   const lists = await Promise.all(paths.map((path) => attempt(() => jsonFiles(path))));
   const warnings = paths
@@ -36,12 +37,13 @@ export async function validate(paths: readonly string[], program: Program): Prom
   const names = lists.flatMap(({ value = [] }) => value);
   const read = await Promise.all(names.map((name) => attempt(() => readConfigFile(name, table))));
   const files = read.flatMap(({ value }) => value ?? []);
-  const wrong = [...lists, ...read].flatMap(({ problem }) => problem ?? []);
+  const layers = files.map(({ layer }) => layer);
+  const variables = await attempt(() => variableLayer(env, layers));
+  const wrong = [...lists, ...read, variables].flatMap(({ problem }) => problem ?? []);
   const problems = [...wrong, ...files.flatMap((file) => file.problems.map(({ message }) => message))];
   // A wrong value is missing in the merged configuration, where it would cause further errors.
   if (problems.length > 0) return { problems, warnings };
-  const layers = files.map(({ layer }) => layer);
-  const config = mergeLayers(layers, table);
+  const config = mergeLayers([...layers, variables.value!], table);
   warnings.push(...settingWarnings(config, layers));
   const note = (_fields: object, message: string) => void warnings.push(message);
   const found = await configProblems(config, program, { trace() {}, debug() {}, info() {}, warn: note, error: note });
@@ -54,7 +56,7 @@ async function configProblems(config: AgentConfig, program: Program, log: Logger
   const checks = [
     ["tagsFile", tags],
     ["interfaceName", bind],
-    ["rpcAddr", await attempt(() => parseRpcAddress(config.rpcAddr))],
+    ["rpcAddr", await attempt(() => rpcEndpoint(config))],
     ["nodeName", await attempt(() => checkNodeName(config))],
     ["discover", await attempt(() => checkDiscover(config))],
     ["httpAddr", await attempt(() => checkHttp(config))],
@@ -72,10 +74,10 @@ async function configProblems(config: AgentConfig, program: Program, log: Logger
 }
 
 /** @throws ConfigError */
-async function checkHttp({ httpAddr, httpToken }: AgentConfig): Promise<void> {
-  if (httpAddr === undefined) return;
+async function checkHttp(config: AgentConfig): Promise<void> {
+  if (config.httpAddr === undefined) return;
   const { httpEndpoint } = await import("../http/address.ts");
-  await httpEndpoint(httpAddr, httpToken);
+  await httpEndpoint(config.httpAddr, config);
 }
 
 /** @throws ConfigError */

@@ -9,6 +9,8 @@ export interface FlagSpec {
   readonly choices?: readonly string[] | undefined;
   /** May be given more than once. All values are kept, in order. */
   readonly repeatable?: boolean;
+  /** The value is a key or a token, which the command removes from the process list. */
+  readonly isSecret?: boolean;
   readonly help: string;
 }
 

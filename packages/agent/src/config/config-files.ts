@@ -11,6 +11,7 @@ import { type AgentConfig, ConfigError, type ConfigLayer, mergeConfig, type Sett
 import { settingWarnings } from "./setting-effects.ts";
 import { objectOf, readValue } from "./setting-values.ts";
 import { type AgentSetting, isRepeatable } from "./settings.ts";
+import { type Environment, variableKeys, variableLayer } from "./variables.ts";
 
 /** The name of a setting, its value (undefined if the file says nothing about it), and the keys that lead to it. */
 type NamedValue = readonly [name: string, value: unknown, path: readonly string[]];
@@ -25,14 +26,14 @@ export interface ConfigFile {
 
 export interface LoadedConfig {
   readonly config: AgentConfig;
-  /** Raw keys in base64, primary first; empty without encryption. */
+  /** Raw keys in base64, primary first; empty if no setting has a key. */
   readonly keys: readonly string[];
   /** One line for each setting that is accepted but has no effect. */
   readonly warnings: readonly string[];
 }
 
-/** Files and directories in the order given, then flags. Throws ConfigError or UsageError with a one-line message. */
-export async function loadConfig(flags: Flags, table: SettingTable): Promise<LoadedConfig> {
+/** Files and directories in the order given, then flags, then variables. Throws ConfigError or UsageError with a one-line message. */
+export async function loadConfig(flags: Flags, table: SettingTable, env: Environment): Promise<LoadedConfig> {
   const layers: ConfigLayer[] = [];
   for (const path of flags.inOrder(["config-file", "config-dir"]).flatMap(jsonFiles)) {
     const { layer, problems } = readConfigFile(path, table);
@@ -40,8 +41,19 @@ export async function loadConfig(flags: Flags, table: SettingTable): Promise<Loa
     layers.push(layer);
   }
   layers.push(Object.fromEntries(table.entries.map(([name, setting]) => [name, flagValue(flags, setting)])));
-  const config = mergeConfig(layers, table);
-  return { config, keys: await readKeys(config), warnings: settingWarnings(config, layers) };
+  const variables = variableLayer(env, layers);
+  const config = mergeConfig([...layers, variables], table);
+  const keys = variables.encryptKey === undefined ? await readKeys(config) : variableKeys(env);
+  return { config, keys, warnings: [...settingWarnings(config, layers), ...unusedKeyWarnings(config, keys, env)] };
+}
+
+function unusedKeyWarnings({ keyringFile }: AgentConfig, keys: readonly string[], env: Environment): string[] {
+  const isUsed = (key: string) => keys.some((own) => Buffer.from(own, "base64").equals(Buffer.from(key, "base64")));
+  if (variableKeys(env).every(isUsed)) return [];
+  const setting = keyringFile === undefined ? "encrypt_key" : "keyring_file";
+  return [
+    `HEARSAY_ENCRYPT_KEY has a key that the agent does not use, because "${setting}" takes precedence: unset the variable`,
+  ];
 }
 
 /**

@@ -7,13 +7,22 @@ const OTHER_OPTION = /\bconfig\.\w+Ms\b|(?<= requires )[\w.]+(?=$|[,;])/g;
 
 /** The message of an error from starting a node, with the flag in front if the error names an option. */
 export function inFlagWords(error: unknown, config: AgentConfig): string {
-  const { message, option } = error as Error & { readonly option?: string };
+  const { option } = error as { readonly option?: string };
+  const message = withFlagRemedies((error as Error).message);
   const flag = option === undefined ? undefined : flagOf(option, config);
   if (option === undefined || flag === undefined) return message;
   const rest = afterOption(message, option).replace(OTHER_OPTION, (other) => flagOf(other, config) ?? other);
   return (
     flag + rest.replace(ONE_FOR_EACH_ITEM, "repeat the flag for each address, or use an array in a configuration file")
   );
+}
+
+/** A text of the node about a missing key, with the remedies as a user of the command line applies them. */
+export function withFlagRemedies(text: string): string {
+  return text
+    .replace("set a key (npx hearsay keygen)", 'put a key from "hearsay keygen" into HEARSAY_ENCRYPT_KEY')
+    .replace("give all members the same key, or", "give all members the same key in HEARSAY_ENCRYPT_KEY, or")
+    .replace(/\bor (set )?insecure\b/, "or set -insecure");
 }
 
 /** The text to put after the flag: ` must be …` if the option is the subject of the message, otherwise `: problem`. */

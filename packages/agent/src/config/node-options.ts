@@ -5,6 +5,7 @@ import type { BaseOptions } from "@hearsay/node/api/options-api";
 import { isBarePort } from "@hearsay/node/network/target";
 import { checkInterface } from "../discovery/interfaces.ts";
 import { type AgentConfig, ConfigError, valueIn } from "./config.ts";
+import { withFlagRemedies } from "./flag-words.ts";
 
 const GOSSIP_PORT = 7946;
 
@@ -86,7 +87,8 @@ function withoutEvents(logger: Logger, { table }: AgentConfig): Logger {
   const loggedByAgent = new Set<unknown>([...LOGGED_BY_AGENT, ...table.groups.flatMap((g) => g.warnedEvents ?? [])]);
   const silence =
     (level: keyof Logger) =>
-    (fields: object, message: string): void => {
+    (fields: object, text: string): void => {
+      const message = withFlagRemedies(text);
       // The agent logs each of its failed joins.
       if ("code" in fields && fields.code === "joining") return;
       if (!("event" in fields)) logger[level](fields, message);

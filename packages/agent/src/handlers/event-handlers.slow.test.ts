@@ -36,7 +36,7 @@ const content = (name: string) => (existsSync(path(name)) ? readFileSync(path(na
 const busy = () => `while [ -e ${path("busy")} ]; do sleep 0.02; done`;
 
 function start(...specs: string[]): EventHandlers {
-  const handlers = new EventHandlers(specs.map(parseHandlerSpec), () => memberRecord("me"), log);
+  const handlers = new EventHandlers(specs.map(parseHandlerSpec), () => memberRecord("me"), log, {});
   open.push(handlers);
   return handlers;
 }

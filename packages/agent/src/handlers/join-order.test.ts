@@ -25,7 +25,7 @@ function start(...specs: string[]) {
     return { exitCode: 0, output: new Uint8Array(0), written: 0, abandon: undefined };
   });
   const log = { trace: vi.fn(), debug: vi.fn(), info: vi.fn(), warn: vi.fn(), error: vi.fn() };
-  const handlers = new EventHandlers(specs.map(parseHandlerSpec), () => memberRecord("me"), log);
+  const handlers = new EventHandlers(specs.map(parseHandlerSpec), () => memberRecord("me"), log, {});
 
   /** Returns the runs that have begun since the last call. So do `tell` and `end`. */
   async function advance(ms = 0) {

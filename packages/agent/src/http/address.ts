@@ -1,36 +1,47 @@
-/** Reads and checks the settings `http_addr` and `http_token`. `hearsay validate` uses it too, without loading the server. */
+/** Reads and checks the settings of the HTTP server. `hearsay validate` uses it too, without loading the server. */
 
 import type { LookupAddress } from "node:dns";
 import { lookup } from "node:dns/promises";
 import { isIPv6 } from "node:net";
 import { listenAddress } from "@hearsay/node/network/sockets";
 import { barePortRule, isBarePort } from "@hearsay/node/network/target";
-import { ConfigError } from "../config/config.ts";
-import { isLoopback } from "../rpc-exposure.ts";
+import { type AgentConfig, ConfigError } from "../config/config.ts";
+import { isLoopback } from "../loopback.ts";
 
 const DEFAULT_PORT = 7374;
 
+export type HttpTokens = Pick<AgentConfig, "httpToken" | "httpMetricsToken">;
+
 /**
  * The IP address and port at which the server listens.
- * @throws ConfigError if the text is no address, or if other machines could use the API without a token
+ * @throws ConfigError if the text is no address, if a token is invalid, or if other machines could reach the server and the agent has
+ * no token of its own
  */
 export async function httpEndpoint(
   address: string,
-  token: string,
+  tokens: HttpTokens,
   resolve = (host: string): Promise<readonly LookupAddress[]> => lookup(host, { all: true }),
 ): Promise<{ readonly host: string; readonly port: number }> {
   const at = parseHttpAddress(address);
-  if (!/^[!-~]*$/.test(token)) {
-    throw new ConfigError("-http-token must contain only printable ASCII characters without spaces");
-  }
+  checkTokens(tokens);
   const ips = await resolve(at.host).catch((cause): never => {
     throw new ConfigError(`-http-addr: cannot resolve the host "${at.host}"`, { cause });
   });
-  if (token === "" && !ips.every((ip) => isLoopback(ip.address))) {
-    const problem = `other machines can reach ${address}: set a token with -http-token, or listen on 127.0.0.1`;
+  if (tokens.httpToken === "" && !ips.every((ip) => isLoopback(ip.address))) {
+    const problem = `other machines can reach ${address}: set a token with "http_token", or listen on 127.0.0.1`;
     throw new ConfigError(`-http-addr: ${problem}`);
   }
   return { ...at, host: await listenAddress(ips[0]!.address) };
+}
+
+/** @throws ConfigError */
+function checkTokens({ httpToken, httpMetricsToken }: HttpTokens): void {
+  for (const [name, token] of Object.entries({ "-http-token": httpToken, http_metrics_token: httpMetricsToken })) {
+    if (!/^[!-~]*$/.test(token))
+      throw new ConfigError(`${name} must contain only printable ASCII characters without spaces`);
+  }
+  if (httpMetricsToken !== "" && httpMetricsToken === httpToken)
+    throw new ConfigError("http_metrics_token must differ from http_token, which gives full control of the agent");
 }
 
 /** Accepts `host`, `host:port`, `v6`, `[v6]` and `[v6]:port`. */

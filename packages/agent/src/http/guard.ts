@@ -1,58 +1,49 @@
 /**
  * Decides whether a request may use the HTTP API.
  *
- * - With a token, every request must send it. A server that other machines can reach always has one.
- * - Without a token, the API can only be read. Requests that send messages to other members are refused, since they could use up
- *   the limits of the pool.
+ * - Every request must send the token, except for health checks and static pages.
+ * - A second token opens only the routes for Prometheus, which sends it to every target, also to the address of a failed member.
  * - Web pages of other origins are refused. Links to a page of the agent work from everywhere.
- * - A server without a token also refuses host names in the `Host` header: by DNS rebinding, a foreign page can give its own name the
- *   address 127.0.0.1. With a token such a page can read nothing, and a proxy may pass on its own name.
  */
 import { createHash, timingSafeEqual } from "node:crypto";
 import type { IncomingHttpHeaders } from "node:http";
-import { isIP } from "node:net";
 import { HttpProblem } from "./base/problem.ts";
+import type { Route } from "./base/route.ts";
 
-interface Access {
-  /** Available without a token, from everywhere: health checks, static pages. */
-  readonly isPublic: boolean;
-  /** Changes the agent or the pool, or sends messages to other members. */
-  readonly isChange: boolean;
+export interface Tokens {
+  /** Opens all routes. */
+  readonly token: string;
+  /** Opens the routes for Prometheus. Empty or missing: none. */
+  readonly metricsToken?: string;
 }
 
-/**
- * @param token Empty: none. Then only this machine can reach the server.
- * @throws HttpProblem
- */
-export function checkAccess(headers: IncomingHttpHeaders, access: Access, token: string): void {
-  const host = headers.host ?? "";
-  if (token === "" && !isLocalHost(host)) {
-    const problem = `the Host header must be localhost or an IP address unless the agent has a token, received "${host}"`;
-    throw new HttpProblem(421, "WRONG_HOST", problem);
-  }
-  const { origin } = headers;
+const CHALLENGE = { "www-authenticate": 'Bearer realm="hearsay"' };
+
+/** @throws HttpProblem */
+export function checkAccess(
+  authorization: string | undefined,
+  route: Route,
+  { token, metricsToken = "" }: Tokens,
+): void {
+  if (route.isPublic) return;
+  if (!hasToken(authorization, metricsToken)) checkToken(authorization, token, "agent");
+  else if (!route.isForPrometheus)
+    throw new HttpProblem(401, "TOKEN_WRONG", "the metrics token opens only /metrics and /v1/targets", CHALLENGE);
+}
+
+/** @throws HttpProblem */
+export function checkOrigin(headers: IncomingHttpHeaders): void {
+  const { origin, host = "" } = headers;
   if (origin === undefined ? isForeignLoad(headers) : !isSameHost(origin, host, headers["sec-fetch-site"])) {
     const hint = origin === undefined ? "" : ` at "${host}"; a proxy must forward the Host header, including the port`;
     const problem = `web pages from ${origin ?? "other origins"} are not allowed to access this agent${hint}`;
     throw new HttpProblem(403, "OTHER_ORIGIN", problem);
-  }
-  if (access.isPublic) return;
-  if (token !== "") checkToken(headers.authorization, token, "agent");
-  else if (access.isChange) {
-    const problem =
-      "this request requires a token, but none is configured: start the agent with -http-token or set http_token";
-    throw new HttpProblem(403, "READ_ONLY", problem);
   }
 }
 
 /** Browsers send no `Origin` when a page loads an image or a script, but name the kind of request (Fetch Metadata). */
 export function isForeignLoad({ "sec-fetch-site": site, "sec-fetch-mode": mode }: IncomingHttpHeaders): boolean {
   return (site === "cross-site" || site === "same-site") && mode !== "navigate";
-}
-
-function isLocalHost(host: string): boolean {
-  const name = host.replace(/:\d+$/, "").toLowerCase();
-  return name === "localhost" || name.endsWith(".localhost") || isIP(name.replace(/^\[(.*)\]$/, "$1")) !== 0;
 }
 
 /**
@@ -65,25 +56,22 @@ function isSameHost(origin: string, host: string, site: unknown): boolean {
   return authority === wanted || (site === "same-origin" && authority.replace(/:\d+$/, "") === wanted);
 }
 
-/**
- * Compares in constant time.
- * @throws HttpProblem
- */
+/** @throws HttpProblem */
 export function checkToken(authorization: string | undefined, token: string, server: "agent" | "dashboard"): void {
-  const challenge = { "www-authenticate": 'Bearer realm="hearsay"' };
   if (!authorization) {
     const problem = `this ${server} requires a token; send the header Authorization: Bearer TOKEN`;
-    throw new HttpProblem(401, "TOKEN_MISSING", problem, challenge);
+    throw new HttpProblem(401, "TOKEN_MISSING", problem, CHALLENGE);
   }
-  const [, sent = ""] = /^Bearer +(.*)$/i.exec(authorization) ?? [];
-  if (!timingSafeEqual(hash(sent), hash(token))) {
-    throw new HttpProblem(
-      401,
-      "TOKEN_WRONG",
-      `the token in the Authorization header is not valid for this ${server}`,
-      challenge,
-    );
+  if (!hasToken(authorization, token)) {
+    const problem = `the token in the Authorization header is not valid for this ${server}`;
+    throw new HttpProblem(401, "TOKEN_WRONG", problem, CHALLENGE);
   }
+}
+
+/** Compares in constant time. No header has the empty token. */
+function hasToken(authorization: string | undefined, token: string): boolean {
+  const [, sent] = /^Bearer +(.+)$/i.exec(authorization ?? "") ?? [];
+  return sent !== undefined && timingSafeEqual(hash(sent), hash(token));
 }
 
 const hash = (text: string): Buffer => createHash("sha256").update(text).digest();

@@ -79,8 +79,7 @@ export function exactOpenApi(routes: readonly Route[]) {
       version: VERSION,
       description: "Cluster membership, events, queries and replicated state over HTTP.",
     },
-    // Without a token the API can be read.
-    security: [{ token: [] }, {}],
+    security: [{ token: [] }],
     paths,
     components: {
       schemas: toJsonSchemaDefs(namedSchemas(), { ...config, typeMode: "output" }),

@@ -41,7 +41,7 @@ function routeOf(entry: Operation | EventStream | Download, http: HttpRoute): Ro
 }
 
 /** Divides the fields of an input among the path, the query string and the body. */
-function requestOf(input: Fields, { route, summary, asksMembers, hasScopeInBody }: HttpRoute): Route {
+function requestOf(input: Fields, { route, summary, hasScopeInBody }: HttpRoute): Route {
   const [method, path] = route.split(" ") as [Method, string];
   const all = partsOf(input, "http");
   const [bytesField] = all.find(([, { type }]) => type.kind === "octets") ?? [];
@@ -56,7 +56,6 @@ function requestOf(input: Fields, { route, summary, asksMembers, hasScopeInBody 
     method,
     path,
     summary,
-    ...(asksMembers && { asksMembers }),
     ...(bytesField && { bytesField }),
     ...(query.length > 0 && { query: v.object(entriesOf(query, "query")) }),
     ...(body.length > 0 && { body: isOptional ? v.optional(schema, {}) : schema }),

@@ -14,7 +14,7 @@ import { answerFile } from "./base/file-answer.ts";
 import { HttpProblem, type ProblemBody, problemOf } from "./base/problem.ts";
 import { DEFAULT_STREAMS, type Route, type RouteRequest } from "./base/route.ts";
 import { StatsHistory } from "./base/stats-history.ts";
-import { checkAccess } from "./guard.ts";
+import { checkAccess, checkOrigin, type Tokens } from "./guard.ts";
 import { closeIdleConnections } from "./idle-connections.ts";
 import { DashboardFiles, isPagePath } from "./page.ts";
 import { checkChange } from "./preconditions.ts";
@@ -22,12 +22,10 @@ import { bodyBytes, readBody, readQuery } from "./request.ts";
 import { type FoundRoute, Router } from "./router.ts";
 import { targetOf } from "./target.ts";
 
-interface HttpServerOptions {
+interface HttpServerOptions extends Tokens {
   readonly host: string;
   /** 0: any free port. */
   readonly port: number;
-  /** Token that clients must send. Empty: none. Then the API can only be read. */
-  readonly token: string;
   /** A connection on which nothing moves for this time is closed: ms. Default a minute. */
   readonly idleTimeoutMs?: number;
   /** Default 1536. */
@@ -74,7 +72,7 @@ export class HttpServer implements AsyncDisposable {
   readonly #host: RpcHost;
   readonly #events: EventFeed;
   readonly #history: StatsHistory;
-  readonly #token: string;
+  readonly #tokens: Tokens;
   readonly #routes: readonly Route[];
   readonly #router: Router;
   /** Of the features, by the code of a NodeError. */
@@ -89,7 +87,7 @@ export class HttpServer implements AsyncDisposable {
   /** Start of the first request in this turn of the event loop. */
   #turnBegan: number | undefined;
 
-  private constructor(server: Server, host: RpcHost, token: string) {
+  private constructor(server: Server, host: RpcHost, tokens: Tokens) {
     const bound = server.address();
     if (bound === null || typeof bound === "string")
       throw new TypeError("the HTTP server is not listening on a TCP port");
@@ -102,7 +100,7 @@ export class HttpServer implements AsyncDisposable {
       host.operations.flatMap(({ events = {} }) => Object.keys(events)),
     );
     this.#history = new StatsHistory(host.node);
-    this.#token = token;
+    this.#tokens = tokens;
     this.#routes = allRoutes(host.operations);
     this.#router = new Router(this.#routes);
     this.#statuses = Object.assign({}, ...host.operations.map(({ statuses }) => statuses));
@@ -128,7 +126,7 @@ export class HttpServer implements AsyncDisposable {
         resolve();
       });
     });
-    const http = new HttpServer(server, host, options.token);
+    const http = new HttpServer(server, host, options);
     server.on("request", (request, response) => void http.#answer(request, response));
     const warn = (what: string) => {
       const problem = `${what}: the limit of ${maxConnections} connections was reached; close unused connections`;
@@ -157,14 +155,10 @@ export class HttpServer implements AsyncDisposable {
     await this.#waitForTurn();
     try {
       const { host, path, search } = targetOf(request);
-      const headers = { ...request.headers, host };
-      if (isPagePath(path)) {
-        checkAccess(headers, { isPublic: true, isChange: false }, this.#token);
-        if (await this.#files.answer(request, response, path)) return;
-      }
+      checkOrigin({ ...request.headers, host });
+      if (isPagePath(path) && (await this.#files.answer(request, response, path))) return;
       const found = this.#router.find(request.method ?? "GET", path);
-      const { isPublic = false, asksMembers = false, method } = found.route;
-      checkAccess(headers, { isPublic, isChange: asksMembers || method !== "GET" }, this.#token);
+      checkAccess(request.headers.authorization, found.route, this.#tokens);
       await this.#run(found, search, request, response, gone);
     } catch (error) {
       this.#fail(error, request, response);

@@ -46,8 +46,6 @@ export interface HttpRoute {
   readonly route: `${"GET" | "POST" | "PUT" | "PATCH" | "DELETE"} /${string}`;
   /** One sentence, for the OpenAPI document. */
   readonly summary: string;
-  /** A GET that sends messages to other members, so that it needs a token like a change. */
-  readonly asksMembers?: true;
   readonly hasScopeInBody?: true;
 }
 

@@ -21,9 +21,17 @@ export function TokenForm({ isOfProgram, isWrong, onToken }: TokenFormProps): JS
       <form class="panel" onSubmit={submit}>
         <h1>{`This ${server} requires a token`}</h1>
         <p id="token-help">
-          It is the value of <code>{isOfProgram ? "token" : "-http-token"}</code>{" "}
-          {isOfProgram ? "in the options of createDashboard" : "with which the agent was started"}. Your browser forgets
-          it when you close this tab.
+          {isOfProgram ? (
+            <>
+              It is the value of <code>token</code> in the options of createDashboard.
+            </>
+          ) : (
+            <>
+              Run <code>hearsay token http</code> as the agent's user. If the agent has the setting{" "}
+              <code>http_token</code>, enter that value instead.
+            </>
+          )}{" "}
+          Your browser forgets the token when you close this tab.
         </p>
         <label>
           Token

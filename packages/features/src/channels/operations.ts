@@ -111,7 +111,6 @@ export const CHANNEL_OPERATIONS = {
         route: "GET /v1/channels/{name}",
         summary:
           "Streams each message of a channel once, in per-sender order. Opens when all members know of the subscriber.",
-        asksMembers: true,
       },
       async stream({ node, signal, service }: Context<ChannelApi>, { name, after, scope }, events, id = after) {
         const start = positionIn(id && Buffer.from(id, "base64url").toString());

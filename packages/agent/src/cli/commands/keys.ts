@@ -1,4 +1,5 @@
 /** `hearsay keys`: manages the encryption keys of the whole pool. */
+import { text } from "node:stream/consumers";
 import {
   type DeviceKeyCount,
   type KeyResult,
@@ -58,7 +59,14 @@ export async function run(call: Call): Promise<number> {
   const [name] = wanted;
   if (name === undefined) return list(call, scope, format === "json");
   if (format === "json") throw new UsageError("-format=json requires -list");
-  return change(call, CHANGES[name]!, flags.text(name)!, scope);
+  const key = flags.text(name)!;
+  return change(call, CHANGES[name]!, key === "-" ? await keyOfInput(name) : key, scope);
+}
+
+async function keyOfInput(flag: string): Promise<string> {
+  const key = (await text(process.stdin)).trim();
+  if (key === "") throw new UsageError(`-${flag}=- reads the key from standard input, which is empty`);
+  return key;
 }
 
 function change(call: Call, { begin, done, failing, ask }: Change, key: string, scope: KeyScope): Promise<number> {

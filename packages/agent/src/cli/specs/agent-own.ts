@@ -83,7 +83,7 @@ metrics in Prometheus' text format, for the textfile collector of node_exporter.
   {
     name: "keygen",
     summary: "Makes an encryption key",
-    about: "Prints a new random key of 32 bytes in base64, for -encrypt and for keys -install.",
+    about: "Prints a new random key of 32 bytes in base64, for HEARSAY_ENCRYPT_KEY and for keys -install.",
     flags: [],
     load: () => import("../commands/keygen.ts"),
   },
@@ -111,6 +111,19 @@ tags together may have 512 bytes.`,
     ],
     meantBy: (word) => (word.includes("=") ? `-set ${word}` : undefined),
     load: () => import("../commands/tags.ts"),
+  },
+  {
+    name: "token",
+    args: "rpc | http",
+    choices: ["rpc", "http"],
+    summary: "Prints the account's token for the RPC or the HTTP API",
+    about: `Prints the token that this account's agents require unless they have rpc_auth or http_token. It follows from
+the file ~/.hearsay/secret. Hearsay's commands and hearsay/client find it themselves. Other clients need it:
+
+  dashboard   enter the output of: hearsay token http
+  serf        export SERF_RPC_AUTH=$(hearsay token rpc)`,
+    flags: [],
+    load: () => import("../commands/token.ts"),
   },
   {
     name: "version",

@@ -5,11 +5,18 @@ import type { CommandSpec, FlagSpec } from "../spec.ts";
 
 async function agentFlags(program: Program): Promise<readonly FlagSpec[]> {
   const { settingTable } = await import("../../config/config.ts");
-  const { isRepeatable } = await import("../../config/settings.ts");
+  const { isRepeatable, isSecret } = await import("../../config/settings.ts");
   return settingTable(await loadParts(program)).entries.flatMap(([, setting]): FlagSpec[] => {
     if (setting.flag === undefined) return [];
     const [name, value] = setting.flag;
-    const flag = { name, value, repeatable: isRepeatable(setting), choices: setting.choices, help: setting.help };
+    const flag = {
+      name,
+      value,
+      repeatable: isRepeatable(setting),
+      choices: setting.choices,
+      isSecret: isSecret(setting),
+      help: setting.help,
+    };
     return name === "log-level" ? [...fileFlags, flag] : [flag];
   });
 }
@@ -36,9 +43,12 @@ export const agentSpec = (program: Program, flagGroups: Groups): CommandSpec => 
 agent at once. On SIGHUP the agent reads its files again and applies changes of the log level, event
 handlers, tags and leave switches. Every setting can also be in a configuration file. Flags take precedence.
 
+Without a key, the agent needs a loopback address, such as -bind=127.0.0.1, and admits only the processes
+of its account. For other machines, put a key from "hearsay keygen" into HEARSAY_ENCRYPT_KEY.
+
 An event handler is [FILTER=]COMMAND. For each event, /bin/sh runs the command. Its environment contains
-SERF_EVENT, SERF_SELF_NAME, SERF_TAG_... and more. Its input is the list of members or the payload. Its
-output is the answer to a query.
+SERF_EVENT, SERF_SELF_NAME, SERF_TAG_..., SERF_RPC_AUTH and more. Its input is the list of members or the
+payload. Its output is the answer to a query.
 
 FILTER is a comma-separated list of member-join, member-leave, member-failed, member-update, member-reap,
 user, user:NAME, query, query:NAME and *. The default is *, all events. FILTER ends at the first "="

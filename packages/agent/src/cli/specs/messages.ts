@@ -32,11 +32,17 @@ bytes. Flags must stand before the name: all text after it is payload, even if i
     about: `Changes the encryption keys of all members while they run. Members encrypt with the primary key and decrypt
 with any installed key. To replace a key, -install the new key, -use it, then -remove the old key. Check
 with -list before each next step that all members have followed. Each step can be repeated safely. The exit
-code is 0 only if all live members have succeeded.`,
+code is 0 only if all live members have succeeded. With - as KEY, the command reads the key from standard
+input, which keeps the key out of the process list: hearsay keys -install=- < new.key`,
     flags: [
-      { name: "install", value: "KEY", help: "Install a key: 16, 24 or 32 bytes in base64, see keygen." },
-      { name: "use", value: "KEY", help: "Make an installed key the primary key." },
-      { name: "remove", value: "KEY", help: "Remove a key. The primary key cannot be removed." },
+      {
+        name: "install",
+        value: "KEY",
+        isSecret: true,
+        help: "Install a key: 16, 24 or 32 bytes in base64, see keygen.",
+      },
+      { name: "use", value: "KEY", isSecret: true, help: "Make an installed key the primary key." },
+      { name: "remove", value: "KEY", isSecret: true, help: "Remove a key. The primary key cannot be removed." },
       { name: "list", help: "List the keys and the number of members that have each." },
       scopeFlag(
         "zone (the default): the members of the agent's pool. all: the members of all zones, one zone after another. Nothing is changed unless all zones are ready.",

@@ -38,8 +38,8 @@ interface Described<Query extends QuerySchema, Body extends GenericSchema> {
   readonly summary: string;
   /** Available without a token. */
   readonly isPublic?: true;
-  /** Sends messages to other members, so that it needs a token like a change. */
-  readonly asksMembers?: true;
+  /** Also available with the metrics token. */
+  readonly isForPrometheus?: true;
   readonly query?: Query;
   readonly body?: Body;
 }

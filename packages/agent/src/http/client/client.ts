@@ -1,9 +1,10 @@
 /** A client of the agent's HTTP API, for Node.js and browsers. Needs nothing but `fetch`. `hearsay/client` adds the types of the routes. */
+import { accountToken } from "./account-token.ts";
 import { eventBlocks } from "./event-blocks.ts";
 
 /** Options of `createClient`. */
 export interface ClientOptions {
-  /** Token of the agent: its setting `http_token`. */
+  /** Token of the agent: its setting `http_token`. Default in Node.js, for a loopback address: the account's token. */
   readonly token?: string;
 }
 
@@ -47,8 +48,12 @@ interface AnyInput {
 
 /** @param url of the agent, such as `http://127.0.0.1:7374` */
 export function createClient(url: string, options: ClientOptions = {}): UntypedClient {
-  const send = (route: string, input: AnyInput, headers: Record<string, string> = {}) =>
-    sendRequest(url, options.token, route, input, headers);
+  let { token } = options;
+  const send = (route: string, input: AnyInput, headers: Record<string, string> = {}) => {
+    // The agent may create the account's secret after this client.
+    token ??= accountToken(url);
+    return sendRequest(url, token, route, input, headers);
+  };
   return {
     async request(route, input = {}) {
       const response = await send(route, input);

@@ -30,7 +30,7 @@ class AgentSurvey extends Survey {
   }
 }
 
-/** Not marked `asksMembers`: all clients share the rounds, so a read-only client cannot raise their rate. */
+/** All clients share the rounds, so more open pages do not raise their rate. */
 export const SURVEY_ROUTE: Route = jsonRoute({
   method: "GET",
   path: "/v1/survey",

@@ -101,7 +101,6 @@ export const KEY_ROUTES: readonly Route[] = [
     method: "GET",
     path: "/v1/keys",
     summary: "Fingerprints of the encryption keys, and the number of members that have each.",
-    asksMembers: true,
     query: scopeQuery,
     answer: v.object({
       keys: v.array(

@@ -14,6 +14,7 @@ export const METRICS_ROUTES: readonly Route[] = [
     method: "GET",
     path: "/metrics",
     summary: "Metrics in Prometheus' text format.",
+    isForPrometheus: true,
     query: v.object({
       "serf-names": described(
         "Add the metrics of Serf and memberlist, under their names.",
@@ -27,6 +28,7 @@ export const METRICS_ROUTES: readonly Route[] = [
     method: "GET",
     path: "/v1/targets",
     summary: "The members that have not left, as targets for Prometheus' HTTP service discovery.",
+    isForPrometheus: true,
     query: v.object({
       port: v.optional(described("The port to scrape.", v.string())),
       "port-tag": v.optional(

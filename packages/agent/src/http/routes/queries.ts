@@ -87,7 +87,6 @@ export const QUERY_ROUTES: readonly Route[] = [
     method: "GET",
     path: "/v1/reachability",
     summary: "Pings all members by gossip, and compares the responders with the members listed as alive.",
-    asksMembers: true,
     answer: v.object({
       answered: integer("Number of members that have answered."),
       silent: described("Names of members that are listed as alive and have not answered.", v.array(v.string())),

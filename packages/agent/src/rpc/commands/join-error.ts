@@ -22,7 +22,7 @@ export function joinFailureText({ address, error }: JoinFailure): string {
 /** For an agent without a key: explains that an answer which cannot be decrypted means the pool is encrypted. */
 export function withoutKey(failure: JoinFailure): JoinFailure {
   if (joinFailureCode(failure) !== "decrypt-failed") return failure;
-  return { ...failure, error: "that pool is encrypted and this agent has no key (-encrypt)" };
+  return { ...failure, error: "that pool is encrypted and this agent has no key (HEARSAY_ENCRYPT_KEY)" };
 }
 
 /** Puts a join error, or any other text, on one line. */

@@ -54,10 +54,7 @@ export function RotateKeys({ obstacle }: ActionProps): JSX.Element {
   const [newKey, setNewKey] = useState("");
   const [chosen, choose] = useState("");
   const load = () => api.json<KeyList>("v1/keys").then(setList, () => {});
-  useEffect(() => {
-    // An agent without a token refuses the request.
-    if (api.token !== "") void load();
-  }, []);
+  useEffect(() => void load(), []);
   const key = keys.some(({ fingerprint }) => fingerprint === chosen) ? chosen : (keys[0]?.fingerprint ?? "");
   const requests: Readonly<Record<Step, () => Promise<KeyAnswer>>> = {
     install: () => api.json("v1/keys", { method: "POST", body: { key: newKey } }),

@@ -40,9 +40,7 @@ export class Dashboard {
   /** Why the page cannot change the pool now. */
   get obstacle(): string | undefined {
     if (this.isOfProgram) return "This page is read-only.";
-    if (this.link.state.type !== "live") return "The agent is not connected.";
-    // With a token, the agent would not have answered requests without it.
-    return this.api.token === "" ? "This page is read-only: the agent was started without -http-token." : undefined;
+    return this.link.state.type === "live" ? undefined : "The agent is not connected.";
   }
 
   /** Whether the agent announces this letter in `capabilities`. Agents refuse requests for functions that they lack. */

@@ -25,12 +25,13 @@ export function takePart(
   log: Logger,
   signal: AbortSignal,
   checkTimeoutMs?: number,
+  ofAgent?: Readonly<Record<string, string>>,
 ): void {
   for (const [name, command] of Object.entries(commands))
     void begin(
       node,
       name,
-      commandOptions(() => node.name, name, command, signal, checkTimeoutMs),
+      commandOptions(() => node.name, name, command, signal, checkTimeoutMs, ofAgent),
       log,
       signal,
     );
@@ -39,6 +40,7 @@ export function takePart(
 /**
  * The options for a roll-out whose versions a command installs.
  * @param self returns the name of this member or device
+ * @param ofAgent the variables that an agent gives to all its commands
  */
 export function commandOptions(
   self: () => string,
@@ -46,11 +48,13 @@ export function commandOptions(
   command: string,
   signal: AbortSignal,
   givenMs?: number,
+  ofAgent?: Readonly<Record<string, string>>,
 ): RolloutOptions {
   // As for other durations of the agent, 0 means the default.
   const checkTimeoutMs = Math.ceil(givenMs || CHECK_MS);
   const run = async (purpose: string, variables: Readonly<Record<string, string>> = {}, timeoutMs = checkTimeoutMs) => {
     const environment = {
+      ...ofAgent,
       HEARSAY_ROLLOUT: purpose,
       HEARSAY_ROLLOUT_NAME: name,
       SERF_SELF_NAME: self(),

@@ -3,8 +3,10 @@
 import { Signals } from "@hearsay/agent/cli/signals";
 import { type Call, CommandError, type Flags, UsageError } from "@hearsay/agent/cli/spec";
 import { ConfigError } from "@hearsay/agent/config/config";
+import { withFlagRemedies } from "@hearsay/agent/config/flag-words";
 import { readValue } from "@hearsay/agent/config/setting-values";
 import { agentSettings } from "@hearsay/agent/config/settings";
+import { isInsecure } from "@hearsay/agent/config/variables";
 import { parseDuration } from "@hearsay/agent/duration";
 import { AgentLog } from "@hearsay/agent/log/agent-log";
 import { oneLine } from "@hearsay/agent/rpc/commands/join-error";
@@ -38,8 +40,9 @@ export async function run({ flags, io }: Call): Promise<number> {
       const { signal: _, ...part } = commandOptions(() => name, rollout, command, stop.signal, checkTimeoutMs);
       rollouts[rollout] = { ...part, apply: (...given) => noted(installing, part.apply(...given)) };
     }
+    const insecure = flags.text("insecure") === undefined ? isInsecure(io.env) : flags.on("insecure");
     const { createDevice } = await import("../node/devices/create-device.ts");
-    await using device = await createDevice({ ...options, rollouts, logger, signal: stop.signal });
+    await using device = await createDevice({ ...options, insecure, rollouts, logger, signal: stop.signal });
     running = device;
     ({ name } = device);
     logger.info({ device: name }, `running as ${name}`);
@@ -52,7 +55,10 @@ export async function run({ flags, io }: Call): Promise<number> {
     return device.stats().lastContact === undefined ? 1 : 0;
   } catch (error) {
     if (stop.signal.aborted) return 1;
-    const problem = (error as Error).message.replace(ONE_FOR_EACH_ITEM, "repeat the flag -join for each address");
+    const problem = withFlagRemedies((error as Error).message)
+      .replace(/^bind: /, "-bind: ")
+      .replace(/^seeds\[\d+\]: /, "-join: ")
+      .replace(ONE_FOR_EACH_ITEM, "repeat the flag -join for each address");
     throw new CommandError(`Error running the device: ${oneLine(problem)}`);
   }
 }

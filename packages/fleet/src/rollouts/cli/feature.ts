@@ -132,7 +132,12 @@ exit code is then 1 if no gateway has answered.`,
     {
       name: "encrypt",
       value: "KEY",
+      isSecret: true,
       help: "Encryption key of the pool, or several keys with commas between them, the newest first. Default: the environment variable HEARSAY_ENCRYPT_KEY, which other users cannot see.",
+    },
+    {
+      name: "insecure",
+      help: "Without a key, send everything unencrypted, for a pool that has no key. Default: HEARSAY_INSECURE.",
     },
     { name: "label", value: "TEXT", help: "Label of the pool." },
     { name: "name", value: "NAME", help: "Unique name of the device. Default: a random one, kept in -folder." },

@@ -2,10 +2,14 @@
 import { type ChildProcess, execFile, spawn } from "node:child_process";
 import { randomBytes } from "node:crypto";
 import { once } from "node:events";
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { type AddressInfo, createServer } from "node:net";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
 import { createInterface } from "node:readline";
 import type { Status } from "@hearsay/agent/cli/status-words";
 import { RpcClient } from "@hearsay/agent/rpc/client/client";
+import { accountSecret } from "@hearsay/node/keys/account-secret";
 import { work } from "./traffic.ts";
 
 const HOST = "127.0.0.1";
@@ -15,6 +19,9 @@ const ROLES = ["web", "web", "worker", "worker", "db"];
 const LEASH = `data:text/javascript,${encodeURIComponent(
   'process.on("disconnect", () => process.kill(process.pid, "SIGKILL")); process.channel?.unref();',
 )}`;
+
+/** The demo's agents and commands use the account's secret, whatever the user has exported for other pools. */
+const ENVIRONMENT = Object.fromEntries(Object.entries(process.env).filter(([name]) => !/^(HEARSAY|SERF)_/.test(name)));
 
 /** A member event that one agent has reported. */
 export interface DemoEvent {
@@ -56,8 +63,10 @@ export class DemoPool {
   /** The file of the `hearsay` command. */
   readonly #program: string;
   readonly #listeners: ((event: DemoEvent) => void)[] = [];
-  /** Lets the dashboard act on the pool. */
+  /** The token of the dashboard. It ends with the demo, so the output may show it. */
   readonly #token = randomBytes(12).toString("base64url");
+  /** The private folder of the configuration file with that token: a flag would show the token to other accounts. */
+  #folder: string | undefined;
   #httpPort: number | undefined;
   #poll: NodeJS.Timeout | undefined;
   #closed = false;
@@ -76,6 +85,9 @@ export class DemoPool {
   async start(): Promise<void> {
     const ports = await freePorts(2 * this.agents.length + 1);
     this.#httpPort = ports.at(-1)!;
+    this.#folder = mkdtempSync(join(tmpdir(), "hearsay-demo-"));
+    const http = { http_addr: `${HOST}:${this.#httpPort}`, http_token: this.#token };
+    writeFileSync(join(this.#folder, "http.json"), JSON.stringify(http));
     for (const [i, agent] of this.agents.entries()) {
       agent.gossipPort = ports[2 * i]!;
       agent.rpcPort = ports[2 * i + 1]!;
@@ -95,12 +107,13 @@ export class DemoPool {
       "-log-format=json",
       "-log-level=debug",
       "-retry-interval=1s",
-      ...(agent === this.agents[0] ? [`-http-addr=${HOST}:${this.#httpPort}`, `-http-token=${this.#token}`] : []),
+      ...(agent === this.agents[0] ? [`-config-dir=${this.#folder}`] : []),
       ...others.map((other) => `-retry-join=${HOST}:${other.gossipPort}`),
     ];
     // In a process group of its own: the terminal's Ctrl-C reaches only the demo, which then stops the agents.
     const child = spawn(process.execPath, [`--import=${LEASH}`, this.#program, ...args], {
       stdio: ["ignore", "pipe", "pipe", "ipc"],
+      env: ENVIRONMENT,
       detached: process.platform !== "win32",
     });
     agent.child = child;
@@ -134,7 +147,7 @@ export class DemoPool {
   why(asked: DemoAgent, member: string): Promise<{ readonly command: string; readonly lines: readonly string[] }> {
     const args = ["why", member, `-rpc-addr=${HOST}:${asked.rpcPort}`];
     return new Promise((resolve) => {
-      execFile(process.execPath, [this.#program, ...args], (_error, stdout, stderr) =>
+      execFile(process.execPath, [this.#program, ...args], { env: ENVIRONMENT }, (_error, stdout, stderr) =>
         resolve({ command: `hearsay ${args.join(" ")}`, lines: `${stdout}${stderr}`.trimEnd().split("\n") }),
       );
     });
@@ -146,22 +159,31 @@ export class DemoPool {
 
   /** Returns at once, for exit handlers. */
   killAll(): void {
-    this.#closed = true;
-    clearInterval(this.#poll);
+    this.#end();
     for (const { child } of this.agents) child?.kill("SIGKILL");
   }
 
   async close(): Promise<void> {
+    this.#end();
+    await Promise.all(this.agents.map((agent) => this.kill(agent)));
+  }
+
+  #end(): void {
     this.#closed = true;
     clearInterval(this.#poll);
-    await Promise.all(this.agents.map((agent) => this.kill(agent)));
+    if (this.#folder !== undefined) rmSync(this.#folder, { recursive: true, force: true });
   }
 
   async #ask(agent: DemoAgent): Promise<void> {
     const { child } = agent;
     if (!agent.running || this.#closed) return;
     try {
-      agent.rpc ??= await RpcClient.connect({ host: HOST, port: agent.rpcPort, timeoutMs: 2000 });
+      agent.rpc ??= await RpcClient.connect({
+        host: HOST,
+        port: agent.rpcPort,
+        token: accountSecret("rpc"),
+        timeoutMs: 2000,
+      });
       const members = await agent.rpc.members();
       if (agent.child !== child || !agent.running) return;
       agent.members = new Map(members.map(({ name, status }) => [name, status as Status]));

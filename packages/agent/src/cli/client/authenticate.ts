@@ -1,0 +1,35 @@
+/** Chooses the token that a command sends to its agent. The account's token never leaves the machine. */
+import { accountSecret } from "@hearsay/node/keys/account-secret";
+import type { RpcClient, RpcError } from "../../rpc/client/client.ts";
+
+/**
+ * Without a given token, the connection may stay unauthenticated. The agent then refuses the command.
+ * @param given the token of a flag or variable. Empty: none
+ * @throws RpcError, or NodeError if the agent asks for a token and the account's secret file is unusable
+ */
+export async function authenticate(client: RpcClient, given: string): Promise<void> {
+  if (!client.isOnLoopback) {
+    // An event handler has the account's token in SERF_RPC_AUTH, also when it calls the agent of another machine.
+    if (given !== "" && !isAccountToken(given)) await client.authenticate(given);
+  } else if (given !== "") await client.authenticate(given);
+  else if (!(await accepts(client, ""))) await accepts(client, accountSecret("rpc"));
+}
+
+async function accepts(client: RpcClient, token: string): Promise<boolean> {
+  try {
+    await client.authenticate(token);
+    return true;
+  } catch (error) {
+    if ((error as RpcError).refusal === "invalidAuthToken") return false;
+    throw error;
+  }
+}
+
+function isAccountToken(token: string): boolean {
+  try {
+    return token === accountSecret("rpc");
+  } catch {
+    // An account without a usable secret has no token.
+    return false;
+  }
+}
