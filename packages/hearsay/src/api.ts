@@ -33,7 +33,7 @@ export interface HearsayNode
     RingApi {}
 
 /**
- * A node whose names and values the compiler checks: `const node: TypedNode<Channels, Handlers> = await createNode()`.
+ * A node whose names and values the compiler checks: `const node: TypedNode<Channels, Handlers> = await createNode(options)`.
  * Nothing is checked at run time. `unknown` in place of a map leaves its methods unchecked.
  */
 export interface TypedNode<Channels = unknown, Handlers = unknown> extends HearsayNode {
