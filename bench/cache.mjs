@@ -43,7 +43,7 @@ async function forKeys(count, call) {
 }
 
 async function serve(/** @type {Settings} */ { name, seeds, maxBytes, redisUrl }) {
-  const node = await createNode({ name, bind: "127.0.0.1:0", seeds, keys });
+  const node = await createNode({ name, bind: "127.0.0.1:0", seeds, keys, insecure: true });
   const stores = {
     hearsay: new Keyv({ store: keyvStore(createCache(node, { name: "bench", maxBytes })), throwOnErrors: true }),
     redis: new Keyv({ store: new KeyvRedis(redisUrl), throwOnErrors: true }),

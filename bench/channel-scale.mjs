@@ -27,7 +27,12 @@ if (values.index) {
   const index = Number(values.index);
   process.on("disconnect", () => process.exit());
   const step = (/** @type {object} */ report) => process.send?.(report) && once(process, "message");
-  const node = await createNode({ name: `m${index}`, bind: "127.0.0.1:0", seeds: values.seed ? [values.seed] : [] });
+  const node = await createNode({
+    name: `m${index}`,
+    bind: "127.0.0.1:0",
+    insecure: true,
+    seeds: values.seed ? [values.seed] : [],
+  });
   await step({ port: node.port });
   const own = channels === 1 ? [0] : Array.from({ length: channels / members }, (_, i) => i * members + index);
   const subscriptions = own.map((i) => node.channel(`room/${i}`).subscribe());

@@ -28,7 +28,7 @@ const { values } = parseArgs({
 });
 const { createNode } = await import("hearsay");
 const host = "127.0.0.1";
-const options = { bind: `${host}:0`, keys: values.encrypt ? [Buffer.alloc(32, 1)] : [] };
+const options = { bind: `${host}:0`, keys: values.encrypt ? [Buffer.alloc(32, 1)] : [], insecure: true };
 /** A clock that all processes share: ms. */
 const clock = () => Number(process.hrtime.bigint()) / 1e6;
 

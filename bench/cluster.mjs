@@ -48,6 +48,7 @@ class Node {
     this.pool = await createMemberlist({
       name: this.name,
       bind: `${this.address}:${port}`,
+      insecure: true,
       delegate: { onMessage: (payload) => this.#take(payload) },
     });
     this.pool

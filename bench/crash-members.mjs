@@ -35,6 +35,7 @@ for (let i = first; i < first + Number(flags.n); i++) {
     name: `node-${String(i).padStart(5, "0")}`,
     bind: `127.${flags.net}.${i >> 8}.${i & 255}:7946`,
     seeds: flags.seed ? [flags.seed] : [],
+    insecure: true,
     crashGraceMs: Number(flags.grace),
   });
   node.on("member-join", ({ name }) => print(`joined ${name}`));

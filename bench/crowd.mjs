@@ -90,7 +90,7 @@ function kindOf(id) {
 async function capabilityTag() {
   /** @type {typeof import("hearsay")} */
   const { createNode } = await import(library);
-  const node = await createNode({ name: "sample", bind: "127.0.0.1:0", seeds: [] });
+  const node = await createNode({ name: "sample", bind: "127.0.0.1:0", seeds: [], insecure: true });
   const { hs } = node.local().reservedTags;
   await node.close();
   return hs;

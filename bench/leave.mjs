@@ -26,7 +26,7 @@ async function start(size) {
   const nodes = [];
   for (let i = 0; i < size; i++) {
     const seeds = nodes.slice(0, 2).map(({ port }) => `127.0.0.1:${port}`);
-    nodes.push(/** @type {Node} */ (await createNode({ name: `n${i}`, bind: "127.0.0.1:0", seeds })));
+    nodes.push(/** @type {Node} */ (await createNode({ name: `n${i}`, bind: "127.0.0.1:0", seeds, insecure: true })));
   }
   await until(() => nodes.every((node) => node.members().length === size));
   return nodes;

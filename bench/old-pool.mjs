@@ -65,7 +65,7 @@ async function measure(processes, counters) {
     const stateFile = join(folder, "state");
     await writeStateFile(stateFile);
     writeHistory(`${stateFile}.history`, processes, counters);
-    const { address } = await start({ stateFile });
+    const { address } = await start({ stateFile, insecure: true });
     const { ms, cpuMs, heap } = await start({ seeds: [address], isolate: flags.isolate });
     await start({ seeds: [address] });
     for (const child of children) child.send(Number(flags.seconds));
@@ -111,7 +111,7 @@ function usedHeap() {
 async function member({ counters, options }) {
   process.on("disconnect", () => process.exit());
   const before = { heap: usedHeap(), at: performance.now(), cpu: process.cpuUsage() };
-  const node = await createNode({ ...options, bind: "127.0.0.1:0" });
+  const node = await createNode({ ...options, bind: "127.0.0.1:0", insecure: true });
   await node.ready();
   const ms = performance.now() - before.at;
   const { user, system } = process.cpuUsage(before.cpu);

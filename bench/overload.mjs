@@ -66,6 +66,7 @@ async function member(name, onRequest) {
     name,
     bind: `${host}:0`,
     seeds: seed ? [seed] : [],
+    insecure: true,
     tags: { name },
     isolate,
     logger,

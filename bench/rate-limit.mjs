@@ -36,7 +36,7 @@ async function serve(/** @type {{ name: string, seed: string, redisUrl: string }
   const { rateLimit } = await import("express-rate-limit");
   const { RedisStore } = await import("rate-limit-redis");
   const redis = await redisClient(redisUrl);
-  const node = await createNode({ name, bind: "127.0.0.1:0", seeds: [seed], tags, keys });
+  const node = await createNode({ name, bind: "127.0.0.1:0", seeds: [seed], tags, keys, insecure: true });
   const stores = {
     redis: new RedisStore({ sendCommand: (...args) => redis.sendCommand(args) }),
     hearsay: expressStore(node, { tags }),
@@ -58,7 +58,7 @@ async function serve(/** @type {{ name: string, seed: string, redisUrl: string }
 
 async function speed() {
   const redisUrl = await startRedis();
-  const seed = await createNode({ name: "seed", bind: "127.0.0.1:0", keys });
+  const seed = await createNode({ name: "seed", bind: "127.0.0.1:0", keys, insecure: true });
   const servers = ["a", "b", "c"].map((name) =>
     fork(fileURLToPath(import.meta.url), [
       ...process.argv.slice(2),

@@ -19,6 +19,7 @@ const library = pathToFileURL(resolve(process.argv[2] ?? root, "dist/index.js"))
 /** @type {typeof import("hearsay")} */
 const { createMemberlist } = await import(library);
 const bind = "127.0.0.1:0";
+const keys = [Buffer.alloc(32, 1).toString("base64")];
 const ROUND_TRIP_MS = 100;
 const LONGEST_WAIT_MS = 40_000;
 
@@ -58,7 +59,7 @@ async function distantPeer() {
 
 async function frozenMember() {
   const { sender, receiver, arrivals, close } = await startPair();
-  const options = JSON.stringify({ name: "third", bind, seeds: [addressOf(sender)] });
+  const options = JSON.stringify({ name: "third", bind, keys, seeds: [addressOf(sender)] });
   const third = spawn(process.execPath, ["-e", `import("${library}").then((all) => all.createMemberlist(${options}))`]);
   process.on("exit", () => third.kill("SIGKILL"));
   await until(() => sender.alive().length === 2);
@@ -109,7 +110,13 @@ async function startReplica(name, seeds) {
     versions[key] = version;
     node.broadcast(encode(version), { name: String(key) });
   }
-  const node = await createMemberlist({ name, bind, seeds, delegate: { onMessage: (bytes) => write(decode(bytes)) } });
+  const node = await createMemberlist({
+    name,
+    bind,
+    keys,
+    seeds,
+    delegate: { onMessage: (bytes) => write(decode(bytes)) },
+  });
   return { node, versions, write };
 }
 
@@ -117,7 +124,7 @@ async function startReplica(name, seeds) {
 async function startPair(receiverOptions = {}) {
   /** @type {number[]} */
   const arrivals = [];
-  const common = { bind, config: { probeIntervalMs: 600_000 } };
+  const common = { bind, keys, config: { probeIntervalMs: 600_000 } };
   const sender = await createMemberlist({ ...common, name: "sender" });
   const receiver = await createMemberlist({
     ...common,

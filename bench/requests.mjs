@@ -23,7 +23,7 @@ const { values } = parseArgs({
 });
 const { createNode } = await import("hearsay");
 const { isolate, encrypt, seed } = values;
-const options = { bind: "127.0.0.1:0", isolate, keys: encrypt ? [Buffer.alloc(32, 1)] : [] };
+const options = { bind: "127.0.0.1:0", isolate, keys: encrypt ? [Buffer.alloc(32, 1)] : [], insecure: true };
 const value = { user: 4711, action: "read", tags: ["a", "b"], text: "x".repeat(40) };
 
 /** @param {import("node:http").IncomingMessage} message

@@ -39,7 +39,14 @@ async function runServer() {
   } else {
     const [{ createAdapter }, { createNode }] = [await import("hearsay/socket.io"), await import("hearsay")];
     const keys = encrypt ? [Buffer.alloc(32, 1)] : [];
-    const node = await createNode({ name: `s${port}`, bind: "127.0.0.1:0", seeds: peer ? [peer] : [], isolate, keys });
+    const node = await createNode({
+      name: `s${port}`,
+      bind: "127.0.0.1:0",
+      seeds: peer ? [peer] : [],
+      isolate,
+      keys,
+      insecure: true,
+    });
     io.adapter(createAdapter(node));
     gossip = `127.0.0.1:${node.port}`;
   }

@@ -22,7 +22,7 @@ const logger = { trace() {}, debug() {}, info() {}, warn: log, error: log };
 
 process.on("disconnect", () => process.exit());
 const files = { folder, ...(uploadRate === undefined ? {} : { uploadRate }) };
-const node = await createNode({ ...options, files, logger });
+const node = await createNode({ ...options, insecure: true, files, logger });
 node.on("file-progress", ({ bytes }) => {
   report({ type: "progress", bytes });
   while (blockUntil && bytes > 0 && !existsSync(blockUntil))

@@ -5,7 +5,7 @@ import { readFileSync } from "node:fs";
 const { library, options, hasRing } = JSON.parse(process.argv[2] ?? "");
 /** @type {typeof import("hearsay")} */
 const { createNode } = await import(library);
-const node = await createNode(options);
+const node = await createNode({ ...options, insecure: true });
 if (hasRing) node.ring();
 
 const threadCpuMs = () => Number.parseInt(readFileSync("/proc/thread-self/schedstat", "utf8"), 10) / 1e6;

@@ -18,7 +18,7 @@ let random = 7919;
 
 for (let index = 0; index < members; index++) {
   const seeds = nodes.slice(0, 1).map(({ port }) => `127.0.0.1:${port}`);
-  const node = await createNode({ name: `web-7d9f8c6b5-${text(5)}`, bind: "127.0.0.1:0", seeds });
+  const node = await createNode({ name: `web-7d9f8c6b5-${text(5)}`, bind: "127.0.0.1:0", seeds, insecure: true });
   observe(node, index);
   nodes.push(node);
   await sleep(1000 / members);
