@@ -42,6 +42,7 @@ export class MessageStreamReader implements StreamReader {
   private readonly from: Endpoint | undefined;
   private readonly scanner = new Scanner();
   private readonly buffer = new ByteBuffer();
+  private readonly isAcceptor: boolean;
   private stage: Stage;
   /** Offset of the message, after the label. */
   private start = 0;
@@ -59,6 +60,7 @@ export class MessageStreamReader implements StreamReader {
   constructor(options: StreamReaderOptions, acceptor: boolean, from?: Endpoint) {
     this.options = options;
     this.from = from;
+    this.isAcceptor = acceptor;
     this.stage = acceptor ? "label" : "type";
   }
 
@@ -155,12 +157,15 @@ export class MessageStreamReader implements StreamReader {
     if (length <= start) return undefined;
     const type = bytes[start]!;
     if (type === 10) return options.envelope?.active ? "sealed" : "decrypt-failed";
-    if (options.envelope?.active && options.verifyIncoming) return "not-encrypted";
+    const hasHeader = type === 6 || type === 8;
+    if (!hasHeader && type !== 0 && type !== 2 && type !== 9 && type !== 13) return "unknown-type";
+    if (options.envelope?.active && options.verifyIncoming) {
+      // No member replies with a ping, but the first frame of an HTTP/2 server also begins with 0.
+      return type === 0 && !this.isAcceptor ? "unknown-type" : "not-encrypted";
+    }
     if (this.from) options.encryptingPeers?.note(this.from, false);
     scanner.begin(start + 1, 1, options.maxBytes);
-    if (type === 6 || type === 8) return "header";
-    if (type === 0 || type === 2 || type === 9 || type === 13) return "rest";
-    return "unknown-type";
+    return hasHeader ? "header" : "rest";
   }
 
   private readSealed(bytes: Uint8Array, length: number): StreamMessage | StreamError | undefined {

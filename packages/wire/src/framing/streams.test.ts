@@ -290,6 +290,13 @@ describe("limits and refusals", () => {
     expect(refused(plain, "0600")).toBe("msgpack-invalid");
   });
 
+  test("with a key, the bytes of another program do not count as those of a member without the key", () => {
+    const encrypted = keyed("a1".repeat(16), "b2".repeat(12));
+    const [http, http2, error, ping] = ["485454502f312e31", "000000040000000000", "0d80", "0080"];
+    for (const reply of [http, http2]) expect(refused(encrypted, reply, false)).toBe("unknown-type");
+    expect([refused(encrypted, error, false), refused(encrypted, ping)]).toEqual(["not-encrypted", "not-encrypted"]);
+  });
+
   test("label: expected by the acceptor only", () => {
     const labelled = createCodec({ label: "dc1", compression: false });
     expect(refused(labelled, "0082a44e6f6465a0a55365714e6f07")).toBe("label-mismatch");
