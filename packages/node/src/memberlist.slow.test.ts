@@ -141,7 +141,7 @@ test("broadcasts dropped from a full queue are reported", async () => {
 });
 
 test("impossible calls are refused at once", async () => {
-  const a = await start("a");
+  const a = await start("a", { insecure: true });
   expect(() => a.send("nobody", bytes("x"))).toThrow(expect.objectContaining({ code: "UNKNOWN_MEMBER" }));
   expect(() => a.broadcast(new Uint8Array(1400))).toThrow(expect.objectContaining({ code: "MESSAGE_TOO_LARGE" }));
   expect(() => a.broadcast("text" as unknown as Uint8Array)).toThrow(expect.objectContaining({ code: "BAD_OPTION" }));

@@ -25,9 +25,23 @@ function warningsOf(env: Record<string, string>): unknown[] {
   return warnings;
 }
 
-test("production warns without a key, also on loopback", () => {
+test("production demands a key or HEARSAY_INSECURE, also on loopback", () => {
   expect(warningsOf({ NODE_ENV: "production", HEARSAY_ENCRYPT_KEY: key })).toEqual([]);
-  expect(warningsOf({ NODE_ENV: "production" })).toEqual(["HEARSAY_NO_KEY"]);
+  expect(warningsOf({ NODE_ENV: "production", HEARSAY_INSECURE: "true" })).toEqual([]);
+  expect(() => warningsOf({ NODE_ENV: "production" })).toThrow(
+    /^HEARSAY_ENCRYPT_KEY: is not set, and NODE_ENV is production; .*hearsay keygen.*HEARSAY_INSECURE=true/,
+  );
+});
+
+test.each(["true", "1", '"TRUE"'])("HEARSAY_INSECURE=%s allows any address without a key", (HEARSAY_INSECURE) => {
+  const options = optionsFromEnv({ HEARSAY_SEEDS: "10.0.0.1", HEARSAY_INSECURE });
+  expect(options).toStrictEqual({ seeds: ["10.0.0.1"], bind: "0.0.0.0:7946-7961", insecure: true });
+});
+
+test.each(["false", "0", ""])("with HEARSAY_INSECURE=%s, the error names the three remedies", (HEARSAY_INSECURE) => {
+  expect(() => optionsFromEnv({ HEARSAY_SEEDS: "10.0.0.1", HEARSAY_INSECURE })).toThrow(
+    /10.0.0.1 is not a loopback address; set a key .*only loopback addresses.*HEARSAY_INSECURE=true/,
+  );
 });
 
 test.each([
@@ -70,13 +84,13 @@ test.each(["a,b", " a , b, ", '"a,b"', "'a', 'b',", "a b", "a,\nb\r", "a,,b"])("
 });
 
 test.each(["", " ", '""', "''\r"])("%j means unset", (empty) => {
-  const names = ["SEEDS", "ENCRYPT_KEY", "BIND", "ADVERTISE", "NAME"];
+  const names = ["SEEDS", "ENCRYPT_KEY", "INSECURE", "BIND", "ADVERTISE", "NAME"];
   const env = Object.fromEntries(names.map((name) => [`HEARSAY_${name}`, empty]));
   expect(optionsFromEnv(env)).toStrictEqual(optionsFromEnv({}));
 });
 
 test.each([
-  [{ HEARSAY_SEEDS: "localhost", NODE_ENV: "production" }, "127.0.0.1:7946-7961"],
+  [{ HEARSAY_SEEDS: "localhost" }, "127.0.0.1:7946-7961"],
   [{ HEARSAY_SEEDS: "[::1]:7946" }, "[::1]:7946-7961"],
   [{ " \nHEARSAY_SEEDS": "127.0.0.2" }, "127.0.0.2:7946-7961"],
   [{ HEARSAY_BIND: "127.0.0.1:0" }, "127.0.0.1:0"],
@@ -89,6 +103,8 @@ test.each([
   [{ HEARSAY_SEEDS: "127.0.0.1,10.0.0.2" }, "HEARSAY_ENCRYPT_KEY: is not set"],
   [{ HEARSAY_SEEDS: "127.example" }, "HEARSAY_ENCRYPT_KEY: is not set"],
   [{ HEARSAY_SEEDS: "127.0.0.1", HEARSAY_BIND: ":7946-7961" }, "HEARSAY_ENCRYPT_KEY: is not set"],
+  [{ HEARSAY_SEEDS: "10.0.0.2", HEARSAY_BIND: "127.0.0.1" }, "HEARSAY_ENCRYPT_KEY: is not set"],
+  [{ HEARSAY_INSECURE: "no" }, 'HEARSAY_INSECURE must be true, false, 1 or 0, received "no"'],
   [{ HEARSAY_ADVERTISE: "10.0.0.1" }, "HEARSAY_ENCRYPT_KEY: is not set"],
   [
     { HEARSAY_ENCRYPT_KEY: "secret" },

@@ -19,7 +19,7 @@ import {
 } from "node:fs";
 import { homedir } from "node:os";
 import { dirname, isAbsolute, join } from "node:path";
-import { NodeError, systemCode } from "../api/errors.ts";
+import { NodeError } from "../api/errors.ts";
 import { fileProblem } from "../disk/file-problem.ts";
 
 /** For each use of the secret, the settings that make the file needless. */
@@ -79,7 +79,8 @@ function create(path: string): void {
       rmSync(draft, { force: true });
     }
   } catch (cause) {
-    if (systemCode(cause) === "EEXIST") return;
+    // Another process has won.
+    if (existsSync(path)) return;
     const problem = `cannot create the account's secret file ${path}: ${fileProblem(cause)}`;
     throw new Unusable(`${problem}; set HOME to a private, writable directory`, { cause });
   }

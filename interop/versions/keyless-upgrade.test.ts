@@ -1,0 +1,133 @@
+/** A pool of the last release without a key is upgraded with `insecure`, and then encrypted by the steps of docs/production/encryption.md. */
+import { once } from "node:events";
+import { existsSync, mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { createInterface } from "node:readline";
+import { fileURLToPath } from "node:url";
+import { afterAll, beforeAll, expect, test } from "vitest";
+import { root } from "../../scripts/bootstrap.mjs";
+import { buildTimeoutMs, released } from "../../scripts/released.mjs";
+import { freePort, loopback } from "../../tests/loopback.ts";
+import { launch, mayEnd, waitFor } from "../harness.ts";
+
+const program = fileURLToPath(new URL("keyless-member.mjs", import.meta.url));
+const key = Buffer.alloc(32, 1).toString("base64");
+const home = mkdtempSync(join(tmpdir(), "hearsay-home-"));
+afterAll(() => rmSync(home, { recursive: true }));
+
+let release: string;
+beforeAll(async () => {
+  release = await released("7e7e2f309e0ef401bb875def1df9c50b00fa4710");
+}, buildTimeoutMs);
+
+interface Deploy {
+  /** A checkout with its `dist`. */
+  readonly checkout: string;
+  readonly env?: Readonly<Record<string, string>>;
+  readonly options?: object;
+}
+
+let processes = 0;
+
+class Member {
+  readonly written: string[] = [];
+  readonly failed: string[] = [];
+  data: { peers: number; encrypted: boolean; count: number; keys: string[] } | undefined;
+  errors = "";
+  readonly child;
+
+  constructor({ checkout, env, options = {} }: Deploy, bind: string, seeds: readonly string[]) {
+    this.child = launch([process.execPath, program, checkout, `p${processes++}`, JSON.stringify(options)], {
+      HOME: home,
+      NODE_ENV: "production",
+      HEARSAY_NAME: bind,
+      HEARSAY_BIND: bind,
+      HEARSAY_SEEDS: seeds.join(),
+      ...env,
+    });
+    this.child.stderr!.on("data", (text) => (this.errors += text));
+    createInterface({ input: this.child.stdout! }).on("line", (line) => {
+      const [kind, value] = line.split(" ") as [string, string];
+      if (kind === "data") this.data = JSON.parse(value);
+      else (kind === "wrote" ? this.written : this.failed).push(value);
+    });
+  }
+
+  /** Asks for the member's data, and returns the latest answer. */
+  ask(command: "show" | "rest" = "show") {
+    this.child.stdin!.write(`${command}\n`);
+    return this.data;
+  }
+
+  async leave(): Promise<void> {
+    mayEnd(this.child).stdin!.end();
+    expect(await once(this.child, "close"), this.errors).toEqual([0, null]);
+  }
+}
+
+const freeAddress = async () => `${loopback}:${await freePort()}`;
+
+test("no write is lost, and no member is reported as failed", async () => {
+  const seeds = [await freeAddress(), await freeAddress(), await freeAddress()];
+  const members = seeds.map((bind) => new Member({ checkout: release }, bind, seeds));
+  const everyone = [...members];
+  const explain = () => members.map(({ errors }) => errors).join("\n");
+  const untilWhole = () =>
+    waitFor(() => members.every((one) => one.ask()?.peers === 2 && one.written.length > 2), undefined, explain);
+  await untilWhole();
+
+  const deploys: Deploy[] = [
+    { checkout: root, env: { HEARSAY_INSECURE: "true" } },
+    {
+      checkout: root,
+      env: { HEARSAY_INSECURE: "true", HEARSAY_ENCRYPT_KEY: key },
+      options: { verifyIncoming: false, verifyOutgoing: false },
+    },
+    { checkout: root, env: { HEARSAY_ENCRYPT_KEY: key } },
+  ];
+  for (const deploy of deploys) {
+    for (const [i, bind] of seeds.entries()) {
+      await members[i]!.leave();
+      members[i] = new Member(deploy, bind, seeds);
+      everyone.push(members[i]);
+      await untilWhole();
+    }
+  }
+
+  for (const member of members) member.ask("rest");
+  await expect
+    .poll(() => {
+      const keys = everyone.flatMap(({ written }) => written).sort();
+      return members.map((member) => {
+        const { keys: held = [], count = 0, encrypted } = member.ask() ?? {};
+        return { lost: keys.filter((key) => !held.includes(key)), uncounted: keys.length - count, encrypted };
+      });
+    })
+    .toEqual(Array(3).fill({ lost: [], uncounted: 0, encrypted: true }));
+  expect(everyone.flatMap(({ failed }) => failed)).toEqual([]);
+  expect(existsSync(join(home, ".hearsay"))).toBe(false);
+  for (const member of members) await member.leave();
+});
+
+test.each([
+  ["in production", {}, {}, "HEARSAY_INSECURE=true"],
+  ["beyond loopback", { NODE_ENV: "", HEARSAY_BIND: "0.0.0.0:0" }, {}, "HEARSAY_INSECURE=true"],
+  ["beyond loopback by an option", { NODE_ENV: "" }, { bind: "0.0.0.0:0" }, "set insecure"],
+])("%s, a member that is upgraded without the step fails at its start", async (_, env, options, remedy) => {
+  const bind = await freeAddress();
+  const member = new Member({ checkout: root, env, options }, bind, [bind]);
+  expect(await once(mayEnd(member.child), "close")).toEqual([1, null]);
+  expect(member.errors).toContain(remedy);
+});
+
+test("on loopback, such a member warns of its seed", async () => {
+  const [seed, bind] = [await freeAddress(), await freeAddress()];
+  const older = new Member({ checkout: release }, seed, [seed]);
+  await waitFor(() => older.written.length > 0);
+  const env = { NODE_ENV: "", HOME: mkdtempSync(join(home, "account-")) };
+  const upgraded = new Member({ checkout: root, env }, bind, [seed]);
+  await expect.poll(() => upgraded.errors).toMatch(/HEARSAY_SEED_MISMATCH.*unencrypted reply.*set insecure/);
+  upgraded.child.kill();
+  await older.leave();
+});
