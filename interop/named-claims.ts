@@ -23,7 +23,14 @@ export async function liveTwice(
 ): Promise<void> {
   const { name, address } = pool.place("named");
   for (const life of ["first", "second"]) {
-    const options: NodeOptions = { name, bind: `${address}:7946`, seeds, profile: "wan", tags: { step: life } };
+    const options: NodeOptions = {
+      name,
+      bind: `${address}:7946`,
+      seeds,
+      insecure: true,
+      profile: "wan",
+      tags: { step: life },
+    };
     await using node = await createNode(options);
     await waitFor(() => allSee(name, "alive", life));
     await node.setTags({ step: `changed-${life}` });

@@ -12,7 +12,7 @@ import { createNode } from "hearsay";
 const { options, received, called, published, everyMs } = JSON.parse(process.argv[2] ?? "{}");
 const linesOf = (/** @type {string} */ path) => (existsSync(path) ? readFileSync(path, "utf8").split("\n") : []);
 const last = linesOf(received).findLast((line) => line.endsWith("}"));
-const node = await createNode(options);
+const node = await createNode({ ...options, insecure: true });
 const channel = node.channel("talk");
 const subscription = channel.subscribe(last === undefined ? {} : { position: JSON.parse(last).position });
 await subscription.ready;

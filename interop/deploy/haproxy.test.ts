@@ -59,7 +59,14 @@ test.skipIf(!haproxy)("HAProxy lists the living members after a move, a replacem
 
   async function startServer(name: string, options: NodeOptions = {}) {
     const bind = `${pool.place(name).address}:7946`;
-    const node = await createNode({ name, bind, seeds: [agent.gossip], tags: { role: "web" }, ...options });
+    const node = await createNode({
+      name,
+      bind,
+      seeds: [agent.gossip],
+      insecure: true,
+      tags: { role: "web" },
+      ...options,
+    });
     onTestFinished(() => node.close());
     return node;
   }

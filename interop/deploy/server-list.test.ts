@@ -12,16 +12,18 @@ import { mendedMs, Pool, program, runCli, statusOf, waitFor } from "../harness.t
 
 type Place = ReturnType<Pool["place"]>;
 
+const key = Buffer.alloc(32, 1).toString("base64");
+
 async function startServer(pool: Pool, { name, address }: Place, seed: string, delayMs: number, checkout = root) {
   const script = join(root, "interop/deploy/web-server.mjs");
-  const child = pool.run([process.execPath, script, checkout, name, address, seed, String(delayMs)]);
+  const child = pool.run([process.execPath, script, checkout, name, address, seed, key, String(delayMs)]);
   await once(child.stdout!, "data");
   return child;
 }
 
 test("three servers restart twice behind a proxy that follows alive(), and no request fails", async () => {
   await using pool = new Pool("proxy");
-  await using proxy = await createNode({ name: "proxy", bind: `${pool.place("proxy").address}:0` });
+  await using proxy = await createNode({ name: "proxy", bind: `${pool.place("proxy").address}:0`, keys: [key] });
   const seed = `${proxy.address}:${proxy.port}`;
   const places = [1, 2, 3].map(() => pool.place("web"));
   const start = (place: Place) => startServer(pool, place, seed, 2000);
@@ -66,7 +68,7 @@ test("the agent and the recipe omit a stopping server, and a member of an old re
   writeFileSync(join(folder, "upstream"), script);
   const filter = /-event-handler '(.*)=/.exec(page)![1];
   const flags = [`-event-handler=${filter}=sh ${folder}/upstream`, `-http-addr=${address}:7374`];
-  const agent = await pool.hearsay({ address, flags });
+  const agent = await pool.hearsay({ address, flags, encrypt: key });
   function untilUpstream(...places: Place[]) {
     const read = () => readFileSync(join(folder, "upstream.conf"), { encoding: "utf8", flag: "a+" });
     const expected = String(places.map((place) => place.address));
@@ -75,7 +77,12 @@ test("the agent and the recipe omit a stopping server, and a member of an old re
 
   // 0.8.0 is the last release that lists stopping servers. Of the earlier ones, CI builds 0.4.0, which has no `run`.
   const library = await releasedLibrary(isFullTier ? eighthRelease : fourthRelease);
-  await using older = await library.createNode({ name: "older", bind: `${address}:0`, seeds: [agent.gossip] });
+  await using older = await library.createNode({
+    name: "older",
+    bind: `${address}:0`,
+    seeds: [agent.gossip],
+    keys: [key],
+  });
   const [stopping, staying] = [pool.place("isolated"), pool.place("web")];
   const server = await startServer(pool, stopping, agent.gossip, mendedMs);
   await startServer(pool, staying, agent.gossip, 0, isFullTier ? await released(eighthRelease) : root);

@@ -1,10 +1,10 @@
-// A web server under `run`. Arguments: a built checkout, the name, the address, a seed, and `delayMs`.
+// A web server under `run`. Arguments: a built checkout, the name, the address, a seed, the key, and `delayMs`.
 import { once } from "node:events";
 import { createServer } from "node:http";
 import { createRequire } from "node:module";
 import { join } from "node:path";
 
-const [checkout, name, address, seed, delayMs] = process.argv.slice(2);
+const [checkout, name, address, seed, key, delayMs] = process.argv.slice(2);
 const require = createRequire(join(checkout, "packages/hearsay/package.json"));
 const { createNode } = require("hearsay");
 const { run } = require("hearsay/app");
@@ -16,6 +16,6 @@ const server = createServer((request, response) => {
 await once(server, "listening");
 const tags = { role: "web", http: String(server.address().port) };
 const isolate = name.includes("isolated");
-const node = await createNode({ name, bind: `${address}:7946`, seeds: [seed], tags, isolate });
+const node = await createNode({ name, bind: `${address}:7946`, seeds: [seed], keys: [key], tags, isolate });
 await run(node, { servers: [server], delayMs: Number(delayMs), timeoutMs: 2 * Number(delayMs) + 9000 });
 console.log("ready");

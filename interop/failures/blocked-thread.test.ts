@@ -61,7 +61,13 @@ class Embedded {
   constructor(pool: Pool, seeds: readonly Agent[], isolate: boolean) {
     const { name, address } = pool.place("embedded");
     this.name = name;
-    const options = { name, bind: `${address}:7946`, seeds: seeds.map((agent) => agent.gossip), isolate };
+    const options = {
+      name,
+      bind: `${address}:7946`,
+      seeds: seeds.map((agent) => agent.gossip),
+      isolate,
+      insecure: true,
+    };
     this.#child = pool.run([process.execPath, program, JSON.stringify(options)]);
     this.#child.stdout!.setEncoding("utf8").on("data", (text: string) => (this.#output += text));
     this.#child.stderr!.setEncoding("utf8").on("data", (text: string) => (this.#output += text));

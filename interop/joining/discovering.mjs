@@ -7,7 +7,7 @@ import { createNode } from "hearsay";
 import { startDiscovery } from "../../packages/agent/dist/discovery/discovery.js";
 
 const { name, bind, discovery } = JSON.parse(process.argv[2] ?? "{}");
-const node = await createNode({ name, bind });
+const node = await createNode({ name, bind, insecure: true });
 /** @param {object} _
  *  @param {string} text */
 const print = (_, text) => console.log(text);

@@ -16,7 +16,7 @@ export const key = Buffer.alloc(32, 1).toString("base64");
 export interface Changes {
   readonly seeds?: readonly string[];
   readonly bind?: string;
-  /** The key in the environment. `null`: the sample without its key. */
+  /** The key in the environment. `null`: the sample with `insecure` in place of its key. */
   readonly key?: string | null;
   /** Further options. */
   readonly options?: object;
@@ -26,7 +26,7 @@ function changed({ seeds, bind, key, options = {} }: Changes): string {
   const edits: [RegExp, string | undefined][] = [
     [/seeds: \[.*?\]/, seeds && `seeds: ${JSON.stringify(seeds)}`],
     [/bind: ".*?"/, bind && `bind: "${bind}"`],
-    [/keys: \[.*?\],/, key === null ? "" : undefined],
+    [/keys: \[.*?\],/, key === null ? "insecure: true," : undefined],
     [/createNode\(\{/, `createNode({ ...${JSON.stringify(options)},`],
   ];
   return edits.reduce((text, [pattern, replacement]) => {

@@ -23,6 +23,7 @@ const node = await createMemberlist({
   name: "hearsay",
   bind: process.argv[1],
   seeds: [process.argv[2]],
+  insecure: true,
   delegate: {
     onMessage: (payload) => print("message", payload),
     mergeRemoteState: (bytes) => print("state", (state = bytes.slice())),

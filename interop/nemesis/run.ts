@@ -113,7 +113,7 @@ class Run {
       name,
       bind: addresses[i]!,
       seeds: addresses,
-      ...(!this.#isOld(name) && { tags: DOCUMENT_TAGS }),
+      ...(!this.#isOld(name) && { tags: DOCUMENT_TAGS, insecure: true }),
       channels: { maxMessages: retainedBy(this.#plan) },
       ...(hasStateFile(name) && { stateFile: file("state") }),
       ...(this.#key && { keyringFile: file("keys") }),

@@ -115,7 +115,7 @@ test("under the permission model of Node.js, the error about a file names the fl
   const errorOf = async (option: string, ...allowed: string[]) => {
     const program = `
       import { createNode } from "${library}";
-      const options = ${JSON.stringify({ bind, [option]: join(folder, option) })};
+      const options = ${JSON.stringify({ bind, keys: keys(1), [option]: join(folder, option) })};
       await createNode(options).catch((error) => console.log(error.message));
       process.exit();`;
     const args = [...model, ...allowed, "--input-type=module", "-e", program];

@@ -1,5 +1,7 @@
 /** The command in the report of a cache's lost majority, as an operator pastes it into a shell. */
+
 import { execFile } from "node:child_process";
+import { homedir } from "node:os";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import { createNode, type HearsayNode } from "hearsay";
@@ -26,7 +28,7 @@ test("the printed command restores a lost majority", needs("Linux", process.plat
 
   const { message } = node.health().reasons.find(({ code }) => code === "cache-minority")!;
   const command = message.split("run: npx hearsay ")[1];
-  const env = { HEARSAY_SEEDS: `127.0.0.1:${node.port}`, HEARSAY_BIND: "127.0.0.1:0" };
+  const env = { HOME: homedir(), HEARSAY_SEEDS: `127.0.0.1:${node.port}`, HEARSAY_BIND: "127.0.0.1:0" };
   await promisify(execFile)("/bin/sh", ["-c", `"$0" "$1" ${command}`, process.execPath, bin], { env });
   await expect.poll(() => caches[0]!.set("k", 1).then(() => caches[0]!.get("k"))).toBe(1);
 });

@@ -1,8 +1,10 @@
 /** A program under `run` of `hearsay/app`, and the checks of its stop that all runtimes share. */
+
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { get } from "node:http";
 import { connect } from "node:http2";
+import { homedir } from "node:os";
 import { text } from "node:stream/consumers";
 import { createNode } from "hearsay";
 import { expect, onTestFinished } from "vitest";
@@ -87,7 +89,8 @@ export async function start(setup: Setup = {}) {
     ${after}`;
   const child = spawn(command!, [...flags, program], {
     cwd: root,
-    env: { HEARSAY_SEEDS: `${loopback}:${peer.port}`, ...env },
+    // The home directory has the secret that the program shares with its peer.
+    env: { HOME: homedir(), HEARSAY_SEEDS: `${loopback}:${peer.port}`, ...env },
     stdio: ["ignore", "pipe", "pipe", "ipc"],
   });
   mayEnd(watch(child));

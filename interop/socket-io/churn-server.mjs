@@ -17,7 +17,7 @@ const SHORTEST_ROUND_MS = 50;
 const EVENTS_PER_SAMPLE = 5000;
 const OPEN_CLIENTS = 500;
 const [name = "", bind = "", ...seeds] = process.argv.slice(2);
-const node = await createNode({ name, bind, seeds });
+const node = await createNode({ name, bind, seeds, insecure: true });
 const adapter = createAdapter(node, { routing: "rooms" });
 const io = new Server(createServer(), {
   adapter,

@@ -11,7 +11,7 @@ import { createAdapter } from "hearsay/socket.io";
 import { Server } from "socket.io";
 
 const [name = "", rooms, intervalMs, bind = "", ...seeds] = process.argv.slice(2);
-const node = await createNode({ name, bind, seeds });
+const node = await createNode({ name, bind, seeds, insecure: true });
 const http = createServer();
 const io = new Server(http, { adapter: createAdapter(node, { routing: "rooms" }), connectionStateRecovery: {} });
 /** @type {import("node:net").Socket[]} */

@@ -9,7 +9,7 @@ import { createInterface } from "node:readline";
 import { createNode } from "hearsay";
 
 const { options, goal, writeEvery } = JSON.parse(process.argv[2] ?? "{}");
-const node = await createNode(options);
+const node = await createNode({ ...options, insecure: true });
 /** @param {object} line */
 const print = (line) => process.stdout.write(`${JSON.stringify(line)}\n`);
 
