@@ -15,7 +15,7 @@ test.each([
   { signedClaims: "enforce", isBelieved: false },
 ] as const)("a dead message of another member is believed with $signedClaims: $isBelieved", async (given) => {
   const { signedClaims } = given;
-  const [a, , c] = await nodes.pool(["a", "b", "c"], () => ({ signedClaims }));
+  const [a, , c] = await nodes.pool(["a", "b", "c"], () => ({ signedClaims, insecure: true }));
   const failed: string[] = [];
   a.on("member-failed", ({ name }) => failed.push(name));
   const { incarnation } = a.member("c")!;

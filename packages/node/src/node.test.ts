@@ -244,7 +244,9 @@ describe("starting and stopping", () => {
       code: "TAGS_TOO_LARGE",
       message: "tags must not exceed 512 bytes when encoded; use fewer or shorter tags",
     });
-    await expect(start("b", { bind: "no-such-host.invalid:1" })).rejects.toMatchObject({ code: "BAD_OPTION" });
+    await expect(start("b", { bind: "no-such-host.invalid:1", insecure: true })).rejects.toMatchObject({
+      code: "BAD_OPTION",
+    });
     await expect(start("b", { signal: AbortSignal.abort() })).rejects.toMatchObject({ code: "ABORTED" });
     const silent = await silentServer();
     await expect(start("b", { seeds: [silent.at], signal: AbortSignal.timeout(50) })).rejects.toMatchObject({
@@ -316,8 +318,8 @@ describe("starting and stopping", () => {
     const b = await start("b", { bind: "[::1]:0", seeds: [`[::1]:${a.port}`] });
     expect(statuses(b)).toBe("a alive, b alive");
     expect(b.member("a")!.address).toBe("::1");
-    const dual = await start("dual", { bind: "[::]:0", advertise: "127.0.0.1" });
-    const four = await start("four", { seeds: [`127.0.0.1:${dual.port}`] });
+    const dual = await start("dual", { bind: "[::]:0", advertise: "127.0.0.1", insecure: true });
+    const four = await start("four", { seeds: [`127.0.0.1:${dual.port}`], insecure: true });
     expect(statuses(four)).toBe("dual alive, four alive");
     await until(() => four.stats().packetsReceived > 2 && dual.stats().packetsReceived > 2);
     expect(statuses(dual)).toBe("dual alive, four alive");

@@ -74,7 +74,13 @@ test.each([
   const [lines, logger] = recorder();
   expect(
     await checkStart(
-      { name: "a", ...enforce, admissionTicket: ticketUntil(Date.now() + days * day), logger } as NodeOptions,
+      {
+        name: "a",
+        bind: "127.0.0.1",
+        ...enforce,
+        admissionTicket: ticketUntil(Date.now() + days * day),
+        logger,
+      } as NodeOptions,
       features,
     ),
   ).toEqual([]);

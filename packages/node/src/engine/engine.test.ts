@@ -44,7 +44,7 @@ function stand(answers: Readonly<Record<string, Answer>> = {}, options: object =
     close: async () => void notes.push("close"),
   };
   const engine = new Engine<never>({
-    settings: poolSettings({ name: "a", bind: "127.0.0.1", ...options }, []),
+    settings: poolSettings({ name: "a", bind: "127.0.0.1", insecure: true, ...options }, []),
     binding: {
       ...own,
       bound: { ...own, family: 4 },

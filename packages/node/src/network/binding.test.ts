@@ -25,7 +25,7 @@ const resolver = {
 };
 
 async function bound(options: object, isClient?: boolean): Promise<object> {
-  const settings: PoolSettings = poolSettings({ name: "a", ...options }, []);
+  const settings: PoolSettings = poolSettings({ name: "a", insecure: true, ...options }, []);
   let binding: Binding;
   try {
     binding = await openBinding(settings, resolver, undefined, isClient);

@@ -23,9 +23,16 @@ const write = (name: string, text: string) => {
 const missing = join(folder, "missing", "file");
 
 async function problems(options: object): Promise<string[]> {
-  const errors = await checkStart({ name: "a", ...options } as NodeOptions, features);
+  const errors = await checkStart({ name: "a", bind: "127.0.0.1", ...options } as NodeOptions, features);
   return errors.map((error) => errorText(error).replaceAll(folder, "FOLDER"));
 }
+
+test("an address beyond loopback needs a key or insecure", async () => {
+  expect(await problems({ bind: undefined })).toEqual([expect.stringMatching(/^BAD_KEY bind .*or set insecure/)]);
+  expect(await problems({ seeds: ["10.0.0.1"] })).toEqual([expect.stringMatching(/^BAD_KEY seeds\[0\] /)]);
+  expect(await problems({ bind: undefined, keys: [key] })).toEqual([]);
+  expect(await problems({ bind: undefined, insecure: true })).toEqual([]);
+});
 
 test("all wrong options are found at once, each with its own error", async () => {
   expect(

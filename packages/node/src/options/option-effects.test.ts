@@ -43,6 +43,8 @@ const given: readonly object[] = [
   { config: { probeIntervalMs: 0 } },
   { config: { probeIntervalMs: 1000, probeTimeoutMs: 1000 } },
   { config: { toString: 1 } },
+  { insecure: true },
+  { insecure: "true" },
   { verifyIncoming: false },
   { verifyIncoming: 0 },
   { verifyOutgoing: false },

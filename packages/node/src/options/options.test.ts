@@ -17,6 +17,7 @@ test("defaults", () => {
     lazySeeds: false,
     config: lanConfig,
     keys: [],
+    usesAccountKey: true,
     verifyIncoming: true,
     verifyOutgoing: true,
     label: "",
