@@ -29,8 +29,11 @@ const writer = (async () => {
 
 for await (const command of createInterface({ input: process.stdin })) {
   if (command === "rest") isWriting = false;
-  const keys = [...node.shared.entries()].map(([key]) => key).sort();
-  const data = { peers: node.alive().length, encrypted: node.stats().encrypted, count: counter.value(), keys };
+  const keys = node.shared
+    .entries()
+    .map(({ key }) => key)
+    .sort();
+  const data = { peers: node.alive().length, encrypted: node.stats().encrypted, count: Number(counter.value()), keys };
   console.log(`data ${JSON.stringify(data)}`);
 }
 isWriting = false;

@@ -100,7 +100,7 @@ test("a name is judged by its address when it is bound or dialled", async () => 
     const resolver = { addresses: async () => [address], services: async () => [] };
     return { ...systemPlatform(), resolver, bind: (settings) => openBinding(settings, resolver) };
   };
-  await expect(createNodeOn(resolving("0.0.0.0"), { bind: "localhost:0" })).rejects.toMatchObject(refusal("bind"));
+  await expect(createNodeOn(resolving("0.0.0.0"), { bind: "localhost:0" })).rejects.toThrow("it resolves to 0.0.0.0");
   await using seed = await createNode({ name: "seed", bind });
   await using node = await createNodeOn(resolving(loopback), { name: "node", bind });
   expect((await node.join([`seed.example:${seed.port}`])).contacted).toBe(1);

@@ -5,10 +5,10 @@
 
 import { type Endpoint, formatEndpoint, type SwimEvent } from "@hearsay/core";
 import { closedError } from "../api/errors.ts";
-import { dropText, dropTexts } from "../log/drop-text.ts";
+import { ACCOUNT_KEY_REMEDY, dropText, dropTexts } from "../log/drop-text.ts";
 import { isLoopback } from "../network/advertise.ts";
 import { lacksDescriptor, systemWords } from "../network/system-words.ts";
-import { ACCOUNT_KEY_REMEDY, beyondLoopback } from "../options/loopback-rule.ts";
+import { beyondLoopback } from "../options/loopback-rule.ts";
 import type { AddressWatch } from "./address-watch.ts";
 import type { JoinEngine, JoinOptions } from "./engine-options.ts";
 import { isKeyMismatch, type JoinFailure } from "./join-failure.ts";

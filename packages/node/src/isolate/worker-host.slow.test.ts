@@ -48,7 +48,7 @@ function begin(options: NodeOptions = {}) {
   const port = new FakePort();
   const { received } = port;
   const counters = new SharedArrayBuffer(8 * (MEASURES + packMeasures({}, initialMeasures(features)).length));
-  const settings = settingsOf({ name: "me", bind: `${loopback}:0`, profile: "local", ...options });
+  const settings = settingsOf({ name: "me", bind: `${loopback}:0`, profile: "local", insecure: true, ...options });
   const host = new WorkerHost(port as unknown as MessagePort, { settings, logging: true, counters }, features);
   let calls = 0;
   const send = (message: ToWorker) => void port.emit("message", message);
@@ -79,7 +79,13 @@ test("a call's changes come before its answer, and others when the main thread h
   const [first] = batches();
   expect([namesIn(first!), first!.coordinates.map(([name]) => name)]).toEqual([["me"], ["me"]]);
   const seed = `${first!.members[0]!.address}:${(started as { value: number }).value}`;
-  const other = await createNode({ name: "other", bind: `${loopback}:0`, profile: "local", seeds: [seed] });
+  const other = await createNode({
+    name: "other",
+    bind: `${loopback}:0`,
+    profile: "local",
+    seeds: [seed],
+    insecure: true,
+  });
   opened.push(other);
   await until(() => other.members().length === 2);
   await turns();

@@ -2,9 +2,8 @@
 
 import { type Endpoint, formatEndpoint, RateLimiter } from "@hearsay/core";
 import type { BaseEventMap, Logger } from "../api/api.ts";
-import { ACCOUNT_KEY_REMEDY } from "../options/loopback-rule.ts";
 import type { DropText, HasDropTexts } from "./drop-text.ts";
-import { dropText } from "./drop-text.ts";
+import { ACCOUNT_KEY_REMEDY, dropText } from "./drop-text.ts";
 
 const EVENT_INTERVAL_MS = 1000;
 const WARNING_INTERVAL_MS = 60_000;

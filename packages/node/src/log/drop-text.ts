@@ -12,6 +12,11 @@ export interface DropText {
   readonly losesData?: true;
 }
 
+/** For a peer that has no key, or a key other than that of this account. */
+export const ACCOUNT_KEY_REMEDY =
+  "this node has no key of its own, so it admits only processes of its account: " +
+  "give all members the same key, or set insecure if the pool has members without a key";
+
 export const normal = (cause: string): DropText => ({ cause, isNormal: true });
 const damaged = (what: string): DropText => ({
   cause: `${what}: it was corrupted, or another program sent it to this port`,

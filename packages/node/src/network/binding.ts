@@ -3,7 +3,6 @@
 import { addressBytes, mappedBytes } from "@hearsay/core";
 import { optionError, throwIfAborted } from "../api/errors.ts";
 import type { PoolSettings } from "../api/settings.ts";
-import { beyondLoopbackError } from "../options/loopback-rule.ts";
 import { allowedSource } from "./address-ranges.ts";
 import { findAddress, isLinkLocal, isLoopback, isWildcard, listeningAddresses } from "./advertise.ts";
 import { Driver, type DriverOptions, type MachineDriver } from "./driver.ts";
@@ -53,8 +52,10 @@ export async function openBinding(
     }
   };
   const bindAddress = await listenAddress(await lookUp("bind", settings.bindHost));
-  // A wrong hosts file can give `localhost` any address.
-  if (settings.usesAccountKey && !isLoopback(bindAddress)) throw beyondLoopbackError("bind", bindAddress);
+  if (settings.usesAccountKey && !isLoopback(bindAddress)) {
+    const hint = `it resolves to ${bindAddress}, so correct the hosts file, or use 127.0.0.1`;
+    throw optionError("bind", settings.bindHost, "must be a loopback address on a node without a key", { hint });
+  }
   const isIPv6Only = bindAddress.includes(":") && bindAddress !== "::";
   const advertised =
     settings.advertiseHost === undefined ? undefined : await lookUp("advertise", settings.advertiseHost, isIPv6Only);

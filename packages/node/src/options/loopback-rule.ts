@@ -14,11 +14,6 @@ export type NamedAddress = readonly [option: string, address: string];
 
 type Addresses = Pick<PoolSettings, "bindHost" | "advertiseHost" | "seeds">;
 
-/** For a peer that has another key than that of this account, or none. */
-export const ACCOUNT_KEY_REMEDY =
-  "this node has no key of its own, so it admits only processes of its account: " +
-  "give all members the same key, or set insecure if the pool has members without a key";
-
 /**
  * The settings with which a node starts: those of a node without a key get the account's key.
  * @param isSimulated no other process can reach a simulated network, so its nodes need neither loopback nor a key
@@ -65,7 +60,7 @@ export function loopbackHost(address: string): string | undefined {
   return target.address.includes(":") ? `[${target.address}]` : target.address;
 }
 
-export function beyondLoopbackError(option: string, address: string): NodeError {
+function beyondLoopbackError(option: string, address: string): NodeError {
   const isDefault = option === "bind" && address === "0.0.0.0";
   const message = `${option}: ${beyondLoopback(isDefault ? `${address} (the default)` : address)}`;
   return new NodeError("BAD_KEY", message, { option });

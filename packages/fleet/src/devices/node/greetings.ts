@@ -1,8 +1,8 @@
 /** Greets the home gateway of a device. A greeting exchanges reports, orders and the addresses of peers. */
 
 import { type Endpoint, emptyBytes, equalBytes, formatEndpoint } from "@hearsay/core";
+import { ACCOUNT_KEY_REMEDY } from "@hearsay/node/log/drop-text";
 import { resolveTarget } from "@hearsay/node/network/resolve";
-import { ACCOUNT_KEY_REMEDY } from "@hearsay/node/options/loopback-rule";
 import { DEFAULT_PORT } from "@hearsay/node/options/options";
 import { decodeGreetingReply, type GreetingReply } from "../protocol/messages.ts";
 import type { DeviceContext } from "./device-context.ts";
