@@ -13,6 +13,8 @@ RUN npm install -g "$(ls -v /tmp/hearsay-*.tgz | tail -1)" \
  && install -d -o node /var/lib/hearsay
 
 USER node
+# The secret that guards the RPC is in the home directory. The volume is writable also if the rest of the container is not.
+ENV HOME=/var/lib/hearsay
 VOLUME /var/lib/hearsay
 EXPOSE 7946/tcp 7946/udp
 

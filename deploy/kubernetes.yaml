@@ -36,7 +36,7 @@ spec:
         runAsNonRoot: true
         runAsUser: 1000
         fsGroup: 1000
-        # Otherwise each new pod would make the publisher's key readable for the group.
+        # Otherwise each new pod would make the publisher's key and the account's secret readable for the group.
         fsGroupChangePolicy: OnRootMismatch
         seccompProfile: { type: RuntimeDefault }
       containers:

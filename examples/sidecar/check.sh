@@ -6,7 +6,8 @@
 # the tag after a restart of the agent. Run the loop under a supervisor, because the tag keeps its last value if the loop ends.
 # docs/start/does-hearsay-fit.md#clients-of-a-sidecar shows how to start the agent.
 agent() {
-  curl --silent --show-error --fail --max-time 2 --header "Authorization: Bearer secret" "$@"
+  # The header goes through a pipe, because other accounts can read the command line of curl.
+  echo "Authorization: Bearer ${AGENT_TOKEN:?}" | curl --silent --show-error --fail --max-time 2 --header @- "$@"
 }
 while sleep 1; do
   up=no

@@ -26,7 +26,7 @@ func owner(key string) (member Member, err error) {
 	if err != nil {
 		return member, err
 	}
-	request.Header.Set("Authorization", "Bearer secret")
+	request.Header.Set("Authorization", "Bearer "+os.Getenv("AGENT_TOKEN"))
 	answer, err := http.DefaultClient.Do(request)
 	if err != nil {
 		return member, err

@@ -3,12 +3,14 @@
 It reads the list again after each member event, and after a restart of the agent.
 docs/start/does-hearsay-fit.md#clients-of-a-sidecar shows how to start the agent.
 """
-import json, sys, time
+import json, os, sys, time
 from http.client import HTTPException
 from urllib.request import Request, urlopen
 
+HEADERS = {"Authorization": "Bearer " + os.environ["AGENT_TOKEN"]}
+
 def ask(path):
-    request = Request("http://127.0.0.1:7374/v1/" + path, headers={"Authorization": "Bearer secret"})
+    request = Request("http://127.0.0.1:7374/v1/" + path, headers=HEADERS)
     # The timeout expires only if the agent hangs, because its streams are never silent for that long.
     return urlopen(request, timeout=60)
 
