@@ -107,7 +107,9 @@ async function startAgent(kind, index) {
   const host = `127.0.77.${index + 1}`;
   const [command, ...first] = kind === "serf" ? [serf ?? "serf"] : [process.execPath, hearsay];
   const args = ["agent", `-node=n${index}`, `-bind=${host}:7946`, `-rpc-addr=${host}:7373`, "-log-level=info"];
-  const child = spawn(command, [...first, ...args], { stdio: ["ignore", "pipe", "inherit"] });
+  const child = spawn(command, [...first, ...args, ...(kind === "serf" ? [] : ["-insecure"])], {
+    stdio: ["ignore", "pipe", "inherit"],
+  });
   /** Time of arrival of each event. @type {Map<string, number>} */
   const arrived = new Map();
   const agent = {

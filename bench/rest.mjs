@@ -33,7 +33,7 @@ const warmUpSeconds = Number(flags["warm-up"]);
 /** @param {string} serf
  *  @returns {Kind[]} */
 function kindsOf(serf) {
-  const agent = [process.execPath, join(root, "dist/bin.js"), "agent"];
+  const agent = [process.execPath, join(root, "dist/bin.js"), "agent", "-insecure"];
   const floor = [process.execPath, join(root, "bench/floor/rest.mjs")];
   return [
     { title: "bare Node.js", start: ({ address, peers }) => new Process([...floor, address, ...peers]) },

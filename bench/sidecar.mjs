@@ -69,8 +69,9 @@ const inProcess = `${member} const lookup = () => node.alive({ role: "web" });`;
 const overHttp = (port, keepAlive) => `
   const { Agent, get } = await import("node:http");
   const agent = new Agent({ keepAlive: ${keepAlive} });
+  const headers = { authorization: "Bearer sesame" };
   const lookup = () => new Promise((resolve, reject) => {
-    get({ port: ${port}, host: "127.0.0.1", path: "/v1/alive?tag=role=web", agent }, (response) => {
+    get({ port: ${port}, host: "127.0.0.1", path: "/v1/alive?tag=role=web", agent, headers }, (response) => {
       let text = "";
       response.setEncoding("utf8").on("data", (part) => (text += part)).on("end", () => resolve(JSON.parse(text).members));
     }).on("error", reject);
@@ -89,7 +90,9 @@ try {
   );
   console.log(`| \`node.alive()\` | ${await lookupCost(inProcess)} |`);
   const port = await freePort();
-  const { pid = 0 } = spawn(process.execPath, agent(`-http-addr=127.0.0.1:${port}`), { stdio: "ignore" });
+  const { pid = 0 } = spawn(process.execPath, agent(`-http-addr=127.0.0.1:${port}`, "-http-token=sesame"), {
+    stdio: "ignore",
+  });
   await sleep(2000);
   console.log(`| \`GET /v1/alive\` | ${await lookupCost(overHttp(port, true), pid)} |`);
   console.log(`| \`GET /v1/alive\`, each on a new connection | ${await lookupCost(overHttp(port, false), pid)} |`);

@@ -31,7 +31,16 @@ async function measure(program, hasUdp, serf) {
   const agents = [];
   for (const [i, { enter, address }] of network.hosts.entries()) {
     const joins = network.hosts.slice(0, i).map((host) => `-join=${host.address}`);
-    const { child } = new Process([...enter, ...program, "agent", `-node=m${i}`, `-bind=${address}`, ...joins]);
+    const { child } = new Process([
+      ...enter,
+      "env",
+      "HEARSAY_INSECURE=true",
+      ...program,
+      "agent",
+      `-node=m${i}`,
+      `-bind=${address}`,
+      ...joins,
+    ]);
     const agent = { child, log: "" };
     child.stdout.on("data", (text) => (agent.log += text));
     agents.push(agent);

@@ -34,7 +34,8 @@ export async function startAgent(command, args, folder) {
     `-snapshot=${join(folder, "snapshot")}`,
   ];
   const log = openSync(join(folder, "log"), "w");
-  const child = spawn(command, [...args, "agent", ...flags], { stdio: ["ignore", log, "inherit"] });
+  const env = { ...process.env, HEARSAY_INSECURE: "true" };
+  const child = spawn(command, [...args, "agent", ...flags], { env, stdio: ["ignore", log, "inherit"] });
   closeSync(log);
   await once(child, "spawn");
   process.once("exit", () => child.kill("SIGKILL"));

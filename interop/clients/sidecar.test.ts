@@ -5,7 +5,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
-import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import { afterAll, beforeAll, describe, expect, test, vi } from "vitest";
 import {
   type Agent,
   type AgentOptions,
@@ -32,15 +32,16 @@ describe.skipIf(!canNetns)("the clients of a sidecar", () => {
 
   /** Runs the commands of the page, without the flags that the pool sets. */
   async function startAgent(options: AgentOptions): Promise<Agent> {
-    const [, preparation, line] = /^(.*)\nhearsay agent (.*)$/m.exec(
+    const [, preparation, line] = /^(.*)\n\S+ hearsay agent (.*)$/m.exec(
       page.replaceAll("tags.json", `${folder}/tags.json`),
     )!;
     await promisify(execFile)("sh", ["-c", preparation!]);
-    const flags = line!.split(" ").filter((word) => !/^-(retry-join|encrypt)/.test(word));
+    const flags = line!.split(" ").filter((word) => !word.startsWith("-retry-join"));
     return pool.hearsay({ ...options, join: other, flags });
   }
 
   beforeAll(async () => {
+    vi.stubEnv("AGENT_TOKEN", (await runCli("hearsay", ["token", "http"])).trim());
     // In a namespace of their own, the examples can use the address that the page names.
     network = new Network(2);
     pool = new Pool("sidecar");
@@ -106,8 +107,16 @@ describe.skipIf(!canNetns)("the clients of a sidecar", () => {
   test("shell: another member lists the service while the service answers and its agent runs", async () => {
     const { name } = agent;
     const host = agent.host!;
+    const header = `Authorization: Bearer ${process.env.AGENT_TOKEN}`;
     async function isListed() {
-      const [enter, ...args] = [...other.host!.enter, "curl", "-sSf", "http://127.0.0.1:7374/v1/alive?tag=up=yes"];
+      const [enter, ...args] = [
+        ...other.host!.enter,
+        "curl",
+        "-sSf",
+        "-H",
+        header,
+        "http://127.0.0.1:7374/v1/alive?tag=up=yes",
+      ];
       return (await promisify(execFile)(enter!, args)).stdout.includes(`"${name}"`);
     }
     const untilListed = () => waitFor(isListed);

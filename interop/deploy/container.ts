@@ -14,6 +14,7 @@ export const canRunImage = canNetns && existsSync("/usr/bin/tini");
 const dockerfile = readFileSync(fileURLToPath(new URL("../../deploy/Dockerfile", import.meta.url)), "utf8");
 const instruction = (name: string): string => new RegExp(`^${name} (.*)$`, "m").exec(dockerfile)![1]!;
 const entrypoint: readonly string[] = JSON.parse(instruction("ENTRYPOINT"));
+const imageEnv = Object.fromEntries([instruction("ENV").split("=")]);
 export const healthCheck: readonly string[] = ["sh", "-c", instruction("HEALTHCHECK CMD")];
 
 export class Container implements Disposable {
@@ -25,6 +26,7 @@ export class Container implements Disposable {
   /** The id of process 1, as seen from outside. Undefined unless the container runs. */
   #pid: number | undefined;
   #starter: ChildProcess | undefined;
+  #env: Readonly<Record<string, string>> = {};
 
   /** @param config content of a file in /etc/hearsay */
   constructor(host: Host, hostname: string, config: object = {}) {
@@ -52,13 +54,14 @@ export class Container implements Disposable {
 
   /** Starts the agent's image. @param args arguments after the image's own */
   run(pool: Pool, args: readonly string[]): Promise<void> {
-    return this.start(pool, [...entrypoint, ...args], {});
+    return this.start(pool, [...entrypoint, ...args], imageEnv);
   }
 
   /** Starts a command as process 1. Resolves when the process exists or has ended: a short command fits between two polls. */
   async start(pool: Pool, command: readonly string[], env: Readonly<Record<string, string>>): Promise<void> {
     const starter = pool.run(this.#sandbox.line(command, { isInit: true, env }));
     this.#starter = starter;
+    this.#env = env;
     for (const stream of [starter.stdout!, starter.stderr!]) stream.on("data", (text) => (this.output += text));
     let hasEnded = false;
     this.ended = once(starter, "close").then(([code]) => {
@@ -89,7 +92,7 @@ export class Container implements Disposable {
 
   /** Runs a command in the container, like `docker exec`. Rejects if it fails. */
   async exec(command: readonly string[]): Promise<string> {
-    const [program, ...args] = execLine(this.#init, command);
+    const [program, ...args] = execLine(this.#init, command, this.#env);
     return (await promisify(execFile)(program!, args)).stdout;
   }
 

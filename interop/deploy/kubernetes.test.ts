@@ -147,7 +147,14 @@ describe.skipIf(!canRunImage)("the pods of the manifests", () => {
     await using pool = new Pool("kubernetes");
     const host = network.hosts[0]!;
     const flags = argsOf(host.address).filter((arg) => !arg.startsWith("-retry-join"));
-    const line = [...program("hearsay"), "agent", "-node=pod", "-http-token=secret", ...flags];
+    const line = [
+      ...program("hearsay"),
+      "agent",
+      "-node=pod",
+      "-http-token=secret",
+      `-encrypt=${Buffer.alloc(32, 1).toString("base64")}`,
+      ...flags,
+    ];
     const agent = pool.run([...host.enter, "python3", "-c", WITHOUT_IPV6, ...line]);
     let output = "";
     for (const stream of [agent.stdout!, agent.stderr!]) stream.on("data", (text) => (output += text));

@@ -59,7 +59,8 @@ export class Sandbox implements Disposable {
     this.write("opt/bin/node", "");
     this.write("opt/bin/hearsay", '#!/bin/sh\nexec node /opt/hearsay/dist/bin.js "$@"\n', 0o755);
     this.write("opt/hearsay/package.json", '{ "type": "module" }');
-    this.write("etc/passwd", `root:x:0:0::/root:/bin/sh\nhearsay:x:${USER_ID}:${USER_ID}::/var/lib/hearsay:/bin/sh\n`);
+    // The home directory does not exist, and the user cannot create it.
+    this.write("etc/passwd", `root:x:0:0::/root:/bin/sh\nhearsay:x:${USER_ID}:${USER_ID}::/home/hearsay:/bin/sh\n`);
     this.write("etc/group", `root:x:0:\nhearsay:x:${USER_ID}:\n`);
     this.write("etc/hosts", `127.0.0.1 localhost\n${host.address} ${hostname}\n`);
   }
@@ -120,7 +121,8 @@ const asUser = [
 ];
 
 /** The command line that runs `command` in the namespaces of a process, like `docker exec`. */
-export function execLine(pid: number, command: readonly string[]): readonly string[] {
+export function execLine(pid: number, command: readonly string[], env: RunOptions["env"] = {}): readonly string[] {
+  const variables = Object.entries({ PATH, ...env }).map((pair) => pair.join("="));
   const namespaces = ["--mount", "--uts", "--pid", "--net", "--root", "--wd"];
-  return ["nsenter", `--target=${pid}`, ...namespaces, "--", "env", "-i", `PATH=${PATH}`, ...asUser, ...command];
+  return ["nsenter", `--target=${pid}`, ...namespaces, "--", "env", "-i", ...variables, ...asUser, ...command];
 }

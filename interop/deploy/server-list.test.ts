@@ -67,7 +67,7 @@ test("the agent and the recipe omit a stopping server, and a member of an old re
     .replace("nginx -s reload", "");
   writeFileSync(join(folder, "upstream"), script);
   const filter = /-event-handler '(.*)=/.exec(page)![1];
-  const flags = [`-event-handler=${filter}=sh ${folder}/upstream`, `-http-addr=${address}:7374`];
+  const flags = [`-event-handler=${filter}=sh ${folder}/upstream`, `-http-addr=${address}:7374`, "-http-token=sesame"];
   const agent = await pool.hearsay({ address, flags, encrypt: key });
   function untilUpstream(...places: Place[]) {
     const read = () => readFileSync(join(folder, "upstream.conf"), { encoding: "utf8", flag: "a+" });
@@ -92,7 +92,10 @@ test("the agent and the recipe omit a stopping server, and a member of an old re
   await untilUpstream(staying);
   expect(await statusOf(stopping.name, agent)).toBe("alive");
   const onlyStaying = { members: [{ name: staying.name }] };
-  expect(await (await fetch(`http://${address}:7374/v1/alive?tag=role=web`)).json()).toMatchObject(onlyStaying);
+  const headers = { authorization: "Bearer sesame" };
+  expect(await (await fetch(`http://${address}:7374/v1/alive?tag=role=web`, { headers })).json()).toMatchObject(
+    onlyStaying,
+  );
   const printed = await runCli("hearsay", ["alive", `-rpc-addr=${agent.rpc}`, "-tag=role=web", "-format=json"]);
   expect(JSON.parse(printed)).toMatchObject(onlyStaying);
 

@@ -18,6 +18,9 @@ const hasSystemd = existsSync("/usr/bin/systemd-notify");
 const unitText = readFileSync(fileURLToPath(new URL("../../deploy/hearsay.service", import.meta.url)), "utf8");
 const unit = Object.fromEntries([...unitText.matchAll(/^(\w+)=(.*)$/gm)].map(([, key, value]) => [key!, value!]));
 
+const key = Buffer.alloc(32, 1).toString("base64");
+const env = Object.fromEntries([unit.Environment!.split("=")]);
+
 /** Prints each datagram that arrives at a Unix socket, which Node.js cannot receive. */
 const RECEIVER = `
   socket(S, AF_UNIX, SOCK_DGRAM, 0) and bind(S, sockaddr_un($ARGV[0])) or die $!;
@@ -49,7 +52,10 @@ class Service implements Disposable {
     this.#pool = pool;
     this.#host = host;
     this.#sandbox = new Sandbox(host, name);
-    this.#sandbox.write(`etc/${unit.ConfigurationDirectory}/agent.json`, JSON.stringify(config));
+    this.#sandbox.write(
+      `etc/${unit.ConfigurationDirectory}/agent.json`,
+      JSON.stringify({ ...config, encrypt_key: key }),
+    );
   }
 
   path(inside: string): string {
@@ -63,14 +69,17 @@ class Service implements Disposable {
     receiver.stdout!.on("data", (text) => (this.notifications += text));
     await waitFor(() => this.notifications.includes("listening"));
     const command = ["sh", "-c", output, "sh", ...unit.ExecStart!.split(" ")];
-    const child = this.#pool.run(this.#sandbox.line(command, { env: { NOTIFY_SOCKET: "/run/notify" } }));
+    const child = this.#pool.run(this.#sandbox.line(command, { env: { ...env, NOTIFY_SOCKET: "/run/notify" } }));
     for (const stream of [child.stdout!, child.stderr!]) stream.on("data", (text) => (this.output += text));
     return child;
   }
 
   /** Runs the lines `ExecReload` in order, as `systemctl reload` does. Rejects at the first line that fails. */
   async reload(main: ChildProcess, config: object): Promise<void> {
-    this.#sandbox.write(`etc/${unit.ConfigurationDirectory}/agent.json`, JSON.stringify(config));
+    this.#sandbox.write(
+      `etc/${unit.ConfigurationDirectory}/agent.json`,
+      JSON.stringify({ ...config, encrypt_key: key }),
+    );
     for (const [, line] of unitText.matchAll(/^ExecReload=(.*)$/gm)) {
       const [command, ...args] = this.#sandbox.line(line!.replace("$MAINPID", `${main.pid}`).split(" "));
       await promisify(execFile)(command!, args);
@@ -89,7 +98,7 @@ describe.skipIf(!canNetns || !hasSystemd)("the systemd unit", () => {
   beforeAll(async () => {
     network = new Network(1 + outputs.length);
     pool = new Pool("systemd");
-    peer = await pool.hearsay({ host: network.hosts[0]! });
+    peer = await pool.hearsay({ host: network.hosts[0]!, encrypt: key });
   });
   afterAll(async () => {
     await pool[Symbol.asyncDispose]();

@@ -38,10 +38,12 @@ describe.skipIf(prometheus === undefined)("metrics read by Prometheus", () => {
   let program: Awaited<ReturnType<typeof startProgram>> | undefined;
 
   beforeAll(async () => {
+    const settings = join(folder, "agent.json");
+    writeFileSync(settings, JSON.stringify({ http_metrics_token: token }));
     const start = (seed?: Agent) => {
       const { name, address } = pool.place("agent");
       const flags = [`-http-addr=${address}:${httpPort}`, "-beacon-interval=500ms", "-profile=local"];
-      flags.push(`-http-token=${token}`);
+      flags.push(`-config-file=${settings}`);
       // Some metrics are about bridges to other zones.
       flags.push(
         "-tag=zone=eu",

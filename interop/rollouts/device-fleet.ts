@@ -58,6 +58,7 @@ async function run(pool: Pool, folder: string, options: FleetOptions): Promise<v
     const device = pool.run([
       ...program("hearsay"),
       "device",
+      "-insecure",
       `-name=${name}`,
       `-folder=${join(folder, name, "files")}`,
       `-bind=${address}`,

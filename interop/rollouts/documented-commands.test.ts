@@ -32,7 +32,10 @@ function terminal(pool: Pool) {
   );
   const run = (script: string) => {
     const own = script
-      .replace(/^hearsay agent( -bind=\S+)?/m, `exec hearsay agent -bind=${address} -rpc-addr=${address}:7373`)
+      .replace(
+        /^(\S+=\S+ )?hearsay agent( -bind=\S+)?/m,
+        `exec env $1hearsay agent -bind=${address} -rpc-addr=${address}:7373`,
+      )
       .replace(/^(\S+) hearsay device /m, `exec env $1 hearsay device -bind=${address} -period=2s `);
     const child = pool.run([
       "sh",

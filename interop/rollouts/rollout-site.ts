@@ -76,6 +76,7 @@ export class Site implements AsyncDisposable {
     const device = this.pool.run([
       ...(checkout ? [process.execPath, join(checkout, "dist/bin.js")] : program("hearsay")),
       "device",
+      ...(checkout ? [] : ["-insecure"]),
       `-name=${name}`,
       `-folder=${this.path(name, "files")}`,
       `-join=${gateway.gossip}`,

@@ -5,7 +5,8 @@ import { type Agent, mendedMs, Pool, runCli, sleep, waitFor } from "../harness.t
 const cli = (agent: Agent, command: string, ...words: string[]) =>
   runCli("hearsay", [...command.split(" "), `-rpc-addr=${agent.rpc}`, ...words]);
 
-const get = (address: string, path: string) => fetch(`http://${address}:7374${path}`).catch(() => undefined);
+const get = (address: string, path: string) =>
+  fetch(`http://${address}:7374${path}`, { headers: { authorization: "Bearer sesame" } }).catch(() => undefined);
 
 /** The values of the shared key and of the counter at an agent, read at the same moment. */
 function dataAt(address: string): Promise<unknown[]> {
@@ -28,7 +29,11 @@ export async function rollingRestart(rounds: number, checkout?: string): Promise
   await using pool = new Pool("ready");
   const places = [0, 1, 2].map(() => pool.place("hearsay"));
   const start = (i: number, options: { checkout?: string } = {}) => {
-    const flags = [`-http-addr=${places[i]!.address}`, ...places.map(({ address }) => `-retry-join=${address}`)];
+    const flags = [
+      `-http-addr=${places[i]!.address}`,
+      "-http-token=sesame",
+      ...places.map(({ address }) => `-retry-join=${address}`),
+    ];
     return pool.hearsay({ ...places[i]!, ...options, flags: [...flags, ...(i === 2 ? ["-isolate"] : [])] });
   };
   const agents: Agent[] = [];

@@ -73,3 +73,11 @@ test("the firewall rules open each port range that a sample binds", () => {
     }
   }
 });
+
+test("no sample passes a secret as a flag", () => {
+  const lines = [...pages, ...filesIn("deploy", /\.|Dockerfile/)].flatMap((path) => {
+    const text = read(path);
+    return (path.endsWith(".md") ? (text.match(/^```.*?^```/gms) ?? []).join("\n") : text).split("\n");
+  });
+  expect(lines.filter((line) => / -(encrypt|rpc-auth|http-token|install|use)[= ](?!-)/.test(line))).toEqual([]);
+});

@@ -13,6 +13,7 @@ import { recording } from "./recording.ts";
 import { ROUTES } from "./routes.ts";
 
 export const TOKEN = "sesame";
+export const METRICS_TOKEN = "only-metrics";
 
 const router = new Router(ROUTES);
 
@@ -46,13 +47,19 @@ export class HttpTest implements AsyncDisposable {
   /** A server with a token, for the first of `members`. `calls` gets the calls of the agent and its node. */
   static async start({
     members = ["a"] as readonly MemberOptions[],
-    token = TOKEN,
     idleTimeoutMs = 60_000,
     maxConnections = 1000,
     calls = [] as string[],
   } = {}): Promise<HttpTest> {
     const host = await TestHost.start(...members);
-    const options = { host: "127.0.0.1", port: 0, token, idleTimeoutMs, maxConnections };
+    const options = {
+      host: "127.0.0.1",
+      port: 0,
+      token: TOKEN,
+      metricsToken: METRICS_TOKEN,
+      idleTimeoutMs,
+      maxConnections,
+    };
     return new HttpTest(host, await HttpServer.listen(recording(host, calls), options));
   }
 

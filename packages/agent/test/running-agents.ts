@@ -1,4 +1,5 @@
 /** Runs command lines in this process with real agents on loopback, and returns their output. */
+import { accountSecret } from "@hearsay/node/keys/account-secret";
 import { expect } from "vitest";
 // Loaded here rather than in the first test that starts an agent, whose time it would take.
 import "../src/cli/commands/agent.ts";
@@ -13,6 +14,8 @@ export interface Run {
 export const settings = {
   /** Whether the running command may end this process. */
   ownsProcess: false,
+  /** The variables of the next commands. */
+  env: {} as Readonly<Record<string, string>>,
 };
 
 export function cli(...argv: string[]): Run {
@@ -24,7 +27,7 @@ export function cli(...argv: string[]): Run {
     err: (text) => {
       run.err += text;
     },
-    env: {},
+    env: settings.env,
     ownsProcess: settings.ownsProcess,
   });
   return run;
@@ -68,6 +71,11 @@ export async function failure(...argv: string[]): Promise<string> {
   expect(await run.code).toBe(1);
   expect(run.err).toMatch(/^[^\n]+\n$/);
   return run.err.trimEnd();
+}
+
+/** `fetch` with the account's HTTP token. */
+export function fetchWithToken(url: string, { method = "GET", headers = {} } = {}): Promise<Response> {
+  return fetch(url, { method, headers: { authorization: `Bearer ${accountSecret("http")}`, ...headers } });
 }
 
 /** Sends a signal to all agents of this process. */

@@ -71,3 +71,27 @@ test.skipIf(!built)(
     expect(readFileSync(`/proc/${child.pid}/cmdline`, "utf8")).toContain(words.join("\0"));
   },
 );
+
+test.skipIf(!built)(
+  "an agent removes secrets from its command line, and keeps its name",
+  needsLinux("/proc"),
+  async () => {
+    const folder = mkdtempSync(join(tmpdir(), "hearsay-link-"));
+    const link = join(folder, "serf");
+    symlinkSync(join(root, "dist/bin.js"), link);
+    const key = Buffer.alloc(32, 1).toString("base64");
+    const open = ["agent", "-bind=127.0.0.1:0", "-rpc-addr=127.0.0.1:0"];
+    const child = spawn(process.execPath, [link, ...open, "-encrypt", key, "--rpc-auth=one", "-http-token=a=two"]);
+    const exited = once(child, "exit");
+    onTestFinished(async () => {
+      child.kill("SIGKILL");
+      await exited;
+      rmSync(folder, { recursive: true });
+    });
+    await once(child.stdout, "data");
+    expect(readFileSync(`/proc/${child.pid}/comm`, "utf8")).toBe("serf\n");
+    expect(readFileSync(`/proc/${child.pid}/cmdline`, "utf8").replaceAll("\0", "")).toBe(
+      `${process.execPath} serf ${open.join(" ")} -encrypt * --rpc-auth=* -http-token=*`,
+    );
+  },
+);

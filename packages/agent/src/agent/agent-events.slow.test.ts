@@ -285,7 +285,9 @@ test("refused before anything starts", async () => {
   await expect(start({ nodeName: "a_b", validateNodeNames: true })).rejects.toThrow('-node: "a_b" is not a valid name');
   expect(started).not.toHaveBeenCalled();
   started.mockRestore();
-  await expect(start({ discover: "x", mdnsInterface: "nowhere9" })).rejects.toThrow(/^-discover: .*nowhere9/);
+  await expect(start({ discover: "x", insecure: true, mdnsInterface: "nowhere9" })).rejects.toThrow(
+    /^-discover: .*nowhere9/,
+  );
   // Only in this case was a node started.
   expect(pool.calls).toEqual([["close"]]);
 });

@@ -73,10 +73,10 @@ test("a closing agent receives no events that its handlers would not get", async
 });
 
 test("the address chosen for a wildcard is logged, a given one is not", async () => {
-  const [a, log] = await start({ bind: "0.0.0.0:0" });
+  const [a, log] = await start({ bind: "0.0.0.0:0", insecure: true });
   const address = `${a.node.address}:${a.node.port}`;
   expect(log()).toContain(`agent: advertising ${address} (set -advertise to choose another)`);
-  const [, given] = await start({ bind: "0.0.0.0:0", advertise: loopback });
+  const [, given] = await start({ bind: "0.0.0.0:0", insecure: true, advertise: loopback });
   expect(given()).not.toContain("advertising");
   const [, bound] = await start({});
   expect(bound()).not.toContain("advertising");

@@ -34,7 +34,8 @@ afterEach(async () => {
   agent = undefined;
 });
 
-const config = (layer: ConfigLayer) => mergeConfig([{ nodeName: "me", rpcAddr: "127.0.0.1:0", ...layer }]);
+const config = (layer: ConfigLayer) =>
+  mergeConfig([{ nodeName: "me", rpcAddr: "127.0.0.1:0", insecure: true, ...layer }]);
 
 async function start(layer: ConfigLayer = {}): Promise<Agent> {
   const write = (line: string) => void (text += line);
@@ -151,21 +152,6 @@ test("the HTTP server cannot start: nothing else remains", async () => {
   expect([pool.calls, node.eventNames()]).toEqual([[["close"]], ["error"]]);
 });
 
-test("a warning if other machines can reach the RPC server without a token", async () => {
-  const listen = RpcServer.listen.bind(RpcServer);
-  vi.spyOn(RpcServer, "listen").mockImplementation(async (host, options) =>
-    Object.defineProperty(await listen(host, options), "address", { value: "10.0.0.1" }),
-  );
-  await (await start()).close();
-  expect(text).toMatch(
-    /\[WARN\] agent: the RPC server at 10\.0\.0\.1:\d+ is reachable from other machines and requires no/,
-  );
-  text = "";
-  node = await startNode("me");
-  await start({ rpcAuth: "sesame" });
-  expect(text).not.toContain("WARN");
-});
-
 test("a closed agent leaves no listeners and servers", async () => {
   const started = await start({ rpcAddr: `${loopback}:0`, httpAddr: `${loopback}:0` });
   const port = Number(started.rpcAddress.split(":")[1]);
@@ -181,8 +167,9 @@ test("a client that still reads an answer over HTTP gets the rest, and does not 
   // More than the system buffers for a connection.
   const large = Array.from({ length: 140 }, (_, i) => memberRecord(`x${i}`, { tags: { a: "x".repeat(100_000) } }));
   showMembers(node, [...node.members(), ...large]);
-  const started = await start({ httpAddr: `${loopback}:0` });
-  const [response] = await once(get(`${started.httpUrl}/v1/members`), "response");
+  const started = await start({ httpAddr: `${loopback}:0`, httpToken: "sesame" });
+  const headers = { authorization: "Bearer sesame" };
+  const [response] = await once(get(`${started.httpUrl}/v1/members`, { headers }), "response");
   suspendCloseLimits();
   const close = vi.spyOn(node, "close");
   const closed = started.close();

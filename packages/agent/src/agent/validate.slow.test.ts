@@ -83,6 +83,10 @@ const refused: readonly Readonly<Record<string, unknown>>[] = [
   { rpc_addr: "a:b:c" },
   { rpc_auth: 5 },
   { http_addr: "0.0.0.0:0" },
+  { http_addr: "0.0.0.0:0", insecure: true },
+  { http_addr: "127.0.0.1:0", http_token: "x", http_metrics_token: "x" },
+  { rpc_addr: "0.0.0.0:0" },
+  { bind: "0.0.0.0:0" },
   { http_addr: "a:b:c" },
   { tags: { a: 1 } },
   { tags: ["a"] },
@@ -225,7 +229,7 @@ test("warnings do not refuse the configuration", async () => {
 
 test("the settings of discovery are checked, although nothing is sent", async () => {
   const problemsOf = async (settings: object) =>
-    (await validate([put("agent.json", { ...HERE, ...settings })])).problems;
+    (await validate([put("agent.json", { ...HERE, insecure: true, ...settings })])).problems;
   expect(await problemsOf({ discover: "a..b" })).toEqual([
     expect.stringMatching(/:1:\d+: "discover": .*empty DNS labels, received "a\.\.b"/),
   ]);

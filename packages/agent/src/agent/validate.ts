@@ -8,6 +8,7 @@ import { UsageError } from "../cli/spec.ts";
 import { type AgentConfig, ConfigError, contradictions, mergeLayers, settingTable } from "../config/config.ts";
 import { type ConfigFile, jsonFiles, readConfigFile } from "../config/config-files.ts";
 import { inFlagWords, inKeyWords, settingIn } from "../config/flag-words.ts";
+import { checkDiscoveryHasKey } from "../config/loopback-rule.ts";
 import { bindAddress, nodeOptions } from "../config/node-options.ts";
 import { settingWarnings } from "../config/setting-effects.ts";
 import { tagsAtStart } from "../config/tags-file.ts";
@@ -84,6 +85,7 @@ async function checkHttp(config: AgentConfig): Promise<void> {
 async function checkDiscover(config: AgentConfig): Promise<void> {
   const { discover: cluster, nodeName = hostname(), mdnsInterface = config.interfaceName } = config;
   if (cluster === undefined) return;
+  checkDiscoveryHasKey(config);
   const { checkDiscovery } = await import("../discovery/discovery.ts");
   try {
     const interfaceName = mdnsInterface === undefined ? {} : { interfaceName: mdnsInterface };

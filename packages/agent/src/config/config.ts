@@ -40,10 +40,6 @@ export function settingTable(groups: readonly SettingGroup[]): SettingTable {
   return { entries: Object.entries(agentSettings).flatMap((entry) => [entry, ...following(entry[0])]), groups };
 }
 
-/** Whether the agent stays on loopback and encrypts with its account's key. */
-export const usesAccountKey = ({ encryptKey, keyringFile, insecure }: AgentConfig): boolean =>
-  encryptKey === undefined && keyringFile === undefined && !insecure;
-
 export const valueIn = (config: AgentConfig, name: string): unknown => config[name as keyof AgentConfig];
 
 /** An invalid setting: one line that names the setting and its file or flag. */
@@ -128,30 +124,21 @@ export function configWarnings(config: AgentConfig, layers: readonly ConfigLayer
 const NO_METRICS = 'has no effect: the agent does not push metrics; read them with "hearsay info"';
 
 const ownRules: SettingGroup = {
-  contradictions(config) {
-    const { encryptKey, keyringFile, discover, mdnsInterface, mdnsDisableIpv4, mdnsDisableIpv6 } = config;
-    return [
-      encryptKey !== undefined &&
-        keyringFile !== undefined && [
-          "encryptKey",
-          "Encryption key not allowed while using a keyring: use -encrypt or -keyring-file, not both",
-        ],
-      mdnsInterface !== undefined &&
-        discover === undefined && [
-          "mdnsInterface",
-          "mDNS interface specified without enabling mDNS discovery: set -discover as well",
-        ],
-      discover !== undefined &&
-        mdnsDisableIpv4 &&
-        mdnsDisableIpv6 && ["mdnsDisableIpv6", "Invalid mDNS configuration: both IPv4 and IPv6 are disabled"],
-      discover !== undefined &&
-        usesAccountKey(config) && [
-          "discover",
-          '-discover uses the local network, and no key is set; put a key from "hearsay keygen" into HEARSAY_ENCRYPT_KEY, ' +
-            "use -join with a loopback address, or set -insecure if the pool has members without a key",
-        ],
-    ];
-  },
+  contradictions: ({ encryptKey, keyringFile, discover, mdnsInterface, mdnsDisableIpv4, mdnsDisableIpv6 }) => [
+    encryptKey !== undefined &&
+      keyringFile !== undefined && [
+        "encryptKey",
+        "Encryption key not allowed while using a keyring: use -encrypt or -keyring-file, not both",
+      ],
+    mdnsInterface !== undefined &&
+      discover === undefined && [
+        "mdnsInterface",
+        "mDNS interface specified without enabling mDNS discovery: set -discover as well",
+      ],
+    discover !== undefined &&
+      mdnsDisableIpv4 &&
+      mdnsDisableIpv6 && ["mdnsDisableIpv6", "Invalid mDNS configuration: both IPv4 and IPv6 are disabled"],
+  ],
   warnings: (config) => [
     config.rejoinAfterLeave &&
       config.snapshotPath === undefined &&

@@ -46,6 +46,8 @@ const examples: Readonly<Record<string, readonly [value: unknown, changes: Parti
   rpc_auth: ["x", { rpcAuth: "x" }],
   http_addr: ["x", { httpAddr: "x" }],
   http_token: ["x", { httpToken: "x" }],
+  http_metrics_token: ["x", { httpMetricsToken: "x" }],
+  insecure: [true, { insecure: true }],
   protocol: [4, { protocol: 4 }],
   profile: ["wan", { profile: "wan" }],
   start_join: [["x"], { startJoin: ["x"] }],

@@ -42,12 +42,13 @@ test("the page has each error code with its status", () => {
 const hasCurl = spawnSync("curl", ["--version"]).status === 0;
 
 test.skipIf(!hasCurl)("the commands of the page work", async () => {
-  const running = await agent("-http-addr=127.0.0.1:0", "-http-token=secret");
+  const running = await agent("-http-addr=127.0.0.1:0");
   await expect.poll(() => running.out).toMatch(/HTTP API at \S+/);
   const [, url] = /HTTP API at (\S+)/.exec(running.out)!;
   const [, commands] = /^## Examples\n\n```sh\n(.*?)^```/ms.exec(page)!;
   const lines = commands!.replaceAll("http://127.0.0.1:7374", url!).split("\n");
-  const setup = lines.filter((line) => /^\w+=/.test(line)).join("\n");
+  const hearsay = `hearsay() { test "$*" = "token http" && echo ${accountSecret("http")}; }`;
+  const setup = [hearsay, ...lines.filter((line) => /^\w+=/.test(line)), "trap 'rm \"$file\"' EXIT"].join("\n");
   const calls = lines.filter((line) => line.startsWith("curl "));
   expect(calls.length).toBeGreaterThan(5);
   for (const call of calls) {
@@ -63,7 +64,7 @@ test.skipIf(!hasCurl)("the page's stream shows events", async () => {
   await expect.poll(() => running.out).toMatch(/HTTP API at \S+/);
   const [, url] = /HTTP API at (\S+)/.exec(running.out)!;
   const [, command] = /^## Streams\n\n```sh\n(.*?)^```/ms.exec(page)!;
-  const script = `url=${url}/v1\nauth=x:\nexec ${command!.trim()}`;
+  const script = `url=${url}/v1\nauth="Authorization: Bearer ${accountSecret("http")}"\nexec ${command!.trim()}`;
   const curl = spawn("sh", ["-c", script], { stdio: ["ignore", "pipe", "ignore"] });
   try {
     // The first line names the position of the client.
@@ -75,7 +76,7 @@ test.skipIf(!hasCurl)("the page's stream shows events", async () => {
 });
 
 test("the page's program works", async () => {
-  const running = await agent("-node=a", "-http-addr=127.0.0.1:0", "-http-token=secret");
+  const running = await agent("-node=a", "-http-addr=127.0.0.1:0");
   await agent("-node=b", "-tag=role=web", `-join=${running.gossip}`);
   await expect.poll(() => running.out).toMatch(/HTTP API at \S+/);
   const [, url] = /HTTP API at (\S+)/.exec(running.out)!;

@@ -18,8 +18,8 @@ const send = (method: string, path: string, headers = {}) =>
   fetch(agent.server.url + path, { method, headers: { authorization, ...headers } });
 
 /** Sends the lines unchanged, which `fetch` does not. Returns the status and the body. */
-async function raw(target: string, headers = ["host: localhost"], { server } = agent): Promise<string> {
-  const socket = connect(server.port, "127.0.0.1");
+async function raw(target: string, headers = ["host: localhost"]): Promise<string> {
+  const socket = connect(agent.server.port, "127.0.0.1");
   const lines = [`GET ${target} HTTP/1.1`, ...headers, `authorization: ${authorization}`, "connection: close"];
   socket.write(`${lines.join("\r\n")}\r\n\r\n`);
   return (await text(socket)).replace(/^HTTP\/1.1 (\d+).*?\r\n\r\n/s, "$1 ");
@@ -68,10 +68,10 @@ describe("targets", () => {
   });
 
   test("the host of an absolute target replaces the Host header, and two headers are refused", async () => {
-    await using open = await HttpTest.start({ token: "" });
-    expect(await raw("http://pool.example/v1/self", ["host: localhost"], open)).toMatch(/^421 /);
-    expect(await raw("http://localhost/v1/self", ["host: pool.example"], open)).toMatch(/^200 /);
-    expect(await raw("/v1/self", ["host: localhost", "host: pool.example"], open)).toMatch(/^400 .*one Host/);
+    const origin = "origin: http://localhost";
+    expect(await raw("http://pool.example/v1/self", ["host: localhost", origin])).toMatch(/^403 /);
+    expect(await raw("http://localhost/v1/self", ["host: pool.example", origin])).toMatch(/^200 /);
+    expect(await raw("/v1/self", ["host: localhost", "host: pool.example"])).toMatch(/^400 .*one Host/);
   });
 });
 

@@ -17,7 +17,7 @@ const host = () => TestHost.start("a");
 test("HTTP", async () => {
   const create = vi.spyOn(http, "createServer");
   syncBuiltinESMExports();
-  await using _ = await HttpServer.listen(await host(), { host: "127.0.0.1", port: 0, token: "" });
+  await using _ = await HttpServer.listen(await host(), { host: "127.0.0.1", port: 0, token: "sesame" });
   const [options] = create.mock.calls[0] as unknown as [object];
   expect(options).toMatchObject({ maxHeaderSize: 65_536, headersTimeout: 10_000, requestTimeout: 30_000 });
   // Node.js applies both time limits only in this interval.
@@ -45,7 +45,7 @@ test.each([
     const agent = await host();
     const errors: unknown[] = [];
     agent.log.error = (fields, message) => void errors.push([message, fields]);
-    const at = { host: "127.0.0.1", port: 0, token: "" };
+    const at = { host: "127.0.0.1", port: 0, token: "sesame" };
     await using _server = await (from === http ? HttpServer : RpcServer).listen(agent, at);
     (create.mock.results[0]!.value as net.Server).emit("error", new Error("accept EMFILE"));
     expect(errors).toEqual([line]);

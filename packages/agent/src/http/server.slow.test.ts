@@ -6,15 +6,16 @@ import { text } from "node:stream/consumers";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { afterAll, describe, expect, test, vi } from "vitest";
 import { suspendCloseLimits } from "../../test/close-limits.ts";
-import { HttpTest, TOKEN } from "../../test/http-server.ts";
+import { HttpTest, METRICS_TOKEN, TOKEN } from "../../test/http-server.ts";
 import { memberRecord, showMembers } from "../../test/members.ts";
 import { ROUTES } from "../../test/routes.ts";
+import { HttpServer } from "./server.ts";
 
 const guarded = await HttpTest.start();
-const open = await HttpTest.start({ token: "" });
-afterAll(() => Promise.all([guarded.server.close(), open.server.close()]));
+afterAll(() => guarded.server.close());
 
 const noToken = { headers: { authorization: "" } };
+const withToken = { headers: { authorization: `Bearer ${TOKEN}` } };
 
 describe("access", () => {
   test.each([
@@ -36,11 +37,11 @@ describe("access", () => {
   });
 
   /** `fetch` sets some of these headers itself. */
-  const statusFor = (headers: Readonly<Record<string, string>>, { server } = open) =>
+  const statusFor = (headers: Readonly<Record<string, string>>) =>
     new Promise((resolve, reject) => {
       const path = "/v1/members";
       request(
-        { host: "127.0.0.1", port: server.port, path, headers: { authorization: `Bearer ${TOKEN}`, ...headers } },
+        { host: "127.0.0.1", port: guarded.server.port, path, headers: { ...withToken.headers, ...headers } },
         (response) => {
           response.resume();
           resolve(response.statusCode);
@@ -59,10 +60,11 @@ describe("access", () => {
       { "sec-fetch-site": "same-origin", "sec-fetch-mode": "cors" },
       { "sec-fetch-site": "cross-site", "sec-fetch-mode": "navigate" },
     ] as Record<string, string>[];
-    for (const headers of accepted) expect(await statusFor(headers, guarded), JSON.stringify(headers)).toBe(200);
+    for (const headers of accepted) expect(await statusFor(headers), JSON.stringify(headers)).toBe(200);
   });
 
   test.each([
+    ["pool.example", "https://pool.example", undefined, 200],
     ["pool.example", "https://pool.example:8443", "same-origin", 200],
     ["[::1]", "https://[::1]:8443", "same-origin", 200],
     ["pool.example", "https://pool.example:8443", "same-site", 403],
@@ -71,33 +73,39 @@ describe("access", () => {
     ["pool.example", "https://other.example:8443", "same-origin", 403],
     ["pool.example", "null", "same-origin", 403],
   ])("behind a proxy: Host %s, Origin %s, Sec-Fetch-Site %s", async (host, origin, site, status) => {
-    expect(await statusFor({ host, origin, ...(site && { "sec-fetch-site": site }) }, guarded)).toBe(status);
+    expect(await statusFor({ host, origin, ...(site && { "sec-fetch-site": site }) })).toBe(status);
   });
 
-  test("refuses a foreign name for a loopback address (DNS rebinding)", async () => {
-    for (const host of ["rebound.example", "127.0.0.1.example:80", "localhost.example"]) {
-      expect(await statusFor({ host }), host).toBe(421);
+  /** The routes that do not refuse this header. */
+  async function openTo({ headers }: typeof noToken): Promise<string[]> {
+    const open: string[] = [];
+    for (const { method, path } of ROUTES) {
+      const response = await fetch(guarded.server.url + path.replace(/\{\w+\}/g, "a"), { method, headers });
+      await response.body?.cancel();
+      if (response.status !== 401) open.push(`${method} ${path}`);
     }
-    for (const host of ["localhost", "Agent.localhost:7374", "127.0.0.1:7374", "[::1]:7374"]) {
-      expect(await statusFor({ host }), host).toBe(200);
-    }
-    // With a token, a proxy may pass on the name under which its clients know it.
-    const proxied = { host: "pool.example", origin: "https://pool.example" };
-    expect(await statusFor(proxied, guarded)).toBe(200);
+    return open.sort();
+  }
+  const PUBLIC = ["GET /livez", "GET /openapi.json", "GET /readyz"];
+
+  test("without a token, only the probes and the description answer", async () => {
+    expect(await openTo(noToken)).toEqual(PUBLIC);
   });
 
-  test("without a token, the API can only be read", async () => {
-    expect(await open.ask("GET /v1/members", noToken)).toMatchObject({ status: 200 });
-    const body = { name: "deploy" };
-    expect(await open.ask("POST /v1/events", { ...noToken, body })).toMatchObject({
-      status: 403,
-      body: { code: "READ_ONLY" },
-    });
-    for (const route of ["GET /v1/reachability", "GET /v1/keys", "GET /v1/channels/c"]) {
-      expect(await open.ask(route, noToken), route).toMatchObject({ status: 403, body: { code: "READ_ONLY" } });
-    }
-    expect(open.pool.calls).toEqual([]);
+  test("the metrics token also opens the metrics and the targets, and no other route", async () => {
+    const metrics = { headers: { authorization: `Bearer ${METRICS_TOKEN}` } };
+    expect(await openTo(metrics)).toEqual([...PUBLIC, "GET /metrics", "GET /v1/targets"].sort());
+    const { body } = await guarded.ask("GET /v1/members", metrics);
+    expect(body.message).toBe("the metrics token opens only /metrics and /v1/targets");
   });
+
+  test.each(["Bearer", "Bearer ", "x"])(
+    "the header %j does not match a missing metrics token",
+    async (authorization) => {
+      await using server = await HttpServer.listen(guarded.host, { host: "127.0.0.1", port: 0, token: TOKEN });
+      expect((await fetch(`${server.url}/metrics`, { headers: { authorization } })).status).toBe(401);
+    },
+  );
 });
 
 describe("requests with mistakes", () => {
@@ -167,7 +175,7 @@ test("the longest timeout of a query, and the largest relay factor", async () =>
 });
 
 test("answers may not be kept by caches, nor taken for another type", async () => {
-  const response = await fetch(`${open.server.url}/v1/members`);
+  const response = await fetch(`${guarded.server.url}/v1/members`, withToken);
   expect(Object.fromEntries(response.headers)).toMatchObject({
     "content-type": "application/json",
     "cache-control": "no-store",
@@ -219,7 +227,7 @@ test("a client that never completes a refused body is disconnected after 5 s", a
 test("an invalid path, and metrics with Serf's names", async () => {
   const answer = (path: string) =>
     new Promise<string>((resolve, reject) => {
-      request({ host: "127.0.0.1", port: open.server.port, path }, async (response) => {
+      request({ host: "127.0.0.1", port: guarded.server.port, path, ...withToken }, async (response) => {
         resolve(`${response.statusCode} ${response.headers["content-type"]} ${await text(response)}`);
       })
         .on("error", reject)
@@ -232,7 +240,7 @@ test("an invalid path, and metrics with Serf's names", async () => {
 
 test("HEAD is answered like GET, without a body, also for a stream", async () => {
   for (const path of ["/v1/members", "/v1/events"]) {
-    const response = await fetch(`${open.server.url}${path}`, { method: "HEAD" });
+    const response = await fetch(`${guarded.server.url}${path}`, { method: "HEAD", ...withToken });
     expect([response.status, await response.text()]).toEqual([200, ""]);
   }
 });

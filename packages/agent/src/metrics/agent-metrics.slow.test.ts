@@ -3,7 +3,7 @@ import { createServer } from "node:net";
 import { createNode, metricsText } from "hearsay";
 import { afterEach, expect, test, vi } from "vitest";
 import { startNode } from "../../test/pool.ts";
-import { agent, endAgents, failure, ok } from "../../test/running-agents.ts";
+import { agent, endAgents, failure, fetchWithToken, ok } from "../../test/running-agents.ts";
 import { RPC_ERRORS } from "../rpc/messages/errors.ts";
 import { encodeResponse } from "../rpc/messages/messages.ts";
 import { agentMetricsText } from "./agent-metrics.ts";
@@ -39,7 +39,7 @@ test("only the HTTP API has the metrics of the process, which node_exporter does
   const a = await agent("-node=a", "-http-addr=127.0.0.1:0");
   await expect.poll(() => a.out).toMatch(/HTTP API at \S+/);
   const [, url] = /HTTP API at (\S+)/.exec(a.out)!;
-  const scraped = await (await fetch(`${url}/metrics`)).text();
+  const scraped = await (await fetchWithToken(`${url}/metrics`)).text();
   expect(sample(scraped, "process_resident_memory_bytes")).toBeGreaterThan(1e7);
   const printed = await ok("info", `-rpc-addr=${a.rpc}`, "-format=prometheus");
   expect(printed).not.toContain("process_");

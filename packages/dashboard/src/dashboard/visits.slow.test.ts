@@ -107,28 +107,6 @@ test("a query shows its answers as they arrive, and no second one starts meanwhi
   });
 });
 
-test("without a token, the page only reads", async () => {
-  const agent = new FakeAgent();
-  agent.token = "";
-  await visiting(agent, async (browser) => {
-    await browser.press("Actions");
-    expect(textOf(browser, "This page is read-only")).toContain("without -http-token");
-    const fields = all(browser.page, "fieldset");
-    expect(fields).toHaveLength(6);
-    for (const field of fields) expect(field).toMatchObject({ disabled: true });
-    for (const view of ["#data", "#versions/app"]) {
-      await browser.visit(view);
-      expect(browser.page.textContent).toContain("This page is read-only");
-      expect(
-        all(browser.page, "button").filter(
-          (button) => !button.closest("fieldset[disabled]") && !button.closest("dialog"),
-        ),
-      ).toEqual([]);
-    }
-    expect(agent.reads).not.toContain("v1/keys");
-  });
-});
-
 test("a link with a token lets the visitor act at once, and another link starts the page anew", async () => {
   const agent = new FakeAgent();
   const browser = new Browser(noon);

@@ -1,6 +1,8 @@
 import { once } from "node:events";
 import { type AddressInfo, createServer } from "node:net";
+import { accountSecret } from "@hearsay/node/keys/account-secret";
 import { expect, test, vi } from "vitest";
+import { temporaryHome } from "../../../../node/src/testing/temporary-home.ts";
 import { main } from "../../../test/composed.ts";
 import { TestHost } from "../../../test/host.ts";
 import { RpcClient, RpcError, type RpcErrorCode } from "../../rpc/client/client.ts";
@@ -56,8 +58,12 @@ test.each<[RpcErrorCode, string, string]>([
   ["TIMED_OUT", "no answer", GOSSIP],
   ["CLOSED", "hung up", GOSSIP],
   ["BAD_ANSWER", "unreadable", GOSSIP],
-  ["REFUSED", "Invalid authentication token", "; check -rpc-auth"],
-  ["REFUSED", "Authentication required", "; pass the agent's token with -rpc-auth"],
+  ["REFUSED", "Invalid authentication token", "; check -rpc-auth, HEARSAY_RPC_AUTH and SERF_RPC_AUTH"],
+  [
+    "REFUSED",
+    "Authentication required",
+    "; run the command as the agent's user, or set HEARSAY_RPC_AUTH to the agent's token",
+  ],
   ["REFUSED", "Unsupported IPC version", ""],
 ])("advice after %s: %s", async (code, message, advice) => {
   const connect = vi.spyOn(RpcClient, "connect").mockRejectedValue(new RpcError(code, message));
@@ -82,12 +88,33 @@ test.each<[string[], Record<string, string>, string]>([
   [["-rpc-addr=flag:3", "-rpc-auth=flag-token"], { ...serf, ...hearsay }, "flag:3 flag-token"],
   [["-rpc-auth="], hearsay, "hearsay:2 "],
 ])("%j with %j: the agent and its token", async (flags, env, expected) => {
-  const connect = vi.spyOn(RpcClient, "connect").mockRejectedValue(new Error("this test connects to none"));
-  try {
-    expect(await main(["members", ...flags], { out: () => {}, err: () => {}, env })).toBe(1);
-    const [{ host, port, token }] = connect.mock.calls[0]!;
-    expect(`${host}:${port} ${token}`).toBe(expected);
-  } finally {
-    connect.mockRestore();
-  }
+  const { at, sent } = await attempt(flags, env, false);
+  expect(`${at} ${sent}`).toBe(expected);
+});
+
+/** Runs a command with an agent that refuses all tokens. Resolves to the address that the command dialled, and its tokens. */
+async function attempt(flags: readonly string[], env: Record<string, string>, isOnLoopback: boolean) {
+  const sent: string[] = [];
+  const client = {
+    isOnLoopback,
+    async authenticate(token: string) {
+      sent.push(token);
+      throw new RpcError("REFUSED", "Invalid authentication token");
+    },
+    members: () => Promise.reject(new RpcError("REFUSED", "Authentication required")),
+    async close() {},
+  };
+  using connect = vi.spyOn(RpcClient, "connect").mockResolvedValue(client as unknown as RpcClient);
+  expect(await main(["members", ...flags], { out: () => {}, err: () => {}, env })).toBe(1);
+  const [{ host, port }] = connect.mock.calls[0]!;
+  return { at: `${host}:${port}`, sent };
+}
+
+test("the account's token goes only to loopback, also if a handler has it in its variable", async () => {
+  temporaryHome();
+  const token = accountSecret("rpc");
+  expect((await attempt([], {}, true)).sent).toEqual(["", token]);
+  expect((await attempt([], {}, false)).sent).toEqual([]);
+  expect((await attempt([], { SERF_RPC_AUTH: token }, true)).sent).toEqual([token]);
+  expect((await attempt([], { SERF_RPC_AUTH: token }, false)).sent).toEqual([]);
 });

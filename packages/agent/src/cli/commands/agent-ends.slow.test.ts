@@ -130,18 +130,6 @@ test("event handlers get 3 s after a leave", async () => {
   expect(await run.code).toBe(0);
 });
 
-test.each([
-  ["a key", [], true],
-  ["", [], false],
-  ["a key", [`-encrypt=${Buffer.alloc(16).toString("base64")}`], false],
-])("HEARSAY_ENCRYPT_KEY=%j with the flags %j causes a warning: %s", async (value, flags, warns) => {
-  env.HEARSAY_ENCRYPT_KEY = value;
-  const run = await start(...flags);
-  signal("SIGTERM");
-  await run.code;
-  expect(/WARN.*HEARSAY_ENCRYPT_KEY.*unencrypted.*-keyring-file/.test(run.out)).toBe(warns);
-});
-
 test("-replay asks for the old events also without an address to join", async () => {
   const join = vi.spyOn(node, "join");
   const run = await start("-replay");

@@ -261,7 +261,7 @@ describe("errors are one line", () => {
     [["-log-format=xml"], "Unknown log format: xml"],
     [["-tag=x"], "Invalid tag: 'x'"],
     [["-protocol=9"], "Protocol version '9' too high"],
-    [["-bind=1.2.3.4"], "1.2.3.4:7946 (UDP) is not an address of this machine"],
+    [["-bind=1.2.3.4", "-insecure"], "1.2.3.4:7946 (UDP) is not an address of this machine"],
     [["-bind=999"], '-bind must be HOST:PORT, such as 0.0.0.0:999, received "999"'],
     [["-rpc-addr=1:2:3"], '-rpc-addr must be HOST:PORT, such as 127.0.0.1:7373, received "1:2:3"'],
     [["-broadcast-timeout=x"], "-broadcast-timeout must be a duration"],
@@ -291,6 +291,7 @@ describe("the exit code for a service manager", () => {
     ["a setting that the node refuses", [`-tag=a=${"x".repeat(600)}`], 78],
     ["a wrong tag", ["-tag=a"], 78],
     ["an RPC address that is none", ["-rpc-addr=a:b:c"], 78],
+    ["an address beyond loopback without a key", ["-bind=0.0.0.0:0"], 78],
     ["an HTTP address without a token", ["-http-addr=0.0.0.0"], 78],
     ["an address that may become free or appear later", ["-bind=1.2.3.4"], 1],
   ])("%s", async (_, flags, code) => {

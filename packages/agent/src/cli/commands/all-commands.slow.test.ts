@@ -153,6 +153,7 @@ const OTHERS = [
   "plan",
   "shell",
   "sim",
+  "token",
   "top",
 ];
 const ALSO_OTHERS = ["validate", "version", "channel listen", "identity init", "identity issue", "state watch"];

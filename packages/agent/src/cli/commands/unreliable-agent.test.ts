@@ -15,13 +15,13 @@ import type { CommandSpec } from "../spec.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "hearsay-unreliable-"));
 const file = join(folder, "notes");
-/** Answers a request. The first one after the handshake has the number 1. */
+/** Answers a request. The first one after the handshake and the authentication has the number 2. */
 let answer: (socket: Socket, seq: number, request: string) => void;
 const server = createServer((socket) => {
   let seq = 0;
   socket.on("error", () => {});
   socket.on("data", (request) => {
-    if (seq === 0) socket.write(encode({ Error: "", Seq: 0 }));
+    if (seq < 2) socket.write(encode({ Error: "", Seq: seq }));
     else answer(socket, seq, request.toString("latin1"));
     seq++;
   });
@@ -94,7 +94,7 @@ test.each([
 ])("%s: an agent that fails after it has accepted %i requests", async (line, requests, afterUnreadable, afterEnd) => {
   const failLater = (fail: (socket: Socket) => void) => (socket: Socket, seq: number) => {
     socket.write(encode({ Error: "", Seq: seq }));
-    if (seq === requests) fail(socket);
+    if (seq === 1 + requests) fail(socket);
   };
   answer = failLater(unreadable);
   expect(await run(line.split(" "))).toBe(`${afterUnreadable}exit code 1\n`);

@@ -50,7 +50,7 @@ test("a stream continues after a restart of the agent's server, until its signal
 
 test("a stream that is refused rejects", async () => {
   const agent = await HttpTest.start();
-  const first = createClient(agent.server.url).stream("GET /v1/events")[Symbol.asyncIterator]().next();
+  const first = createClient(agent.server.url, { token: "" }).stream("GET /v1/events")[Symbol.asyncIterator]().next();
   await expect(first).rejects.toMatchObject({ status: 401, code: "TOKEN_MISSING" });
   await agent.server.close();
   const closed = createClient(agent.server.url).stream("GET /v1/events")[Symbol.asyncIterator]().next();

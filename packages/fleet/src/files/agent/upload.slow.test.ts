@@ -9,14 +9,12 @@ import { agent, endAgents } from "../../../../agent/test/running-agents.ts";
 
 afterEach(endAgents);
 
-async function start(token = "sesame") {
+async function start() {
+  const token = "sesame";
   const top = mkdtempSync(join(tmpdir(), "hearsay-upload-"));
   onTestFinished(() => rmSync(top, { recursive: true, force: true }));
   const [folder, config] = [join(top, "files"), join(top, "agent.json")];
-  writeFileSync(
-    config,
-    JSON.stringify({ files_dir: folder, files_max_bytes: 3_000_000, ...(token && { http_token: token }) }),
-  );
+  writeFileSync(config, JSON.stringify({ files_dir: folder, files_max_bytes: 3_000_000, http_token: token }));
   const running = await agent("-http-addr=127.0.0.1:0", `-config-file=${config}`);
   await expect.poll(() => running.out).toMatch(/HTTP API at \S+/);
   const url = /HTTP API at (\S+)/.exec(running.out)![1]!;
@@ -52,11 +50,6 @@ test("a resumed or compressed upload is not taken for the whole content", async 
   await expect(client.request("GET /v1/files/{name}", { params: { name: "a" } })).rejects.toMatchObject({
     status: 404,
   });
-});
-
-test("an agent without a token takes no file", async () => {
-  const { put } = await start("");
-  await expect(put("a", "x")).rejects.toMatchObject({ status: 403, code: "READ_ONLY" });
 });
 
 test("a file without space is refused, and only the log names the folder", async () => {

@@ -5,7 +5,7 @@ import { open } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
-import { agent, endAgents, failure, ok } from "../../../../agent/test/running-agents.ts";
+import { agent, endAgents, failure, fetchWithToken, ok } from "../../../../agent/test/running-agents.ts";
 import { FILE_OPERATIONS } from "../operations.ts";
 
 let folder = "";
@@ -106,12 +106,12 @@ test("a damaged copy is repaired for fetch -o and for HTTP", async () => {
   const stored = (await ok("fetch", b.at, "-pin", "app")).trimEnd();
   fs.writeFileSync(stored, "wrong");
   await ok("fetch", b.at, `-o=${path("copy")}`, "app");
-  expect([text("copy"), await (await fetch(b.url)).text()]).toEqual(["sound", "sound"]);
+  expect([text("copy"), await (await fetchWithToken(b.url)).text()]).toEqual(["sound", "sound"]);
   fs.writeFileSync(stored, "wrong");
   fs.utimesSync(stored, 1, 1);
-  const refused = await fetch(b.url, { headers: { range: "bytes=1-" } });
+  const refused = await fetchWithToken(b.url, { headers: { range: "bytes=1-" } });
   expect([refused.status, await refused.text()]).toEqual([409, expect.stringContaining("is corrupt")]);
-  await expect.poll(async () => (await fetch(b.url)).text()).toBe("sound");
+  await expect.poll(async () => (await fetchWithToken(b.url)).text()).toBe("sound");
 });
 
 test("a resumed download gets no other version: a later one, one that is published again, or that before a withdrawn one", async () => {
@@ -123,11 +123,11 @@ test("a resumed download gets no other version: a later one, one that is publish
     () => ok("files", at, "-withdraw=app", "-version=1"),
   ];
   for (const [i, change] of changes.entries()) {
-    const { headers } = await fetch(url, { method: "HEAD" });
+    const { headers } = await fetchWithToken(url, { method: "HEAD" });
     const [etag, date] = [headers.get("etag")!, headers.get("last-modified")!];
     expect(Date.parse(date)).toBeLessThanOrEqual(Date.parse(headers.get("date")!));
     const resume = async (header: string, value: string) => {
-      const response = await fetch(url, { headers: { range: "bytes=1-", [header]: value } });
+      const response = await fetchWithToken(url, { headers: { range: "bytes=1-", [header]: value } });
       return response.ok ? await response.text() : response.status;
     };
     expect(await resume("if-match", etag)).toBe(["1", "2", "1"][i]);

@@ -17,7 +17,14 @@ import { join } from "node:path";
 import { createClient } from "@hearsay/agent/http/client/client";
 import { createNode } from "hearsay";
 import { afterAll, afterEach, expect, test } from "vitest";
-import { agent, endAgents, failure, ok, type RunningAgent } from "../../../../agent/test/running-agents.ts";
+import {
+  agent,
+  endAgents,
+  failure,
+  fetchWithToken,
+  ok,
+  type RunningAgent,
+} from "../../../../agent/test/running-agents.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "hearsay-file-commands-"));
 afterAll(() => rmSync(folder, { recursive: true, force: true }));
@@ -65,18 +72,20 @@ test("a file goes from one agent to another, and over HTTP", async () => {
   });
   const blob = (await client.request("GET /v1/files/{name}", { params: { name: "image.bin" } })) as Blob;
   expect(Buffer.from(await blob.arrayBuffer()).equals(content)).toBe(true);
-  const part = await fetch(`${url}/v1/files/image.bin`, { headers: { range: "bytes=699990-" } });
+  const part = await fetchWithToken(`${url}/v1/files/image.bin`, { headers: { range: "bytes=699990-" } });
   expect([part.status, part.headers.get("content-range")]).toEqual([206, "bytes 699990-699999/700000"]);
   expect(await part.text()).toBe(content.subarray(699_990).toString());
-  const beyond = await fetch(`${url}/v1/files/image.bin`, { headers: { range: "bytes=700000-" } });
+  const beyond = await fetchWithToken(`${url}/v1/files/image.bin`, { headers: { range: "bytes=700000-" } });
   expect(beyond.status).toBe(416);
-  const known = await fetch(`${url}/v1/files/image.bin`, { headers: { "if-none-match": part.headers.get("etag")! } });
+  const known = await fetchWithToken(`${url}/v1/files/image.bin`, {
+    headers: { "if-none-match": part.headers.get("etag")! },
+  });
   expect(known.status).toBe(304);
-  expect((await fetch(`${url}/v1/files/other`)).status).toBe(404);
+  expect((await fetchWithToken(`${url}/v1/files/other`)).status).toBe(404);
 
   await ok("files", atB, "-remove=image.bin");
   expect(existsSync(stored)).toBe(false);
-  expect((await fetch(`${url}/v1/files/image.bin`)).status).toBe(409);
+  expect((await fetchWithToken(`${url}/v1/files/image.bin`)).status).toBe(409);
   await ok("files", atA, "-withdraw=image.bin");
   await expect.poll(() => ok("files", atB)).toBe("No files\n");
   expect(await failure("publish", atA, path("missing"))).toMatch(/missing cannot be read: /);

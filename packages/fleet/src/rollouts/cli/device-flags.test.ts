@@ -27,13 +27,14 @@ async function optionsFor(words: readonly string[], env = {}): Promise<object> {
   return options;
 }
 
-const defaults = { seeds: [SEED], files: {}, awakeMs: 60_000, periodMs: 600_000, rollouts: {} };
+const defaults = { seeds: [SEED], insecure: false, files: {}, awakeMs: 60_000, periodMs: 600_000, rollouts: {} };
 
 test.each<[string[], object]>([
   [[], {}],
   [["-join=b"], { seeds: [SEED, "b"] }],
   [[`-encrypt=${KEY}`], { keys: [KEY] }],
   [[`-encrypt=${OTHER},${KEY}`], { keys: [OTHER, KEY] }],
+  [["-insecure"], { insecure: true }],
   [["-label=pool"], { label: "pool" }],
   [["-name=meter"], { name: "meter" }],
   [["-folder=f", "-publisher=p", "-publisher=q"], { files: { folder: "f", publishers: ["p", "q"] } }],
@@ -51,6 +52,12 @@ test("the key in the environment, unless the flag is given", async () => {
   expect(await optionsFor([], { HEARSAY_ENCRYPT_KEY: `${OTHER},${KEY}` })).toMatchObject({ keys: [OTHER, KEY] });
   expect(await optionsFor([], env)).toMatchObject({ keys: [KEY] });
   expect(await optionsFor([`-encrypt=${OTHER}`], env)).toMatchObject({ keys: [OTHER] });
+});
+
+test("HEARSAY_INSECURE, unless the flag is given", async () => {
+  const env = { HEARSAY_INSECURE: "true" };
+  expect(await optionsFor([], env)).toMatchObject({ insecure: true });
+  expect(await optionsFor(["-insecure=false"], env)).toMatchObject({ insecure: false });
 });
 
 test.each([

@@ -18,7 +18,10 @@ test.each([
   [["-join=a", "-rollout=firmware"], "-rollout must be a name and a command, such as"],
   [["-join=a", "-encrypt=short"], "-encrypt: Invalid encryption key"],
   [["-join=a", "-log-level=loud"], "-log-level: Invalid log level: loud"],
-  [["-join=a", "-rollout=app=exit 3"], "roll-out of app: the installed version cannot be read: exit status 3"],
+  [
+    ["-join=a", "-insecure", "-rollout=app=exit 3"],
+    "roll-out of app: the installed version cannot be read: exit status 3",
+  ],
 ])("%j", async (words, message) => {
   expect(await failure("device", ...words)).toContain(message);
 });

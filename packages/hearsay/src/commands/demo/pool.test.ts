@@ -43,7 +43,7 @@ test("starts agents that know each other, reads their events, and kills them", a
       "-log-level=debug",
       "-retry-interval=1s",
       expect.stringMatching(/^-http-addr=127\.0\.0\.1:/),
-      expect.stringMatching(/^-http-token=.{16}$/),
+      expect.stringMatching(/^-config-file=.*token\.json$/),
       "-retry-join=127.0.0.1:1001",
     ]);
     await pool.kill(alice);

@@ -65,7 +65,6 @@ export class DemoPool {
   readonly #listeners: ((event: DemoEvent) => void)[] = [];
   /** The token of the dashboard. It ends with the demo, so the output may show it. */
   readonly #token = randomBytes(12).toString("base64url");
-  /** The private folder of the configuration file with that token: a flag would show the token to other accounts. */
   #folder: string | undefined;
   #httpPort: number | undefined;
   #poll: NodeJS.Timeout | undefined;
@@ -85,9 +84,6 @@ export class DemoPool {
   async start(): Promise<void> {
     const ports = await freePorts(2 * this.agents.length + 1);
     this.#httpPort = ports.at(-1)!;
-    this.#folder = mkdtempSync(join(tmpdir(), "hearsay-demo-"));
-    const http = { http_addr: `${HOST}:${this.#httpPort}`, http_token: this.#token };
-    writeFileSync(join(this.#folder, "http.json"), JSON.stringify(http));
     for (const [i, agent] of this.agents.entries()) {
       agent.gossipPort = ports[2 * i]!;
       agent.rpcPort = ports[2 * i + 1]!;
@@ -107,7 +103,9 @@ export class DemoPool {
       "-log-format=json",
       "-log-level=debug",
       "-retry-interval=1s",
-      ...(agent === this.agents[0] ? [`-config-dir=${this.#folder}`] : []),
+      ...(agent === this.agents[0]
+        ? [`-http-addr=${HOST}:${this.#httpPort}`, `-config-file=${this.#tokenFile()}`]
+        : []),
       ...others.map((other) => `-retry-join=${HOST}:${other.gossipPort}`),
     ];
     // In a process group of its own: the terminal's Ctrl-C reaches only the demo, which then stops the agents.
@@ -132,6 +130,14 @@ export class DemoPool {
       void agent.rpc?.close();
       agent.rpc = undefined;
     });
+  }
+
+  /** A private configuration file with the dashboard's token. A flag would show the token to other accounts. */
+  #tokenFile(): string {
+    this.#folder ??= mkdtempSync(join(tmpdir(), "hearsay-demo-"));
+    const file = join(this.#folder, "token.json");
+    writeFileSync(file, JSON.stringify({ http_token: this.#token }));
+    return file;
   }
 
   /** Sends SIGKILL; resolves when the process has ended. */
