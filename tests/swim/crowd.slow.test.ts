@@ -65,7 +65,7 @@ for (const [kind, create] of Object.entries({ plain: createNode, isolate: create
   test(`a change of one member reads no other members: ${kind}`, needsLoopbackAddresses, async () => {
     const crowd = new Crowd();
     await crowd.open(SIZE);
-    const node = await create({ name: GUEST, bind: "127.0.0.1:0", seeds: [crowd.seed] });
+    const node = await create({ name: GUEST, bind: "127.0.0.1:0", seeds: [crowd.seed], insecure: true });
     onTestFinished(() => node.close().then(() => crowd.close()));
     await node.ready();
     const ring = node.ring();

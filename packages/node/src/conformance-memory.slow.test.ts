@@ -61,7 +61,7 @@ describe.each(variants)("$where", (variant) => {
   });
 
   here("without encryption there are no keys; a missing keyring file is an error at the start", async () => {
-    const [a] = await pool(["a"]);
+    const a = await nodes.start("a", { insecure: true });
     expect(await a.keys.list()).toMatchObject({
       ok: false,
       nodes: 1,
