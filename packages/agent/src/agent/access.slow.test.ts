@@ -100,7 +100,10 @@ describe("the RPC", () => {
     expect(await failure("agent", ...HERE)).toMatch(/secret file .*set HOME .*rpc_auth.* or set -insecure$/);
     expect(await failure("token", "http")).toContain("secret file");
     settings.env = { HEARSAY_RPC_AUTH: "sesame", HEARSAY_ENCRYPT_KEY: KEY };
-    await ok("members", at(await agent()));
+    const running = await agent();
+    await ok("members", at(running));
+    settings.env = {};
+    expect(await failure("members", at(running))).toMatch(/secret file .*writable directory, or set HEARSAY_RPC_AUTH/);
   });
 });
 

@@ -5,6 +5,7 @@ import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
+import { accountSecret } from "@hearsay/node/keys/account-secret";
 import { afterAll, expect, test } from "vitest";
 import { ROUTES } from "../../test/routes.ts";
 import { agent, cli, endAgents } from "../../test/running-agents.ts";

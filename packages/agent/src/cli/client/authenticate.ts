@@ -5,14 +5,14 @@ import type { RpcClient, RpcError } from "../../rpc/client/client.ts";
 /**
  * Without a given token, the connection may stay unauthenticated. The agent then refuses the command.
  * @param given the token of a flag or variable. Empty: none
- * @throws RpcError, or NodeError if the agent asks for a token and the account's secret file is unusable
+ * @throws RpcError, or Error if the agent asks for a token and the account's secret file is unusable
  */
 export async function authenticate(client: RpcClient, given: string): Promise<void> {
   if (!client.isOnLoopback) {
     // An event handler has the account's token in SERF_RPC_AUTH, also when it calls the agent of another machine.
     if (given !== "" && !isAccountToken(given)) await client.authenticate(given);
   } else if (given !== "") await client.authenticate(given);
-  else if (!(await accepts(client, ""))) await accepts(client, accountSecret("rpc"));
+  else if (!(await accepts(client, ""))) await accepts(client, accountToken());
 }
 
 async function accepts(client: RpcClient, token: string): Promise<boolean> {
@@ -22,6 +22,16 @@ async function accepts(client: RpcClient, token: string): Promise<boolean> {
   } catch (error) {
     if ((error as RpcError).refusal === "invalidAuthToken") return false;
     throw error;
+  }
+}
+
+function accountToken(): string {
+  try {
+    return accountSecret("rpc");
+  } catch (cause) {
+    // The last remedy of the message is for an agent.
+    const problem = (cause as Error).message.replace(/, or set an RPC token.*/, "");
+    throw new Error(`${problem}, or set HEARSAY_RPC_AUTH to the agent's token`, { cause });
   }
 }
 
