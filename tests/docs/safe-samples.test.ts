@@ -79,5 +79,7 @@ test("no sample passes a secret as a flag", () => {
     const text = read(path);
     return (path.endsWith(".md") ? (text.match(/^```.*?^```/gms) ?? []).join("\n") : text).split("\n");
   });
-  expect(lines.filter((line) => / -(encrypt|rpc-auth|http-token|install|use)[= ](?!-)/.test(line))).toEqual([]);
+  expect(
+    lines.filter((line) => / -(encrypt|rpc-auth|http-token|install|use)[= ](?!-)|keys .*-remove[= ](?!-)/.test(line)),
+  ).toEqual([]);
 });

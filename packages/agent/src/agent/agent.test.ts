@@ -56,13 +56,13 @@ test("-retry-join with only its own address ends after -retry-max", async () => 
 
 test("an encrypted pool, and an agent without a key", async () => {
   const [a] = await start({ nodeName: "a" }, [Buffer.alloc(32, 1).toString("base64")]);
-  const [b, log] = await start({ nodeName: "b" });
+  const [b, log] = await start({ insecure: true, nodeName: "b" });
   const address = `${loopback}:${a.node.port}`;
-  const error = "that pool is encrypted and this agent has no key (-encrypt)";
+  const error = "that pool is encrypted and this agent has no key (HEARSAY_ENCRYPT_KEY)";
   expect(await b.join([address], false)).toEqual({ contacted: 0, failures: [{ address, error }] });
   expect(log()).toContain(`error joining ${address}: ${error}`);
   const [c] = await start({ nodeName: "c" }, [Buffer.alloc(32, 2).toString("base64")]);
-  expect((await c.join([address], false)).failures[0]?.error).not.toContain("-encrypt");
+  expect((await c.join([address], false)).failures[0]?.error).not.toContain("HEARSAY_ENCRYPT_KEY");
 });
 
 test("a closing agent receives no events that its handlers would not get", async () => {

@@ -109,7 +109,7 @@ const refused: readonly Readonly<Record<string, unknown>>[] = [
   { replay_on_join: "yes" },
   { mdns: { interface: "lo" } },
   { mdns: { interfaces: "lo" } },
-  { discover: "x", mdns: { disable_ipv4: true, disable_ipv6: true } },
+  { discover: "x", encrypt_key: KEY, mdns: { disable_ipv4: true, disable_ipv6: true } },
   { snapshot_path: "FOLDER/no/such/folder" },
   { snapshot_path: "FOLDER/folder" },
   { snapshot_path: "FOLDER/text.txt" },
@@ -180,7 +180,7 @@ test("each problem has its place; flags of the agent's messages become keys", as
 });
 
 test("the place is that of the setting in the message", async () => {
-  const path = put("agent.json", '{\n  "http_addr": "127.0.0.1",\n  "http_token": "a b"\n}');
+  const path = put("agent.json", '{\n  "http_addr": "127.0.0.1",\n  "http_token": "a b",\n  "bind": "127.0.0.1"\n}');
   expect((await validate([path])).problems).toEqual([
     expect.stringContaining('agent.json:3:17: "http_token" must contain'),
   ]);

@@ -51,8 +51,11 @@ test.each([
   const running = run(...argv);
   await expect.poll(() => sockets.length).toBe(1);
   const [socket] = sockets as [Socket];
-  await once(socket, "data");
-  socket.write(encode({ Error: "", Seq: 0 }));
+  // The handshake and the authentication.
+  for (const Seq of [0, 1]) {
+    await once(socket, "data");
+    socket.write(encode({ Error: "", Seq }));
+  }
   await once(socket, "data");
   process.emit("SIGINT");
   expect(await running).toEqual(outcome);

@@ -15,7 +15,7 @@ const silent = { trace() {}, debug() {}, info() {}, warn() {}, error() {} };
 test.each<[Partial<AgentConfig>, RegExp]>([
   [{ nodeName: "" }, /^-node must .* received ""$/],
   [{ bind: "999" }, /^-bind must /],
-  [{ bind: "192.0.2.1:0" }, /^-bind: 192\.0\.2\.1:0 .*not an address of this machine/],
+  [{ bind: "192.0.2.1:0", insecure: true }, /^-bind: 192\.0\.2\.1:0 .*not an address of this machine/],
   [{ advertise: "a b" }, /^-advertise must .* received "a b:7946"/],
   [{ label: "x".repeat(300) }, /^-label must /],
   [{ tags: { a: "x".repeat(600) } }, /^-tag must .*512 bytes/],

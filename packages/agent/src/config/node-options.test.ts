@@ -67,6 +67,7 @@ test("each setting reaches the node as the option that it belongs to", () => {
   const { logger: _, ...options } = optionsOf(all);
   expect(options).toEqual({
     name: "a",
+    insecure: false,
     bind: "127.0.0.1:7000",
     advertise: "10.0.0.1:7946",
     tags: { role: "web" },

@@ -5,7 +5,7 @@ import { secretsOf, shownLine } from "./without-secrets.ts";
 
 test("the settings whose values are secret", () => {
   const secret = settingEntries.filter(([, setting]) => isSecret(setting)).map(([, { key }]) => key);
-  expect(secret).toEqual(["encrypt_key", "rpc_auth", "http_token"]);
+  expect(secret).toEqual(["encrypt_key", "rpc_auth", "http_token", "http_metrics_token"]);
 });
 
 test.each([

@@ -46,7 +46,7 @@ test.skipIf(!hasCurl)("the commands of the page work", async () => {
   const running = await agent("-http-addr=127.0.0.1:0");
   await expect.poll(() => running.out).toMatch(/HTTP API at \S+/);
   const [, url] = /HTTP API at (\S+)/.exec(running.out)!;
-  const [, commands] = /^## Examples\n\n```sh\n(.*?)^```/ms.exec(page)!;
+  const [, commands] = /^## Examples\n.*?^```sh\n(.*?)^```/ms.exec(page)!;
   const lines = commands!.replaceAll("http://127.0.0.1:7374", url!).split("\n");
   const hearsay = `hearsay() { test "$*" = "token http" && echo ${accountSecret("http")}; }`;
   const setup = [hearsay, ...lines.filter((line) => /^\w+=/.test(line)), "trap 'rm \"$file\"' EXIT"].join("\n");

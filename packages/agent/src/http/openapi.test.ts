@@ -14,9 +14,9 @@ test("the document is valid OpenAPI 3.1, and describes all routes", async () => 
   const described = Object.entries(body.paths as object).flatMap(([path, operations]) =>
     Object.keys(operations).map((method) => `${method.toUpperCase()} ${path}`),
   );
-  // Clients need a token, but for public routes. Without one, the agent can be read.
+  // Clients need a token, but for public routes.
   expect([body.security, body.components.securitySchemes]).toEqual([
-    [{ token: [] }, {}],
+    [{ token: [] }],
     { token: { type: "http", scheme: "bearer" } },
   ]);
   for (const { method, path, isPublic } of ROUTES) {

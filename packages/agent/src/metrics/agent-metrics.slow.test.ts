@@ -65,11 +65,11 @@ test("-serf-names adds the names of Serf and memberlist", async () => {
 });
 
 test("an agent without metrics", async () => {
-  // Accepts the handshake, and knows no other command.
+  // Accepts the handshake and the authentication, and knows no other command.
   const server = createServer((socket) => {
     let seq = 0n;
     socket.on("data", () => {
-      socket.write(encodeResponse(seq, seq === 0n ? "" : RPC_ERRORS.unsupportedCommand));
+      socket.write(encodeResponse(seq, seq < 2n ? "" : RPC_ERRORS.unsupportedCommand));
       seq++;
     });
     socket.on("error", () => {});

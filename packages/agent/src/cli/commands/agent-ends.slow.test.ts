@@ -83,7 +83,7 @@ test("the banner shows the settings in force", async () => {
                           Bind addr: '127.0.0.1:7000'
                      Advertise addr: '10.0.0.1:7946'
                            RPC addr: '127.0.0.1:PORT'
-                          Encrypted: false
+                          Encrypted: true (only this account can join)
                            Snapshot: false
                             Profile: lan
         Message Compression Enabled: true"

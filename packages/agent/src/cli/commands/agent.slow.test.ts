@@ -246,7 +246,7 @@ describe("errors are one line", () => {
     const b = await agent("-node=b", "-label=blue");
     const c = [...start, "-bind=127.0.0.1:0", "-node=c"];
     expect(await failure(...c, `-encrypt=${other}`, `-join=${a.gossip}`)).toContain(`Failed to join ${a.gossip}`);
-    expect(await failure(...c, `-join=${a.gossip}`)).toContain(`Failed to join ${a.gossip}`);
+    expect(await failure(...c, "-insecure", `-join=${a.gossip}`)).toContain(`Failed to join ${a.gossip}`);
     expect(await failure(...c, "-label=red", `-join=${b.gossip}`)).toContain(`Failed to join ${b.gossip}`);
     expect(await failure(...c, `-join=${await closedAddress()}`)).toContain("connection refused");
     await expect.poll(() => a.out).toMatch(/\[WARN\] memberlist: dropped .*\(decrypt-failed\)/);
@@ -293,7 +293,7 @@ describe("the exit code for a service manager", () => {
     ["an RPC address that is none", ["-rpc-addr=a:b:c"], 78],
     ["an address beyond loopback without a key", ["-bind=0.0.0.0:0"], 78],
     ["an HTTP address without a token", ["-http-addr=0.0.0.0"], 78],
-    ["an address that may become free or appear later", ["-bind=1.2.3.4"], 1],
+    ["an address that may become free or appear later", ["-bind=1.2.3.4", "-insecure"], 1],
   ])("%s", async (_, flags, code) => {
     expect(await start(...flags)).toBe(code);
   });
@@ -303,7 +303,7 @@ describe("the exit code for a service manager", () => {
     ["-advertise", "ENOTFOUND"],
   ])("a name in %s that may resolve later: %s", async (flag, code) => {
     using lookup = vi.spyOn(dns, "lookup").mockRejectedValue(Object.assign(new Error("getaddrinfo"), { code }));
-    expect(await start(`${flag}=edge.test:7946`)).toBe(1);
+    expect(await start(`${flag}=edge.test:7946`, "-insecure")).toBe(1);
     expect(lookup).toHaveBeenCalledOnce();
   });
 
@@ -347,7 +347,7 @@ describe("the command line itself", () => {
   });
   test("tokens", async () => {
     const a = await agent("-node=a", "-rpc-auth=sesame");
-    expect(await failure("members", `-rpc-addr=${a.rpc}`)).toMatch(/Authentication required; pass the agent's token/);
+    expect(await failure("members", `-rpc-addr=${a.rpc}`)).toMatch(/Authentication required; .*HEARSAY_RPC_AUTH/);
     expect(await failure("join", "x", `-rpc-addr=${a.rpc}`)).toMatch(/Authentication required/);
     expect(await failure("members", `-rpc-addr=${a.rpc}`, "-rpc-auth=x")).toMatch(
       /Invalid authentication token; check/,

@@ -9,7 +9,7 @@ afterAll(() => rmSync(folder, { recursive: true }));
 
 async function validate(settings: object) {
   const file = join(folder, "agent.json");
-  writeFileSync(file, JSON.stringify(settings));
+  writeFileSync(file, JSON.stringify({ bind: "127.0.0.1", ...settings }));
   const [out, err]: [string[], string[]] = [[], []];
   const io = { out: (text: string) => void out.push(text), err: (text: string) => void err.push(text), env: {} };
   const code = await main(["validate", file], io);

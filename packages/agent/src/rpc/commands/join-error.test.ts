@@ -24,7 +24,7 @@ test("an answer that cannot be decrypted", () => {
   const of = (code: JoinFailureCode, error: string) =>
     withoutKey(publicJoinResult({ contacted: 0, failures: [{ address: "a:1", error, code }] }).failures[0]!).error;
   expect(of("decrypt-failed", "a message was dropped")).toBe(
-    "that pool is encrypted and this agent has no key (-encrypt)",
+    "that pool is encrypted and this agent has no key (HEARSAY_ENCRYPT_KEY)",
   );
   expect(of("timeout", "decrypt-failed, then no answer")).toBe("decrypt-failed, then no answer");
 });
