@@ -14,7 +14,7 @@ const [{ createNode }, { createAdapter }] = [
   await import(pathToFileURL(`${checkout}/dist/index.js`).href),
   await import(pathToFileURL(`${checkout}/dist/socket.io.js`).href),
 ];
-const node = await createNode({ name, bind, seeds, insecure: true });
+const node = await createNode({ name, bind, seeds, keys: [Buffer.alloc(32, 1)] });
 const http = createServer();
 const io = new Server(http, { adapter: createAdapter(node, JSON.parse(options)), pingTimeout: 300_000 });
 let ticks = 0;

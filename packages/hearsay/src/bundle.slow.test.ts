@@ -19,7 +19,18 @@ function loadedWith(file: string, found = new Set<string>()): Set<string> {
   return found;
 }
 
-const ofNode = ["base-node", "channels", "disk", "mesh", "msgpack", "node", "node-version", "protocol", "settings"];
+const ofNode = [
+  "account-secret",
+  "base-node",
+  "channels",
+  "disk",
+  "mesh",
+  "msgpack",
+  "node",
+  "node-version",
+  "protocol",
+  "settings",
+];
 
 test.skipIf(!existsSync(join(dist, "index.js"))).each([
   ["index.js", ofNode],
@@ -35,7 +46,7 @@ test.skipIf(!existsSync(join(dist, "index.js"))).each([
   ["bin.js", []],
   ["chunks/cli.js", ["settings"]],
   ["chunks/follow.js", []],
-  ["chunks/client.js", ["msgpack", "node-version"]],
+  ["chunks/client.js", ["account-secret", "msgpack", "node-version"]],
 ])("%s", (file, chunks) => {
   expect([...loadedWith(file)].filter((chunk) => chunk !== "rolldown-runtime").sort()).toEqual(chunks.toSorted());
 });
