@@ -41,7 +41,7 @@ export async function openFile(
   let cause: unknown;
   try {
     try {
-      handle = await disk.open(path, "a+", 0o644);
+      handle = await disk.open(path, "a+", 0o600);
     } catch (error) {
       if (!isDiskTrouble(error)) throw error;
       cause = error;
@@ -50,7 +50,7 @@ export async function openFile(
     }
     if (handle === undefined) {
       const { state } = new Replay(options);
-      return { path, handle, bytes: 0, mode: 0o644, state, warning: problem, cause };
+      return { path, handle, bytes: 0, mode: 0o600, state, warning: problem, cause };
     }
     // A symbolic link is kept: the file that it points to is rewritten.
     const real = await disk.realpath(path);

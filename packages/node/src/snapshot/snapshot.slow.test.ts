@@ -77,7 +77,7 @@ describe("writing", () => {
       members: [{ name: "a b", address: "10.0.0.2", port: 7946 }],
       failed: [],
     });
-    expect(statSync(path).mode & 0o133).toBe(0);
+    expect(statSync(path).mode & 0o177).toBe(0);
     // Unchanged data is not written again.
     again.snapshot.alive("a b", "10.0.0.2", 7946);
     again.snapshot.clocks(times(3, 1, 4));
