@@ -84,7 +84,11 @@ function shapeLinks() {
 
 try {
   shapeLinks();
-  const gateway = await startAgent(gatewayHost, ["-devices", `-files-dir=${join(folder, "gateway")}`]);
+  const gateway = await startAgent(gatewayHost, [
+    "-devices",
+    "-rollout-operator=any",
+    `-files-dir=${join(folder, "gateway")}`,
+  ]);
   const member = await startAgent(memberHost, [`-join=${gatewayHost.address}`]);
   writeFileSync(join(folder, "image"), randomBytes(size));
   run(gatewayHost, [process.execPath, bin, "publish", join(folder, "image")]);

@@ -39,8 +39,8 @@ export class Program {
   /** The output since the current step began. */
   lines: string[] = [];
   hasEnded = false;
+  readonly ended: Promise<void>;
   readonly #child: ChildProcess;
-  readonly #ended: Promise<void>;
 
   constructor(file: string, name: string, variables: Record<string, string>, args: string[] = []) {
     if (isFinishing) throw new Error("the demo has ended");
@@ -48,7 +48,7 @@ export class Program {
     const env = { ...common, TMPDIR: folder, HEARSAY_NAME: name, ...variables };
     this.name = name;
     this.#child = fork(join(dirname(script), file + extname(script)), args, { cwd: folder, env, silent: true });
-    this.#ended = once(this.#child, "close").then(() => {
+    this.ended = once(this.#child, "close").then(() => {
       this.hasEnded = true;
     });
     for (const input of [this.#child.stdout!, this.#child.stderr!]) {
@@ -68,7 +68,7 @@ export class Program {
   /** Sends a signal, and waits for the end of the process. */
   kill(signal: NodeJS.Signals): Promise<void> {
     this.#child.kill(signal);
-    return this.#ended;
+    return this.ended;
   }
 }
 

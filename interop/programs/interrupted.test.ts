@@ -67,7 +67,7 @@ async function releaseBadImage(options: NodeOptions, HEALTHY_FOR_MS: string) {
     apply: (version: string) => (board.booted = version),
   };
   const files = { folder: join(site.folder, "device") };
-  const terms = { power: "battery", periodMs: 2000, awakeMs: 1500 } as const;
+  const terms = { bind: `${loopback}:0`, power: "battery", periodMs: 2000, awakeMs: 1500 } as const;
   const device = await createDevice({ seeds: [site.seed], keys: [key], files, ...terms, rollouts: { firmware } });
   onTestFinished(() => device.close());
   await expect.poll(async () => (await site.peer.devices()).rollouts[0]?.versions).toHaveLength(1);

@@ -5,6 +5,7 @@
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { createNode } from "hearsay";
 import { afterAll, describe, expect, it } from "vitest";
 import { mayEnd, mendedMs, Pool, program, waitFor } from "../harness.ts";
 
@@ -75,8 +76,13 @@ describe.concurrent("the commands of", () => {
   it("docs/fleets/sleeping-devices.md", async () => {
     await using pool = new Pool("page");
     const { folder, address, run, until, read } = terminal(pool);
+    // The gateway is also the operator's agent.
+    const operator = await createNode({ bind: `${address}:0`, files: { folder: `${folder}/gateway-files` } });
+    const { publicKey } = await operator.rollouts.key();
+    await operator.close();
     const local = (text: string) =>
       text
+        .replace(/\$\{OPERATOR_KEY:\?\}/, publicKey)
         .replace("/var/lib/hearsay/files", `${folder}/gateway-files`)
         .replaceAll(/\/(?:etc|run|var\/lib|usr\/local\/bin)\/(?=firmware|hearsay)/g, `${folder}/device-`)
         .replaceAll(/10\.0\.0\.\d+/g, address)

@@ -3,12 +3,13 @@ import { mkdir } from "node:fs/promises";
 import { createNode } from "hearsay";
 import { optionsFromEnv, run } from "hearsay/app";
 
-const { DATA_DIR = "data" } = process.env;
+const { OPERATOR_KEYS, DATA_DIR = "data" } = process.env;
 
 await mkdir(DATA_DIR, { recursive: true });
 const node = await createNode({
   ...optionsFromEnv(),
   devices: true,
+  rolloutOperators: OPERATOR_KEYS?.split(","), // from operator-key.ts; required beyond loopback
   // The roll-out and its images survive a restart.
   stateFile: `${DATA_DIR}/state`,
   files: { folder: `${DATA_DIR}/images` },

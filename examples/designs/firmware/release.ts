@@ -1,10 +1,10 @@
 // Rolls out firmware in stages, and reports the outcome. The gateways widen or roll back the roll-out by themselves.
-// Any holder of the encryption key can start a roll-out, unless you list operators: docs/fleets/rollouts.md#operators
+// The key in OPERATOR_DIR signs the images and the roll-out: docs/fleets/rollouts.md#operators
 import { constants } from "node:os";
 import { createNode } from "hearsay";
 import { optionsFromEnv, waitForRollout } from "hearsay/app";
 
-const { CANARIES = "3", HEALTHY_FOR_MS = "3600000" } = process.env;
+const { OPERATOR_DIR = "operator", CANARIES = "3", HEALTHY_FOR_MS = "3600000" } = process.env;
 const [oldVersion, newVersion] = process.argv.slice(2);
 if (!oldVersion || !newVersion) throw new Error("usage: release OLD_VERSION NEW_VERSION");
 
@@ -19,7 +19,7 @@ for (const name of ["SIGINT", "SIGTERM", "SIGHUP"] as const) {
   });
 }
 
-const node = await createNode(optionsFromEnv());
+const node = await createNode({ ...optionsFromEnv(), files: { folder: OPERATOR_DIR } });
 
 // Without its warnings, a halted roll-out looks like a slow one.
 let printed: readonly string[] = [];

@@ -128,6 +128,9 @@ const effects: Readonly<Record<string, () => Promise<void>>> = {
     expect(await (agent.node as HearsayNode).rollouts.names()).toEqual([]);
     await reload({ rolloutOperators: [SOME_KEY, await keyOf(b)] });
     expect(await (agent.node as HearsayNode).rollouts.names()).toEqual(["app"]);
+    await reload({ rolloutOperators: [SOME_KEY] });
+    await reload({ rolloutOperators: ["any"] });
+    expect(await (agent.node as HearsayNode).rollouts.names()).toEqual(["app"]);
   },
   async member_keys() {
     const { reload, statusOf, address } = await start({ signedClaims: "enforce", listedMembersOnly: true });
@@ -233,7 +236,7 @@ describe("a setting without effect", () => {
     const { key, needs = [] } = setting;
     const own = { [name]: otherValue(setting) };
     const about = (...layers: ConfigLayer[]) =>
-      settingWarnings(mergeLayers(layers), layers).filter((line) => line.startsWith(`"${key}" has no effect`));
+      settingWarnings(mergeLayers(layers)).filter((line) => line.startsWith(`"${key}" has no effect`));
     expect(about(own, { state: false })).toHaveLength(1);
     expect(about({ state: false })).toEqual([]);
     for (const needed of needs) {
@@ -243,8 +246,7 @@ describe("a setting without effect", () => {
   });
 
   test.each([
-    [{ listed_members_only: true }, ['"listed_members_only" has no effect without "signed_claims"']],
-    [{ files_publishers: [] }, ['"files_publishers" is empty, so any member may publish files']],
+    [{ rollout_check_timeout: "1s" }, ['"rollout_check_timeout" has no effect without "rollouts"']],
     [{ files_publishers: [SOME_KEY] }, []],
     [{}, []],
   ])("%j has the same warnings at the start and in validate", async (content, starts) => {
@@ -255,4 +257,13 @@ describe("a setting without effect", () => {
     const { flags } = parseCommand(AGENT_SPEC, [`-config-file=${file}`]);
     expect((await loadConfig(flags)).warnings).toEqual(warnings);
   });
+});
+
+test("a reload cannot take the operators from an agent that takes part beyond loopback", async () => {
+  // The agent has no peer, so it sends nothing.
+  const remote = { advertise: "192.0.2.1", insecure: true, rollouts: { app: "echo 1" } };
+  const { agent, reload } = await start({ ...remote, rolloutOperators: [SOME_KEY] });
+  expect(await reload({ rolloutOperators: undefined })).toContain("not reloaded: -rollout-operator is required");
+  expect(agent.config).toMatchObject({ rolloutOperators: [SOME_KEY] });
+  expect(await reload({ rolloutOperators: ["any"] })).toContain("configuration reloaded");
 });

@@ -25,6 +25,9 @@ afterAll(() => rmSync(folder, { recursive: true }));
 const KEY = Buffer.alloc(32, 1).toString("base64");
 /** Addresses on loopback, with free ports. */
 const HERE = { bind: "127.0.0.1:0", rpc_addr: "127.0.0.1:0", profile: "local" };
+/** An agent without a peer sends nothing from this address. */
+const REMOTE = { advertise: "192.0.2.1", encrypt_key: KEY };
+const PUBLIC_KEY = "A".repeat(43);
 
 function put(name: string, content: unknown): string {
   const path = join(folder, name);
@@ -68,9 +71,19 @@ const accepted: readonly Readonly<Record<string, unknown>>[] = [
   { state_file: "FOLDER/x.state", state: false },
   { retry_interval: "1ms", reconnect_interval: "1h30m", log_level: "debug", log_format: "json" },
   { mdns: { disable_ipv4: true, interface: "" } },
+  { devices: true, rollouts: { app: "echo 1" } },
+  { ...REMOTE, devices: true, rollout_operators: "any" },
+  { ...REMOTE, rollouts: { app: "echo 1" }, rollout_operators: ["any"] },
+  { ...REMOTE, rollouts: { app: "echo 1" }, rollout_operators: [PUBLIC_KEY] },
+  { signed_claims: "enforce", listed_members_only: true, member_keys: { a: PUBLIC_KEY } },
 ];
 
 const refused: readonly Readonly<Record<string, unknown>>[] = [
+  { rollout_operators: [] },
+  { rollout_operators: ["any", PUBLIC_KEY] },
+  { files_publishers: [] },
+  { listed_members_only: true },
+  { authority_key: PUBLIC_KEY },
   { node_name: "x".repeat(300) },
   { node_name: "a b", validate_node_names: true },
   { node_name: 5 },
@@ -155,6 +168,16 @@ describe("agrees with the agent", () => {
     expect(problems).toEqual([expect.stringMatching(/^\S+\/agent\.json:1:\d+: [^\n]+$/)]);
     expect(await startError(path)).toBeDefined();
   });
+
+  test.each([{ devices: true }, { rollouts: { app: "echo 1" } }])(
+    "refuses %j beyond loopback without operators",
+    async (settings) => {
+      const path = write({ ...REMOTE, ...settings });
+      const rule = "is required for roll-outs beyond loopback (192.0.2.1)";
+      expect((await validate([path])).problems).toEqual([expect.stringContaining(`"rollout_operators" ${rule}`)]);
+      expect(await startError(path)).toContain(`-rollout-operator ${rule}`);
+    },
+  );
 
   test.each(["", "[]", "null", "{", '{"bind": }', "\u0000", "```json\n{}\n```"])(
     "refuses the text %j",

@@ -45,7 +45,7 @@ export async function validate(paths: readonly string[], program: Program, env: 
   // A wrong value is missing in the merged configuration, where it would cause further errors.
   if (problems.length > 0) return { problems, warnings };
   const config = mergeLayers([...layers, variables.value!], table);
-  warnings.push(...settingWarnings(config, layers));
+  warnings.push(...settingWarnings(config));
   const note = (_fields: object, message: string) => void warnings.push(message);
   const found = await configProblems(config, program, { trace() {}, debug() {}, info() {}, warn: note, error: note });
   return { problems: found.map((problem) => withPlace(problem, files, config)), warnings };

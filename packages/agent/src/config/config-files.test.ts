@@ -39,10 +39,10 @@ test("no settings: Serf's defaults", async () => {
 
 test("process 1 with event handlers is warned of zombies", async () => {
   const { config } = await load("-event-handler=x");
-  expect(configWarnings(config, [])).toEqual([]);
+  expect(configWarnings(config)).toEqual([]);
   using _ = vi.spyOn(process, "pid", "get").mockReturnValue(1);
-  expect(configWarnings(config, [])).toEqual([expect.stringContaining("docker run --init")]);
-  expect(configWarnings((await load()).config, [])).toEqual([]);
+  expect(configWarnings(config)).toEqual([expect.stringContaining("docker run --init")]);
+  expect(configWarnings((await load()).config)).toEqual([]);
 });
 
 describe("replicated state", () => {

@@ -44,7 +44,7 @@ export async function loadConfig(flags: Flags, table: SettingTable, env: Environ
   const variables = variableLayer(env, layers);
   const config = mergeConfig([...layers, variables], table);
   const keys = variables.encryptKey === undefined ? await readKeys(config) : variableKeys(env);
-  return { config, keys, warnings: [...settingWarnings(config, layers), ...unusedKeyWarnings(config, keys, env)] };
+  return { config, keys, warnings: [...settingWarnings(config), ...unusedKeyWarnings(config, keys, env)] };
 }
 
 function unusedKeyWarnings({ keyringFile }: AgentConfig, keys: readonly string[], env: Environment): string[] {

@@ -68,5 +68,5 @@ test.each<[ConfigLayer, string?]>([
   [{ eventHandlers: [handler] }],
 ])("warnings about %j", (layer, warning) => {
   const expected = warning === undefined ? [] : [expect.stringContaining(warning)];
-  expect(configWarnings(mergeConfig([layer]), [])).toEqual(expected);
+  expect(configWarnings(mergeConfig([layer]))).toEqual(expected);
 });

@@ -17,15 +17,15 @@ export interface SettingGroup<Config extends AgentConfig = AgentConfig> {
   readonly settings?: Settings;
   /** The setting that they follow in the table. Default: `cidrsAllowed`. */
   readonly after?: keyof typeof agentSettings;
-  /** Events of the node about which `warnings` has a line already. The agent drops the node's line. */
-  readonly warnedEvents?: readonly string[];
   contradictions?(config: Config): readonly (readonly [setting: string, message: string] | false)[];
   /** About settings that are accepted but have no effect or an unwanted effect. */
-  warnings?(config: Config, layers: readonly ConfigLayer[]): readonly (string | false)[];
+  warnings?(config: Config): readonly (string | false)[];
   /** By key, for the `needs` of other settings, if it is not enough that the setting is given. */
   needs?(config: Config): Readonly<Record<string, { isMet: boolean; what: string; remedy: string }>>;
   /** Options that the node must not receive, although their settings have a value. */
   omittedOptions?(config: Config): readonly (string | false)[];
+  /** Options of the node that are not simply the value of a setting. */
+  derivedOptions?(config: Config): object;
 }
 
 export interface SettingTable {
@@ -116,8 +116,8 @@ export function contradictions(config: AgentConfig): readonly ConfigError[] {
 }
 
 /** One log line for each setting that is accepted but has no effect or an unwanted effect. */
-export function configWarnings(config: AgentConfig, layers: readonly ConfigLayer[]): readonly string[] {
-  const found = [ownRules, ...config.table.groups].flatMap((group) => group.warnings?.(config, layers) ?? []);
+export function configWarnings(config: AgentConfig): readonly string[] {
+  const found = [ownRules, ...config.table.groups].flatMap((group) => group.warnings?.(config) ?? []);
   return found.filter((one) => one !== false);
 }
 

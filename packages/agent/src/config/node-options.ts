@@ -31,7 +31,7 @@ export function nodeOptions(config: AgentConfig, { keys, tags, bind }: Derived, 
     tags,
     ...(keyringFile === undefined ? { keys } : {}),
     coordinates: !disableCoordinates,
-    logger: withoutEvents(logger, config),
+    logger: withoutEvents(logger),
   };
 }
 
@@ -46,7 +46,7 @@ function settingOptions(config: AgentConfig): BaseOptions {
     if (omitted.includes(option) || omitted.includes(first)) continue;
     options[first] = part === undefined ? value : { ...(options[first] as object), [part]: value };
   }
-  return options;
+  return Object.assign(options, ...config.table.groups.map((group) => group.derivedOptions?.(config)));
 }
 
 /**
@@ -80,11 +80,10 @@ function bracketed(address: string): string {
 }
 
 /** The node's warnings about events that the agent logs itself (`logEvents`). */
-const LOGGED_BY_AGENT = ["member-failed", "isolated", "name-vote", "option-ignored"];
+const LOGGED_BY_AGENT = new Set<unknown>(["member-failed", "isolated", "name-vote"]);
 
 /** Drops the node's log lines for events, except those for dropped input and warnings that the agent does not log itself. */
-function withoutEvents(logger: Logger, { table }: AgentConfig): Logger {
-  const loggedByAgent = new Set<unknown>([...LOGGED_BY_AGENT, ...table.groups.flatMap((g) => g.warnedEvents ?? [])]);
+function withoutEvents(logger: Logger): Logger {
   const silence =
     (level: keyof Logger) =>
     (fields: object, text: string): void => {
@@ -93,7 +92,7 @@ function withoutEvents(logger: Logger, { table }: AgentConfig): Logger {
       if ("code" in fields && fields.code === "joining") return;
       if (!("event" in fields)) logger[level](fields, message);
       else if (fields.event === "dropped") logger[level]({ ...fields, component: "memberlist" }, message);
-      else if ((level === "warn" || level === "error") && !loggedByAgent.has(fields.event)) {
+      else if ((level === "warn" || level === "error") && !LOGGED_BY_AGENT.has(fields.event)) {
         logger[level]({ ...fields, component: "serf" }, message);
       }
     };

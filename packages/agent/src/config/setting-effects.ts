@@ -1,9 +1,9 @@
 /** Finds the settings that have no effect: because another setting is missing, or because the agent has not been restarted. */
 import { isDeepStrictEqual } from "node:util";
-import { type AgentConfig, type ConfigLayer, configWarnings, valueIn } from "./config.ts";
+import { type AgentConfig, configWarnings, valueIn } from "./config.ts";
 
-/** One log line for each setting of these sources that is accepted but has no effect or an unwanted effect. */
-export function settingWarnings(config: AgentConfig, layers: readonly ConfigLayer[]): readonly string[] {
+/** One log line for each setting that is accepted but has no effect or an unwanted effect. */
+export function settingWarnings(config: AgentConfig): readonly string[] {
   const { entries, groups } = config.table;
   const given = entries.filter(([name, setting]) => !isDeepStrictEqual(valueIn(config, name), setting.default));
   const special = new Map(groups.flatMap((group) => Object.entries(group.needs?.(config) ?? {})));
@@ -16,7 +16,7 @@ export function settingWarnings(config: AgentConfig, layers: readonly ConfigLaye
     const { what = others, remedy = `set ${others}` } = special.get(needs[0]!) ?? {};
     return `"${key}" has no effect without ${what}: ${remedy}, or remove "${key}"`;
   });
-  return [...configWarnings(config, layers), ...unmet];
+  return [...configWarnings(config), ...unmet];
 }
 
 /** The configuration in force after a reload, and the keys whose changes need a restart. */

@@ -21,7 +21,8 @@ const onOff: Read<boolean> = (where, value) => {
   throw new ConfigError(`${where} must be true or false, received ${JSON.stringify(value)}`);
 };
 
-const list: Read<readonly string[]> = (where, value) => {
+const list: Read<readonly string[]> = (where, value, { word }) => {
+  if (word !== undefined && value === word) return [word];
   const wrong = Array.isArray(value) ? value.findIndex((item) => typeof item !== "string") : 0;
   if (Array.isArray(value) && wrong < 0) return value;
   throw new ConfigError(`${where} must be an array of strings, received ${JSON.stringify(value)}`, { path: [wrong] });

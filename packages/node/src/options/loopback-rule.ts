@@ -12,6 +12,9 @@ import { parseTarget, seedFunction } from "../network/target.ts";
 /** An address that the user has set, and the name of its option. */
 export type NamedAddress = readonly [option: string, address: string];
 
+/** The first address of a node or device that is beyond loopback. Undefined: all are on loopback, or the network is simulated. */
+export type RemoteAddress = NamedAddress | undefined;
+
 type Addresses = Pick<PoolSettings, "bindHost" | "advertiseHost" | "seeds">;
 
 /**
@@ -38,10 +41,13 @@ export function applyLoopbackRule<S extends PoolSettings>(
  * @throws NodeError BAD_KEY
  */
 export function checkLoopbackRule(settings: PoolSettings, more: readonly NamedAddress[]): void {
-  if (!settings.usesAccountKey) return;
-  for (const [option, address] of [...namedAddresses(settings), ...more]) {
-    if (loopbackHost(address) === undefined) throw beyondLoopbackError(option, address);
-  }
+  const remote = remoteAddress(settings, more);
+  if (remote && settings.usesAccountKey) throw beyondLoopbackError(...remote);
+}
+
+/** @param more addresses besides those of the pool */
+export function remoteAddress(settings: Addresses, more: readonly NamedAddress[] = []): RemoteAddress {
+  return [...namedAddresses(settings), ...more].find(([, address]) => loopbackHost(address) === undefined);
 }
 
 /** @param prefix what precedes the names of the options, such as `levels.` */

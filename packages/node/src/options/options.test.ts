@@ -41,6 +41,7 @@ test("defaults", () => {
     queryResponseSizeLimit: 1024,
     coordinates: true,
     beaconIntervalMs: 0,
+    areOperatorsStated: false,
     isExtended: true,
     isSigning: false,
     isForceLeaveLocal: false,

@@ -14,40 +14,33 @@ const settings = {
   identityFile: text("identity_file", undefined, {
     flag: ["identity-file", "FILE"],
     option: "identityFile",
-    needs: ["signed_claims"],
     help: "Key pair with which this agent signs its claims. The agent creates the file if it is missing.",
   }),
   memberKeys: pairs("member_keys", {
     option: "memberKeys",
     reloads: true,
-    needs: ["signed_claims"],
     help: "Public keys by member name. No other key may use these names.",
   }),
   authorityKey: text("authority_key", undefined, {
     option: "authorityKey",
-    needs: ["signed_claims"],
     help: "Public key of the authority that admits members by tickets.",
   }),
   admissionTicket: text("admission_ticket", undefined, {
     option: "admissionTicket",
-    needs: ["signed_claims"],
     help: "Ticket of this agent, see identity issue.",
   }),
   revokedKeys: list("revoked_keys", [], {
     option: "revokedKeys",
     reloads: true,
-    needs: ["signed_claims"],
     help: "Public keys that no member may use.",
   }),
   listedMembersOnly: onOff("listed_members_only", false, {
     option: "listedMembersOnly",
-    needs: ["signed_claims"],
     help: "Refuse members that are not in member_keys or unsigned_members.",
   }),
   unsignedMembers: list("unsigned_members", [], {
     option: "unsignedMembers",
     reloads: true,
-    needs: ["signed_claims"],
     help: "Names of members that sign nothing, such as Serf agents.",
   }),
 };

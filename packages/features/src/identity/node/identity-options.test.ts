@@ -6,7 +6,6 @@ const key = "A".repeat(43);
 
 test("off by default, and then without settings", () => {
   expect(settingsOf({}).signedClaims).toBeUndefined();
-  expect(settingsOf({ identityFile: "x", memberKeys: { a: key } }).signedClaims).toBeUndefined();
   expect(settingsOf({ signedClaims: "observe" }).signedClaims).toMatchObject({ mode: "observe", file: undefined });
 });
 

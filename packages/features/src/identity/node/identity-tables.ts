@@ -15,9 +15,9 @@ import { checkIdentity } from "./identity-file.ts";
 import {
   identityOptionNames,
   identitySettings,
+  refuseUnusedOptions,
   ticketLeftMs,
   type WithIdentity,
-  warnOfIgnoredOptions,
   warnOfReusedName,
 } from "./identity-options.ts";
 
@@ -53,7 +53,7 @@ export const identityTables: FeatureTables = {
     const signedClaims = identitySettings(options, stateSettings(options, protocol) !== undefined);
     return { signedClaims, isSigning: signedClaims !== undefined, isForceLeaveLocal: signedClaims?.mode === "enforce" };
   },
-  warn: warnOfIgnoredOptions,
+  checkTogether: refuseUnusedOptions,
   warnOfReusedName,
   files: ({ signedClaims }: NodeSettings & WithIdentity) => [
     { option: "identityFile", path: signedClaims?.file, check: (path) => checkIdentity(path) },

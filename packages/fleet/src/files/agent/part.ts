@@ -31,7 +31,7 @@ const settings = {
     needs: ["state"],
     help: "Fetch at most this number of bytes a second. Default: no limit.",
   }),
-  filesPublishers: list("files_publishers", [], {
+  filesPublishers: list("files_publishers", undefined, {
     option: "files.publishers",
     reloads: true,
     needs: ["state"],
@@ -43,13 +43,6 @@ export type FilesConfig = AgentConfig & Values<typeof settings>;
 
 export const part: AgentPart<FilesConfig> = {
   settings,
-  warnings: ({ filesPublishers }, layers) => [
-    filesPublishers.length === 0 &&
-      layers.some((layer) => layer.filesPublishers) &&
-      '"files_publishers" is empty, so any member may publish files: list the public keys of the publishers, or remove "files_publishers"',
-  ],
-  // An empty list admits any publisher, not none.
-  omittedOptions: ({ filesPublishers }) => [filesPublishers.length === 0 && "files.publishers"],
   async start({ config: { filesDir }, log }) {
     removeLeftovers().catch(() => {});
     const warning = filesDir && (await folderWarning(filesDir));

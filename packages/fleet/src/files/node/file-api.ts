@@ -25,7 +25,7 @@ export interface FileOptions {
   /** Chunks that each download requests at the same time. Default 8. */
   readonly maxRequests?: number;
   /**
-   * Public keys of the accepted publishers. Other files are neither listed nor fetched. Default: any member of the pool may publish,
+   * Public keys of the accepted publishers, at least one. Other files are neither listed nor fetched. Default: any member of the pool may publish,
    * and replace another member's files.
    */
   readonly publishers?: readonly string[];

@@ -1,6 +1,6 @@
 /** Checks the option `files`, and converts it to plain data that can be sent to a worker thread. */
 import { resolve } from "node:path";
-import { optionError } from "@hearsay/node/api/errors";
+import { badOption, optionError } from "@hearsay/node/api/errors";
 import { checkNames, checkPath, checkSetting } from "@hearsay/node/options/option-checks";
 import type { FileOptions } from "./file-api.ts";
 
@@ -35,6 +35,8 @@ export function fileSettings(options: unknown = {}): FileSettings {
   const { publishers } = given;
   if (publishers !== undefined && !(Array.isArray(publishers) && publishers.every(isPublicKey)))
     throw optionError("files.publishers", publishers, "must be an array of 43-character public keys");
+  if (publishers?.length === 0)
+    throw badOption("files.publishers", "must not be empty; list the public keys of the publishers, or remove it");
   const number = (name: "maxBytes" | "uploadRate" | "downloadRate", fallback: number) =>
     given[name] === undefined
       ? fallback

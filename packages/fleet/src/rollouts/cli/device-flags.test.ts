@@ -40,6 +40,8 @@ test.each<[string[], object]>([
   [["-folder=f", "-publisher=p", "-publisher=q"], { files: { folder: "f", publishers: ["p", "q"] } }],
   [["-awake=5s", "-period=1h"], { awakeMs: 5000, periodMs: 3_600_000 }],
   [["-awake=2m", "-period=1m", "-once", "-folder=f"], { awakeMs: 59_999, periodMs: 60_000, files: { folder: "f" } }],
+  [["-rollout-operator=p", "-rollout-operator=q"], { rolloutOperators: ["p", "q"] }],
+  [["-rollout-operator=any"], { rolloutOperators: "any" }],
   [["-power=battery"], { power: "battery" }],
   [["-bind=127.0.0.1"], { bind: "127.0.0.1:0" }],
   [["-bind=127.0.0.1:7000"], { bind: "127.0.0.1:7000" }],

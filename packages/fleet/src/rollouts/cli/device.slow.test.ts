@@ -19,7 +19,11 @@ test.each([
   [["-join=a", "-encrypt=short"], "-encrypt: Invalid encryption key"],
   [["-join=a", "-log-level=loud"], "-log-level: Invalid log level: loud"],
   [
-    ["-join=a", "-insecure", "-rollout=app=exit 3"],
+    ["-join=127.0.0.1", "-insecure", "-rollout=app=exit 3"],
+    "-rollout-operator is required for roll-outs beyond loopback",
+  ],
+  [
+    ["-join=a", "-insecure", "-rollout-operator=any", "-rollout=app=exit 3"],
     "roll-out of app: the installed version cannot be read: exit status 3",
   ],
 ])("%j", async (words, message) => {

@@ -57,6 +57,7 @@ export async function run({ flags, io }: Call): Promise<number> {
     if (stop.signal.aborted) return 1;
     const problem = withFlagRemedies((error as Error).message)
       .replace(/^bind: /, "-bind: ")
+      .replace(/^rolloutOperators /, "-rollout-operator ")
       .replace(/^seeds\[\d+\]: /, "-join: ")
       .replace(ONE_FOR_EACH_ITEM, "repeat the flag -join for each address");
     throw new CommandError(`Error running the device: ${oneLine(problem)}`);
@@ -103,7 +104,8 @@ function deviceOptions(flags: Flags, env: Readonly<Record<string, string | undef
   if (power !== undefined && power !== "mains" && power !== "battery")
     throw new UsageError(`-power must be mains or battery, received "${power}"`);
   const publishers = flags.texts("publisher");
-  const rolloutOperators = flags.texts("rollout-operator");
+  const operators = flags.texts("rollout-operator");
+  const rolloutOperators = operators.every((key) => key === "any") ? "any" : operators;
   const periodMs = duration(flags, "period") ?? 600_000;
   const given = duration(flags, "awake") ?? 60_000;
   // A device that is awake for its whole period never sleeps, and -once would not end.
@@ -116,7 +118,7 @@ function deviceOptions(flags: Flags, env: Readonly<Record<string, string | undef
     ...(bind === undefined ? {} : { bind: /:\d+$/.test(bind) ? bind : `${bind}:0` }),
     ...(label === undefined ? {} : { label }),
     ...(power === undefined ? {} : { power }),
-    ...(rolloutOperators.length === 0 ? {} : { rolloutOperators }),
+    ...(operators.length === 0 ? {} : { rolloutOperators }),
     awakeMs,
     periodMs,
   };

@@ -2,11 +2,12 @@
 
 import { join } from "node:path";
 import { optionError } from "@hearsay/node/api/errors";
+import type { RemoteAddress } from "@hearsay/node/options/loopback-rule";
 import { checkNames } from "@hearsay/node/options/option-checks";
 import type { DeviceDuty, OpenDuty, OrdersContext } from "../../../devices/node/duties.ts";
 import { encodeDeviceReport, isDeviceVersion, maxDeviceVersionBytes } from "../../protocol/device-messages.ts";
 import { Guard } from "../model/guard.ts";
-import { checkOperators, checkProgram, isRolloutName, warnOfAnyOperator } from "../model/option-checks.ts";
+import { checkOperators, checkProgram, isRolloutName, requireOperators } from "../model/option-checks.ts";
 import type { RolloutOptions } from "../model/rollout-api.ts";
 import { type DevicePartContext, DeviceRolloutPart, type PartOptions } from "./device-rollout-part.ts";
 import { stateFiles } from "./state-files.ts";
@@ -15,13 +16,13 @@ import { stateFiles } from "./state-files.ts";
  * Checks the options `rollouts` and `rolloutOperators` of a device.
  * @throws NodeError BAD_OPTION
  */
-export function rolloutDuty(rollouts: unknown = {}, rolloutOperators: unknown = undefined): OpenDuty {
+export function rolloutDuty(rollouts: unknown, rolloutOperators: unknown, remote: RemoteAddress): OpenDuty {
   const parts = checkRollouts(rollouts);
   const operators = checkOperators(rolloutOperators);
+  if (Object.keys(parts).length > 0) requireOperators(rolloutOperators !== undefined, remote);
   return async ({ device, settings: { files, periodMs }, platform: { disk, scheduler }, logger, awakeMs }) => {
     const path = files.folder && join(files.folder, "signed-rollouts.state");
     const guard = await new Guard({ operators: () => operators, path, logger, disk }).load();
-    if (!operators) for (const rollout of Object.keys(parts)) warnOfAnyOperator(logger, rollout);
     return DeviceRollouts.open(parts, {
       periodMs,
       time: scheduler.time,

@@ -1,7 +1,7 @@
 /** Checks the names and options of roll-outs, for members and for devices. */
 
-import type { Logger } from "@hearsay/node/api/api";
-import { optionError } from "@hearsay/node/api/errors";
+import { badOption, optionError } from "@hearsay/node/api/errors";
+import type { RemoteAddress } from "@hearsay/node/options/loopback-rule";
 import { checkSetting } from "@hearsay/node/options/option-checks";
 import { isPublicKey } from "../../../files/node/file-options.ts";
 import type { RolloutOptions } from "./rollout-api.ts";
@@ -20,20 +20,23 @@ export function checkProgram({ apply, isHealthy, checkTimeoutMs }: Partial<Rollo
   if (checkTimeoutMs !== undefined) checkSetting(`${prefix}checkTimeoutMs`, checkTimeoutMs, [1, 2 ** 31 - 1, true]);
 }
 
+/** Returns undefined if any member is obeyed. */
 export function checkOperators(keys: unknown): readonly string[] | undefined {
-  if (keys === undefined) return undefined;
+  if (keys === undefined || keys === "any") return undefined;
   if (Array.isArray(keys) && keys.length <= MAX_OPERATORS && keys.every(isPublicKey)) return [...keys];
   throw optionError(
     "rolloutOperators",
     keys,
-    `must be an array of up to ${MAX_OPERATORS} public keys of 43 characters each`,
+    `must be "any" or an array of up to ${MAX_OPERATORS} public keys of 43 characters each`,
   );
 }
 
-export function warnOfAnyOperator(logger: Logger | undefined, name: string): void {
-  const text = `roll-out of ${name}: any member of the pool can make this node apply an arbitrary version`;
-  logger?.warn(
-    { event: "rollout-unguarded", rollout: name },
-    `${text}; restrict this with rolloutOperators or -rollout-operator`,
-  );
+/**
+ * For a node or device that applies versions or passes them on. Every device holds the pool's key, so that key alone must install nothing.
+ * @param isStated whether `rolloutOperators` is set
+ */
+export function requireOperators(isStated: boolean, remote: RemoteAddress): void {
+  if (isStated || remote === undefined) return;
+  const remedies = 'list the public keys that "hearsay rollout key" prints, or set it to "any" to obey every member';
+  throw badOption("rolloutOperators", `is required for roll-outs beyond loopback (${remote[1]}); ${remedies}`);
 }

@@ -237,7 +237,8 @@ export interface RolloutApi {
    * Takes part in the roll-outs of a name: applies new versions when it is this member's turn, reports its health to all
    * members, and helps to decide when the next stage begins.
    * @param name 1 to 64 letters, digits and `.`, `_`, `-`
-   * @throws NodeError BAD_KEY_NAME, BAD_OPTION, ALREADY_OPEN, ROLLOUT (the version cannot be read), UNSUPPORTED, LEFT, CLOSED, ABORTED
+   * @throws NodeError BAD_KEY_NAME, BAD_OPTION (also for missing `rolloutOperators` beyond loopback), ALREADY_OPEN,
+   * ROLLOUT (the version cannot be read), UNSUPPORTED, LEFT, CLOSED, ABORTED
    * @example
    * await node.rollout("settings", { version: "1", apply: (version) => console.log(`applying ${version}`) });
    */
@@ -248,9 +249,9 @@ export interface RolloutApi {
 export interface RolloutNodeOptions {
   /**
    * Public keys of the operators (`node.rollouts.key()`) whose roll-outs, pauses, stops and rollbacks this node obeys, and passes on to its
-   * devices. Default: obey any member.
+   * devices. `"any"`: obey every member, which is the default on loopback. Beyond loopback, `rollout` and `devices` require this option.
    */
-  readonly rolloutOperators?: readonly string[];
+  readonly rolloutOperators?: readonly string[] | "any";
 }
 
 /** Options of `createDevice`. */
@@ -261,8 +262,8 @@ export interface DeviceOptions extends BaseDeviceOptions {
    */
   readonly rollouts?: Readonly<Record<string, Omit<RolloutOptions, "signal">>>;
   /**
-   * Public keys of the operators whose roll-outs this device obeys. `files.folder` keeps the newest signed plan. Default: the device obeys
-   * its gateways.
+   * Public keys of the operators whose roll-outs this device obeys. `files.folder` keeps the newest signed plan. `"any"`: the device obeys
+   * its gateways, which is the default on loopback. Beyond loopback, `rollouts` requires this option.
    */
-  readonly rolloutOperators?: readonly string[];
+  readonly rolloutOperators?: readonly string[] | "any";
 }
