@@ -1,4 +1,4 @@
-/** docs/reference/limits.md and SECURITY.md have the limits of the code. */
+/** docs/reference/limits.md and wire-limits.md have the limits of the code. */
 
 import { readFileSync } from "node:fs";
 import { streamStepBytes } from "@hearsay/core";
@@ -16,7 +16,7 @@ import { maxRelayFactor } from "../../packages/serf/src/queries/responses.ts";
 import * as wire from "../../packages/wire/src/checks/limits.ts";
 
 const rows = new Map(
-  ["docs/reference/limits.md", "SECURITY.md"]
+  ["docs/reference/limits.md", "docs/reference/wire-limits.md"]
     .flatMap((page) => readFileSync(new URL(`../../${page}`, import.meta.url), "utf8").split("\n"))
     .filter((line) => line.startsWith("| "))
     .map((line) => line.split(" | "))

@@ -49,11 +49,11 @@ class Scene {
   #hasImpostor = false;
   #isRelayLying = false;
 
-  constructor(mode: Mode, size = 8) {
+  constructor(mode: Mode, size = 8, seed = 8) {
     const signed = identities({ mode: mode === "off" ? "observe" : mode });
     const impostor = identities({ mode: mode === "off" ? "observe" : mode, signer: signerOf("impostor", 1) });
     this.pool = new ExtendedPool({
-      seed: 8,
+      seed,
       size,
       machine: (options, index) => {
         const keys: Uint8Array[] = [];
@@ -145,12 +145,14 @@ class Scene {
     };
   }
 
-  /** Notes whether an honest member still lists the subject as alive after this time. */
-  expectFailure(withinMs: number): void {
-    this.pool.world.run(withinMs);
-    const isKept = this.honest.some(({ machine }) => machine.serf.member(victimName)?.status === "alive");
+  /** Notes the last of these times, in seconds from now, at which an honest member still lists the subject as alive. */
+  expectFailure(...seconds: readonly number[]): void {
+    const keptAt = seconds.filter((time, i) => {
+      this.pool.world.run(1000 * (time - (seconds[i - 1] ?? 0)));
+      return this.honest.some(({ machine }) => machine.serf.member(victimName)?.status === "alive");
+    });
     this.listen();
-    if (isKept) this.seen.add("kept");
+    if (keptAt.length > 0) this.seen.add(`kept ${keptAt.at(-1)} s`);
   }
 
   /** A process with the subject's name and a key of its own starts at the subject's address. */
@@ -260,6 +262,9 @@ class Scene {
 
 const lastIncarnation = alwaysAccepted;
 
+/** The only claim that has an effect with `enforce`. Its delay depends on the seed. */
+const impostorAtAddress = "An impostor at the address of the crashed A answers its pings";
+
 /** The false claims, as they are named in SECURITY.md. */
 const claims: Readonly<Record<string, (scene: Scene) => void>> = {
   "A is suspect": (scene) =>
@@ -323,14 +328,14 @@ const claims: Readonly<Record<string, (scene: Scene) => void>> = {
     scene.end(false);
     scene.impersonate();
   },
-  "An impostor at the address of the crashed A answers its pings": (scene) => {
+  [impostorAtAddress]: (scene) => {
     scene.replace();
-    scene.expectFailure(20_000);
+    scene.expectFailure(5, 30);
   },
   "A has answered an indirect ping, although its machine is lost": (scene) => {
     scene.acknowledgeAll();
     scene.pool.world.crash(scene.victim, { host: true });
-    scene.expectFailure(20_000);
+    scene.expectFailure(20);
   },
   "A installs an encryption key": (scene) => {
     const { addr, port } = scene.before;
@@ -363,7 +368,9 @@ const effects: Readonly<Record<string, string>> = {
   "member-join, member-failed, member-leave": "A seems to return, then is reported as failed and as left",
   "member-join": "The impostor is listed as A",
   "member-update": "Members report a change of A",
-  kept: "A is still listed as alive 20 s later",
+  "kept 5 s": "A is declared failed late, within 30 s",
+  "kept 20 s": "A is still listed as alive 20 s later",
+  "kept 30 s": "A is still listed as alive 30 s later",
   keyring: "Members install the key",
   written: "The key's value changes",
   "deleted, written": "The key disappears, then returns",
@@ -376,9 +383,9 @@ function seenBy({ seen }: Scene): string {
 }
 
 /** What the honest members believed within the next 30 s. */
-function outcome(claim: string, mode: Mode): string {
+function outcome(claim: string, mode: Mode, seed?: number): string {
   // In a pool of five, each member is a relay for each indirect ping.
-  const scene = new Scene(mode, claim.includes("an indirect ping") ? 5 : 8);
+  const scene = new Scene(mode, claim.includes("an indirect ping") ? 5 : 8, seed);
   claims[claim]!(scene);
   scene.pool.world.run(30_000);
   return seenBy(scene);
@@ -411,11 +418,15 @@ describe("SECURITY.md says what false claims do", () => {
     const names = ["False claim", "---", ...Object.keys(claims), ...Object.keys(dataClaims)];
     expect([...table.keys()]).toEqual(names);
     expect(table.get("False claim")).toEqual(modes.map((mode) => `\`${mode}\``));
-    for (const name of names.slice(2)) expect(table.get(name)!.at(-1), name).toBe("No effect");
+    expect(names.slice(2).filter((name) => table.get(name)!.at(-1) !== "No effect")).toEqual([impostorAtAddress]);
   });
 
   it.each(Object.keys(claims))("%s", (claim) => {
     expect(modes.map((mode) => outcome(claim, mode))).toEqual(table.get(claim));
+  });
+
+  it.each([1, 2, 3, 4, 5])(`${impostorAtAddress}, with enforce and the seed %i`, (seed) => {
+    expect(outcome(impostorAtAddress, "enforce", seed)).toBe(table.get(impostorAtAddress)!.at(-1));
   });
 
   it.each(modes)("data, with %s", (mode) => {

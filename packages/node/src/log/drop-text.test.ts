@@ -76,7 +76,7 @@ test("the manual has a remedy or a limit for each reason that is not normal", ()
       .split("\n")
       .flatMap((line) => [...(line.split("|")[column] ?? "").matchAll(/`([^`]+)`/g)])
       .map(([, reason]) => reason!);
-  const wireLimits = read("../../../../SECURITY.md").split(/^## Limits on the wire$/m)[1]!;
+  const wireLimits = read("../../../../docs/reference/wire-limits.md");
   const limits = read("../../../../docs/reference/limits.md") + wireLimits;
   const explained = [...namesIn(dropReasons, 1), ...namesIn(limits, 3)];
   // Replicated state also counts reasons of the layers below it.

@@ -1,4 +1,4 @@
-/** All limits of this package; `SECURITY.md` explains them. The unit is bytes unless the name says otherwise. */
+/** All limits of this package; `docs/reference/wire-limits.md` explains them. The unit is bytes unless the name says otherwise. */
 
 /** A label, in UTF-8. */
 export const maxLabelBytes = 255;
