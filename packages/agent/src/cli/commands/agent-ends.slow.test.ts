@@ -9,7 +9,7 @@ import { AgentPool } from "../../../test/pool.ts";
 import { type Run, signal } from "../../../test/running-agents.ts";
 import { noteTimers } from "../../../test/sleeps.ts";
 import { Agent } from "../../agent/agent.ts";
-import { ServiceManager } from "./service-manager.ts";
+import { ServiceManager } from "../service-manager.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "hearsay-agent-ends-"));
 afterAll(() => rmSync(folder, { recursive: true }));

@@ -3,8 +3,8 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, afterEach, beforeEach, expect, test, vi } from "vitest";
-import { needsShell } from "../../../../../tests/needs.ts";
-import { main } from "../../../test/composed.ts";
+import { needsShell } from "../../../../tests/needs.ts";
+import { main } from "../../test/composed.ts";
 import { ServiceManager } from "./service-manager.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "hearsay-notify-"));

@@ -4,7 +4,7 @@
  */
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import type { Io } from "../spec.ts";
+import type { Io } from "./spec.ts";
 
 export class ServiceManager {
   readonly #socket: string | undefined;
