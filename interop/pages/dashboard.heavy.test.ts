@@ -202,6 +202,7 @@ esac
       `-join=${agent("alice").gossip}`,
       `-encrypt=${encrypt}`,
       "-name=lamp",
+      "-bind=127.0.0.1",
       "-power=battery",
       `-rollout=firmware=${app}`,
     ]);

@@ -92,7 +92,7 @@ test.each(["off", "enforce"] as const)(
   async (signedClaims) => {
     const [old, next] = [Buffer.alloc(32, 1), Buffer.alloc(32, 2)];
     const [lines, logger] = recorder();
-    const common = { signedClaims, keys: [old], unsignedMembers: ["plain"] };
+    const common = { signedClaims, keys: [old], unsignedMembers: signedClaims === "off" ? [] : ["plain"] };
     await using pool = await createTestPool({
       nodes: [
         { ...common, name: "a" },
