@@ -10,16 +10,18 @@ import { mendedMs, Pool, program, runCli, statusOf, waitFor } from "../harness.t
 
 type Place = ReturnType<Pool["place"]>;
 
+const key = Buffer.alloc(32, 1).toString("base64");
+
 async function startServer(pool: Pool, { name, address }: Place, seed: string, delayMs: number) {
   const script = join(root, "interop/deploy/web-server.mjs");
-  const child = pool.run([process.execPath, script, name, address, seed, String(delayMs)]);
+  const child = pool.run([process.execPath, script, name, address, seed, key, String(delayMs)]);
   await once(child.stdout!, "data");
   return child;
 }
 
 test("three servers restart twice behind a proxy that follows alive(), and no request fails", async () => {
   await using pool = new Pool("proxy");
-  await using proxy = await createNode({ name: "proxy", bind: `${pool.place("proxy").address}:0` });
+  await using proxy = await createNode({ name: "proxy", bind: `${pool.place("proxy").address}:0`, keys: [key] });
   const seed = `${proxy.address}:${proxy.port}`;
   const places = [1, 2, 3].map(() => pool.place("web"));
   const start = (place: Place) => startServer(pool, place, seed, 2000);
@@ -63,8 +65,8 @@ test("the agent and the recipe omit a stopping server", async () => {
     .replace("nginx -s reload", "");
   writeFileSync(join(folder, "upstream"), script);
   const filter = /-event-handler '(.*)=/.exec(page)![1];
-  const flags = [`-event-handler=${filter}=sh ${folder}/upstream`, `-http-addr=${address}:7374`];
-  const agent = await pool.hearsay({ address, flags });
+  const flags = [`-event-handler=${filter}=sh ${folder}/upstream`, `-http-addr=${address}:7374`, "-http-token=sesame"];
+  const agent = await pool.hearsay({ address, flags, encrypt: key });
   function untilUpstream(...places: Place[]) {
     const read = () => readFileSync(join(folder, "upstream.conf"), { encoding: "utf8", flag: "a+" });
     const expected = String(places.map((place) => place.address));
@@ -80,7 +82,10 @@ test("the agent and the recipe omit a stopping server", async () => {
   await untilUpstream(staying);
   expect(await statusOf(stopping.name, agent)).toBe("alive");
   const onlyStaying = { members: [{ name: staying.name }] };
-  expect(await (await fetch(`http://${address}:7374/v1/alive?tag=role=web`)).json()).toMatchObject(onlyStaying);
+  const headers = { authorization: "Bearer sesame" };
+  expect(await (await fetch(`http://${address}:7374/v1/alive?tag=role=web`, { headers })).json()).toMatchObject(
+    onlyStaying,
+  );
   const printed = await runCli("hearsay", ["alive", `-rpc-addr=${agent.rpc}`, "-tag=role=web", "-format=json"]);
   expect(JSON.parse(printed)).toMatchObject(onlyStaying);
 });

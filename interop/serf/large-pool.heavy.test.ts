@@ -12,7 +12,7 @@ it.skipIf(!hasSerf)("the agent sees every change, and all members see the agent'
   const add = async () => {
     const { name, address } = pool.place("node");
     const seeds = nodes.slice(0, 1).map((seed) => `${seed.address}:${seed.port}`);
-    const node = await createNode({ name, bind: `${address}:0`, seeds });
+    const node = await createNode({ name, bind: `${address}:0`, seeds, insecure: true });
     onTestFinished(() => node.close());
     nodes.push(node);
     return node;

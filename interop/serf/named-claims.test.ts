@@ -13,7 +13,7 @@ it.skipIf(!hasSerf)("Serf agents log no complaint, and no member refutes a claim
   const seeds = agents.map(({ gossip }) => gossip);
   const logged = agents.map(({ output }) => output.length);
   const { name, address } = pool.place("witness");
-  await using witness = await createNode({ name, bind: `${address}:7946`, seeds, profile: "wan" });
+  await using witness = await createNode({ name, bind: `${address}:7946`, seeds, profile: "wan", insecure: true });
   await waitFor(() => agents.every((agent) => witness.member(agent.name)));
   const incarnations = () => [witness, ...agents].map((one) => witness.member(one.name)!.incarnation);
   const before = incarnations();

@@ -46,6 +46,7 @@ const gateway = await createNode({
   stateFile: join(folder, "state"),
   files: { folder: join(folder, "files") },
   devices: true,
+  insecure: true,
   rolloutOperators: [publicKey],
 });
 await gateway.ready();

@@ -39,6 +39,7 @@ test.each(readdirSync(recordings))("a gateway gives the recorded replies, and co
     stateFile: join(folder, "state"),
     files: { folder: join(folder, "files") },
     devices: true,
+    insecure: true,
     rolloutOperators: [publicKey],
   });
   await gateway.ready();

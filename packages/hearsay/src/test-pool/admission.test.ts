@@ -74,7 +74,13 @@ test.each([
   const [lines, logger] = recorder();
   expect(
     await checkStart(
-      { name: "a", ...enforce, admissionTicket: ticketUntil(Date.now() + days * day), logger } as NodeOptions,
+      {
+        name: "a",
+        bind: "127.0.0.1",
+        ...enforce,
+        admissionTicket: ticketUntil(Date.now() + days * day),
+        logger,
+      } as NodeOptions,
       features,
     ),
   ).toEqual([]);
@@ -86,7 +92,7 @@ test.each(["off", "enforce"] as const)(
   async (signedClaims) => {
     const [old, next] = [Buffer.alloc(32, 1), Buffer.alloc(32, 2)];
     const [lines, logger] = recorder();
-    const common = { signedClaims, keys: [old], unsignedMembers: ["plain"] };
+    const common = { signedClaims, keys: [old], unsignedMembers: signedClaims === "off" ? [] : ["plain"] };
     await using pool = await createTestPool({
       nodes: [
         { ...common, name: "a" },

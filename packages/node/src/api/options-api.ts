@@ -9,7 +9,7 @@ export interface PoolOptions {
   readonly name?: string;
   /**
    * Address of the UDP and the TCP socket: `host:port`, `host` or `:port`, with IPv6 addresses in brackets. Default
-   * `0.0.0.0:7946`. `[::]` accepts IPv4 and IPv6. Port 0 picks a port that is free for UDP and TCP. A range such as
+   * `0.0.0.0:7946`, which needs a key. `[::]` accepts IPv4 and IPv6. Port 0 picks a port that is free for UDP and TCP. A range such as
    * `:7946-7961` takes its first free port, for several processes on a host.
    */
   readonly bind?: string;
@@ -36,10 +36,15 @@ export interface PoolOptions {
   /** Replaces single settings of the profile. */
   readonly config?: Partial<SwimConfig>;
   /**
-   * AES keys of 16, 24 or 32 bytes, as bytes or base64. The first key encrypts, all keys decrypt. Default: none, which sends
-   * everything unencrypted.
+   * AES keys of 16, 24 or 32 bytes, as bytes or base64. The first key encrypts, all keys decrypt. Without a key, the node
+   * needs a loopback address in `bind`, and admits only the processes of its account.
    */
   readonly keys?: readonly (Uint8Array | string)[];
+  /**
+   * True: without a key, send everything unencrypted on any address, and admit every process that can reach the port, as Serf
+   * does. For a pool that has members without a key. Default false.
+   */
+  readonly insecure?: boolean;
   /**
    * With keys, `false` also accepts unencrypted messages: only while encryption is introduced in a running pool. Default true.
    */

@@ -4,7 +4,7 @@ import { addressBytes, mappedBytes } from "@hearsay/core";
 import { optionError, throwIfAborted } from "../api/errors.ts";
 import type { PoolSettings } from "../api/settings.ts";
 import { allowedSource } from "./address-ranges.ts";
-import { findAddress, isLinkLocal, isWildcard, listeningAddresses } from "./advertise.ts";
+import { findAddress, isLinkLocal, isLoopback, isWildcard, listeningAddresses } from "./advertise.ts";
 import { Driver, type DriverOptions, type MachineDriver } from "./driver.ts";
 import { type ResolveContext, type Resolver, resolveTarget } from "./resolve.ts";
 import { clientSockets, closeSockets, keepProcess, listenAddress, openSockets, type Sockets } from "./sockets.ts";
@@ -52,6 +52,10 @@ export async function openBinding(
     }
   };
   const bindAddress = await listenAddress(await lookUp("bind", settings.bindHost));
+  if (settings.usesAccountKey && !isLoopback(bindAddress)) {
+    const hint = `it resolves to ${bindAddress}, so correct the hosts file, or use 127.0.0.1`;
+    throw optionError("bind", settings.bindHost, "must be a loopback address on a node without a key", { hint });
+  }
   const isIPv6Only = bindAddress.includes(":") && bindAddress !== "::";
   const advertised =
     settings.advertiseHost === undefined ? undefined : await lookUp("advertise", settings.advertiseHost, isIPv6Only);

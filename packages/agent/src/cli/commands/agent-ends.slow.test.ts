@@ -9,7 +9,7 @@ import { AgentPool } from "../../../test/pool.ts";
 import { type Run, signal } from "../../../test/running-agents.ts";
 import { noteTimers } from "../../../test/sleeps.ts";
 import { Agent } from "../../agent/agent.ts";
-import { ServiceManager } from "./service-manager.ts";
+import { ServiceManager } from "../service-manager.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "hearsay-agent-ends-"));
 afterAll(() => rmSync(folder, { recursive: true }));
@@ -83,7 +83,7 @@ test("the banner shows the settings in force", async () => {
                           Bind addr: '127.0.0.1:7000'
                      Advertise addr: '10.0.0.1:7946'
                            RPC addr: '127.0.0.1:PORT'
-                          Encrypted: false
+                          Encrypted: true (only this account can join)
                            Snapshot: false
                             Profile: lan
         Message Compression Enabled: true"
@@ -128,18 +128,6 @@ test("event handlers get 3 s after a leave", async () => {
   await vi.advanceTimersByTimeAsync(1);
   vi.useRealTimers();
   expect(await run.code).toBe(0);
-});
-
-test.each([
-  ["a key", [], true],
-  ["", [], false],
-  ["a key", [`-encrypt=${Buffer.alloc(16).toString("base64")}`], false],
-])("HEARSAY_ENCRYPT_KEY=%j with the flags %j causes a warning: %s", async (value, flags, warns) => {
-  env.HEARSAY_ENCRYPT_KEY = value;
-  const run = await start(...flags);
-  signal("SIGTERM");
-  await run.code;
-  expect(/WARN.*HEARSAY_ENCRYPT_KEY.*unencrypted.*-keyring-file/.test(run.out)).toBe(warns);
 });
 
 test("-replay asks for the old events also without an address to join", async () => {

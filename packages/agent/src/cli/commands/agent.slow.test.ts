@@ -246,7 +246,7 @@ describe("errors are one line", () => {
     const b = await agent("-node=b", "-label=blue");
     const c = [...start, "-bind=127.0.0.1:0", "-node=c"];
     expect(await failure(...c, `-encrypt=${other}`, `-join=${a.gossip}`)).toContain(`Failed to join ${a.gossip}`);
-    expect(await failure(...c, `-join=${a.gossip}`)).toContain(`Failed to join ${a.gossip}`);
+    expect(await failure(...c, "-insecure", `-join=${a.gossip}`)).toContain(`Failed to join ${a.gossip}`);
     expect(await failure(...c, "-label=red", `-join=${b.gossip}`)).toContain(`Failed to join ${b.gossip}`);
     expect(await failure(...c, `-join=${await closedAddress()}`)).toContain("connection refused");
     await expect.poll(() => a.out).toMatch(/\[WARN\] memberlist: dropped .*\(decrypt-failed\)/);
@@ -261,7 +261,7 @@ describe("errors are one line", () => {
     [["-log-format=xml"], "Unknown log format: xml"],
     [["-tag=x"], "Invalid tag: 'x'"],
     [["-protocol=9"], "Protocol version '9' too high"],
-    [["-bind=1.2.3.4"], "1.2.3.4:7946 (UDP) is not an address of this machine"],
+    [["-bind=1.2.3.4", "-insecure"], "1.2.3.4:7946 (UDP) is not an address of this machine"],
     [["-bind=999"], '-bind must be HOST:PORT, such as 0.0.0.0:999, received "999"'],
     [["-rpc-addr=1:2:3"], '-rpc-addr must be HOST:PORT, such as 127.0.0.1:7373, received "1:2:3"'],
     [["-broadcast-timeout=x"], "-broadcast-timeout must be a duration"],
@@ -291,8 +291,9 @@ describe("the exit code for a service manager", () => {
     ["a setting that the node refuses", [`-tag=a=${"x".repeat(600)}`], 78],
     ["a wrong tag", ["-tag=a"], 78],
     ["an RPC address that is none", ["-rpc-addr=a:b:c"], 78],
+    ["an address beyond loopback without a key", ["-bind=0.0.0.0:0"], 78],
     ["an HTTP address without a token", ["-http-addr=0.0.0.0"], 78],
-    ["an address that may become free or appear later", ["-bind=1.2.3.4"], 1],
+    ["an address that may become free or appear later", ["-bind=1.2.3.4", "-insecure"], 1],
   ])("%s", async (_, flags, code) => {
     expect(await start(...flags)).toBe(code);
   });
@@ -302,7 +303,7 @@ describe("the exit code for a service manager", () => {
     ["-advertise", "ENOTFOUND"],
   ])("a name in %s that may resolve later: %s", async (flag, code) => {
     using lookup = vi.spyOn(dns, "lookup").mockRejectedValue(Object.assign(new Error("getaddrinfo"), { code }));
-    expect(await start(`${flag}=edge.test:7946`)).toBe(1);
+    expect(await start(`${flag}=edge.test:7946`, "-insecure")).toBe(1);
     expect(lookup).toHaveBeenCalledOnce();
   });
 
@@ -346,7 +347,7 @@ describe("the command line itself", () => {
   });
   test("tokens", async () => {
     const a = await agent("-node=a", "-rpc-auth=sesame");
-    expect(await failure("members", `-rpc-addr=${a.rpc}`)).toMatch(/Authentication required; pass the agent's token/);
+    expect(await failure("members", `-rpc-addr=${a.rpc}`)).toMatch(/Authentication required; .*HEARSAY_RPC_AUTH/);
     expect(await failure("join", "x", `-rpc-addr=${a.rpc}`)).toMatch(/Authentication required/);
     expect(await failure("members", `-rpc-addr=${a.rpc}`, "-rpc-auth=x")).toMatch(
       /Invalid authentication token; check/,

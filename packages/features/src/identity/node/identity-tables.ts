@@ -16,9 +16,9 @@ import { checkIdentity } from "./identity-file.ts";
 import {
   identityOptionNames,
   identitySettings,
+  refuseUnusedOptions,
   ticketLeftMs,
   type WithIdentity,
-  warnOfIgnoredOptions,
   warnOfReusedName,
 } from "./identity-options.ts";
 
@@ -58,7 +58,7 @@ export const identityTables: FeatureTables = {
     if (signedClaims === undefined) return "";
     return signingLetters + (signedClaims.trust.authority === undefined ? "" : Capability.revocations);
   },
-  warn: warnOfIgnoredOptions,
+  checkTogether: refuseUnusedOptions,
   warnOfReusedName,
   files: ({ signedClaims }: NodeSettings & WithIdentity) => [
     { option: "identityFile", path: signedClaims?.file, check: (path) => checkIdentity(path) },

@@ -1,6 +1,7 @@
 /** Greets the home gateway of a device. A greeting exchanges reports, orders and the addresses of peers. */
 
 import { type Endpoint, emptyBytes, equalBytes, formatEndpoint } from "@hearsay/core";
+import { ACCOUNT_KEY_REMEDY } from "@hearsay/node/log/drop-text";
 import { resolveTarget } from "@hearsay/node/network/resolve";
 import { DEFAULT_PORT } from "@hearsay/node/options/options";
 import { decodeGreetingReply, type GreetingReply } from "../protocol/messages.ts";
@@ -135,8 +136,9 @@ export class Greetings {
       }
     }
     if (await greetFirst(this.#shuffled(seeds))) return true;
-    const hint =
+    const rule =
       "a gateway is an agent started with -devices, and the device must use the same encryption key and label";
+    const hint = settings.usesAccountKey ? `${rule}; ${ACCOUNT_KEY_REMEDY}` : rule;
     if (!closed.aborted) logger?.warn({}, `no gateway responded; tried ${[...tried].join(", ")} (${hint})`);
     return false;
   }

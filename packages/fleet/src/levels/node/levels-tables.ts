@@ -8,6 +8,7 @@ import { newer, normal } from "@hearsay/node/log/drop-text";
 import type { NodeNumbers } from "@hearsay/node/metrics/measures";
 import type { ByLabel, MetricSpec } from "@hearsay/node/metrics/metric-table";
 import type { FeatureTables } from "@hearsay/node/options/feature-tables";
+import { namedAddresses } from "@hearsay/node/options/loopback-rule";
 import type { LevelsNodeOptions } from "./levels-api.ts";
 import { type LevelsSettings, levelsSettings, optionNames } from "./levels-options.ts";
 import { identityInZone } from "./zone-identity.ts";
@@ -49,6 +50,7 @@ export const levelsTables: FeatureTables = {
     };
   },
   letters: ({ place }) => (place ? Capability.levels + Object.values(wideLetters).join("") : ""),
+  addresses: ({ levels }: NodeSettings & WithLevels) => (levels ? namedAddresses(levels, "levels.") : []),
   measures: noLevels,
   metrics: (): MetricSpec<NodeNumbers<LevelsMeasures>>[] => [
     {

@@ -3,8 +3,10 @@
 import { Signals } from "@hearsay/agent/cli/signals";
 import { type Call, CommandError, type Flags, UsageError } from "@hearsay/agent/cli/spec";
 import { ConfigError } from "@hearsay/agent/config/config";
+import { withFlagRemedies } from "@hearsay/agent/config/flag-words";
 import { readValue } from "@hearsay/agent/config/setting-values";
 import { agentSettings } from "@hearsay/agent/config/settings";
+import { isInsecure } from "@hearsay/agent/config/variables";
 import { parseDuration } from "@hearsay/agent/duration";
 import { AgentLog } from "@hearsay/agent/log/agent-log";
 import { oneLine } from "@hearsay/agent/rpc/commands/join-error";
@@ -38,8 +40,9 @@ export async function run({ flags, io }: Call): Promise<number> {
       const { signal: _, ...part } = commandOptions(() => name, rollout, command, stop.signal, checkTimeoutMs);
       rollouts[rollout] = { ...part, apply: (...given) => noted(installing, part.apply(...given)) };
     }
+    const insecure = flags.text("insecure") === undefined ? isInsecure(io.env) : flags.on("insecure");
     const { createDevice } = await import("../node/devices/create-device.ts");
-    await using device = await createDevice({ ...options, rollouts, logger, signal: stop.signal });
+    await using device = await createDevice({ ...options, insecure, rollouts, logger, signal: stop.signal });
     running = device;
     ({ name } = device);
     logger.info({ device: name }, `running as ${name}`);
@@ -52,7 +55,11 @@ export async function run({ flags, io }: Call): Promise<number> {
     return device.stats().lastContact === undefined ? 1 : 0;
   } catch (error) {
     if (stop.signal.aborted) return 1;
-    const problem = (error as Error).message.replace(ONE_FOR_EACH_ITEM, "repeat the flag -join for each address");
+    const problem = withFlagRemedies((error as Error).message)
+      .replace(/^bind: /, "-bind: ")
+      .replace(/^rolloutOperators /, "-rollout-operator ")
+      .replace(/^seeds\[\d+\]: /, "-join: ")
+      .replace(ONE_FOR_EACH_ITEM, "repeat the flag -join for each address");
     throw new CommandError(`Error running the device: ${oneLine(problem)}`);
   }
 }
@@ -97,7 +104,8 @@ function deviceOptions(flags: Flags, env: Readonly<Record<string, string | undef
   if (power !== undefined && power !== "mains" && power !== "battery")
     throw new UsageError(`-power must be mains or battery, received "${power}"`);
   const publishers = flags.texts("publisher");
-  const rolloutOperators = flags.texts("rollout-operator");
+  const operators = flags.texts("rollout-operator");
+  const rolloutOperators = operators.every((key) => key === "any") ? "any" : operators;
   const periodMs = duration(flags, "period") ?? 600_000;
   const given = duration(flags, "awake") ?? 60_000;
   // A device that is awake for its whole period never sleeps, and -once would not end.
@@ -110,7 +118,7 @@ function deviceOptions(flags: Flags, env: Readonly<Record<string, string | undef
     ...(bind === undefined ? {} : { bind: /:\d+$/.test(bind) ? bind : `${bind}:0` }),
     ...(label === undefined ? {} : { label }),
     ...(power === undefined ? {} : { power }),
-    ...(rolloutOperators.length === 0 ? {} : { rolloutOperators }),
+    ...(operators.length === 0 ? {} : { rolloutOperators }),
     awakeMs,
     periodMs,
   };
