@@ -44,6 +44,7 @@ class MixedPool {
       bind: `${loopback}:0`,
       // Another pool of this file can get the port of a stopped node.
       label: basename(this.folder),
+      keys: [Buffer.alloc(32, 1)],
       seeds: [...this.nodes].map(({ port }) => `${loopback}:${port}`),
       stateFile: join(this.folder, `${name}.state`),
       logger: { trace: ignore, debug: ignore, info: ignore, warn, error: warn },

@@ -46,7 +46,6 @@ const gateway = await createNode({
   stateFile: join(folder, "state"),
   files: { folder: join(folder, "files") },
   devices: true,
-  insecure: true,
   rolloutOperators: [publicKey],
 });
 await gateway.ready();
