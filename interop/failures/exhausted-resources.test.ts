@@ -54,6 +54,7 @@ const enter = () => ["nsenter", `--mount=/proc/${holder.pid}/ns/mnt`, "--"];
 /** @param output shell redirections */
 const agentLine = (output: string) => {
   const flags = [
+    "-insecure",
     `-node=alone -bind=${address} -rpc-addr=${address}:7373 -profile=local`,
     `-snapshot=${files("snapshot")} -state-file=${files("state")} -tags-file=${files("tags")}`,
     `-event-handler='user:run=echo ran >> ${join(folder, "ran")}'`,
