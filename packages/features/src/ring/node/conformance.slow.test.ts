@@ -25,7 +25,7 @@ describe.each(variants)("$where", (variant) => {
 
   test.skipIf(variant.missing)("tags that are still being set leave no space for a listener", async () => {
     const [a] = await nodes.pool(["a"]);
-    const filled = a.setTags({ full: "x".repeat(485) });
+    const filled = a.setTags({ full: "x".repeat(480) });
     expect(() => a.ring().onRelease(() => {})).toThrow(expect.objectContaining({ code: "TAGS_TOO_LARGE" }));
     await filled;
     await a.setTags({});

@@ -118,7 +118,7 @@ test("a drain names a silent member at its time limit, outlasts its failure, and
   const timedOut = { code: "TIMED_OUT", message: expect.stringContaining('member "c"') };
   await expect(pool.until(b.ring(tags).drain({ timeoutMs: 1500 }))).rejects.toMatchObject(timedOut);
   await pool.until(b.ring(tags).drain({ timeoutMs: 60_000 }));
-  await pool.until(a.setTags({ long: "x".repeat(485) }));
+  await pool.until(a.setTags({ long: "x".repeat(480) }));
   expect(await codeOf(a.ring().drain())).toBe("TAGS_TOO_LARGE");
 });
 
