@@ -2,12 +2,14 @@
 import { readdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { createDevice, createMemberlist, createNode, type NodeOptions } from "hearsay";
+import { features } from "hearsay/features";
 import { createNodeOn } from "hearsay/node";
 import { createTestPool } from "hearsay/testing";
 import { afterEach, describe, expect, onTestFinished, test, vi } from "vitest";
 import { freePort, loopback } from "../../../tests/loopback.ts";
 import { needsIpv6 } from "../../../tests/needs.ts";
 import { openBinding } from "./network/binding.ts";
+import { checkStart } from "./options/check-start.ts";
 import { type Platform, systemPlatform } from "./platform/platform.ts";
 import { recordingLogger } from "./testing/recording-logger.ts";
 import { temporaryHome } from "./testing/temporary-home.ts";
@@ -34,29 +36,41 @@ test.each<[NodeOptions, string]>([
   [{}, "bind"],
   [{ isolate: true }, "bind"],
   [{ keys: [], insecure: false }, "bind"],
-  [{ seeds: ["127.0.0.1"] }, "bind"],
+  [{ seeds: ["127.0.0.1"], lazySeeds: true }, "bind"],
   [{ bind: ":7946-7961" }, "bind"],
   [{ bind: "[::]:0" }, "bind"],
-  [{ bind: "127.example:0" }, "bind"],
   [{ bind, advertise: "192.0.2.1" }, "advertise"],
-  [{ bind, seeds: ["127.0.0.1", "192.0.2.1"] }, "seeds[1]"],
-  [{ bind, seeds: ["[2001:db8::1]:7946"] }, "seeds[0]"],
-  [{ bind, seeds: ["localhost.example"] }, "seeds[0]"],
-  [{ bind, seeds: ["srv:_gossip._tcp.example"] }, "seeds[0]"],
   [{ ...zone, levels: { bind: "0.0.0.0:0" } }, "levels.bind"],
   [{ ...zone, levels: { advertise: "192.0.2.1" } }, "levels.advertise"],
-  [{ ...zone, levels: { seeds: ["192.0.2.1"] } }, "levels.seeds[0]"],
 ])("createNode(%j) fails at %s, and makes no file", async (options, option) => {
   const home = temporaryHome();
   await expect(createNode(options)).rejects.toMatchObject(refusal(option));
   expect(readdirSync(home)).toEqual([]);
 });
 
+// `checkStart` opens no socket and resolves no name, so these addresses are not dialled even if the rule fails.
+test.each<[NodeOptions, string]>([
+  [{ bind, seeds: ["127.0.0.1", "192.0.2.1"] }, "seeds[1]"],
+  [{ bind, seeds: ["[2001:db8::1]:7946"] }, "seeds[0]"],
+  [{ bind, seeds: ["localhost.example"] }, "seeds[0]"],
+  [{ bind, seeds: ["srv:_gossip._tcp.example"] }, "seeds[0]"],
+  [{ ...zone, levels: { seeds: ["192.0.2.1"] } }, "levels.seeds[0]"],
+  [{ bind: "127.example:0" }, "bind"],
+])("the check of %j fails at %s", async (options, option) => {
+  expect(await checkStart(options, features)).toMatchObject([refusal(option)]);
+});
+
 test("raw pools and devices follow the same rule", async () => {
   await expect(createMemberlist()).rejects.toMatchObject(refusal("bind"));
-  await expect(createMemberlist({ bind, seeds: ["192.0.2.1"] })).rejects.toMatchObject(refusal("seeds[0]"));
-  await expect(createDevice({ seeds: ["127.0.0.1"] })).rejects.toMatchObject(refusal("bind"));
-  await expect(createDevice({ bind, seeds: ["192.0.2.1"] })).rejects.toMatchObject(refusal("seeds[0]"));
+  await expect(createMemberlist({ bind, seeds: ["192.0.2.1"], lazySeeds: true })).rejects.toMatchObject(
+    refusal("seeds[0]"),
+  );
+  await expect(createDevice({ seeds: ["127.0.0.1"], periodMs: 0, power: "battery" })).rejects.toMatchObject(
+    refusal("bind"),
+  );
+  await expect(createDevice({ bind, seeds: ["192.0.2.1"], periodMs: 0, power: "battery" })).rejects.toMatchObject(
+    refusal("seeds[0]"),
+  );
 });
 
 test("a raw pool admits only its own account", async () => {

@@ -1,5 +1,7 @@
 /** Beyond loopback, nodes, gateways and devices must state their operators. No test dials an address beyond loopback. */
+import { checkStart } from "@hearsay/node/options/check-start";
 import { createDevice, createNode, type NodeOptions } from "hearsay";
+import { features } from "hearsay/features";
 import { createTestPool } from "hearsay/testing";
 import { expect, test } from "vitest";
 import { closedAddress, loopback } from "../../../../../tests/loopback.ts";
@@ -26,13 +28,19 @@ test.each<NodeOptions>([
   expect((await node.rollout("app", app)).version).toBe("1");
 });
 
-test.each<NodeOptions>([
-  { bind: "0.0.0.0:0" },
-  { seeds: ["192.0.2.1"] },
-  { tags: { zone: "a" }, levels: { bind, seeds: ["192.0.2.1"] } },
-])("a gateway with %j does not start", async (options) => {
-  await expect(createNode({ bind, keys, devices: true, ...options })).rejects.toMatchObject(refusal);
+test("a gateway on all addresses does not start", async () => {
+  await expect(createNode({ bind: "0.0.0.0:0", keys, devices: true })).rejects.toMatchObject(refusal);
 });
+
+// `checkStart` opens no socket, so these seeds are not dialled even if the rule fails.
+test.each<NodeOptions>([{ seeds: ["192.0.2.1"] }, { tags: { zone: "a" }, levels: { bind, seeds: ["192.0.2.1"] } }])(
+  "a gateway with %j is refused",
+  async (options) => {
+    expect(await checkStart({ bind, keys, devices: true, ...options } as NodeOptions, features)).toMatchObject([
+      refusal,
+    ]);
+  },
+);
 
 test("a device needs operators only for roll-outs beyond loopback", async () => {
   const asleep = { seeds: [await closedAddress()], keys, periodMs: 0, power: "battery" } as const;
