@@ -263,6 +263,14 @@ test("an unknown sender's broadcasts are passed on, and its other parts have no 
   expect(sent.map(({ to }) => to)).not.toContain("unknown");
 });
 
+test("a broadcast of this member is unconfirmed until a neighbour announces it, or until it expires", () => {
+  tree.broadcast(eventOf(1), 0, 0);
+  tree.broadcast(eventOf(2), 0, 0);
+  tree.broadcast(eventOf(3), 0, 0, 100);
+  receive(near, { have: [idOf(eventOf(1))], broadcasts: [eventOf(4)] });
+  expect(tree.unconfirmed(100)).toEqual([eventOf(2)]);
+});
+
 test("an expired broadcast is not offered, not sent on request, and not sent after a pause", () => {
   tree.broadcast(eventOf(1), 0, 0, 1000);
   run(1000, "ask");
