@@ -55,14 +55,20 @@ export class History {
     });
   }
 
-  /** Compares each member's latest view, an object, with the expected one. */
-  wrongViews(expectedBy: (name: string) => Record<string, unknown>): string[] {
+  /**
+   * Compares each member's latest view, an object, with the expected one.
+   * @param isAllowed whether a view may have this value in place of the expected one
+   */
+  wrongViews(
+    expectedBy: (name: string) => Record<string, unknown>,
+    isAllowed = (_key: string, _value: unknown) => false,
+  ): string[] {
     return NAMES.flatMap((name) => {
       const view = this.all("view", [name]).at(-1)?.value as Record<string, unknown> | undefined;
       if (!view) return `${name} has no view`;
       const expected = expectedBy(name);
       return Object.keys({ ...view, ...expected })
-        .filter((key) => !isDeepStrictEqual(view[key], expected[key]))
+        .filter((key) => !isDeepStrictEqual(view[key], expected[key]) && !isAllowed(key, view[key]))
         .map((key) => `${name} has ${key} = ${view[key]}, expected ${expected[key]}`);
     });
   }

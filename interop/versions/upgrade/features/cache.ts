@@ -23,6 +23,8 @@ export const cache = (kind: "plain" | "majority"): Feature => ({
         record("sent", { id });
         await Promise.all([id, self].map((key) => repeated(() => cache.set(key, count))));
         record("done", { key: id, value: count });
+        // A `set` that waits for a hand-over can end as a deletion, because it must not replace a later write (`set-fence.ts`).
+        if ((await cache.get(id)) === undefined) record("refused", { key: id });
         if (count % 5 === 0) {
           await repeated(() => cache.delete(`${self}/${count - 1}`));
           record("done", { key: `${self}/${count - 1}` });
@@ -40,5 +42,15 @@ export const cache = (kind: "plain" | "majority"): Feature => ({
     };
   },
   lacking: (phase) => phase.unheard("zone"),
-  losses: (history) => history.wrongViews((name) => history.written(zoneMembers(name))),
+  losses(history) {
+    const missed = history.all("refused");
+    // Hand-overs take a small share of the time.
+    if (missed.length > history.all("sent").length / 10)
+      return [`${missed.length} entries missed just after their set`];
+    const mayMiss = new Set(missed.map(({ key }) => key));
+    return history.wrongViews(
+      (name) => history.written(zoneMembers(name)),
+      (key, value) => value === undefined && mayMiss.has(key),
+    );
+  },
 });
