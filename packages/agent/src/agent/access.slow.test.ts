@@ -83,6 +83,13 @@ describe("the RPC", () => {
     expect(await ok("members", at(running), `-rpc-auth=${token}`)).toMatch(/^a /);
   });
 
+  test("a handler's command reaches its own agent, and an agent without a token", async () => {
+    const [own, other] = [await agent("-node=a"), await agent("-node=b", "-insecure")];
+    settings.env = { SERF_RPC_AUTH: (await ok("token", "rpc")).trim() };
+    expect(await ok("members", at(own))).toMatch(/^a /);
+    expect(await ok("members", at(other))).toMatch(/^b /);
+  });
+
   test("uses HEARSAY_RPC_AUTH instead of the account's token", async () => {
     settings.env = { HEARSAY_RPC_AUTH: "sesame" };
     const running = await agent();

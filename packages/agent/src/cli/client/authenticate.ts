@@ -1,18 +1,16 @@
-/** Chooses the token that a command sends to its agent. The account's token never leaves the machine. */
+/** Chooses the token that a command sends to its agent. It sends the account's token only to a loopback address. */
 import { accountSecret } from "@hearsay/node/keys/account-secret";
 import type { RpcClient, RpcError } from "../../rpc/client/client.ts";
 
 /**
  * Without a given token, the connection may stay unauthenticated. The agent then refuses the command.
- * @param given the token of a flag or variable. Empty: none
+ * @param given the token of a flag or variable. Empty: none. The account's token counts as none, because an event
+ * handler has it in SERF_RPC_AUTH also when it calls another agent
  * @throws RpcError, or Error if the agent asks for a token and the account's secret file is unusable
  */
 export async function authenticate(client: RpcClient, given: string): Promise<void> {
-  if (!client.isOnLoopback) {
-    // An event handler has the account's token in SERF_RPC_AUTH, also when it calls the agent of another machine.
-    if (given !== "" && !isAccountToken(given)) await client.authenticate(given);
-  } else if (given !== "") await client.authenticate(given);
-  else if (!(await accepts(client, ""))) await accepts(client, accountToken());
+  if (given !== "" && !isAccountToken(given)) await client.authenticate(given);
+  else if (client.isOnLoopback && !(await accepts(client, ""))) await accepts(client, accountToken());
 }
 
 async function accepts(client: RpcClient, token: string): Promise<boolean> {

@@ -115,6 +115,6 @@ test("the account's token goes only to loopback, also if a handler has it in its
   const token = accountSecret("rpc");
   expect((await attempt([], {}, true)).sent).toEqual(["", token]);
   expect((await attempt([], {}, false)).sent).toEqual([]);
-  expect((await attempt([], { SERF_RPC_AUTH: token }, true)).sent).toEqual([token]);
+  expect((await attempt([], { SERF_RPC_AUTH: token }, true)).sent).toEqual(["", token]);
   expect((await attempt([], { SERF_RPC_AUTH: token }, false)).sent).toEqual([]);
 });
