@@ -1,4 +1,5 @@
 /** The agent's environment variables. Each applies only if no flag or configuration file has its setting. */
+import { isInsecure as isInsecureValue } from "@hearsay/node/options/variables";
 import { type AgentConfig, ConfigError, type ConfigLayer } from "./config.ts";
 import { readValue } from "./setting-values.ts";
 import { agentSettings } from "./settings.ts";
@@ -30,9 +31,10 @@ export function variableKeys({ HEARSAY_ENCRYPT_KEY: text = "" }: Environment): r
 }
 
 /** @throws ConfigError */
-export function isInsecure({ HEARSAY_INSECURE: text = "" }: Environment): boolean {
-  const word = text.replace(/^[\s"']+|[\s"']+$/g, "").toLowerCase();
-  if (word === "true" || word === "1") return true;
-  if (word === "" || word === "false" || word === "0") return false;
-  throw new ConfigError(`HEARSAY_INSECURE must be true, false, 1 or 0, received "${text}"`);
+export function isInsecure(env: Environment): boolean {
+  try {
+    return isInsecureValue(env.HEARSAY_INSECURE);
+  } catch (cause) {
+    throw new ConfigError((cause as Error).message, { cause });
+  }
 }

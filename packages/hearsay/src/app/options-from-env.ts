@@ -1,11 +1,12 @@
 /** Reads the options that differ between the deployments of an application from environment variables. */
 
 import { existsSync } from "node:fs";
-import { badOption, NodeError, optionError } from "@hearsay/node/api/errors";
+import { badOption, NodeError } from "@hearsay/node/api/errors";
 import { checkKeys } from "@hearsay/node/keys/encryption-key";
 import { warnOnce } from "@hearsay/node/log/process-warning";
 import { checkAdvertise, checkBindRange, checkSeeds } from "@hearsay/node/options/address-options";
 import { loopbackHost } from "@hearsay/node/options/loopback-rule";
+import { isInsecure, textOf } from "@hearsay/node/options/variables";
 import { projectPool } from "./project-pool.ts";
 import { warnOfVariables } from "./variable-warnings.ts";
 
@@ -86,13 +87,6 @@ function addressesOf(env: Variables): EnvOptions {
   return { seeds, bind: bind || `${host}:7946-7961`, ...(advertise && { advertise }) };
 }
 
-function isInsecure(value: string | undefined): boolean {
-  const text = textOf(value).toLowerCase();
-  if (text === "true" || text === "1") return true;
-  if (text === "" || text === "false" || text === "0") return false;
-  throw optionError("HEARSAY_INSECURE", value, "must be true, false, 1 or 0");
-}
-
 /** The account's key is no protection against other machines, and would merge the account's applications in production. */
 function checkKeyless({ bind, advertise, seeds }: EnvOptions, env: Variables): void {
   const refuse = (problem: string, remedies: string) => {
@@ -107,11 +101,6 @@ function checkKeyless({ bind, advertise, seeds }: EnvOptions, env: Variables): v
   if (beyond === undefined) return;
   const remedies = "set a key (npx hearsay keygen), or use only loopback addresses such as 127.0.0.1";
   throw refuse(`${beyond} is not a loopback address`, remedies);
-}
-
-/** `docker run --env-file` and the `set` of Windows pass quotes and spaces on. */
-function textOf(value: string | undefined): string {
-  return String(value ?? "").replace(/^[\s"']+|[\s"']+$/g, "");
 }
 
 function listOf(value: string | undefined): string[] {
