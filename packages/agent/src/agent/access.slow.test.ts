@@ -166,6 +166,35 @@ describe("HEARSAY_ENCRYPT_KEY", () => {
     expect(/WARN.*HEARSAY_ENCRYPT_KEY has a key that the agent does not use/.test(running.out)).toBe(warns);
   });
 
+  test("is refused with insecure, at the start and by validate", async () => {
+    const remedies = /HEARSAY_ENCRYPT_KEY and .* unset HEARSAY_ENCRYPT_KEY; otherwise remove .insecure.*"encrypt_key"$/;
+    settings.env = { HEARSAY_ENCRYPT_KEY: KEY };
+    expect(await failure("agent", ...HERE, "-insecure")).toMatch(remedies);
+    const { problems } = await validate([configFile({ insecure: true })], settings.env);
+    expect(problems).toEqual([expect.stringMatching(remedies)]);
+    settings.env = { HEARSAY_ENCRYPT_KEY: KEY, HEARSAY_INSECURE: "1" };
+    expect(await failure("agent", ...HERE)).toMatch(remedies);
+  });
+
+  test.each([{ encrypt_verify_incoming: false }, { encrypt_verify_outgoing: false }, { encrypt_key: KEY }])(
+    "is accepted with insecure and %j",
+    async (content) => {
+      settings.env = { HEARSAY_ENCRYPT_KEY: KEY };
+      const file = configFile({ insecure: true, ...content });
+      expect((await validate([file], settings.env)).problems).toEqual([]);
+      expect((await agent(`-config-file=${file}`)).out).toContain("Encrypted: true");
+    },
+  );
+
+  test("encrypts a running pool by the steps of the manual", async () => {
+    const plain = await agent("-node=a", "-insecure");
+    settings.env = { HEARSAY_ENCRYPT_KEY: KEY };
+    const unverified = ["-encrypt-verify-incoming=false", "-encrypt-verify-outgoing=false"];
+    const between = await agent("-node=b", "-insecure", ...unverified, `-join=${plain.gossip}`);
+    const encrypted = await agent("-node=c", `-join=${between.gossip}`);
+    expect(await ok("members", at(encrypted))).toMatch(/^a .*\nb .*\nc /);
+  });
+
   test("is refused if it is no key, and is not quoted", async () => {
     settings.env = { HEARSAY_ENCRYPT_KEY: "sesame" };
     expect(await failure("agent", ...HERE)).toMatch(/^==> HEARSAY_ENCRYPT_KEY: Invalid encryption key(?!.*sesame)/);

@@ -12,7 +12,7 @@ import { checkDiscoveryHasKey } from "../config/loopback-rule.ts";
 import { bindAddress, nodeOptions } from "../config/node-options.ts";
 import { settingWarnings } from "../config/setting-effects.ts";
 import { tagsAtStart } from "../config/tags-file.ts";
-import { type Environment, variableLayer } from "../config/variables.ts";
+import { checkVariableKey, type Environment, variableLayer } from "../config/variables.ts";
 import { rpcEndpoint } from "../rpc/address.ts";
 import { loadParts, type Program } from "./feature.ts";
 import { checkNodeName } from "./name-watch.ts";
@@ -48,10 +48,12 @@ export async function validate(paths: readonly string[], program: Program, env: 
   warnings.push(...settingWarnings(config));
   const note = (_fields: object, message: string) => void warnings.push(message);
   const found = await configProblems(config, program, { trace() {}, debug() {}, info() {}, warn: note, error: note });
+  const { problem: unwantedKey } = await attempt(() => checkVariableKey(variables.value!, config));
+  if (unwantedKey !== undefined) found.push(["insecure", unwantedKey]);
   return { problems: found.map((problem) => withPlace(problem, files, config)), warnings };
 }
 
-async function configProblems(config: AgentConfig, program: Program, log: Logger): Promise<readonly Problem[]> {
+async function configProblems(config: AgentConfig, program: Program, log: Logger): Promise<Problem[]> {
   const tags = await attempt(() => tagsAtStart(config, log));
   const bind = await attempt(() => bindAddress(config));
   const checks = [

@@ -11,7 +11,7 @@ import { type AgentConfig, ConfigError, type ConfigLayer, mergeConfig, type Sett
 import { settingWarnings } from "./setting-effects.ts";
 import { objectOf, readValue } from "./setting-values.ts";
 import { type AgentSetting, isRepeatable } from "./settings.ts";
-import { type Environment, variableKeys, variableLayer } from "./variables.ts";
+import { checkVariableKey, type Environment, variableKeys, variableLayer } from "./variables.ts";
 
 /** The name of a setting, its value (undefined if the file says nothing about it), and the keys that lead to it. */
 type NamedValue = readonly [name: string, value: unknown, path: readonly string[]];
@@ -43,6 +43,7 @@ export async function loadConfig(flags: Flags, table: SettingTable, env: Environ
   layers.push(Object.fromEntries(table.entries.map(([name, setting]) => [name, flagValue(flags, setting)])));
   const variables = variableLayer(env, layers);
   const config = mergeConfig([...layers, variables], table);
+  checkVariableKey(variables, config);
   const keys = variables.encryptKey === undefined ? await readKeys(config) : variableKeys(env);
   return { config, keys, warnings: [...settingWarnings(config), ...unusedKeyWarnings(config, keys, env)] };
 }

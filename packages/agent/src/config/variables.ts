@@ -21,6 +21,21 @@ export function variableLayer(env: Environment, layers: readonly ConfigLayer[]):
 }
 
 /**
+ * `insecure` announces a pool without a key, from which a key that was exported for another program would silently split the agent.
+ * While a pool is being encrypted, a verify setting is off, and the agent needs both.
+ * @param variables the result of `variableLayer`
+ * @throws ConfigError
+ */
+export function checkVariableKey(variables: ConfigLayer, config: AgentConfig): void {
+  if (variables.encryptKey === undefined || !config.insecure) return;
+  if (!config.encryptVerifyIncoming || !config.encryptVerifyOutgoing) return;
+  throw new ConfigError(
+    "HEARSAY_ENCRYPT_KEY and -insecure are both set, and the key would cut this agent off from members without a key; " +
+      'for a pool without a key, unset HEARSAY_ENCRYPT_KEY; otherwise remove -insecure (or HEARSAY_INSECURE), or put the key into "encrypt_key"',
+  );
+}
+
+/**
  * The keys of `HEARSAY_ENCRYPT_KEY`, primary first. `docker run --env-file` passes quotes and spaces on.
  * @throws ConfigError
  */
