@@ -41,14 +41,15 @@ describe("without a key", () => {
     ["retry_join", ["pool.example"]],
     ["retry_join_wan", ["10.0.0.1"]],
     ["discover", "shop"],
-  ])("%s beyond loopback is refused", async (key, value) => {
-    const { problems } = await validate([configFile({ bind: "127.0.0.1", tags: { zone: "a" }, [key]: value })]);
-    expect(problems).toEqual([expect.stringMatching(`"${key}".* no key is set; .*HEARSAY_ENCRYPT_KEY.*"insecure"`)]);
+  ])("%s beyond loopback needs a key, which a flag may supply", async (key, value) => {
+    const warning = `"${key}".* no key is set; .*HEARSAY_ENCRYPT_KEY.*"insecure".*starts only if a flag`;
+    const found = await validate([configFile({ bind: "127.0.0.1", tags: { zone: "a" }, [key]: value })]);
+    expect(found).toEqual({ problems: [], warnings: [expect.stringMatching(warning)] });
   });
 
   test("validate names the keys of the file, reads the variables, and creates no secret", async () => {
     const file = configFile({ bind: "0.0.0.0" });
-    expect((await validate([file])).problems).toEqual([expect.stringMatching(/:1:\d+: "bind": .*or set "insecure"/)]);
+    expect((await validate([file])).warnings).toEqual([expect.stringMatching(/:1:\d+: "bind": .*or set "insecure"/)]);
     for (const env of [{ HEARSAY_INSECURE: "1" }, { HEARSAY_ENCRYPT_KEY: KEY }])
       expect(await validate([file], env)).toEqual({ problems: [], warnings: [] });
     expect(existsSync(join(home, ".hearsay"))).toBe(false);
@@ -186,7 +187,7 @@ describe("HEARSAY_ENCRYPT_KEY", () => {
     },
   );
 
-  test("encrypts a running pool by the steps of the manual", async () => {
+  test("with insecure and without verifying, links plain and encrypted members", async () => {
     const plain = await agent("-node=a", "-insecure");
     settings.env = { HEARSAY_ENCRYPT_KEY: KEY };
     const unverified = ["-encrypt-verify-incoming=false", "-encrypt-verify-outgoing=false"];

@@ -251,7 +251,7 @@ describe("a setting without effect", () => {
     [{}, []],
   ])("%j has the same warnings at the start and in validate", async (content, starts) => {
     const file = join(folder, "agent.json");
-    writeFileSync(file, JSON.stringify(content));
+    writeFileSync(file, JSON.stringify({ bind: "127.0.0.1", ...content }));
     const { warnings } = await validate([file]);
     expect(warnings.map((line) => line.split(": ")[0])).toEqual(starts);
     const { flags } = parseCommand(AGENT_SPEC, [`-config-file=${file}`]);

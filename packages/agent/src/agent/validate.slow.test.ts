@@ -1,4 +1,4 @@
-/** `hearsay validate` accepts exactly the configurations with which an agent starts. */
+/** `hearsay validate` accepts exactly the configurations with which an agent starts, if need be with a further flag. */
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { networkInterfaces, tmpdir } from "node:os";
 import { join } from "node:path";
@@ -36,9 +36,9 @@ function put(name: string, content: unknown): string {
 }
 
 /** Starts an agent with the file. Resolves to its error; undefined if it has started. */
-async function startError(path: string): Promise<string | undefined> {
+async function startError(path: string, ...flags: [name: string, value: string][]): Promise<string | undefined> {
   try {
-    const { config, keys } = await loadConfig(new Flags([["config-file", path]]));
+    const { config, keys } = await loadConfig(new Flags([["config-file", path], ...flags]));
     const log = new AgentLog({ level: "ERR", format: "text", write() {} });
     await (await Agent.start(config, keys, log, program)).close();
     return undefined;
@@ -82,8 +82,8 @@ const refused: readonly Readonly<Record<string, unknown>>[] = [
   { rollout_operators: [] },
   { rollout_operators: ["any", PUBLIC_KEY] },
   { files_publishers: [] },
-  { listed_members_only: true },
-  { authority_key: PUBLIC_KEY },
+  { authority_key: "x" },
+  { authority_key: PUBLIC_KEY, listed_members_only: true },
   { node_name: "x".repeat(300) },
   { node_name: "a b", validate_node_names: true },
   { node_name: 5 },
@@ -95,11 +95,7 @@ const refused: readonly Readonly<Record<string, unknown>>[] = [
   { interface: "no-such-interface" },
   { rpc_addr: "a:b:c" },
   { rpc_auth: 5 },
-  { http_addr: "0.0.0.0:0" },
-  { http_addr: "0.0.0.0:0", insecure: true },
   { http_addr: "127.0.0.1:0", http_token: "x", http_metrics_token: "x" },
-  { rpc_addr: "0.0.0.0:0" },
-  { bind: "0.0.0.0:0" },
   { http_addr: "a:b:c" },
   { tags: { a: 1 } },
   { tags: ["a"] },
@@ -152,6 +148,20 @@ const refused: readonly Readonly<Record<string, unknown>>[] = [
   { label: "x".repeat(300) },
 ];
 
+/** Settings that an agent refuses, the reason, and a flag with which it starts. */
+const curable: readonly [Readonly<Record<string, unknown>>, string, [name: string, value: string]][] = [
+  [{ bind: "0.0.0.0:0" }, "no key is set", ["bind", "127.0.0.1:0"]],
+  [{ advertise: REMOTE.advertise }, "no key is set", ["encrypt", KEY]],
+  [{ advertise: REMOTE.advertise }, "no key is set", ["insecure", "true"]],
+  [{ rpc_addr: "0.0.0.0:0" }, "other machines can reach", ["rpc-auth", "sesame"]],
+  [{ http_addr: "0.0.0.0:0" }, "other machines can reach", ["http-token", "sesame"]],
+  [{ http_addr: "0.0.0.0:0", insecure: true }, "other machines can reach", ["http-token", "sesame"]],
+  [{ ...REMOTE, devices: true }, "roll-outs beyond loopback (192.0.2.1)", ["rollout-operator", "any"]],
+  [{ ...REMOTE, rollouts: { app: "echo 1" } }, "roll-outs beyond loopback (192.0.2.1)", ["rollout-operator", "any"]],
+  [{ listed_members_only: true }, "which is off", ["signed-claims", "enforce"]],
+  [{ authority_key: PUBLIC_KEY }, "which is off", ["signed-claims", "observe"]],
+];
+
 const write = (settings: Readonly<Record<string, unknown>>) =>
   put("agent.json", JSON.stringify({ ...HERE, ...settings }).replaceAll("FOLDER", folder));
 
@@ -169,15 +179,16 @@ describe("agrees with the agent", () => {
     expect(await startError(path)).toBeDefined();
   });
 
-  test.each([{ devices: true }, { rollouts: { app: "echo 1" } }])(
-    "refuses %j beyond loopback without operators",
-    async (settings) => {
-      const path = write({ ...REMOTE, ...settings });
-      const rule = "is required for roll-outs beyond loopback (192.0.2.1)";
-      expect((await validate([path])).problems).toEqual([expect.stringContaining(`"rollout_operators" ${rule}`)]);
-      expect(await startError(path)).toContain(`-rollout-operator ${rule}`);
-    },
-  );
+  test.each(curable)("warns of %j: %s, which %j cures", async (settings, reason, flag) => {
+    const path = write(settings);
+    const { problems, warnings } = await validate([path]);
+    expect(problems).toEqual([]);
+    expect(warnings.filter((line) => line.includes("starts only if a flag"))).toEqual([
+      expect.stringContaining(reason),
+    ]);
+    expect(await startError(path)).toContain(reason);
+    expect(await startError(path, flag)).toBeUndefined();
+  });
 
   test.each(["", "[]", "null", "{", '{"bind": }', "\u0000", "```json\n{}\n```"])(
     "refuses the text %j",
@@ -187,6 +198,14 @@ describe("agrees with the agent", () => {
       expect(await startError(path)).toBeDefined();
     },
   );
+});
+
+test("a problem that a flag can cure hides no other problem", async () => {
+  const path = write({ bind: "0.0.0.0", discover: "a..b", snapshot_path: "FOLDER/folder" });
+  expect((await validate([path])).problems).toEqual([
+    expect.stringContaining("empty DNS labels"),
+    expect.stringContaining('"snapshot_path"'),
+  ]);
 });
 
 test("each problem has its place; flags of the agent's messages become keys", async () => {

@@ -5,7 +5,14 @@
 import { hostname } from "node:os";
 import type { Logger } from "@hearsay/node/api/api";
 import { UsageError } from "../cli/spec.ts";
-import { type AgentConfig, ConfigError, contradictions, mergeLayers, settingTable } from "../config/config.ts";
+import {
+  type AgentConfig,
+  ConfigError,
+  contradictions,
+  MissingSecretError,
+  mergeLayers,
+  settingTable,
+} from "../config/config.ts";
 import { type ConfigFile, jsonFiles, readConfigFile } from "../config/config-files.ts";
 import { inFlagWords, inKeyWords, settingIn } from "../config/flag-words.ts";
 import { checkDiscoveryHasKey } from "../config/loopback-rule.ts";
@@ -15,18 +22,26 @@ import { tagsAtStart } from "../config/tags-file.ts";
 import { checkVariableKey, type Environment, variableLayer } from "../config/variables.ts";
 import { rpcEndpoint } from "../rpc/address.ts";
 import { loadParts, type Program } from "./feature.ts";
+import { canFlagCure } from "./flag-cures.ts";
 import { checkNodeName } from "./name-watch.ts";
 
 /** Each text is one line. */
 interface Validation {
   /** With file, line and column, if a file has the setting. */
   readonly problems: readonly string[];
-  /** About settings and files that an agent accepts. */
+  /** About settings and files that an agent accepts, or accepts with a further flag. */
   readonly warnings: readonly string[];
 }
 
-/** The name of the setting to correct, and the message. */
-type Problem = readonly [setting: string, message: string];
+interface Problem {
+  /** The name of the setting to correct. */
+  readonly setting: string;
+  readonly message: string;
+  /** Whether the agent's flags may have the setting that the files lack. */
+  readonly isCurable?: boolean;
+}
+
+const UNLESS_FLAG = "the agent starts only if a flag corrects this, and validate does not see flags";
 
 /** @param paths files and directories, as for `-config-file` and `-config-dir` */
 export async function validate(paths: readonly string[], program: Program, env: Environment): Promise<Validation> {
@@ -40,7 +55,7 @@ export async function validate(paths: readonly string[], program: Program, env: 
   const files = read.flatMap(({ value }) => value ?? []);
   const layers = files.map(({ layer }) => layer);
   const variables = await attempt(() => variableLayer(env, layers));
-  const wrong = [...lists, ...read, variables].flatMap(({ problem }) => problem ?? []);
+  const wrong = [...lists, ...read, variables].flatMap(({ error }) => error?.message ?? []);
   const problems = [...wrong, ...files.flatMap((file) => file.problems.map(({ message }) => message))];
   // A wrong value is missing in the merged configuration, where it would cause further errors.
   if (problems.length > 0) return { problems, warnings };
@@ -48,9 +63,14 @@ export async function validate(paths: readonly string[], program: Program, env: 
   warnings.push(...settingWarnings(config));
   const note = (_fields: object, message: string) => void warnings.push(message);
   const found = await configProblems(config, program, { trace() {}, debug() {}, info() {}, warn: note, error: note });
-  const { problem: unwantedKey } = await attempt(() => checkVariableKey(variables.value!, config));
-  if (unwantedKey !== undefined) found.push(["insecure", unwantedKey]);
-  return { problems: found.map((problem) => withPlace(problem, files, config)), warnings };
+  const { error } = await attempt(() => checkVariableKey(variables.value!, config));
+  if (error !== undefined) found.push({ setting: "insecure", message: error.message });
+  for (const problem of found) {
+    const line = withPlace(problem, files, config);
+    if (problem.isCurable) warnings.push(`${line}; ${UNLESS_FLAG}`);
+    else problems.push(line);
+  }
+  return { problems, warnings };
 }
 
 async function configProblems(config: AgentConfig, program: Program, log: Logger): Promise<Problem[]> {
@@ -61,19 +81,26 @@ async function configProblems(config: AgentConfig, program: Program, log: Logger
     ["interfaceName", bind],
     ["rpcAddr", await attempt(() => rpcEndpoint(config))],
     ["nodeName", await attempt(() => checkNodeName(config))],
+    ["discover", await attempt(() => checkDiscoveryHasKey(config))],
     ["discover", await attempt(() => checkDiscover(config))],
     ["httpAddr", await attempt(() => checkHttp(config))],
   ] as const;
-  const found = checks.flatMap(([name, { problem }]): Problem[] =>
-    problem === undefined ? [] : [[settingIn(problem, config.table) || name, problem]],
-  );
-  const opposed = contradictions(config).map(({ setting = "", message }): Problem => [setting, message]);
+  const found = checks.flatMap(([name, { error }]): Problem[] => {
+    if (error === undefined) return [];
+    const setting = settingIn(error.message, config.table) || name;
+    return [{ setting, message: error.message, isCurable: error instanceof MissingSecretError }];
+  });
+  const opposed = contradictions(config).map(({ setting = "", message }) => ({ setting, message }));
   // The node would report the same again.
   if (opposed.length > 0 || tags.value === undefined || bind.value === undefined) return [...opposed, ...found];
   const keys = config.encryptKey === undefined ? [] : [config.encryptKey];
   const options = nodeOptions(config, { keys, tags: tags.value, bind: bind.value }, log);
-  const messages = (await program.checkStart(options)).map((error) => inFlagWords(error, config));
-  return [...found, ...messages.map((message): Problem => [settingIn(message, config.table), message])];
+  for (const error of await program.checkStart(options)) {
+    const message = inFlagWords(error, config);
+    const isCurable = await canFlagCure(error, config, options, program);
+    found.push({ setting: settingIn(message, config.table), message, isCurable });
+  }
+  return found;
 }
 
 /** @throws ConfigError */
@@ -87,7 +114,6 @@ async function checkHttp(config: AgentConfig): Promise<void> {
 async function checkDiscover(config: AgentConfig): Promise<void> {
   const { discover: cluster, nodeName = hostname(), mdnsInterface = config.interfaceName } = config;
   if (cluster === undefined) return;
-  checkDiscoveryHasKey(config);
   const { checkDiscovery } = await import("../discovery/discovery.ts");
   try {
     const interfaceName = mdnsInterface === undefined ? {} : { interfaceName: mdnsInterface };
@@ -98,18 +124,18 @@ async function checkDiscover(config: AgentConfig): Promise<void> {
   }
 }
 
-/** Resolves to the result of a check, or to the message of its error. */
-async function attempt<T>(check: () => T | Promise<T>): Promise<{ readonly value?: T; readonly problem?: string }> {
+/** Resolves to the result of a check, or to its error. */
+async function attempt<T>(check: () => T | Promise<T>): Promise<{ readonly value?: T; readonly error?: Error }> {
   try {
     return { value: await check() };
   } catch (error) {
-    if (error instanceof ConfigError || error instanceof UsageError) return { problem: error.message };
+    if (error instanceof ConfigError || error instanceof UsageError) return { error };
     throw error;
   }
 }
 
 /** Of several files with the setting, the last one counts. */
-function withPlace([setting, message]: Problem, files: readonly ConfigFile[], { table }: AgentConfig): string {
+function withPlace({ setting, message }: Problem, files: readonly ConfigFile[], { table }: AgentConfig): string {
   const text = inKeyWords(message, table);
   const place = files.flatMap((file) => file.place(setting) ?? []).at(-1);
   return place === undefined ? text : `${place}: ${text}`;

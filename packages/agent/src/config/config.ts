@@ -64,6 +64,9 @@ export class ConfigError extends Error {
   }
 }
 
+/** Valid settings that need a key or token which the configuration lacks. */
+export class MissingSecretError extends ConfigError {}
+
 /** Longest delay of a Node.js timer: ms. */
 export const MAX_TIMER_MS = 2 ** 31 - 1;
 

@@ -1,6 +1,6 @@
 /** The parts of the loopback rule that the node cannot check at its start: discovery by mDNS, and the seeds of a reload. */
 import { beyondLoopback, loopbackHost } from "@hearsay/node/options/loopback-rule";
-import { type AgentConfig, ConfigError } from "./config.ts";
+import { type AgentConfig, ConfigError, MissingSecretError } from "./config.ts";
 
 /** Whether the agent stays on loopback and encrypts with its account's key. */
 export function usesAccountKey({ encryptKey, keyringFile, insecure }: AgentConfig): boolean {
@@ -10,7 +10,7 @@ export function usesAccountKey({ encryptKey, keyringFile, insecure }: AgentConfi
 /** @throws ConfigError */
 export function checkDiscoveryHasKey(config: AgentConfig): void {
   if (config.discover === undefined || !usesAccountKey(config)) return;
-  throw new ConfigError(
+  throw new MissingSecretError(
     '-discover uses the local network, and no key is set; put a key from "hearsay keygen" into HEARSAY_ENCRYPT_KEY, ' +
       "use -join with a loopback address, or set -insecure if the pool has members without a key",
   );

@@ -5,7 +5,7 @@ import { lookup } from "node:dns/promises";
 import { isIPv6 } from "node:net";
 import { listenAddress } from "@hearsay/node/network/sockets";
 import { barePortRule, isBarePort } from "@hearsay/node/network/target";
-import { type AgentConfig, ConfigError } from "../config/config.ts";
+import { type AgentConfig, ConfigError, MissingSecretError } from "../config/config.ts";
 import { isLoopback } from "../loopback.ts";
 
 const DEFAULT_PORT = 7374;
@@ -29,7 +29,7 @@ export async function httpEndpoint(
   });
   if (tokens.httpToken === "" && !ips.every((ip) => isLoopback(ip.address))) {
     const problem = `other machines can reach ${address}: set a token with "http_token", or listen on 127.0.0.1`;
-    throw new ConfigError(`-http-addr: ${problem}`);
+    throw new MissingSecretError(`-http-addr: ${problem}`);
   }
   return { ...at, host: await listenAddress(ips[0]!.address) };
 }

@@ -1,7 +1,7 @@
 /** Reads and checks the setting `rpc_addr`, at the start and for `hearsay validate`. */
 import { lookup } from "node:dns/promises";
 import { parseRpcAddress } from "../cli/client/rpc-connection.ts";
-import { type AgentConfig, ConfigError } from "../config/config.ts";
+import { type AgentConfig, ConfigError, MissingSecretError } from "../config/config.ts";
 import { listenProblem } from "../listen-problem.ts";
 import { isLoopback } from "../loopback.ts";
 
@@ -23,5 +23,5 @@ export async function rpcEndpoint({
   });
   if (ips.every(({ address }) => isLoopback(address))) return { ...at, host: ips[0]!.address };
   const remedies = 'set a token with "rpc_auth" or HEARSAY_RPC_AUTH, listen on 127.0.0.1, or set -insecure';
-  throw new ConfigError(`-rpc-addr: other machines can reach ${rpcAddr}: ${remedies}`);
+  throw new MissingSecretError(`-rpc-addr: other machines can reach ${rpcAddr}: ${remedies}`);
 }

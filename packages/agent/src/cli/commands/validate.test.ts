@@ -21,6 +21,10 @@ test("a line for each problem; the exit code is 0 only without problems", async 
   const warning = "warning: logging to syslog is not supported: ";
   const valid = expect.stringMatching(new RegExp(`^${warning}.*\nThe configuration is valid\n$`));
   expect(await validate({ enable_syslog: true })).toEqual([0, valid, ""]);
+  const keyless = expect.stringMatching(
+    /^warning: .* no key is set; .*does not see flags\nThe configuration is valid\n$/,
+  );
+  expect(await validate({ bind: "0.0.0.0" })).toEqual([0, keyless, ""]);
   const one = expect.stringMatching(/^FILE:1:\d+: "profile".*\n$/);
   expect(await validate({ profile: "fast" })).toEqual([1, "", one]);
   const two = expect.stringMatching(/^FILE:1:\d+: "profile".*\nFILE:1:\d+: "protocol".*\n$/);

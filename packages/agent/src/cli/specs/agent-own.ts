@@ -43,8 +43,8 @@ a partition concerns all members at the same time.`,
     summary: "Checks configuration files without starting an agent",
     about: `Checks configuration files, and the *.json files of directories. Together they are one configuration, as with
 -config-file and -config-dir of the agent. Prints a line for each problem, with its file, line and column.
-The exit code is 0 if an agent would accept the configuration. Reads the files that it names, and changes
-nothing.`,
+The exit code is 0 if an agent would accept the configuration. A missing key or token, or another guard that a
+flag of the agent may supply, is a warning. Reads the files that it names, and changes nothing.`,
     flags: [],
     load: async () => ({ run: async (call) => (await import("../commands/validate.ts")).run(call, program) }),
   },
