@@ -5,7 +5,7 @@ import { badOption, NodeError } from "@hearsay/node/api/errors";
 import { checkKeys } from "@hearsay/node/keys/encryption-key";
 import { warnOnce } from "@hearsay/node/log/process-warning";
 import { checkAdvertise, checkBindRange, checkSeeds } from "@hearsay/node/options/address-options";
-import { loopbackHost } from "@hearsay/node/options/loopback-rule";
+import { isProduction, loopbackHost } from "@hearsay/node/options/loopback-rule";
 import { isInsecure, textOf } from "@hearsay/node/options/variables";
 import { projectPool } from "./project-pool.ts";
 import { warnOfVariables } from "./variable-warnings.ts";
@@ -70,7 +70,7 @@ function addressesOf(env: Variables): EnvOptions {
   const bind = textOf(env.HEARSAY_BIND);
   const advertise = textOf(env.HEARSAY_ADVERTISE);
   const wanted = `set it to the addresses or DNS name of the application's hosts, or to 127.0.0.1 for a single host; ${KEEP_APART}`;
-  if (seeds.length === 0 && textOf(env.NODE_ENV) === "production") {
+  if (seeds.length === 0 && isProduction(env)) {
     const message = `HEARSAY_SEEDS: is not set, and NODE_ENV is production; ${wanted}`;
     throw new NodeError("BAD_OPTION", message, { option: "HEARSAY_SEEDS" });
   }
@@ -95,7 +95,7 @@ function checkKeyless({ bind, advertise, seeds }: EnvOptions, env: Variables): v
     const message = `HEARSAY_ENCRYPT_KEY: is not set, and ${problem}; ${remedies}; ${ofRunningPool}`;
     return new NodeError("BAD_KEY", message, { option: "HEARSAY_ENCRYPT_KEY" });
   };
-  if (textOf(env.NODE_ENV) === "production") throw refuse("NODE_ENV is production", KEEP_APART);
+  if (isProduction(env)) throw refuse("NODE_ENV is production", KEEP_APART);
   const { host } = checkBindRange("HEARSAY_BIND", bind, 7946);
   const beyond = [...seeds, advertise ?? host, host].find((address) => !loopbackHost(address));
   if (beyond === undefined) return;

@@ -1,6 +1,6 @@
 /**
- * The rule for nodes, raw pools and devices that have neither a key nor `insecure`: all their addresses are on loopback, and
- * they encrypt with the key of their account. Redis' protected mode is the model.
+ * The rule for nodes, raw pools and devices that have neither a key nor `insecure`: they run outside production, all their
+ * addresses are on loopback, and they encrypt with the key of their account. Redis' protected mode is the model.
  */
 
 import { NodeError } from "../api/errors.ts";
@@ -8,6 +8,7 @@ import type { PoolSettings } from "../api/settings.ts";
 import { accountSecret } from "../keys/account-secret.ts";
 import { isLoopback } from "../network/advertise.ts";
 import { parseTarget, seedFunction } from "../network/target.ts";
+import { textOf } from "./variables.ts";
 
 /** An address that the user has set, and the name of its option. */
 export type NamedAddress = readonly [option: string, address: string];
@@ -37,12 +38,20 @@ export function applyLoopbackRule<S extends PoolSettings>(
 }
 
 /**
- * Checks the addresses as they are written. Addresses that are known only later are checked when they are bound or dialled.
+ * Checks `NODE_ENV`, and the addresses as they are written. Addresses that are known only later are checked when they are bound
+ * or dialled.
  * @throws NodeError BAD_KEY
  */
 export function checkLoopbackRule(settings: PoolSettings, more: readonly NamedAddress[]): void {
+  if (!settings.usesAccountKey) return;
+  if (isProduction(process.env)) throw productionError();
   const remote = remoteAddress(settings, more);
-  if (remote && settings.usesAccountKey) throw beyondLoopbackError(...remote);
+  if (remote) throw beyondLoopbackError(...remote);
+}
+
+/** Takes the variables as an object, because bundlers replace `process.env.NODE_ENV` by the mode of the build. */
+export function isProduction(env: Readonly<Record<string, string | undefined>>): boolean {
+  return textOf(env.NODE_ENV) === "production";
 }
 
 /** @param more addresses besides those of the pool */
@@ -64,6 +73,12 @@ export function loopbackHost(address: string): string | undefined {
   if ("host" in target && target.host.toLowerCase() === "localhost") return "127.0.0.1";
   if (!("address" in target) || !isLoopback(target.address)) return undefined;
   return target.address.includes(":") ? `[${target.address}]` : target.address;
+}
+
+/** The account's key would merge the account's applications, and split a running pool that has no key. */
+function productionError(): NodeError {
+  const remedies = "set a key (npx hearsay keygen), or set insecure if the pool has members without a key";
+  return new NodeError("BAD_KEY", `keys: no key is set, and NODE_ENV is production; ${remedies}`, { option: "keys" });
 }
 
 function beyondLoopbackError(option: string, address: string): NodeError {

@@ -57,6 +57,7 @@ export async function run({ flags, io }: Call): Promise<number> {
     if (stop.signal.aborted) return 1;
     const problem = withFlagRemedies((error as Error).message)
       .replace(/^bind: /, "-bind: ")
+      .replace(/^keys: /, "-encrypt: ")
       .replace(/^rolloutOperators /, "-rollout-operator ")
       .replace(/^seeds\[\d+\]: /, "-join: ")
       .replace(ONE_FOR_EACH_ITEM, "repeat the flag -join for each address");

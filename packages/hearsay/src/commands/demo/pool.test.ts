@@ -2,8 +2,11 @@
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
 import { DemoPool } from "./pool.ts";
+
+// An agent without a key would refuse to start with this value.
+vi.hoisted(() => vi.stubEnv("NODE_ENV", "production"));
 
 test("starts agents that know each other, reads their events, and kills them", async () => {
   const folder = mkdtempSync(join(tmpdir(), "hearsay-demo-"));
@@ -19,6 +22,7 @@ test("starts agents that know each other, reads their events, and kills them", a
     `import { writeFileSync } from "node:fs";
     writeFileSync("${folder}/" + process.argv[3].slice(6), process.argv.slice(2).join("\\n"));
     console.log(${JSON.stringify(lines.join("\n"))});
+    console.log("NODE_ENV is " + process.env.NODE_ENV);
     setInterval(() => {}, 1e6);`,
   );
   const pool = new DemoPool(["alice", "bob"], program);
@@ -30,6 +34,7 @@ test("starts agents that know each other, reads their events, and kills them", a
     pool.launch(alice);
     alice.members = new Map([["bob", "alive"]]);
     await expect.poll(() => alice.tail).toContain("no JSON");
+    await expect.poll(() => alice.tail).toContain("NODE_ENV is undefined");
     // An agent's events about itself are left out.
     expect(seen).toEqual(["alice: bob member-suspect"]);
     expect([alice.statusOf("bob"), alice.statusOf("carol"), alice.running]).toEqual(["suspect", "none", true]);

@@ -20,8 +20,10 @@ const LEASH = `data:text/javascript,${encodeURIComponent(
   'process.on("disconnect", () => process.kill(process.pid, "SIGKILL")); process.channel?.unref();',
 )}`;
 
-/** The demo's agents and commands use the account's secret, whatever the user has exported for other pools. */
-const ENVIRONMENT = Object.fromEntries(Object.entries(process.env).filter(([name]) => !/^(HEARSAY|SERF)_/.test(name)));
+/** The demo's agents and commands use the account's secret, whatever the user has exported for other pools or for production. */
+const ENVIRONMENT = Object.fromEntries(
+  Object.entries(process.env).filter(([name]) => !/^(HEARSAY_|SERF_|NODE_ENV$)/.test(name)),
+);
 
 /** A member event that one agent has reported. */
 export interface DemoEvent {
