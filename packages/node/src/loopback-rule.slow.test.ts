@@ -1,12 +1,15 @@
 /** Nodes, raw pools, devices and bridges without a key. No test dials an address beyond loopback. */
+import { createSocket } from "node:dgram";
+import { once } from "node:events";
 import { readdirSync, writeFileSync } from "node:fs";
+import { connect } from "node:net";
 import { join } from "node:path";
-import { createDevice, createMemberlist, createNode, type NodeOptions } from "hearsay";
+import { createDevice, createMemberlist, createNode, type HearsayNode, type NodeOptions } from "hearsay";
 import { features } from "hearsay/features";
 import { createNodeOn } from "hearsay/node";
 import { createTestPool } from "hearsay/testing";
 import { afterEach, describe, expect, onTestFinished, test, vi } from "vitest";
-import { freePort, loopback } from "../../../tests/loopback.ts";
+import { closedAddress, freePort, loopback } from "../../../tests/loopback.ts";
 import { needsIpv6 } from "../../../tests/needs.ts";
 import { openBinding } from "./network/binding.ts";
 import { checkStart } from "./options/check-start.ts";
@@ -29,6 +32,9 @@ function recordWarnings(): string[] {
   onTestFinished(() => spy.mockRestore());
   return warnings;
 }
+
+const knock = /^HEARSAY_SEED_MISMATCH a member has sent unencrypted messages.*the same key, or set insecure/;
+const dropCount = (node: HearsayNode) => Object.values(node.stats().drops).reduce((sum, count) => sum + count, 0);
 
 const zone = { bind, tags: { zone: "a" } };
 
@@ -71,6 +77,23 @@ test("raw pools and devices follow the same rule", async () => {
   await expect(createDevice({ bind, seeds: ["192.0.2.1"], periodMs: 0, power: "battery" })).rejects.toMatchObject(
     refusal("seeds[0]"),
   );
+});
+
+test.each(["production", '"production" '])("NODE_ENV=%s demands a key or insecure, also on loopback", async (value) => {
+  const home = temporaryHome();
+  vi.stubEnv("NODE_ENV", value);
+  const message = expect.stringMatching(/NODE_ENV is production; set a key .*, or set insecure/);
+  const refused = { code: "BAD_KEY", option: "keys", message };
+  const device = { seeds: [await closedAddress()], periodMs: 0, power: "battery" } as const;
+  const starts = [createNode, createMemberlist, (options: object) => createDevice({ ...device, ...options })];
+  for (const start of starts) {
+    await expect(start({ bind })).rejects.toMatchObject(refused);
+    for (const remedy of [{ keys: [key] }, { insecure: true }]) await (await start({ bind, ...remedy })).close();
+  }
+  expect(await checkStart({ bind }, features)).toMatchObject([refused]);
+  await using pool = await createTestPool({ nodes: [{ devices: true }] });
+  await pool.addDevice();
+  expect(readdirSync(home)).toEqual([]);
 });
 
 test("a raw pool admits only its own account", async () => {
@@ -194,6 +217,48 @@ describe.each(variants)("$where", (variant) => {
     const warning = new RegExp(`^HEARSAY_SEED_MISMATCH the seed ${at(stranger)} .*the same key, or set insecure`);
     await expect.poll(() => warnings).toEqual([expect.stringMatching(warning)]);
     expect(stranger.members()).toHaveLength(1);
+  });
+
+  test("a node without seeds warns once of a member that joins unencrypted", { skip }, async () => {
+    temporaryHome();
+    const warnings = recordWarnings();
+    const seed = await nodes.start("seed");
+    const member = await nodes.start("member", { insecure: true });
+    for (let i = 0; i < 2; i++) await member.join([at(seed)]);
+    await expect.poll(() => seed.stats().drops["not-encrypted"]).toBe(2);
+    await expect.poll(() => warnings).toEqual([expect.stringMatching(knock)]);
+  });
+
+  test("a restarted member warns of the pings of its unencrypted pool", { skip }, async () => {
+    temporaryHome();
+    const config = { probeIntervalMs: 200, probeTimeoutMs: 80, suspicionMult: 30 };
+    const [seed] = await nodes.pool(["seed", "member"], () => ({ insecure: true, config }));
+    const bind = at(seed);
+    await seed.close();
+    const warnings = recordWarnings();
+    await nodes.start("seed", { bind });
+    await expect.poll(() => warnings).toEqual([expect.stringMatching(knock)]);
+  });
+
+  test("other programs and other projects cause no warning", { skip }, async () => {
+    temporaryHome();
+    const warnings = recordWarnings();
+    const node = await nodes.start("node");
+    for (const options of [{ insecure: true, label: "other" }, { keys: [key] }])
+      await (await nodes.start("other", options)).join([at(node)]);
+    const before = dropCount(node);
+    const udp = createSocket("udp4");
+    onTestFinished(() => void udp.close());
+    // Each message type as the first byte, followed by bytes that no member sends. A user's packet, type 8, can have any bytes.
+    const inputs = [0, 1, 2, 3, 4, 5, 6, 7, 9, 10, 11, 12, 13].map((type) =>
+      Buffer.from([type, ...Array(40).fill(10)]),
+    );
+    for (const input of inputs) {
+      udp.send(input, node.port, node.address);
+      await once(connect(node.port, node.address).end(input).resume(), "close");
+    }
+    await expect.poll(() => dropCount(node)).toBeGreaterThanOrEqual(before + 2 * inputs.length);
+    expect(warnings).toEqual([]);
   });
 
   test("the log names the remedy for a sender without the account's key", { skip }, async () => {

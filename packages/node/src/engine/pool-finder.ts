@@ -263,6 +263,9 @@ export class PoolFinder {
         this.#seeds.onMemberGone();
         this.#seeds.update();
         break;
+      case "dropped":
+        if (event.reason === "not-encrypted") this.warnings.onUnencryptedMessage();
+        break;
       case "reconnected":
         this.#seeds.update();
         break;

@@ -2,6 +2,7 @@
 
 import { type Endpoint, formatEndpoint } from "@hearsay/core";
 import type { ConditionLog } from "../log/condition-log.ts";
+import { ACCOUNT_KEY_REMEDY } from "../log/drop-text.ts";
 import type { WarningCode } from "../log/process-warning.ts";
 import { isPublic } from "../network/advertise.ts";
 import { NO_DESCRIPTOR } from "../network/system-words.ts";
@@ -80,6 +81,15 @@ export class SetupWarnings {
     if (failure === undefined || this.#hasWarnedOfLoopbackRule) return;
     this.#hasWarnedOfLoopbackRule = true;
     this.#host.warn("HEARSAY_SEED_MISMATCH", this.explain([failure])!);
+  }
+
+  /** A pool's seed may have no seeds of its own, and then learns only this way that the loopback rule keeps its pool out. */
+  onUnencryptedMessage(): void {
+    if (!this.#host.usesAccountKey || this.#hasWarnedOfLoopbackRule) return;
+    this.#hasWarnedOfLoopbackRule = true;
+    const address = formatEndpoint(this.#host.endpoints()[0]!);
+    const problem = `a member has sent unencrypted messages to ${address}, which this node does not accept`;
+    this.#host.warn("HEARSAY_SEED_MISMATCH", `${problem}; ${ACCOUNT_KEY_REMEDY}`);
   }
 
   #isDueToLoopbackRule({ code }: SeedFailure): boolean {

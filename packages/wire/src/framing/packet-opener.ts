@@ -67,14 +67,13 @@ export class PacketOpener {
         start = 0;
         end = this.plain.length;
         if (from) encryptingPeers?.note(from, true);
-      } else if (verifyIncoming) return looksPlain(packet, start) ? "not-encrypted" : failure;
+      } else if (verifyIncoming) return isFromMember(packet, start) ? "not-encrypted" : failure;
       else if (from && looksPlain(packet, start)) encryptingPeers?.note(from, false);
     } else if (looksSealed(packet, start)) return "decrypt-failed";
 
     if (end - start >= crcBytes && bytes[start] === 12) {
-      const sum = (bytes[start + 1]! << 24) | (bytes[start + 2]! << 16) | (bytes[start + 3]! << 8) | bytes[start + 4]!;
+      if (!hasRightChecksum(bytes, start, end)) return "crc-mismatch";
       start += crcBytes;
-      if (crc32(bytes, start, end) !== sum >>> 0) return "crc-mismatch";
     }
     this.inflateBudget = maxInflatedBytes;
     return this.dispatch(bytes, start, end, 0, sink);
@@ -176,7 +175,7 @@ export class PacketOpener {
 }
 
 /**
- * Whether a packet that could not be decrypted is an unencrypted message; used for the drop reason. Message types 0 and 1 are
+ * Whether a packet that could not be decrypted may be an unencrypted message. Message types 0 and 1 are
  * also encryption versions, so for these the start of the map is checked. An encrypted packet looks like that once in 2⁴⁰
  * times.
  */
@@ -184,6 +183,21 @@ function looksPlain(bytes: Uint8Array, start: number): boolean {
   const type = bytes[start]!;
   if (type > 1) return type <= 13;
   return mapsSomething(bytes[start + 1]) && bytes[start + 2] === 0xa4 && bytes[start + 3] === 0x4e;
+}
+
+/** Tells a member's unencrypted packet from that of another program by more than its first byte; used for the drop reason. */
+function isFromMember(bytes: Uint8Array, start: number): boolean {
+  if (!looksPlain(bytes, start)) return false;
+  // A user's message can have any bytes.
+  if (bytes[start] === 8) return true;
+  if (bytes[start] !== 12) return mapsSomething(bytes[start + 1]);
+  return bytes.length - start > crcBytes && hasRightChecksum(bytes, start, bytes.length);
+}
+
+/** @param start the position of the checksum's type byte */
+function hasRightChecksum(bytes: Uint8Array, start: number, end: number): boolean {
+  const sum = (bytes[start + 1]! << 24) | (bytes[start + 2]! << 16) | (bytes[start + 3]! << 8) | bytes[start + 4]!;
+  return crc32(bytes, start + crcBytes, end) === sum >>> 0;
 }
 
 /** Whether a packet must be encrypted, when no key is set; used for the drop reason. */
@@ -194,6 +208,7 @@ function looksSealed(bytes: Uint8Array, start: number): boolean {
   return !(first >= 0x80 && first <= 0x9f) && first !== 0xc0 && (first < 0xdc || first > 0xdf);
 }
 
-function mapsSomething(code: number | undefined): boolean {
+/** Whether the byte begins a MessagePack map with entries. */
+export function mapsSomething(code: number | undefined): boolean {
   return code !== undefined && code >= 0x80 && code <= 0x8f;
 }

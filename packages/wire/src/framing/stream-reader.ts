@@ -15,6 +15,7 @@ import type { EncryptingPeers } from "../encryption/encrypting-peers.ts";
 import { type Envelope, envelopeHeadBytes, tagBytes } from "../encryption/envelope.ts";
 import { Scanner } from "../msgpack/msgpack-scanner.ts";
 import type { Label } from "./label.ts";
+import { mapsSomething } from "./packet-opener.ts";
 import type { StreamDecoder } from "./stream-decoder.ts";
 
 export interface StreamReaderOptions {
@@ -161,7 +162,10 @@ export class MessageStreamReader implements StreamReader {
     if (!hasHeader && type !== 0 && type !== 2 && type !== 9 && type !== 13) return "unknown-type";
     if (options.envelope?.active && options.verifyIncoming) {
       // No member replies with a ping, but the first frame of an HTTP/2 server also begins with 0.
-      return type === 0 && !this.isAcceptor ? "unknown-type" : "not-encrypted";
+      if (!this.isAcceptor) return type === 0 ? "unknown-type" : "not-encrypted";
+      // The requests of other programs can begin with these bytes, too. A member's request continues with a map.
+      if (length <= start + 1) return undefined;
+      return mapsSomething(bytes[start + 1]) ? "not-encrypted" : "unknown-type";
     }
     if (this.from) options.encryptingPeers?.note(this.from, false);
     scanner.begin(start + 1, 1, options.maxBytes);
