@@ -26,9 +26,9 @@ export async function startDevice(
   requireSupportedNode();
   const kept = withCopiedKeys(options);
   const checked = deviceSettings(kept);
-  const openDuty = checkDuty(platform.isSimulated ? undefined : remoteAddress(checked));
-  throwIfAborted(options.signal, "starting");
   const settings = applyLoopbackRule(checked, platform.isSimulated);
+  const openDuty = checkDuty(platform.isSimulated ? undefined : remoteAddress(settings));
+  throwIfAborted(options.signal, "starting");
   const logger = quietLogger(options.logger ?? debugLogger("device"));
   const codec = codecFor(settings, keyringOf(settings.keys));
   const parts = { platform, codec, logger, signal: options.signal, openDuty };

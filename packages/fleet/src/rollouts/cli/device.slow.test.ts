@@ -18,6 +18,7 @@ test.each([
   [["-join=a", "-rollout=firmware"], "-rollout must be a name and a command, such as"],
   [["-join=a", "-encrypt=short"], "-encrypt: Invalid encryption key"],
   [["-join=a", "-log-level=loud"], "-log-level: Invalid log level: loud"],
+  [["-join=127.0.0.1", "-rollout=app=exit 3"], "0.0.0.0 (the default) is not a loopback address"],
   [
     ["-join=127.0.0.1", "-insecure", "-rollout=app=exit 3"],
     "-rollout-operator is required for roll-outs beyond loopback",

@@ -9,6 +9,9 @@ import type { RolloutOptions } from "./rollout-api.ts";
 /** A member's report has the start of each key. */
 const MAX_OPERATORS = 64;
 
+export const OPERATOR_REMEDIES =
+  'list the public keys that "hearsay rollout key" prints, or set it to "any" to obey every member';
+
 /** Names of roll-outs are part of keys, and of variables for commands. */
 export const isRolloutName = (name: unknown): name is string => typeof name === "string" && /^[\w.-]{1,64}$/.test(name);
 
@@ -37,6 +40,5 @@ export function checkOperators(keys: unknown): readonly string[] | undefined {
  */
 export function requireOperators(isStated: boolean, remote: RemoteAddress): void {
   if (isStated || remote === undefined) return;
-  const remedies = 'list the public keys that "hearsay rollout key" prints, or set it to "any" to obey every member';
-  throw badOption("rolloutOperators", `is required for roll-outs beyond loopback (${remote[1]}); ${remedies}`);
+  throw badOption("rolloutOperators", `is required for roll-outs beyond loopback (${remote[1]}); ${OPERATOR_REMEDIES}`);
 }

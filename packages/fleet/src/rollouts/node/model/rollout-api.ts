@@ -249,7 +249,8 @@ export interface RolloutApi {
 export interface RolloutNodeOptions {
   /**
    * Public keys of the operators (`node.rollouts.key()`) whose roll-outs, pauses, stops and rollbacks this node obeys, and passes on to its
-   * devices. `"any"`: obey every member, which is the default on loopback. Beyond loopback, `rollout` and `devices` require this option.
+   * devices. `"any"`: obey every member, which is the default while all members are on loopback. Beyond loopback, `rollout` and
+   * `devices` require this option.
    */
   readonly rolloutOperators?: readonly string[] | "any";
 }
