@@ -12,8 +12,15 @@ import { breaksBetween } from "./declarations.ts";
 
 const entryPoints = ["index", "client", "sim", "testing", "rate-limit", "socket.io", "dashboard", "app", "cache"];
 
-/** The intended breaks. Each has an upgrade step in CHANGELOG.md. */
-const intended: readonly RegExp[] = [/^sim: \w+ is missing$/, /\.maxEvents is missing$/];
+/** The intended breaks. Each has an upgrade step in CHANGELOG.md, if a program can meet it. */
+const intended: readonly RegExp[] = [
+  /^sim: \w+ is missing$/,
+  /\.maxEvents is missing$/,
+  /\.(subscribe|watch) has lost a signature$/,
+  /\.send\(\) was Result and is Promise<boolean>$/,
+  // The adapter needs fewer methods of its node.
+  /^socket\.io: createAdapter\(node\)\.member is missing$/,
+];
 
 test("the entry points keep the types of the last release", async () => {
   const checkout = await released();

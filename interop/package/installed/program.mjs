@@ -4,7 +4,8 @@ import { createServer } from "node:http";
 import { createNode, metricsText } from "hearsay";
 import { createDashboard } from "hearsay/dashboard";
 
-const node = await createNode({ name: "program", bind: "127.0.0.1:0", isolate: true });
+const keys = [process.env.HEARSAY_ENCRYPT_KEY];
+const node = await createNode({ name: "program", bind: "127.0.0.1:0", keys, isolate: true });
 let version = "1";
 
 async function apply(_next, { file }) {

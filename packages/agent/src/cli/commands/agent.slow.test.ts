@@ -19,7 +19,7 @@ describe("start and stop", () => {
     await expect.poll(() => ok("members", `-rpc-addr=${a.rpc}`)).toContain("b");
     const members = await ok("members", `-rpc-addr=${b.rpc}`);
     // The letters depend on the list of features.
-    const [hs] = /hs=\d[a-z]+/.exec(members)!;
+    const [hs] = /hs=\d+[a-z]+/.exec(members)!;
     expect(members).toBe(`a  ${a.gossip}  alive  dc=x,${hs},role=web\nb  ${b.gossip}  alive  ${hs}\n`);
     expect(await ok("members", "-rpc-addr", a.rpc, "-detailed", "-name=b")).toBe(
       `b  ${b.gossip}  alive  ${hs}  Protocol Version: 5  Available Protocol Range: [2, 5]\n`,

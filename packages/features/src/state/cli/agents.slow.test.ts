@@ -123,7 +123,7 @@ describe("agents of other kinds", () => {
     ]) {
       expect(await failure(...words, at(b))).toMatch(/: Replicated state is disabled on this agent$/);
     }
-    expect(await ok("members", at(b))).toMatch(/^a .* alive {2}hs=\dsca[a-z]*\nb .* alive\n$/);
+    expect(await ok("members", at(b))).toMatch(/^a .* alive {2}hs=\d+sca[a-z]*\nb .* alive\n$/);
   });
 
   test("-detector=phi: the same commands", async () => {
