@@ -61,6 +61,7 @@ test.each([
   expect([node.member(remote.name), member.installed, device.installed]).toEqual([undefined, expected, expected]);
   // One warning of the member, and one of the gateway.
   expect(warnings()).toHaveLength(operators ? 0 : 2);
+  expect(node.health().reasons.filter(({ code }) => code === "no-operators")).toHaveLength(operators ? 0 : 1);
 });
 
 test("a node that takes part only after the remote member has gone ignores its plan", async () => {

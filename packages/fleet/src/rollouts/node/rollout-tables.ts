@@ -15,6 +15,7 @@ export interface WithRollouts {
 
 export const rolloutTables: FeatureTables = {
   options: ["rolloutOperators"],
+  reasonsWithWarning: ["no-operators"],
   settings: (options: RolloutNodeOptions): WithRollouts => ({
     rolloutOperators: checkOperators(options.rolloutOperators),
     areOperatorsStated: options.rolloutOperators !== undefined,

@@ -3,7 +3,7 @@
  * a member on all addresses passes on the plans of other machines, also to members that are bound to loopback.
  */
 
-import type { Logger } from "@hearsay/node/api/api";
+import type { HealthReason, Logger } from "@hearsay/node/api/api";
 import { ConditionLog } from "@hearsay/node/log/condition-log";
 import type { WarningCode } from "@hearsay/node/log/process-warning";
 import { isLoopback } from "@hearsay/node/network/advertise";
@@ -49,14 +49,20 @@ export class ObeyedOperators {
     return true;
   }
 
-  /** To be called when the settings have changed, or the node has begun to take part. */
-  review(): void {
-    if (this.#hasWarned || !this.#obeysNobody) return;
-    this.#hasWarned = true;
+  get reasons(): readonly HealthReason[] {
+    if (!this.#obeysNobody) return [];
     const problem = `a member of its pool is beyond loopback (${this.#remote}), and rolloutOperators (-rollout-operator) is not set`;
     const message = `this node is ignoring all roll-outs: ${problem}; ${OPERATOR_REMEDIES}`;
-    new ConditionLog(this.#node.logger).warn("no-operators", "", { address: this.#remote }, message);
-    this.#node.warn("HEARSAY_NO_OPERATORS", message);
+    return [{ code: "no-operators", severity: "warning", message }];
+  }
+
+  /** To be called when the settings have changed, or the node has begun to take part. */
+  review(): void {
+    const [reason] = this.reasons;
+    if (this.#hasWarned || !reason) return;
+    this.#hasWarned = true;
+    new ConditionLog(this.#node.logger).warn(reason.code, "", { address: this.#remote }, reason.message);
+    this.#node.warn("HEARSAY_NO_OPERATORS", reason.message);
   }
 
   get #obeysNobody(): boolean {
