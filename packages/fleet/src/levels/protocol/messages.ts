@@ -18,7 +18,7 @@ export const messageKind = {
   query: 1,
   response: 2,
   link: 3,
-  /** A query for the own region, on its way to a bridge. */
+  /** A query for the sender's region, on its way to a bridge. */
   regionQuery: 4,
   /** As `link`, for the zones of one region. */
   regionLink: 5,
