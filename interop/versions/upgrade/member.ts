@@ -23,7 +23,7 @@ export type Command = "work" | "rest" | "view" | "leave";
 export type Output = Fact | "ok";
 
 /** Between the starts of two steps: ms. */
-const PAUSE_MS = 10;
+const PAUSE_MS = 20;
 
 const { name, version, checkout, site } = JSON.parse(process.argv[2]!) as Job;
 const print = (output: Output) => console.log(JSON.stringify(output));
