@@ -1,12 +1,12 @@
 /** Finds the errors of a node's start that a flag of the agent can cure. `hearsay validate` sees no flags, so it only warns of them. */
 import type { NodeError } from "@hearsay/node/api/errors";
 import type { BaseOptions } from "@hearsay/node/api/options-api";
-import { type AgentConfig, valueIn } from "../config/config.ts";
+import type { AgentConfig } from "../config/config.ts";
 import { usesAccountKey } from "../config/loopback-rule.ts";
 import type { Program } from "./feature.ts";
 
 /**
- * Whether the error reports a missing key, missing operators or missing signed claims, and not a wrong value.
+ * Whether the error reports a missing key or another missing setting, and not a wrong value.
  * @param options the options that have caused the error
  */
 export async function canFlagCure(
@@ -17,11 +17,10 @@ export async function canFlagCure(
 ): Promise<boolean> {
   if (code === "BAD_KEY") return usesAccountKey(config);
   if (code !== "BAD_OPTION") return false;
-  if (option === "rolloutOperators") return valueIn(config, option) === undefined;
-  const identity = config.table.groups.find(({ settings = {} }) => "signedClaims" in settings);
-  if (identity?.settings?.[option] === undefined || valueIn(config, "signedClaims") !== "off") return false;
-  // A wrong value has the same code and option, but remains with signed claims.
+  const added = config.table.groups.find(({ settings = {} }) => option in settings)?.optionsOfFlags?.(config);
+  if (added === undefined) return false;
+  // A wrong value has the same code and option, but remains beside the flag.
   const { logger: _, ...unlogged } = options;
-  const remaining = await program.checkStart({ ...unlogged, signedClaims: "observe" } as BaseOptions);
+  const remaining = await program.checkStart({ ...unlogged, ...added });
   return !remaining.some((error) => error.option === option);
 }

@@ -26,6 +26,8 @@ export interface SettingGroup<Config extends AgentConfig = AgentConfig> {
   omittedOptions?(config: Config): readonly (string | false)[];
   /** Options of the node that are not simply the value of a setting. */
   derivedOptions?(config: Config): object;
+  /** Options that a flag could add to satisfy the rules of these settings. Undefined: the configuration has them. */
+  optionsOfFlags?(config: Config): object | undefined;
 }
 
 export interface SettingTable {

@@ -57,6 +57,7 @@ export const part: AgentPart<IdentityConfig> = {
       identityFile === undefined &&
       "signed claims are enabled without -identity-file: this agent gets a new key every time it starts, so members that know its previous key will reject it",
   ],
+  optionsOfFlags: ({ signedClaims }) => (signedClaims === "off" ? { signedClaims: "observe" } : undefined),
   // Only with signed claims, when this agent has a public key.
   stats: (node) =>
     node.local().reservedTags.hk === undefined
