@@ -7,7 +7,7 @@ import type { WithState } from "@hearsay/features/state/node/state-options";
 import type { WithDevices } from "@hearsay/fleet/devices/node/device-tables";
 import type { WithFiles } from "@hearsay/fleet/files/node/file-tables";
 import type { WithLevels } from "@hearsay/fleet/levels/node/levels-tables";
-import type { WithRollouts } from "@hearsay/fleet/rollouts/node/rollout-tables";
+import type { WithRollouts } from "@hearsay/fleet/rollouts/node/model/option-checks";
 import type { NodeOptions } from "hearsay/api";
 import { features } from "hearsay/features";
 import type { NodeSettings } from "../api/settings.ts";

@@ -2,16 +2,9 @@
 
 import type { FeatureTables } from "@hearsay/node/options/feature-tables";
 import type { GatewayOptions } from "../../devices/node/device-api.ts";
-import { checkOperators, requireOperators } from "./model/option-checks.ts";
+import { checkOperators, requireOperators, type WithRollouts } from "./model/option-checks.ts";
 import type { RolloutNodeOptions } from "./model/rollout-api.ts";
 import { takesPartKey } from "./model/takes-part.ts";
-
-export interface WithRollouts {
-  /** Undefined: any member may command roll-outs. */
-  readonly rolloutOperators: readonly string[] | undefined;
-  /** Whether the option is set, to a list or to `"any"`. */
-  readonly areOperatorsStated: boolean;
-}
 
 export const rolloutTables: FeatureTables = {
   options: ["rolloutOperators"],

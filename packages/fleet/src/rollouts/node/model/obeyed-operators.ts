@@ -7,8 +7,7 @@ import type { HealthReason, Logger } from "@hearsay/node/api/api";
 import { ConditionLog } from "@hearsay/node/log/condition-log";
 import type { WarningCode } from "@hearsay/node/log/process-warning";
 import { isLoopback } from "@hearsay/node/network/advertise";
-import type { WithRollouts } from "../rollout-tables.ts";
-import { OPERATOR_REMEDIES } from "./option-checks.ts";
+import { OPERATOR_REMEDIES, type WithRollouts } from "./option-checks.ts";
 
 interface ObeyingNode {
   /** Test pools count as loopback. */
@@ -61,7 +60,7 @@ export class ObeyedOperators {
     const [reason] = this.reasons;
     if (this.#hasWarned || !reason) return;
     this.#hasWarned = true;
-    new ConditionLog(this.#node.logger).warn(reason.code, "", { address: this.#remote }, reason.message);
+    new ConditionLog(this.#node.logger).warn("no-operators", "", { address: this.#remote }, reason.message);
     this.#node.warn("HEARSAY_NO_OPERATORS", reason.message);
   }
 

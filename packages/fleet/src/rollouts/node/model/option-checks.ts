@@ -6,6 +6,13 @@ import { checkSetting } from "@hearsay/node/options/option-checks";
 import { isPublicKey } from "../../../files/node/file-options.ts";
 import type { RolloutOptions } from "./rollout-api.ts";
 
+export interface WithRollouts {
+  /** Undefined: any member may command roll-outs. */
+  readonly rolloutOperators: readonly string[] | undefined;
+  /** Whether the option is set, to a list or to `"any"`. */
+  readonly areOperatorsStated: boolean;
+}
+
 /** A member's report has the start of each key. */
 const MAX_OPERATORS = 64;
 
