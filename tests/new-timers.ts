@@ -8,6 +8,8 @@ import { vi } from "vitest";
 import { replaceSharedScheduler } from "../packages/node/src/time/scheduler.ts";
 
 vi.useRealTimers();
+// With `NODE_ENV=production` from an earlier file, no node without a key would start.
+vi.unstubAllEnvs();
 // After each file, Vitest restores every spied function as it was when the spy was set. If it was a fake timer, that one returns.
 const { setTimeout, clearTimeout, setInterval, clearInterval, setImmediate, clearImmediate } = timers;
 Object.assign(globalThis, { setTimeout, clearTimeout, setInterval, clearInterval, setImmediate, clearImmediate });

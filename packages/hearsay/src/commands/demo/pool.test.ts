@@ -2,11 +2,12 @@
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { expect, test, vi } from "vitest";
+import { afterAll, expect, test, vi } from "vitest";
 import { DemoPool } from "./pool.ts";
 
 // An agent without a key would refuse to start with this value.
 vi.hoisted(() => vi.stubEnv("NODE_ENV", "production"));
+afterAll(() => vi.unstubAllEnvs());
 
 test("starts agents that know each other, reads their events, and kills them", async () => {
   const folder = mkdtempSync(join(tmpdir(), "hearsay-demo-"));
