@@ -19,8 +19,11 @@ export interface SpreadInputs extends ScheduleInputs {
   readonly otherwise?: Spread;
 }
 
+/** The predicted course of one update through a pool. */
 export class Spread {
+  /** Time between two values of `without`: ms. */
   readonly stepMs: number;
+  /** The number of members besides the update's author. */
   readonly others: number;
   /** Share of the other members without the update at each step; the last value holds from then on. */
   readonly without: Float64Array;

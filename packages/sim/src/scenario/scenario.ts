@@ -45,16 +45,21 @@ export type Condition =
   /** No node has declared a running node dead since the start. */
   | { readonly type: "no-false-deaths" };
 
-/** Links from `from` to `to`, and back as well if `both`. */
+/** The links between two sets of nodes. */
 export interface Link {
+  /** The sending nodes. */
   readonly from: NodeSet;
+  /** The receiving nodes. */
   readonly to: NodeSet;
+  /** Whether the links in the other direction are meant, too. */
   readonly both: boolean;
 }
 
-/** A repetition every `everyMs` for a total of `forMs`. */
+/** The repetition of a fault. */
 export interface Repeat {
+  /** Time between two occurrences: ms. */
   readonly everyMs: number;
+  /** Total duration: ms. */
   readonly forMs: number;
 }
 
@@ -99,10 +104,13 @@ export type Action =
   | { readonly type: "members"; readonly node: number }
   | { readonly type: "traffic" };
 
+/** One command of a scenario. */
 export interface Command {
+  /** The number of its line in the scenario's file. */
   readonly line: number;
   /** The command as written, without its comment. */
   readonly text: string;
+  /** The parsed command. */
   readonly action: Action;
 }
 

@@ -7,6 +7,7 @@ import type { Rng } from "@hearsay/core";
 import { type Latency, LatencySampler, lanLatency } from "./latency.ts";
 import type { Place } from "./sim-node.ts";
 
+/** The delays and faults of a simulated network. */
 export interface NetworkConditions {
   /** Default: `lanLatency`. */
   readonly latency?: Latency;
