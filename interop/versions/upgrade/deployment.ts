@@ -86,7 +86,7 @@ export class Deployment implements AsyncDisposable {
     if (code !== 0) throw new Error(`${name} ended with ${code}`);
   }
 
-  /** Connects the clients of a feature. Their facts count as those of their servers. */
+  /** Connects the clients of a feature. Each client's facts count for its server. */
   connect({ name: feature, connect }: Feature): void {
     const clients = connect?.(this.#site, (fact) =>
       this.#facts.push({ ...fact, feature, version: this.#running.get(fact.name)!.version, at: now() }),

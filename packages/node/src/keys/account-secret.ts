@@ -40,7 +40,7 @@ const CONTENT = /^[0-9a-f]{64}\n$/;
 class Unusable extends Error {}
 
 /**
- * The account's secret for one purpose: 32 bytes in hexadecimal digits, which reveal nothing about those of other purposes.
+ * The account's secret for one purpose: 32 bytes in hexadecimal digits, which reveal nothing about the other secrets.
  * The first call creates the file `~/.hearsay/secret`.
  * @throws NodeError BAD_KEY
  */
