@@ -20,7 +20,7 @@ const leave = (pool: TestPool) => void pool.nodes[0]!.leave({ timeoutMs: 8500 })
 
 function restartAll(pool: TestPool) {
   for (const i of pool.nodes.keys()) pool.crash(i);
-  return Promise.all(pool.nodes.map((_, i) => pool.restart(i)));
+  return Promise.all(pool.nodes.map((_, i) => pool.restart(i, { wait: false })));
 }
 
 const starts: Record<string, Start> = {
@@ -43,7 +43,7 @@ async function record({ options = {}, joiners, disturb }: Start): Promise<string
   await pool.advance("1s");
   pool.setLink(0, { bytesPerSecond: 50_000 });
   const beganAt = pool.now();
-  for (let i = 0; i < joiners; i++) await pool.add(options);
+  for (let i = 0; i < joiners; i++) await pool.add(options, { wait: false });
   await pool.advance(50);
   await disturb?.(pool);
 

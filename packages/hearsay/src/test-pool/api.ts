@@ -39,6 +39,15 @@ export interface TestPoolOptions {
   readonly advanceTimers?: (ms: number) => unknown;
 }
 
+/** Options of `add` and `restart`. */
+export interface TestStart {
+  /**
+   * False: the call resolves as soon as the node has tried its seeds, so that the test can disturb the node's fetch of the pool's data.
+   * Default true.
+   */
+  readonly wait?: boolean;
+}
+
 /** The disk in memory of one node or device. Every folder exists. */
 export interface TestDisk {
   /** While true, writes of the node fail with ENOSPC. */
@@ -116,9 +125,9 @@ export interface TestPool extends AsyncDisposable {
    * Starts the process of a crashed, closed or departed node again, with the same name, address and options. Resolves as
    * `createNode` does.
    */
-  restart(node: number): Promise<HearsayNode>;
+  restart(node: number, start?: TestStart): Promise<HearsayNode>;
   /** Adds a node. Resolves as `createNode` does. */
-  add(options?: TestNodeOptions): Promise<HearsayNode>;
+  add(options?: TestNodeOptions, start?: TestStart): Promise<HearsayNode>;
   /**
    * Adds a device that sleeps most of the time. Its default seeds are the nodes with the option `devices`. A partition puts it into the group
    * of the nodes in no group. A device with the name of an earlier one gets the disk and the clock of the earlier one.

@@ -20,6 +20,7 @@ import type {
   TestNodeOptions,
   TestPool,
   TestPoolOptions,
+  TestStart,
   UnusableOption,
 } from "./api.ts";
 import { MemoryDisk } from "./memory-disk.ts";
@@ -115,7 +116,7 @@ export class MemoryPool implements TestPool {
 
   async start(nodes: readonly TestNodeOptions[]): Promise<void> {
     for (const options of nodes) this.#enter(options);
-    for (const index of nodes.keys()) await this.#boot(index, true);
+    for (const index of nodes.keys()) await this.#boot(index, { lazySeeds: true });
     for (const index of nodes.keys()) if (this.#zoneMates(index)[0] === index) await this.#beFirst(index);
     const joins = this.nodes.flatMap((node, i) => {
       const [first] = this.#zoneMates(i);
@@ -227,15 +228,15 @@ export class MemoryPool implements TestPool {
     if (powerCut) host.disk?.cutPower();
   }
 
-  async restart(node: number): Promise<HearsayNode> {
+  async restart(node: number, { wait }: TestStart = {}): Promise<HearsayNode> {
     this.crash(node);
     // The new process must begin later than the old one, by whole milliseconds.
     await this.#time.advance(1);
-    return this.until(this.#boot(node, false));
+    return this.until(this.#boot(node, { wait }));
   }
 
-  async add(options: TestNodeOptions = {}): Promise<HearsayNode> {
-    return this.until(this.#boot(this.#enter(options), false));
+  async add(options: TestNodeOptions = {}, { wait }: TestStart = {}): Promise<HearsayNode> {
+    return this.until(this.#boot(this.#enter(options), { wait }));
   }
 
   async addDevice(options: TestDeviceOptions = {}): Promise<Device> {
@@ -309,10 +310,10 @@ export class MemoryPool implements TestPool {
     for (const seeds of [[], this.#seedsFor(index)]) await reconfigure(this.nodes[index]!, { ...options, seeds });
   }
 
-  async #boot(index: number, lazySeeds: boolean): Promise<HearsayNode> {
+  async #boot(index: number, { lazySeeds = false, wait = true }): Promise<HearsayNode> {
     const process = this.#hosts[index]!.boot(this.#platform, this.#options[index]!.logger);
     const bind: Platform["bind"] = async ({ bindPort }) => this.#binding(index, bindPort);
-    const platform = { ...process.platform, bind };
+    const platform = { ...process.platform, bind, skipsDataWait: !wait };
     const node = await createNodeOn(platform, {
       ...this.#options[index],
       ...this.#levelsFor(index),
