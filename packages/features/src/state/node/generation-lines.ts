@@ -30,6 +30,22 @@ export interface SavedTable {
   checksums(): Uint32Array;
 }
 
+/**
+ * Merges saved lines in their order, and returns the number of lines that the table has refused. A table keeps nothing of a
+ * line whose counts are all void, so it would take the next line of that generation for a gap.
+ */
+export function mergeGenerations(table: SavedTable, lines: Iterable<SavedGeneration>): number {
+  /** By id: the version up to which the lines were merged without a trace in the table. */
+  const voidUpTo = new Map<string, number>();
+  let refused = 0;
+  for (const line of lines) {
+    const outcome = table.merge(line.from <= (voidUpTo.get(line.id) ?? 0) ? { ...line, from: 0 } : line);
+    if (outcome === "gap" || outcome === "full") refused++;
+    else if (table.versionOf(line.id) < line.to) voidUpTo.set(line.id, Math.max(line.to, voidUpTo.get(line.id) ?? 0));
+  }
+  return refused;
+}
+
 export function generationLine({ id, writer, from, to, tallies }: SavedGeneration): string {
   const rows = tallies.map(({ counter, plus, minus, version }) => [counter, plus, minus, version]);
   const json = JSON.stringify({ id, writer, from, to, tallies: rows });

@@ -17,7 +17,7 @@ import { within } from "@hearsay/node/time/pause";
 import type { TimeSource } from "@hearsay/node/time/scheduler";
 import { StateError } from "../protocol/config/errors.ts";
 import type { ReplicatedState } from "../protocol/replicated-state.ts";
-import type { SavedGeneration, SavedTable } from "./generation-lines.ts";
+import { mergeGenerations, type SavedGeneration, type SavedTable } from "./generation-lines.ts";
 import { HistoryFile } from "./history-file.ts";
 import { keepDamagedFile, readStateFile, stateFileError, writerOfStateFile, writeStateFile } from "./state-file.ts";
 import type { StateSettings } from "./state-options.ts";
@@ -312,9 +312,7 @@ export class StateStore {
       damaged.push(this.#path);
     }
     this.#checkClock(machine.state, now);
-    let refused = 0;
-    for (const generations of [history.take(), lives])
-      for (const generation of generations) if (["gap", "full"].includes(machine.counters.merge(generation))) refused++;
+    const refused = mergeGenerations(machine.counters, history.take()) + mergeGenerations(machine.counters, lives);
     if (history.size < historySize || history.isDamaged) {
       const exists = this.#disk.sync.exists(history.path);
       const count = history.size < historySize ? `${historySize - history.size} of ${historySize}` : "some";
