@@ -1,7 +1,7 @@
 /** Counters in a pool with many former processes, or many counters: joins, leaves, partitions, daily traffic, saves and limits. */
 import { createHash } from "node:crypto";
 import { describe, expect, test } from "vitest";
-import { generationLine } from "../../packages/features/src/state/node/generation-lines.ts";
+import { generationLine } from "../../packages/features/src/state/node/store/generation-lines.ts";
 import type { HearsayNode } from "../../packages/hearsay/src/index.ts";
 import type { TestNodeOptions, TestPool } from "../../packages/hearsay/src/test-pool/api.ts";
 import { createTestPool } from "../../packages/hearsay/src/test-pool/test-pool.ts";

@@ -16,7 +16,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { realDisk } from "@hearsay/node/disk/disk";
 import { afterAll, expect, test, vi } from "vitest";
-import type { LogOwner } from "../../state/node/table-log.ts";
+import type { LogOwner } from "../../state/node/store/table-log.ts";
 import { CounterTable } from "../protocol/table/counter-table.ts";
 import { CounterLog, readCounterLog } from "./counter-log.ts";
 

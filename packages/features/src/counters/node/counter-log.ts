@@ -12,10 +12,10 @@ import { constants } from "node:fs";
 import { type Disk, exact, type SyncFile } from "@hearsay/node/disk/disk";
 import { fileProblem } from "@hearsay/node/disk/file-problem";
 import { replaceFileSync } from "@hearsay/node/disk/replace-file";
-import type { SavedGeneration, SavedTable } from "../../state/node/generation-lines.ts";
-import { generationLine, parseGenerationLine } from "../../state/node/generation-lines.ts";
-import { readWhole, stateFileError } from "../../state/node/state-file.ts";
-import type { LoadedLog, LogFormat, LogOwner, TableLog } from "../../state/node/table-log.ts";
+import type { SavedGeneration, SavedTable } from "../../state/node/store/generation-lines.ts";
+import { generationLine, parseGenerationLine } from "../../state/node/store/generation-lines.ts";
+import { readWhole, stateFileError } from "../../state/node/store/state-file.ts";
+import type { LoadedLog, LogFormat, LogOwner, TableLog } from "../../state/node/store/table-log.ts";
 
 /** Largest file: bytes. */
 const MAX_FILE_BYTES = 64 * 1024 * 1024;

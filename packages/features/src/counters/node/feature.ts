@@ -8,7 +8,7 @@ import { stateFeature } from "../../state/node/feature.ts";
 import type { ScopeOptions } from "../../state/node/state-api.ts";
 import { checkName, checkWrite, scopeIn } from "../../state/node/state-checks.ts";
 import { withState } from "../../state/node/state-errors.ts";
-import type { LogSupplier } from "../../state/node/table-log.ts";
+import type { LogSupplier } from "../../state/node/store/table-log.ts";
 import { countersExtension } from "../protocol/extension.ts";
 import { maxCounterNameBytes } from "../protocol/table/counter-limits.ts";
 import type { Counter, CounterApi } from "./counter-api.ts";

@@ -4,6 +4,9 @@
  * node share one doubt.
  */
 
+/** The health reason of a node with this doubt. */
+export const clockBehindFile = "clock-behind-file";
+
 /** A clock that is behind by less raises no doubt: ms. */
 const toleranceMs = 1000;
 /** After this time a time server would have corrected a slow clock: ms. */

@@ -15,13 +15,12 @@ import type { Host } from "@hearsay/node/port/feature";
 import { Alarm } from "@hearsay/node/time/alarm";
 import { within } from "@hearsay/node/time/pause";
 import type { TimeSource } from "@hearsay/node/time/scheduler";
-import { StateError } from "../protocol/config/errors.ts";
-import type { ReplicatedState } from "../protocol/replicated-state.ts";
+import { StateError } from "../../protocol/config/errors.ts";
+import { clockBehindFile } from "../../protocol/model/clock-doubt.ts";
+import type { ReplicatedState } from "../../protocol/replicated-state.ts";
 import { mergeGenerations, type SavedGeneration, type SavedTable } from "./generation-lines.ts";
 import { HistoryFile } from "./history-file.ts";
 import { keepDamagedFile, readStateFile, stateFileError, writerOfStateFile, writeStateFile } from "./state-file.ts";
-import type { StateSettings } from "./state-options.ts";
-import { clockBehindFile } from "./state-port.ts";
 import type { LogFormat, TableLog } from "./table-log.ts";
 
 /** Longest time that closing a node waits for the disk: ms. */
@@ -84,7 +83,7 @@ export class StateStore {
    * @throws NodeError STATE_FILE; nothing was changed
    */
   static async open(
-    settings: StateSettings | undefined,
+    settings: { readonly file: string | undefined; readonly saveIntervalMs: number } | undefined,
     logFormat: LogFormat,
     logger: Logger | undefined,
     disk: Disk,

@@ -7,12 +7,12 @@ import { Rng } from "@hearsay/core";
 import { realDisk } from "@hearsay/node/disk/disk";
 import { systemTime } from "@hearsay/node/time/scheduler";
 import { afterAll, afterEach, expect, test, vi } from "vitest";
-import { fileVersion } from "../../../../node/src/testing/file-version.ts";
-import { counterLogFormat } from "../../counters/node/counter-log.ts";
-import { CounterTable } from "../../counters/protocol/table/counter-table.ts";
-import { ReplicatedState } from "../protocol/replicated-state.ts";
+import { fileVersion } from "../../../../../node/src/testing/file-version.ts";
+import { counterLogFormat } from "../../../counters/node/counter-log.ts";
+import { CounterTable } from "../../../counters/protocol/table/counter-table.ts";
+import { ReplicatedState } from "../../protocol/replicated-state.ts";
+import type { StateSettings } from "../state-options.ts";
 import { readStateFile, writeStateFile } from "./state-file.ts";
-import type { StateSettings } from "./state-options.ts";
 import { StateStore, type StoredMachine } from "./state-store.ts";
 
 const disk = vi.hoisted(() => ({ isFull: false }));
