@@ -9,8 +9,8 @@ export const jobPrefix = "\0job/";
 /** Before the records that gateways share about their devices. */
 export const devicePrefix = "\0device/";
 
-/** The first one is before the name of a deleted counter. */
-const prefixes = ["\0counter/", filePrefix, rolloutPrefix, jobPrefix, devicePrefix];
+/** The first two are before the name of a deleted counter, and before the mark of `clock-mark.ts`. */
+const prefixes = ["\0counter/", "\0clock/", filePrefix, rolloutPrefix, jobPrefix, devicePrefix];
 
 /** The prefix that makes a shared key a reserved one. Undefined for other keys. */
 export function reservedPrefixOf(key: string): string | undefined {

@@ -183,8 +183,8 @@ export interface SharedState extends ReadValue, WriteValue {
   /** Number of keys. */
   count(options?: ScopeOptions): number;
   /**
-   * Deletes a key on all members, if this node has it. Resolves to whether this node had the key. Otherwise the call changes nothing, and a
-   * write that has not arrived yet survives. For a switch that must win across a partition, write `false` instead.
+   * Deletes a key on all members. An earlier write that has not arrived yet is deleted when it reaches this node. Resolves to whether this
+   * node had the key.
    */
   delete(key: string, options?: CallOptions & ScopeOptions): Promise<boolean>;
   /** As `NodeState.watch`. */

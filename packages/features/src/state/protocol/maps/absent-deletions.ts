@@ -1,0 +1,79 @@
+/**
+ * The latest deletions of shared keys that this node did not have. A write of such a key may still be on its way, so the node remembers the
+ * deletion, and writes the tombstone when an earlier value arrives. Mostly no such value exists. So these deletions take no place in the map or
+ * in the record of deletions, and they are not replicated.
+ *
+ * In a file or a message, such a deletion is a write without a value that covers no version: its `coversMs` is 0.
+ */
+import { setNewest } from "@hearsay/core";
+import { compareStamps } from "../codec/hlc.ts";
+import type { SharedWrite } from "../codec/messages.ts";
+
+const maxRemembered = 16_384;
+
+/**
+ * A stamp that is further ahead than this on arrival comes from a wrong clock, and cannot show whether the write was earlier. Such a write counts
+ * as earlier if it arrives within this time of the deletion: ms.
+ */
+const transitMs = 500;
+
+interface Remembered {
+  readonly deletion: SharedWrite;
+  /** Time of the call by this node's wall clock: ms. Undefined for a deletion of another process. */
+  readonly calledMs: number | undefined;
+}
+
+export function isAbsentDeletion({ value, ttlMs, coversMs }: SharedWrite): boolean {
+  return value === null && ttlMs === 0 && coversMs === 0;
+}
+
+export class AbsentDeletions {
+  /** Grows with each added deletion. */
+  changes = 0;
+  readonly #byKey = new Map<string, Remembered>();
+  readonly #onAdded: (deletion: SharedWrite) => void;
+
+  constructor(onAdded: (deletion: SharedWrite) => void) {
+    this.#onAdded = onAdded;
+  }
+
+  get size(): number {
+    return this.#byKey.size;
+  }
+
+  /** In the order in which they were added. */
+  get all(): SharedWrite[] {
+    return Array.from(this.#byKey.values(), ({ deletion }) => deletion);
+  }
+
+  get(key: string): SharedWrite | undefined {
+    return this.#byKey.get(key)?.deletion;
+  }
+
+  /** @param calledMs see `Remembered` */
+  add(deletion: SharedWrite, calledMs?: number): void {
+    const known = this.get(deletion.key);
+    if (known && compareStamps(deletion, known) <= 0) return;
+    setNewest(this.#byKey, deletion.key, { deletion, calledMs }, maxRemembered);
+    this.changes++;
+    this.#onAdded(deletion);
+  }
+
+  forget(key: string): void {
+    this.#byKey.delete(key);
+  }
+
+  /** The deletion that came after this write, which arrives now. */
+  after(write: SharedWrite, wallMs: number): SharedWrite | undefined {
+    const remembered = this.#byKey.get(write.key);
+    if (remembered === undefined) return undefined;
+    const { deletion, calledMs } = remembered;
+    const wasOnItsWay = calledMs !== undefined && Math.abs(wallMs - calledMs) < transitMs;
+    const isEarlier = compareStamps(write, deletion) < 0 || (wasOnItsWay && write.ms > wallMs + transitMs);
+    return isEarlier ? deletion : undefined;
+  }
+
+  dropAfter(wallMs: number): void {
+    for (const { key, ms } of this.all) if (ms > wallMs) this.forget(key);
+  }
+}
