@@ -15,9 +15,7 @@ interface TypedForm {
 }
 
 export const guides: Readonly<Record<string, TypedForm>> = {
-  members: {
-    printed: [['"member-failed"]', '"member-failed"] as const']],
-  },
+  members: {},
   "replicated-state": {
     printed: [
       ["watch(", "watch<Guest>("],

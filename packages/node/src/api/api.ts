@@ -314,6 +314,13 @@ export interface BaseNode<Events extends Record<keyof Events, unknown[]> = BaseE
    */
   alive(tags?: Readonly<Record<string, string>>, options?: SelectOptions): Member[];
   /**
+   * Yields the result of `alive` at once, and again whenever the names, addresses or tags in it change, until `signal` aborts or the
+   * node closes. Nothing is buffered: a slow reader skips to the present list.
+   * @example
+   * for await (const servers of node.watchAlive({ role: "web" })) console.log(servers.map(({ name }) => name));
+   */
+  watchAlive(tags?: Readonly<Record<string, string>>, options?: SelectOptions & CallOptions): AsyncIterable<Member[]>;
+  /**
    * The member that owns `key` among those with all of these tags, by rendezvous hashing. Nodes that see the same members find
    * the same owner. Suspects and this node are candidates, but shells are not. When a member joins or leaves, only its own keys move.
    * Undefined if no member has these tags.

@@ -160,11 +160,11 @@ export function checkWantedTags(tags: unknown): Readonly<Record<string, string>>
 }
 
 /** As `checkWantedTags`, for `alive`, whose options are easily mistaken for its first argument. */
-export function checkAliveTags(tags: unknown): Readonly<Record<string, string>> {
+export function checkAliveTags(tags: unknown, method: string): Readonly<Record<string, string>> {
   const { self } = Object(tags);
   if (typeof self === "boolean")
     throw optionError("tags.self", self, "must be a string", {
-      hint: `pass { self: ${self} } as the second argument: alive({}, { self: ${self} })`,
+      hint: `pass { self: ${self} } as the second argument: ${method}({}, { self: ${self} })`,
     });
   return checkWantedTags(tags);
 }

@@ -5,7 +5,7 @@ import { described } from "../base/describe.ts";
 import { explanationJson, explanationSchema, memberJson, memberSchema } from "../base/json.ts";
 import { tagParameters, tagsOf } from "../base/parameters.ts";
 import { HttpProblem } from "../base/problem.ts";
-import { jsonRoute, type Route } from "../base/route.ts";
+import { jsonRoute, type Route, streamRoute } from "../base/route.ts";
 
 const STATUSES = ["alive", "leaving", "left", "failed"] as const;
 
@@ -60,6 +60,17 @@ export const MEMBER_ROUTES: readonly Route[] = [
     query: v.object({ tag: tagParameters }),
     answer: membersSchema,
     run: ({ host: { node }, query }) => ({ members: node.alive(tagsOf(query.tag)).map(memberJson) }),
+  }),
+  streamRoute({
+    method: "GET",
+    path: "/v1/alive-changes",
+    summary: "Streams the answer of `GET /v1/alive`: at once, and whenever its names, addresses or tags change.",
+    query: v.object({ tag: tagParameters }),
+    events: { alive: membersSchema },
+    async stream({ host: { node }, query, signal }, stream) {
+      for await (const members of node.watchAlive(tagsOf(query.tag), { signal }))
+        await stream.send("alive", { members: members.map(memberJson) });
+    },
   }),
   jsonRoute({
     method: "GET",

@@ -30,6 +30,16 @@ test("members", async () => {
   });
 });
 
+test("the stream of live members", async () => {
+  await using agent = await withMembers();
+  const lists = agent.events("GET /v1/alive-changes?tag=role=web");
+  const { body } = await agent.ask("GET /v1/alive?tag=role=web");
+  expect((await lists.next()).value).toMatchObject({ event: "alive", data: body });
+  await agent.pool.fail("b");
+  expect((await lists.next()).value).toMatchObject({ event: "alive", data: { members: [] } });
+  expect(await agent.ask("GET /v1/alive-changes?tag=role")).toMatchObject({ status: 400 });
+});
+
 test("the evidence for a member's status", async () => {
   await using agent = await withMembers();
   const ping = { at: 1, incarnation: 1, type: "ping-unanswered", seqNo: 7, elapsedMs: 500, time: new Date(0) } as const;
