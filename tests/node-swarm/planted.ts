@@ -39,6 +39,12 @@ export const restart = (on: string): Step[] => [
 const publish = { do: "publish", on: "n0", scope: "zone", count: 12, bytes: 0 } satisfies Step;
 const file: Step[] = [{ do: "publish-file", on: "n0", file: "f0", scope: "zone", bytes: 100 }, wait(1000)];
 const rollOut: Step = { do: "roll-out", on: "n0", version: "v1", hasFile: false };
+const lostOwner = historyOf([
+  { do: "set-own", on: "n0", key: "a", bytes: 0 },
+  wait(2000),
+  { do: "stop", on: "n0", by: "crash" },
+  wait(20_000),
+]);
 const gateway = { nodes: [{ name: "n0", isGateway: true }], devices: [{ name: "d0", power: "battery" }] } as const;
 
 /** Changes or drops the messages of each subscription. */
@@ -156,6 +162,40 @@ export const cases: Case[] = [
         };
       }),
     historyOf([{ do: "set-own", on: "n0", key: "a", bytes: 0 }, wait(2000), ...restart("n0"), wait(2000)]),
+  ],
+  [
+    "own keys: departed member",
+    (node) =>
+      patch(node.state, "members", (real) => {
+        const kept = new Set<string>();
+        return () => {
+          for (const name of real()) kept.add(name);
+          return [...kept];
+        };
+      }),
+    lostOwner,
+  ],
+  [
+    "listeners: departed member",
+    (node) =>
+      patch(node, "emit", (real) => (name: string, change: { after?: unknown }) => {
+        const isDeletion = name === "state-change" && change.after === undefined;
+        return isDeletion || real(name as never, ...([change] as never));
+      }),
+    lostOwner,
+  ],
+  [
+    "listeners: outdated list",
+    (node) =>
+      patch(
+        node,
+        "watchAlive",
+        () =>
+          async function* () {
+            yield node.alive();
+          },
+      ),
+    lostOwner,
   ],
   [
     "own keys: differ",

@@ -1,7 +1,11 @@
-/** A member's own keys (docs/guides/replicated-state.md): all members get the keys of its present process, and a key with a time to live expires everywhere. */
+/**
+ * A member's own keys (docs/guides/replicated-state.md): all members get the keys of its present process, no member shows them while
+ * it is failed or has left, and a key with a time to live expires everywhere.
+ */
 import {
   type Checker,
   type Context,
+  hasDeparted,
   idOf,
   type Process,
   turnMsSince,
@@ -75,6 +79,7 @@ export class OwnKeyChecker implements Checker {
   check(): void {
     const { nodes, pool, history } = this.#run;
     this.#checkWriters();
+    this.#checkDeparted();
     if (has(history, "clock") || this.#expiring.size === 0) return;
     const now = pool.now();
     for (const process of nodes) {
@@ -122,6 +127,13 @@ export class OwnKeyChecker implements Checker {
           if (this.#writers[id]!.startedAt < (shown as Process).startedAt)
             this.#run.report("own keys: earlier process", `${name} shows ${key}=${id} of ${this.#writers[id]!.name}`);
       }
+  }
+
+  #checkDeparted(): void {
+    for (const process of this.#run.nodes)
+      for (const owner of process.api.state.members())
+        if (hasDeparted(process, owner))
+          this.#run.report("own keys: departed member", `${process.name} shows the keys of ${owner}`);
   }
 
   #notePause(process: Process): void {

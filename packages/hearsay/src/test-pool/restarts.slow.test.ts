@@ -61,18 +61,22 @@ describe.each<[string, TestNodeOptions]>([
     for (const node of pool.nodes) expect(node.state.of("node-0").entries()).toMatchObject([{ key: "role" }]);
   });
 
-  test("a member that returns after a partition has not restarted, and its keys do not change", async () => {
+  test("a member that returns after a partition has not restarted, and its keys return with it", async () => {
     await using pool = await poolOf(4, options);
     await pool.nodes[0]!.state.set("user", "ann");
     await pool.advance("5s");
     const seen = watch(pool);
-    const changes: unknown[] = [];
-    for (const node of pool.nodes) node.on("state-change", (change) => changes.push(change));
+    const changes = pool.nodes.map((node) => {
+      const values: unknown[] = [];
+      node.on("state-change", ({ after }) => values.push(after));
+      return values;
+    });
     pool.partition([0], [1, 2, 3]);
     await pool.advance("40s");
     pool.heal();
     await pool.advance("60s");
-    expect([seen(), changes]).toEqual([["failed join"], []]);
+    const goneAndBack = [undefined, "ann"];
+    expect([seen(), changes]).toEqual([["failed join"], [[], goneAndBack, goneAndBack, goneAndBack]]);
   });
 
   test.each([3, 20])("a leave of one of %i members takes under a second, and all know of it", async (count) => {

@@ -70,7 +70,7 @@ export function MemberPage({ name }: { readonly name: string }): JSX.Element {
             )}
             <h3>State</h3>
             {keys.length === 0 ? (
-              <p class="muted">{answer ? "It has no replicated keys." : `Not known: ${problem ?? "no answer yet"}.`}</p>
+              <p class="muted">{answer ? noKeysText(member.status) : `Not known: ${problem ?? "no answer yet"}.`}</p>
             ) : (
               <Pairs pairs={keys.map((entry) => [entry.key, typedValueText(entry)])} />
             )}
@@ -79,6 +79,11 @@ export function MemberPage({ name }: { readonly name: string }): JSX.Element {
       </div>
     </article>
   );
+}
+
+function noKeysText(status: string): string {
+  const hasDeparted = status === "failed" || status === "left";
+  return hasDeparted ? "Its keys are hidden while it is not in the pool." : "It has no replicated keys.";
 }
 
 /** A member can answer probes while its version fails. */

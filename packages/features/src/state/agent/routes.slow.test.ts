@@ -111,6 +111,19 @@ test("changes, and all keys again after an interruption", async () => {
   expect((await own.next()).value).toMatchObject({ event: "set", data: { member: "a", key: "load", value: 4 } });
 });
 
+test("the keys of a failed member are deleted in a stream, and missing in reads", async () => {
+  const { agent } = await pool();
+  await using _ = agent;
+  await agent.pool.write("b", "load", 3);
+  const changes = agent.events("GET /v1/state-changes?initial=true");
+  expect((await changes.next()).value).toMatchObject({ event: "set", data: { member: "b", key: "load" } });
+  await agent.pool.fail("b");
+  expect((await changes.next()).value).toMatchObject({ event: "delete", data: { member: "b", key: "load" } });
+  expect(await agent.ask("GET /v1/state/load?member=b")).toMatchObject({ status: 404, body: { code: "UNKNOWN_KEY" } });
+  for (const route of ["GET /v1/state", "GET /v1/state?member=b"])
+    expect(await agent.ask(route)).toEqual({ status: 200, body: { entries: [] } });
+});
+
 test("a client that is too slow for the changes receives all keys", async () => {
   const { agent, b } = await pool();
   await using _ = agent;

@@ -93,6 +93,17 @@ describe("keys", () => {
     expect((await client.state.get("load")).value).toBe(1);
   });
 
+  test("the keys of a failed member are deleted in a watch, and missing in reads", async () => {
+    await using client = await dial();
+    await pool.write("b", "load", 2);
+    const changes = (await client.state.watch())[Symbol.asyncIterator]();
+    await pool.fail("b");
+    const { member, key, before, after } = (await changes.next()).value;
+    expect([member, key, before, after]).toEqual(["b", "load", 2, undefined]);
+    await expect(client.state.get("load", { member: "b" })).rejects.toMatchObject({ message: "No such key" });
+    expect(await all(client.state.list())).toEqual([]);
+  });
+
   test("a time to live reaches the node", async () => {
     await using client = await dial();
     const changes = node.state.watch("k")[Symbol.asyncIterator]();

@@ -1,5 +1,4 @@
 import { expect, test } from "vitest";
-import { showMembers } from "../../../../agent/test/members.ts";
 import { AgentPool } from "../../../../agent/test/pool.ts";
 import { readPage, recordsAfter } from "./state-records.ts";
 
@@ -18,13 +17,12 @@ test.each([
   expect([page.items.length, page.more]).toEqual([expected, more]);
 });
 
-test("the keys of a member that has gone can still be read", async () => {
+test("lists the keys of one member or all members, from a position on", async () => {
   const pool = await AgentPool.start("b", "a", "c");
   const { node } = pool;
   await node.state.set("k", 1);
   await pool.write("a", "k", 2);
   await pool.write("c", "k", 3);
-  showMembers(node, [node.local()]);
   const keysOf = (member: string) => [
     ...recordsAfter(node, { shared: false, member, prefix: "", afterMember: "", afterKey: "" }),
   ];

@@ -42,9 +42,9 @@ export const NO_SUCH_KEY = "No such key";
 
 export const unknownKey = (key: string) => new Refusal(404, "UNKNOWN_KEY", `key "${key}" does not exist`, NO_SUCH_KEY);
 
-/** Refuses a name that is not a member and has no keys left from an earlier membership. */
+/** Refuses a name that is not a member. */
 function requireMember(node: StateNode, { shared, member }: Owner): void {
-  if (shared || member === "" || node.member(member) !== undefined || node.state.members().includes(member)) return;
+  if (shared || member === "" || node.member(member) !== undefined) return;
   throw new Refusal(404, "UNKNOWN_MEMBER", `unknown member "${member}"`, "No such member");
 }
 

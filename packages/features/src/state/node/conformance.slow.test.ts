@@ -65,6 +65,33 @@ describe.each(variants)("$where", (variant) => {
     expect(again.state.entries()).toEqual([]);
   });
 
+  here("a member's keys disappear while it is failed, and the list of live members follows it", async () => {
+    const [a, b] = await pool(["a", "b"]);
+    await b.state.set("job", 1);
+    await until(() => a.state.of("b").count() === 1, "the key");
+    const changes = a.state.watch()[Symbol.asyncIterator]();
+    const lists = a.watchAlive()[Symbol.asyncIterator]();
+    expect((await lists.next()).value).toMatchObject([{ name: "b" }]);
+    const inListeners: unknown[] = [];
+    for (const event of ["member-failed", "member-join"] as const)
+      a.once(event, () => inListeners.push(a.state.of("b").get("job")));
+
+    b.setHealthy(false);
+    expect((await lists.next()).value).toEqual([]);
+    expect((await changes.next()).value).toMatchObject({ member: "b", key: "job", before: 1, after: undefined });
+    expect([a.member("b")?.status, a.state.members(), b.state.get("job")]).toEqual(["failed", [], 1]);
+
+    b.setHealthy(true);
+    await b.join([at(a)]);
+    expect((await lists.next()).value).toMatchObject([{ name: "b" }]);
+    expect((await changes.next()).value).toMatchObject({ member: "b", key: "job", before: undefined, after: 1 });
+    expect(inListeners).toEqual([1, 1]);
+
+    await b.leave();
+    expect((await changes.next()).value).toMatchObject({ key: "job", after: undefined });
+    expect(a.state.of("b").count()).toBe(0);
+  });
+
   here("listeners and idle watches get every key of a transfer that exceeds their buffers", async () => {
     const [a, b] = [await start("a"), await start("b")];
     const keys = Array.from({ length: 1500 }, (_, i) => `k${i}`).sort();

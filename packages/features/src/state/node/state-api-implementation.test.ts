@@ -49,7 +49,7 @@ function setUp(places: readonly Scope[] = scopes) {
   } as unknown as StatePort;
   const host = {
     settings: { place: all && { zone: "eu-1", region: region && "eu" } },
-    node: { scheduler: { budget: virtualBudget } },
+    node: { scheduler: { budget: virtualBudget }, member: () => ({ status: "alive" }) },
     hasListener: () => false,
   };
   const { members, end } = stateApi(host as never, (scope) => ({ zone: port, region, all })[scope]);

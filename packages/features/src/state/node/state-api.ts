@@ -66,7 +66,7 @@ export interface StateChange<T = StateValue> {
   readonly key: string;
   /** The old value. Undefined if the key did not exist. */
   readonly before: T | undefined;
-  /** The new value. Undefined if the key was deleted or has expired, or if the member was forgotten. */
+  /** The new value. Undefined if the key was deleted or has expired, or if its member has failed, left or restarted. */
   readonly after: T | undefined;
   /** Whether this node wrote the key. */
   readonly isLocal: boolean;
@@ -131,8 +131,8 @@ export interface MemberState extends ReadValue {
 
 /**
  * The map of keys that this member alone writes and all members read, such as its load or schema version. A restarted member
- * begins without keys, and the other members then delete its earlier ones. The keys of a member that has left or failed stay readable
- * for up to a day, unless they have a `ttl`.
+ * begins without keys, and the other members then delete its earlier ones. While a member is failed or has left, reads omit its keys,
+ * and watches report them as deleted. The keys come back if the same process returns.
  *
  * Writes reject with NodeError BAD_KEY_NAME (not 1 to 255 bytes of well-formed text), VALUE_TOO_LARGE (over
  * `state.maxValueBytes` as stored), BAD_VALUE (JSON cannot hold it), TOO_MANY_KEYS, BAD_OPTION (`ttl`), UNSUPPORTED (`state:
@@ -142,9 +142,9 @@ export interface MemberState extends ReadValue {
 export interface NodeState extends MemberState, WriteValue {
   /** Deletes a key. Resolves to whether it existed. */
   delete(key: string, options?: CallOptions): Promise<boolean>;
-  /** The keys of another member, or of this node by its name. Empty if the member is unknown. */
+  /** The keys of another member, or of this node by its name. Empty if the member is unknown, is failed or has left. */
   of(member: string): MemberState;
-  /** Names of the members that have keys, in name order. Failed members are included until they are forgotten. */
+  /** Names of the members that have keys, in name order. Omits members that are failed or have left. */
   members(): string[];
   /**
    * Changes of all members' keys from this call on, until `signal` aborts or the node closes. The buffer holds 1024 changes and
