@@ -144,10 +144,6 @@ export interface Checker {
   onFinish?(): void;
 }
 
-/** Whether a process lists another member as failed or left. */
-export const hasDeparted = ({ api }: Process, member: string): boolean =>
-  member !== api.name && ["failed", "left"].includes(api.member(member)?.status ?? "");
-
 /** The processes that are in the pool of this one, itself included. */
 export const zoneOf = <P extends Process<unknown>>(processes: readonly P[], { machine }: Process<unknown>): P[] =>
   processes.filter((other) => other.machine.spec.zone === machine.spec.zone);

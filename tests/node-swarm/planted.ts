@@ -1,5 +1,5 @@
 /** Bugs to plant into the nodes, each with a history in which a checker of the swarm must report it. */
-import type { ChannelMessage, HearsayNode, SubscribeOptions } from "hearsay";
+import type { ChannelMessage, HearsayNode, SubscribeOptions, StateChange } from "hearsay";
 import type { ExpressStore } from "hearsay/rate-limit";
 import { expect } from "vitest";
 import { EARLY_MS } from "../channel-model.ts";
@@ -62,6 +62,19 @@ const filterMessages =
       };
       return { publish: channel.publish.bind(channel), subscribe };
     });
+
+/** Drops changes from each watch of own keys. */
+const filterChanges =
+  (passes: (change: StateChange) => boolean): Plant =>
+  (node) =>
+    patch(
+      node.state,
+      "watch",
+      (real) =>
+        async function* (...args: Parameters<typeof real>) {
+          for await (const change of real(...args)) if (passes(change as StateChange)) yield change;
+        },
+    );
 
 function swapFirstTwo(): (message: ChannelMessage) => ChannelMessage[] {
   let first: ChannelMessage;
@@ -175,17 +188,14 @@ export const cases: Case[] = [
       }),
     lostOwner,
   ],
+  ["own keys: watch not told", filterChanges(({ after }) => after !== undefined), lostOwner],
   [
-    "listeners: departed member",
-    (node) =>
-      patch(node, "emit", (real) => (name: string, change: { after?: unknown }) => {
-        const isDeletion = name === "state-change" && change.after === undefined;
-        return isDeletion || real(name as never, ...([change] as never));
-      }),
-    lostOwner,
+    "own keys: watch differs",
+    filterChanges(({ isLocal }) => isLocal),
+    historyOf([{ do: "set-own", on: "n0", key: "a", bytes: 0 }]),
   ],
   [
-    "listeners: outdated list",
+    "members: outdated list",
     (node) =>
       patch(
         node,

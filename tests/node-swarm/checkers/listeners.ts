@@ -1,10 +1,8 @@
 /**
  * `state-change` and `shared-change` (docs/guides/replicated-state.md): listeners get at least the latest state of every key, and no deletion of a key
- * that its owner has kept. The keys of a member that is failed or has left are reported as deleted. The latest list of `watchAlive`
- * (docs/guides/members.md) is the result of `alive`.
+ * that its owner has kept.
  */
-import type { Member } from "hearsay";
-import { type Checker, type Context, hasDeparted, type Process, type Violation, zoneOf } from "../checker.ts";
+import { type Checker, type Context, type Process, type Violation, zoneOf } from "../checker.ts";
 import type { Call } from "../history.ts";
 
 /** Values as JSON, by owner and key. */
@@ -16,10 +14,6 @@ export class ListenerChecker implements Checker {
   readonly #views = new Map<Process, View>();
   /** The number of keys that each process keeps. Their value is its name. */
   readonly #staying = new Map<Process, number>();
-  /** The members that have keys according to each process's events, with these keys. */
-  readonly #owners = new Map<Process, Map<string, Set<string>>>();
-  /** The latest list of each process's `watchAlive`. */
-  readonly #lists = new Map<Process, string>();
   #visitors = 0;
 
   constructor(run: Context) {
@@ -32,8 +26,6 @@ export class ListenerChecker implements Checker {
     const apply = (id: string, value: unknown) =>
       value === undefined ? view.delete(id) : view.set(id, JSON.stringify(value));
     this.#views.set(process, view);
-    this.#followOwners(process);
-    void this.#followAlive(process);
     api.on("shared-change", ({ key, after }) => apply(`shared ${key}`, after));
     api.on("state-change", ({ member, key, before, after }) => {
       apply(`${member} ${key}`, after);
@@ -42,41 +34,6 @@ export class ListenerChecker implements Checker {
       if (after === undefined && isKept && api.member(member)?.status === "alive")
         this.#run.report("listeners: false deletion", `${name} reports ${key} of ${before} as deleted`);
     });
-  }
-
-  #followOwners(process: Process): void {
-    const { api } = process;
-    const keysOf = (member: string) =>
-      new Set(
-        api.state
-          .of(member)
-          .entries()
-          .map(({ key }) => key),
-      );
-    const owners = new Map(api.state.members().map((member) => [member, keysOf(member)]));
-    this.#owners.set(process, owners);
-    api.on("state-change", ({ member, key, after }) => {
-      const keys = owners.get(member) ?? new Set();
-      keys[after === undefined ? "delete" : "add"](key);
-      if (keys.size > 0) owners.set(member, keys);
-      else owners.delete(member);
-    });
-  }
-
-  async #followAlive(process: Process): Promise<void> {
-    for await (const members of process.api.watchAlive()) this.#lists.set(process, textOf(members));
-  }
-
-  check(): void {
-    for (const process of this.#run.nodes) {
-      const { name, api } = process;
-      for (const owner of this.#owners.get(process)!.keys())
-        if (hasDeparted(process, owner))
-          this.#run.report("listeners: departed member", `${name} has not reported the keys of ${owner} as deleted`);
-      const [watched, alive] = [this.#lists.get(process), textOf(api.alive())];
-      if (watched !== undefined && watched !== alive)
-        this.#run.report("listeners: outdated list", `${name} has yielded [${watched}], and lists [${alive}]`);
-    }
   }
 
   onCall(call: Call, process: Process): void {
@@ -119,9 +76,6 @@ export class ListenerChecker implements Checker {
     }
   }
 }
-
-const textOf = (members: readonly Member[]) =>
-  members.map(({ name, address, port, tags }) => `${name} ${address}:${port} ${JSON.stringify(tags)}`).join(", ");
 
 function read({ api }: Process): View {
   const view: View = new Map();

@@ -1,11 +1,38 @@
-/** After all faults, each node is ready, has the running members of its zone in `members()` and `alive()`, and knows the other zones (docs/guides/members.md, docs/fleets/federation.md). */
-import { type Checker, type Context, type Violation, zoneOf } from "../checker.ts";
+/**
+ * After all faults, each node is ready, has the running members of its zone in `members()` and `alive()`, and knows the other zones
+ * (docs/guides/members.md, docs/fleets/federation.md). At any time, the latest list of `watchAlive` is the result of `alive()`.
+ */
+import type { Member } from "hearsay";
+import { type Checker, type Context, type Process, type Violation, zoneOf } from "../checker.ts";
 
 export class MemberChecker implements Checker {
   readonly #run: Context;
+  /** The latest list of each process's `watchAlive`. */
+  readonly #lists = new Map<Process, Member[]>();
 
   constructor(run: Context) {
     this.#run = run;
+  }
+
+  onStart(process: Process): void {
+    void this.#watch(process);
+  }
+
+  async #watch(process: Process): Promise<void> {
+    for await (const members of process.api.watchAlive()) this.#lists.set(process, members);
+  }
+
+  check(): void {
+    for (const process of this.#run.nodes) {
+      const [watched, alive] = [this.#lists.get(process), process.api.alive()];
+      if (!watched || (watched.length === alive.length && watched.every((one, i) => one === alive[i]))) continue;
+      if (textOf(watched) === textOf(alive)) this.#lists.set(process, alive);
+      else
+        this.#run.report(
+          "members: outdated list",
+          `${process.name} has yielded [${textOf(watched)}] instead of [${textOf(alive)}]`,
+        );
+    }
   }
 
   async *unmet(): AsyncIterable<Violation> {
@@ -33,3 +60,6 @@ export class MemberChecker implements Checker {
     }
   }
 }
+
+const textOf = (members: readonly Member[]) =>
+  members.map(({ name, address, port, tags }) => `${name} ${address}:${port} ${JSON.stringify(tags)}`).join(", ");

@@ -1,11 +1,10 @@
 /**
- * A member's own keys (docs/guides/replicated-state.md): all members get the keys of its present process, no member shows them while
- * it is failed or has left, and a key with a time to live expires everywhere.
+ * A member's own keys (docs/guides/replicated-state.md): all members get the keys of its present process, no read and no watch shows
+ * them while it is failed or has left, and a key with a time to live expires everywhere.
  */
 import {
   type Checker,
   type Context,
-  hasDeparted,
   idOf,
   type Process,
   turnMsSince,
@@ -42,6 +41,8 @@ export class OwnKeyChecker implements Checker {
   readonly #writers: Process[] = [];
   /** The ids of each process's values, by key. */
   readonly #written = new Map<Process, Map<string, number>>();
+  /** The keys that each process has according to a watch, by owner. */
+  readonly #watched = new Map<Process, Map<string, Set<string>>>();
 
   constructor(run: Context) {
     this.#run = run;
@@ -49,6 +50,18 @@ export class OwnKeyChecker implements Checker {
 
   onStart(process: Process): void {
     this.#written.set(process, new Map());
+    void this.#watch(process);
+  }
+
+  async #watch(process: Process): Promise<void> {
+    const owners = new Map<string, Set<string>>();
+    this.#watched.set(process, owners);
+    for await (const { member, key, after } of process.api.state.watch("", { initial: true })) {
+      const keys = owners.get(member) ?? new Set();
+      keys[after === undefined ? "delete" : "add"](key);
+      if (keys.size > 0) owners.set(member, keys);
+      else owners.delete(member);
+    }
   }
 
   onCall(call: Call, process: Process): void {
@@ -102,6 +115,23 @@ export class OwnKeyChecker implements Checker {
 
   *unmet(): Iterable<Violation> {
     const { nodes, pool } = this.#run;
+    for (const process of nodes) {
+      const { state } = process.api;
+      const watched = [...this.#watched.get(process)!].flatMap(([owner, keys]) =>
+        [...keys].map((key) => `${owner} ${key}`),
+      );
+      const read = state.members().flatMap((owner) =>
+        state
+          .of(owner)
+          .entries()
+          .map(({ key }) => `${owner} ${key}`),
+      );
+      if (`${watched.sort()}` !== `${read.sort()}`)
+        yield {
+          kind: "own keys: watch differs",
+          text: `${process.name} has [${read}], and its watch has [${watched}]`,
+        };
+    }
     for (const owner of nodes) {
       const living = [...this.#written.get(owner)!].filter(([, id]) => this.#expiries[id]! > pool.now());
       const expected = living.sort().join(" ");
@@ -130,10 +160,16 @@ export class OwnKeyChecker implements Checker {
   }
 
   #checkDeparted(): void {
-    for (const process of this.#run.nodes)
-      for (const owner of process.api.state.members())
-        if (hasDeparted(process, owner))
-          this.#run.report("own keys: departed member", `${process.name} shows the keys of ${owner}`);
+    for (const process of this.#run.nodes) {
+      const { name, api, machine } = process;
+      const hasDeparted = (owner: string) => ["failed", "left"].includes(api.member(owner)?.status ?? "");
+      for (const owner of api.state.members().filter(hasDeparted))
+        this.#run.report("own keys: departed member", `${name} shows the keys of ${owner}`);
+      // The changes of a process with slow turns wait for their turn.
+      if (machine.turnMs > 0) continue;
+      for (const owner of [...this.#watched.get(process)!.keys()].filter(hasDeparted))
+        this.#run.report("own keys: watch not told", `the watch of ${name} still has keys of ${owner}`);
+    }
   }
 
   #notePause(process: Process): void {
