@@ -1,7 +1,8 @@
 /** Bugs to plant into the nodes, each with a history in which a checker of the swarm must report it. */
 import type { ChannelMessage, HearsayNode, SubscribeOptions, StateChange } from "hearsay";
 import type { ExpressStore } from "hearsay/rate-limit";
-import { expect } from "vitest";
+import { expect, vi } from "vitest";
+import { StateStore } from "../../packages/features/src/state/node/store/state-store.ts";
 import { EARLY_MS } from "../channel-model.ts";
 import { type History, RESET, type Step } from "./history.ts";
 import { type Outcome, type RunOptions, runHistory } from "./run.ts";
@@ -94,6 +95,7 @@ const subscribeWith =
     }));
 
 export const losesWrites: Plant = (node) => patch(node, "saveState", () => async () => {});
+const logsNoKeys: SourceBug = { spy: () => vi.spyOn(StateStore.prototype, "logKeys").mockResolvedValue() };
 const guests = ["g0", "g1", "g2"];
 
 const hit = (on: string): Step[] => [{ do: "hit", on, count: 1 }, wait(1000)];
@@ -321,8 +323,15 @@ export const cases: Case[] = [
   [
     "shared data: state file",
     losesWrites,
-    historyOf([{ do: "partition", side: ["n2"] }, set("n2"), { do: "save", on: "n2" }, ...restart("n2")]),
+    historyOf([
+      { do: "partition", side: ["n2"] },
+      set("n2"),
+      { do: "save", on: "n2" },
+      { do: "stop", on: "n2", by: "power-cut" },
+      { do: "start", on: "n2" },
+    ]),
   ],
+  ["shared data: state file", logsNoKeys, historyOf([{ do: "partition", side: ["n2"] }, set("n2"), ...restart("n2")])],
   [
     "shared data: leave",
     (node) => patch(node, "leave", () => () => node.close()),
@@ -405,14 +414,8 @@ export const cases: Case[] = [
   ],
   [
     "old keys: deleted key returns",
-    losesWrites,
-    agedHistoryOf([
-      ...put,
-      wait(15_000),
-      { do: "remove", on: "n0", key: "k0" },
-      { do: "save", on: "n0" },
-      { do: "downtime", ms: 259_200_000 },
-    ]),
+    logsNoKeys,
+    agedHistoryOf([...put, wait(15_000), { do: "remove", on: "n0", key: "k0" }, { do: "downtime", ms: 259_200_000 }]),
   ],
   [
     "old keys: lost",

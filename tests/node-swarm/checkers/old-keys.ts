@@ -48,6 +48,8 @@ export class OldKeyChecker implements Checker {
   /** The versions that each process must know, and since when. */
   readonly #known = new Map<Process, Map<Version, number>>();
   readonly #saved = new Map<Machine, readonly Version[]>();
+  /** The awaited versions, which only a power cut may lose. */
+  readonly #logged = new Map<Machine, readonly Version[]>();
   readonly #backups = new Map<Machine, readonly Version[]>();
   /** The ready members at the start of each process, and the versions that all of them knew. */
   readonly #owed = new Map<Process, { readonly elders: readonly Process[]; readonly versions: readonly Version[] }>();
@@ -67,7 +69,7 @@ export class OldKeyChecker implements Checker {
 
   onStart(process: Process): void {
     this.#known.set(process, new Map());
-    this.#learn(process, this.#saved.get(process.machine) ?? []);
+    for (const file of [this.#saved, this.#logged]) this.#learn(process, file.get(process.machine) ?? []);
     const elders = eldersOf(this.#run, process);
     const versions = this.#versions.filter((one) => elders.every((elder) => this.#known.get(elder)!.has(one)));
     if (this.#where.scope === "zone" && elders.some((elder) => this.#run.reaches(process, elder, true)))
@@ -107,9 +109,11 @@ export class OldKeyChecker implements Checker {
       call.do === "put"
         ? api.shared.set(key, id, { ...this.#where, ...(ttl && { ttl }) })
         : api.shared.delete(key, this.#where);
-    void run
-      .call<unknown>(process, `${call.do} ${key}=${id}`, writing, this.#refusals())
-      .then((result) => result && this.#learn(process, [version]));
+    void run.call<unknown>(process, `${call.do} ${key}=${id}`, writing, this.#refusals()).then((result) => {
+      if (!result) return;
+      this.#learn(process, [version]);
+      if (machine.spec.hasStateFile) this.#logged.set(machine, [...(this.#logged.get(machine) ?? []), version]);
+    });
   }
 
   onEnd(process: Process, ended: Promise<boolean>): void {
@@ -117,6 +121,7 @@ export class OldKeyChecker implements Checker {
     const { machine, ending } = process;
     const [known, since] = [[...this.#known.get(process)!.keys()], run.pool.now()];
     const heir = run.nodes.length === 1 && eldersOf(run, process).find((other) => run.reaches(process, other, true));
+    if (ending === "power-cut") this.#logged.delete(machine);
     void ended.then((isOrderly) => {
       if (isOrderly && machine.spec.hasStateFile) this.#saved.set(machine, known);
       if (isOrderly && ending === "leave" && heir && run.nodes.length === 1 && isCalmSince(run, since))
@@ -127,6 +132,7 @@ export class OldKeyChecker implements Checker {
   onFiles(step: "back-up" | "restore", machine: Machine): void {
     const [from, to] = step === "back-up" ? [this.#saved, this.#backups] : [this.#backups, this.#saved];
     to.set(machine, from.get(machine) ?? []);
+    if (step === "restore") this.#logged.delete(machine);
   }
 
   check(): void {
@@ -191,7 +197,7 @@ export class OldKeyChecker implements Checker {
     const expiring = this.#versions.filter((version) => !stays(version));
     this.#endedEarly.set(machine, expiring);
     for (const version of expiring) known.delete(version);
-    this.#saved.set(machine, this.#saved.get(machine)?.filter(stays) ?? []);
+    for (const file of [this.#saved, this.#logged]) file.set(machine, file.get(machine)?.filter(stays) ?? []);
     for (const version of expiring)
       if (!this.#run.nodes.some((other) => this.#known.get(other)!.has(version))) this.#endedEverywhere.add(version);
   }

@@ -13,15 +13,17 @@ import {
   valueFor,
   zoneOf,
 } from "../checker.ts";
-import { type Call, RESET } from "../history.ts";
+import { type Call, RESET, type Scope } from "../history.ts";
 import { describe, type Holding, type Item, Ledger, lacking } from "./ledger.ts";
 
 /** The data that a machine's state file has to bring back. */
 interface Saved {
   /** At the latest save. */
   readonly synced: Holding;
-  /** The additions since then, which a power cut may lose. */
+  /** The awaited writes, deletions and additions, which only a power cut may lose. */
   readonly logged: Holding;
+  /** By scope: the additions that awaited resets have removed, and that only a power cut may bring back. */
+  readonly resets: Map<Scope, bigint>;
 }
 
 export class SharedDataChecker implements Checker {
@@ -47,6 +49,9 @@ export class SharedDataChecker implements Checker {
     const saved = this.#saved.get(process.machine);
     const lost = saved && (lacking(holding, saved.synced) ?? lacking(holding, saved.logged));
     if (lost) this.#run.report("shared data: state file", `${process.name} starts with ${lost}`);
+    for (const [scope, removed] of saved?.resets ?? [])
+      if ((process.api.counter(RESET, { scope }).value() & removed) !== 0n)
+        this.#run.report("shared data: state file", `${process.name} starts with additions that it has deleted`);
   }
 
   onCall(call: Call, process: Process): void {
@@ -63,6 +68,7 @@ export class SharedDataChecker implements Checker {
           : api.shared.delete(key, { scope });
       void run.call<unknown>(process, `shared.${call.do} ${describe(item, write)}`, writing).then((result) => {
         if (result && !process.ending) this.#held.set(process, new Map(this.#held.get(process)).set(item, write));
+        if (result && machine.spec.hasStateFile) this.#savedOn(machine).logged.set(item, write);
       });
     } else if (call.do === "add") {
       const [item, amount] = this.#ledger.add(process, call.counter, call.scope);
@@ -80,6 +86,7 @@ export class SharedDataChecker implements Checker {
       const value = counter.value();
       void run.call(process, `counter.delete ${call.scope}`, counter.delete()).then((result) => {
         if (result) this.#deleted.push({ process, counter, value });
+        if (result && machine.spec.hasStateFile) this.#savedOn(machine).resets.set(call.scope, value);
       });
     } else if (call.do === "save" && machine.spec.hasStateFile) {
       const holding = this.#look(process);
@@ -94,7 +101,10 @@ export class SharedDataChecker implements Checker {
     const holding = this.#look(process);
     const endings = ++this.#endings;
     const endingAt = this.#run.pool.now();
-    if (ending === "power-cut") this.#savedOn(machine).logged.clear();
+    if (ending === "power-cut") {
+      this.#savedOn(machine).logged.clear();
+      this.#savedOn(machine).resets.clear();
+    }
     void ended.then((isOrderly) => {
       if (!isOrderly) return;
       if (machine.spec.hasStateFile && machine.fullUntil < endingAt) this.#onSaved(machine, holding);
@@ -189,7 +199,8 @@ export class SharedDataChecker implements Checker {
   }
 
   #savedOn(machine: Machine): Saved {
-    if (!this.#saved.has(machine)) this.#saved.set(machine, { synced: new Map(), logged: new Map() });
+    if (!this.#saved.has(machine))
+      this.#saved.set(machine, { synced: new Map(), logged: new Map(), resets: new Map() });
     return this.#saved.get(machine)!;
   }
 

@@ -22,7 +22,7 @@ function recordingLogger(lines: string[]) {
 
 test.each([
   ["a graceful end", [1, 2, 3n]],
-  ["a crash", [1, undefined, 3n]],
+  ["a crash", [1, 2, 3n]],
   ["a power cut", [1, undefined, 1n]],
 ])("the state file after %s", async (end, expected) => {
   const lines: string[] = [];
@@ -48,7 +48,7 @@ test("a full disk refuses saves and downloads, and keeps the old files", async (
   await b.files();
   const saved = pool.disk(1).read(stateFile);
   pool.disk(1).isFull = true;
-  await b.shared.set("key", 1);
+  await expect(b.shared.set("key", 1)).rejects.toThrow("the disk is full");
   await expect(b.saveState()).rejects.toThrow("the disk is full");
   await expect(b.counter("n").add(1)).rejects.toThrow("the disk is full");
   await expect(pool.until(b.fetchFile("image"))).rejects.toThrow("the disk is full");
@@ -58,7 +58,12 @@ test("a full disk refuses saves and downloads, and keeps the old files", async (
   const { path } = await pool.until(b.fetchFile("image"));
   expect(image.equals(pool.disk(1).read(path!)!)).toBe(true);
   await pool.restart(1);
-  expect(pool.disk(1).paths()).toEqual([stateFile, `${stateFile}.log`]);
+  expect(pool.disk(1).paths()).toEqual([
+    stateFile,
+    `${stateFile}.keys`,
+    expect.stringContaining(`${stateFile}.lock-`),
+    `${stateFile}.log`,
+  ]);
 });
 
 test("the keyring, the identity and the snapshot survive a crash", async () => {

@@ -158,7 +158,8 @@ export interface NodeState extends MemberState, WriteValue {
 /**
  * The map of keys that every member may write. The last write wins, by a hybrid logical clock, then by the writer's name.
  * Until `ready()` resolves, the pool's keys may be missing here.
- * Errors are as for `NodeState`. Writes also reject with TOO_MANY_KEYS when the tombstones reach the limit of keys.
+ * With `stateFile`, a write or deletion resolves when it survives the end of this process. If it rejects with STATE_FILE, it has taken effect, but is not saved.
+ * Other errors are as for `NodeState`. Writes also reject with TOO_MANY_KEYS when the tombstones reach the limit of keys.
  *
  * With `levels`, all zones share a further map (`scope: "all"`), and the zones of each region share another
  * (`scope: "region"`). In these maps, a writer is named `name.zone`. Both scopes give UNSUPPORTED without `levels`,
@@ -212,7 +213,7 @@ export interface KeysApi {
    */
   readonly shared: SharedState;
   /**
-   * Writes the shared keys and the counters to `stateFile` now. Without this call the node writes them every
+   * Writes the shared keys and the counters to `stateFile` now, so that they survive a power cut. Without this call the node writes them every
    * `stateSaveIntervalMs` and when it closes.
    * @throws NodeError STATE_FILE, BAD_OPTION (no `stateFile`), UNSUPPORTED, LEFT, CLOSED, ABORTED
    */
@@ -228,14 +229,14 @@ export interface KeysOptions {
    */
   readonly state?: boolean | Partial<StateConfig>;
   /**
-   * File that keeps shared keys and counters across restarts. Created if missing, in a folder that exists. A second file, with
-   * `.log` appended to the name, holds the latest additions of this process. Each node needs its own file: if two nodes have
-   * the same, the one that started last keeps it, and writes of the other fail. Default: none.
+   * File that keeps shared keys and counters across restarts. Created if missing, in a folder that exists. Further files, whose
+   * names begin with this one, log the latest changes. Each node needs its own file: if two nodes have the same, the one that
+   * started last keeps it until it ends, and writes of the other reject meanwhile. Default: none.
    */
   readonly stateFile?: string;
   /**
-   * Time between two writes of changed shared keys to `stateFile`: ms, at least 100. Default 10,000. Lower: a crash loses fewer
-   * writes, and the disk is written more often.
+   * Time between two saves of changed data in `stateFile`: ms, at least 100. Default 10,000. Lower: a power cut loses fewer
+   * changes, and the disk is written more often.
    */
   readonly stateSaveIntervalMs?: number;
 }

@@ -41,6 +41,7 @@ test("a node that has used all functions leaves nothing open", async () => {
     await node.state.set("k", 1, { signal, ttl: 50 });
     await node.counter("n").add(1, { signal });
     await node.saveState({ signal });
+    await node.shared.set("k", 1, { signal });
     await until(() => node.state.get("k") === undefined, "the end of the key");
     expect(getEventListeners(signal, "abort")).toHaveLength(1);
     await node[end]();
@@ -49,7 +50,7 @@ test("a node that has used all functions leaves nothing open", async () => {
       readdirSync(folder)
         .filter((file) => file.startsWith(end))
         .sort(),
-    ).toEqual([end, `${end}.log`]);
+    ).toEqual([end, `${end}.keys`, `${end}.log`]);
   }
   await until(() => timers() <= before, "the end of all timers");
   rmSync(folder, { recursive: true });
@@ -65,7 +66,7 @@ test("a start that fails leaves nothing open", async () => {
   await good.close();
   const wrong = createNode({ name: "b", bind, stateFile: folder });
   await expect(wrong).rejects.toMatchObject({ code: "STATE_FILE", option: "stateFile" });
-  expect([await openIn(folder), readdirSync(folder).sort()]).toEqual([[], ["x", "x.log"]]);
+  expect([await openIn(folder), readdirSync(folder).sort()]).toEqual([[], ["x", "x.keys", "x.log"]]);
   // The address is free again.
   await (await createNode({ name: "b", bind, profile: "local" })).close();
   rmSync(folder, { recursive: true });

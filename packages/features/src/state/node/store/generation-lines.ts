@@ -48,8 +48,7 @@ export function mergeGenerations(table: SavedTable, lines: Iterable<SavedGenerat
 
 export function generationLine({ id, writer, from, to, tallies }: SavedGeneration): string {
   const rows = tallies.map(({ counter, plus, minus, version }) => [counter, plus, minus, version]);
-  const json = JSON.stringify({ id, writer, from, to, tallies: rows });
-  return `${checksum(json)} ${json}\n`;
+  return checkedLine(JSON.stringify({ id, writer, from, to, tallies: rows }));
 }
 
 /** The approximate length of `generationLine`, at a fraction of its cost. */
@@ -62,13 +61,27 @@ export function lineBytes({ writer, tallies }: SavedGeneration): number {
  * @param line without its line feed
  */
 export function parseGenerationLine(line: string): SavedGeneration | undefined {
-  const json = line.slice(9);
-  if (line[8] !== " " || line.slice(0, 8) !== checksum(json)) return undefined;
+  const json = contentOfLine(line);
+  if (json === undefined) return undefined;
   try {
     return generationOf(JSON.parse(json));
   } catch {
     return undefined;
   }
+}
+
+/** The content after its checksum, with a line feed. */
+export function checkedLine(content: string): string {
+  return `${checksum(content)} ${content}\n`;
+}
+
+/**
+ * Inverse of `checkedLine`. Undefined for a damaged line.
+ * @param line without its line feed
+ */
+export function contentOfLine(line: string): string | undefined {
+  const content = line.slice(9);
+  return line[8] === " " && line.slice(0, 8) === checksum(content) ? content : undefined;
 }
 
 function checksum(text: string): string {

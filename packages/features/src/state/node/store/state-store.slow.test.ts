@@ -11,9 +11,8 @@ import { fileVersion } from "../../../../../node/src/testing/file-version.ts";
 import { counterLogFormat } from "../../../counters/node/counter-log.ts";
 import { CounterTable } from "../../../counters/protocol/table/counter-table.ts";
 import { ReplicatedState } from "../../protocol/replicated-state.ts";
-import type { StateSettings } from "../state-options.ts";
 import { readStateFile, writeStateFile } from "./state-file.ts";
-import { StateStore, type StoredMachine } from "./state-store.ts";
+import { StateStore } from "./state-store.ts";
 
 const disk = vi.hoisted(() => ({ isFull: false }));
 
@@ -39,29 +38,26 @@ const value = Uint8Array.of(1);
 function machine() {
   const state = new ReplicatedState({ name: "a", generation: ++lives, rng: new Rng(1) });
   const counters = new CounterTable({ writer: "a", counterGeneration: lives });
-  const made: StoredMachine = {
-    state,
-    counters,
-  };
-  return { ...made, state, counters };
+  return { state, counters, drain: () => {} };
 }
 
-async function begin(path: string, saveIntervalMs = 3_600_000, lines: string[] = []) {
-  const settings: StateSettings = {
-    config: {},
-    file: path,
-    saveIntervalMs,
-  };
+function open(file: string, saveIntervalMs = 3_600_000, lines: string[] = []) {
   const log = (_: object, line: string) => void lines.push(line);
-  const store = (await StateStore.open(
-    settings,
-    counterLogFormat,
-    { trace: log, debug: log, info: log, warn: log, error: log },
-    realDisk,
-    systemTime,
-  ))!;
+  const logger = { trace: log, debug: log, info: log, warn: log, error: log };
+  return new StateStore({
+    file,
+    saveIntervalMs,
+    logFormat: counterLogFormat,
+    logger,
+    disk: realDisk,
+    time: systemTime,
+  });
+}
+
+async function begin(...options: Parameters<typeof open>) {
+  const store = open(...options);
   const made = machine();
-  await store.begin(made, systemTime.now());
+  await store.begin(made);
   return { store, ...made };
 }
 
@@ -71,7 +67,7 @@ test("shared keys, counters and the generation are restored", async () => {
   expect(first.store.lastGeneration).toBe(0);
   first.state.setShared("k", value, 5);
   first.counters.add("n", 2);
-  await first.store.counted();
+  await first.store.logAll();
   await first.store.close();
   const second = await begin(path);
   expect([second.state.getShared("k")?.writer, second.counters.value("n")]).toEqual(["a", 2n]);
@@ -85,10 +81,9 @@ test("a start that refuses the saved data leaves the files as they are", async (
   first.state.setShared("k", new Uint8Array(600), 5);
   await first.store.close();
   const before = readFileSync(path);
-  const settings = { config: {}, file: path, saveIntervalMs: 1000 };
-  const store = (await StateStore.open(settings, counterLogFormat, undefined, realDisk, systemTime))!;
+  const store = open(path);
   const state = new ReplicatedState({ name: "a", generation: 9, rng: new Rng(1), config: { maxValueBytes: 100 } });
-  await expect(store.begin({ ...machine(), state }, 0)).rejects.toMatchObject({ code: "STATE_FILE" });
+  await expect(store.begin({ ...machine(), state })).rejects.toMatchObject({ code: "STATE_FILE" });
   await store.close();
   expect(readFileSync(path)).toEqual(before);
 });
@@ -138,11 +133,12 @@ test("without changes nothing is written; a failure is reported, and the save re
 
 test("simultaneous saves are combined; a save requested during another one follows it", async () => {
   const { store, state } = await begin(freshPath());
+  const snapshots = vi.spyOn(state, "saveShared");
   const saves = [store.save(), store.save()];
-  expect(saves[0]).toBe(saves[1]);
-  await Promise.resolve();
+  await expect.poll(() => snapshots.mock.calls, { interval: 1 }).not.toHaveLength(0);
   state.setShared("late", value, 6);
   await store.save();
+  expect(snapshots).toHaveBeenCalledTimes(2);
   expect((await readStateFile(join(folder, `${files}`), realDisk))!.shared).toEqual(state.saveShared());
   const closing = store.close();
   expect(store.close()).toBe(closing);
@@ -209,9 +205,9 @@ test("after a power cut a node starts with the remaining data, and keeps the dam
   const path = freshPath();
   const first = await begin(path);
   first.counters.add("n", 1);
-  await first.store.counted();
+  await first.store.logAll();
   first.counters.add("n", 1);
-  await first.store.counted();
+  await first.store.logAll();
   // The process is killed here. The state file was not on the disk yet; the log has one line.
   writeFileSync(path, new Uint8Array(4096));
   const log = readFileSync(`${path}.log`);
@@ -248,21 +244,21 @@ test("on a full disk a node starts with the data that it can read, and saves rej
   const path = freshPath();
   const first = await begin(path);
   first.counters.add("n", 1);
-  await first.store.counted();
+  await first.store.logAll();
   const before = [readFileSync(path), readFileSync(`${path}.log`)];
   const lines: string[] = [];
   disk.isFull = true;
   const second = await begin(path, 100, lines);
   second.counters.add("n", 1);
   const refused = { code: "STATE_FILE", message: expect.stringContaining("the disk is full") };
-  await expect(second.store.counted()).rejects.toMatchObject(refused);
+  await expect(second.store.logAll()).rejects.toMatchObject(refused);
   await expect(second.store.save()).rejects.toMatchObject(refused);
   expect([readFileSync(path), readFileSync(`${path}.log`)]).toEqual(before);
   expect(lines[0]).toContain("the disk is full");
   disk.isFull = false;
   await expect.poll(async () => (await readStateFile(path, realDisk))!.lives).toHaveLength(2);
   second.counters.add("n", 1);
-  await second.store.counted();
+  await second.store.logAll();
   // The files as a kill would leave them. The store itself goes on saving.
   const killed = freshPath();
   for (const end of ["", ".log"]) copyFileSync(path + end, killed + end);
@@ -276,7 +272,7 @@ test("additions that do not fit in the log when the node closes are saved in the
   const lines: string[] = [];
   const { store, counters } = await begin(path, 3_600_000, lines);
   counters.add("n", 1);
-  await store.counted();
+  await store.logAll();
   // The file was removed, and a folder has the path of the new one.
   mkdirSync(`${path}.log.new/x`, { recursive: true });
   rmSync(`${path}.log`);
@@ -289,16 +285,9 @@ test("additions that do not fit in the log when the node closes are saved in the
 
 test("a node that is closed during its start sets no timer", async () => {
   const path = freshPath();
-  const settings = { config: {}, phi: {}, detector: "swim", crashGraceMs: 250, channels: {}, file: path } as const;
-  const store = (await StateStore.open(
-    { ...settings, saveIntervalMs: 100 },
-    counterLogFormat,
-    undefined,
-    realDisk,
-    systemTime,
-  ))!;
+  const store = open(path, 100);
   const setTimer = vi.spyOn(globalThis, "setInterval");
-  const beginning = store.begin(machine(), 0);
+  const beginning = store.begin(machine());
   await store.close();
   await beginning;
   expect(setTimer).not.toHaveBeenCalled();
@@ -325,23 +314,23 @@ test("if two nodes have the same file, the later one keeps it, and the earlier o
   const lines: string[] = [];
   const first = await begin(path, 3_600_000, lines);
   first.counters.add("n", 1);
-  await first.store.counted();
+  await first.store.logAll();
   const second = await begin(path);
   expect(second.counters.value("n")).toBe(1n);
   second.counters.add("n", 10);
-  await second.store.counted();
+  await second.store.logAll();
   vi.spyOn(performance, "now").mockReturnValue(performance.now() + 2000);
   first.counters.add("n", 100);
   const refused = {
     code: "STATE_FILE",
     message: expect.stringContaining("a node that started later is now using this file"),
   };
-  await expect(first.store.counted()).rejects.toMatchObject(refused);
+  await expect(first.store.logAll()).rejects.toMatchObject(refused);
   await expect(first.store.save()).rejects.toMatchObject(refused);
   await first.store.close();
   expect(lines.join("\n")).toContain("is now using this file");
   second.counters.add("n", 10);
-  await second.store.counted();
+  await second.store.logAll();
   // Killed: only the files are left.
   const third = await begin(path);
   expect(third.counters.value("n")).toBe(21n);

@@ -8,14 +8,18 @@ import type { Disk } from "@hearsay/node/disk/disk";
 import type { FeatureTables } from "@hearsay/node/options/feature-tables";
 import type { SavedGeneration, SavedTable } from "./generation-lines.ts";
 
-/** The log of an earlier run. */
-export interface LoadedLog {
+/** The part of a log file that could not be read. */
+export interface LogDamage {
   readonly path: string;
-  readonly generations: readonly SavedGeneration[];
   /** Number of bytes that are not valid records. */
   readonly lostBytes: number;
   /** Whether more is damaged than an incomplete last line, or the file is not a log. */
   readonly isDamaged: boolean;
+}
+
+/** The log of an earlier run. */
+export interface LoadedLog extends LogDamage {
+  readonly generations: readonly SavedGeneration[];
 }
 
 /** The store, as its log sees it. */

@@ -1,0 +1,110 @@
+/**
+ * A lease that decides which process may write a file. The holder has an empty file `PATH.lock-N`, and a later process takes the
+ * lease by removing that file. So a start never waits, and the holder learns of its loss by one system call.
+ *
+ * A killed holder leaves its lock behind. Node.js has no file locks, and neither process ids nor sockets reach across containers
+ * and hosts. So a waiting process asks by creating `PATH.ask`, and a running holder answers by removing that file. A paused
+ * holder counts as ended: it finds its lock removed, and waits in turn.
+ */
+
+import { basename, dirname, join } from "node:path";
+import { systemCode } from "../api/errors.ts";
+import { pause } from "../time/pause.ts";
+import type { TimeSource } from "../time/scheduler.ts";
+import type { Disk } from "./disk.ts";
+
+/** Time between two calls of `answer`: ms. */
+export const answerEveryMs = 1000;
+/** A holder that leaves a question unanswered for this time has ended: ms. */
+export const silenceMs = 3000;
+/** Time between two looks for the answer: ms. */
+const LOOK_EVERY_MS = 100;
+
+/** Its methods throw the system's errors. */
+export class FileLease {
+  readonly #path: string;
+  readonly #questionPath: string;
+  readonly #disk: Disk;
+  readonly #time: TimeSource;
+  #lockPath: string | undefined;
+
+  constructor(path: string, disk: Disk, time: TimeSource) {
+    this.#path = path;
+    this.#questionPath = `${path}.ask`;
+    this.#disk = disk;
+    this.#time = time;
+  }
+
+  get isHeld(): boolean {
+    return this.#lockPath !== undefined && this.#disk.sync.exists(this.#lockPath);
+  }
+
+  /** Whether this process has held the lease, and holds it no longer. */
+  get isLost(): boolean {
+    return this.#lockPath !== undefined && !this.isHeld;
+  }
+
+  /** Takes the lease, also from a running process. */
+  async take(): Promise<void> {
+    if (!this.isHeld) this.#lockPath = this.#createLock();
+    // Listed after the creation: of two processes that take the lease at once, at most one keeps it.
+    for (const path of [...(await this.#otherLocks()), this.#questionPath]) await this.#disk.rm(path, { force: true });
+  }
+
+  /** Never rejects: a lock that remains is that of a silent holder. */
+  async release(): Promise<void> {
+    if (this.#lockPath !== undefined) await this.#disk.rm(this.#lockPath, { force: true }).catch(() => {});
+  }
+
+  /** If this process holds the lease, tells the waiting processes that it runs. */
+  answer(): void {
+    if (this.#disk.sync.exists(this.#questionPath) && this.isHeld)
+      this.#disk.sync.rm(this.#questionPath, { force: true });
+  }
+
+  /** Whether no other process has a lock. */
+  async isFree(): Promise<boolean> {
+    return (await this.#otherLocks()).length === 0;
+  }
+
+  /** Asks the holder. Resolves to whether it has released the lease or is silent, and to false when the signal fires. */
+  async hasHolderEnded(signal: AbortSignal): Promise<boolean> {
+    if (await this.isFree()) return true;
+    this.#disk.sync.open(this.#questionPath, "a", 0o600).close();
+    const question = await this.#question();
+    // Counts the looks, so that a pause of this process is no silence of the holder.
+    for (let looks = 0; looks < silenceMs / LOOK_EVERY_MS; looks++) {
+      await pause(this.#time, LOOK_EVERY_MS, signal);
+      if (signal.aborted || question === undefined || (await this.#question()) !== question) return false;
+      if (await this.isFree()) return true;
+    }
+    return true;
+  }
+
+  /** Identifies the open question, because another waiting process can ask again right after the answer. */
+  async #question(): Promise<string | undefined> {
+    const stats = await this.#disk.stat(this.#questionPath).catch(() => undefined);
+    return stats && `${stats.ino} ${stats.mtimeNs}`;
+  }
+
+  /** The time in the name keeps a former holder from taking a later lock for its own. */
+  #createLock(): string {
+    for (let number = Math.floor(this.#time.wallNow()); ; number++) {
+      const path = `${this.#path}.lock-${number}`;
+      try {
+        this.#disk.sync.open(path, "wx", 0o600).close();
+        return path;
+      } catch (error) {
+        if (systemCode(error) !== "EEXIST") throw error;
+      }
+    }
+  }
+
+  async #otherLocks(): Promise<string[]> {
+    const folder = dirname(this.#path);
+    const prefix = `${basename(this.#path)}.lock-`;
+    const names = await this.#disk.readdir(folder);
+    const locks = names.filter((name) => name.startsWith(prefix) && /^\d+$/.test(name.slice(prefix.length)));
+    return locks.map((name) => join(folder, name)).filter((path) => path !== this.#lockPath);
+  }
+}
