@@ -32,7 +32,6 @@ const starts: Record<string, Start> = {
   "the source crashes": { joiners: 2, disturb: (pool) => pool.advance(300).then(() => pool.crash(0)) },
   "the source pauses": { joiners: 1, disturb: (pool) => pool.pause(0, "4s") },
   "a cold start": { joiners: 2, disturb: restartAll },
-  // A known fault: the joiners cannot distinguish this start from a cold one, and give no warning.
   "the source crashes before its first answer": { joiners: 2, disturb: (pool) => pool.crash(0) },
 };
 

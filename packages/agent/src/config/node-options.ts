@@ -3,6 +3,7 @@
 import type { Logger } from "@hearsay/node/api/api";
 import type { BaseOptions } from "@hearsay/node/api/options-api";
 import { isBarePort } from "@hearsay/node/network/target";
+import { type InternalOptions, servesAtOnceKey } from "@hearsay/node/options/options";
 import { checkInterface } from "../discovery/interfaces.ts";
 import { type AgentConfig, ConfigError, valueIn } from "./config.ts";
 import { withFlagRemedies } from "./flag-words.ts";
@@ -19,7 +20,11 @@ export interface Derived {
   readonly bind: string;
 }
 
-export function nodeOptions(config: AgentConfig, { keys, tags, bind }: Derived, logger: Logger): BaseOptions {
+export function nodeOptions(
+  config: AgentConfig,
+  { keys, tags, bind }: Derived,
+  logger: Logger,
+): BaseOptions & InternalOptions {
   const { advertise, startJoin, retryJoin, keyringFile, disableCoordinates } = config;
   return {
     ...settingOptions(config),
@@ -28,6 +33,7 @@ export function nodeOptions(config: AgentConfig, { keys, tags, bind }: Derived, 
     // The node joins its seeds only when no other member is alive. The agent does the first joins itself.
     seeds: [...new Set([...startJoin, ...retryJoin])],
     lazySeeds: true,
+    [servesAtOnceKey]: true,
     tags,
     ...(keyringFile === undefined ? { keys } : {}),
     coordinates: !disableCoordinates,

@@ -7,6 +7,7 @@ import { badOption, NodeError, optionError } from "@hearsay/node/api/errors";
 import { withCopiedKeys } from "@hearsay/node/keys/encryption-key";
 import type { Binding } from "@hearsay/node/network/binding";
 import { checkNames, checkSetting } from "@hearsay/node/options/option-checks";
+import { servesAtOnceKey, skipsDataWaitKey } from "@hearsay/node/options/options";
 import { type Platform, seededPlatform } from "@hearsay/node/platform/platform";
 import { reconfigure } from "@hearsay/node/reconfigure";
 import { addressOf, endpointOf, World } from "@hearsay/sim";
@@ -116,7 +117,7 @@ export class MemoryPool implements TestPool {
 
   async start(nodes: readonly TestNodeOptions[]): Promise<void> {
     for (const options of nodes) this.#enter(options);
-    for (const index of nodes.keys()) await this.#boot(index, { lazySeeds: true });
+    for (const index of nodes.keys()) await this.#boot(index, { isFounder: true });
     for (const index of nodes.keys()) if (this.#zoneMates(index)[0] === index) await this.#beFirst(index);
     const joins = this.nodes.flatMap((node, i) => {
       const [first] = this.#zoneMates(i);
@@ -130,6 +131,8 @@ export class MemoryPool implements TestPool {
         "TIMED_OUT",
         "the nodes failed to discover each other; use the same label, keys and profile on all nodes",
       );
+    // A lone node is ready before any time has passed, and still waits for the turn after its start.
+    await this.until(Promise.all(this.nodes.map((node) => node.ready())));
   }
 
   now(): number {
@@ -310,17 +313,18 @@ export class MemoryPool implements TestPool {
     for (const seeds of [[], this.#seedsFor(index)]) await reconfigure(this.nodes[index]!, { ...options, seeds });
   }
 
-  async #boot(index: number, { lazySeeds = false, wait = true }): Promise<HearsayNode> {
+  async #boot(index: number, { isFounder = false, wait = true }): Promise<HearsayNode> {
     const process = this.#hosts[index]!.boot(this.#platform, this.#options[index]!.logger);
     const bind: Platform["bind"] = async ({ bindPort }) => this.#binding(index, bindPort);
-    const platform = { ...process.platform, bind, skipsDataWait: !wait };
+    const platform = { ...process.platform, bind };
     const node = await createNodeOn(platform, {
       ...this.#options[index],
       ...this.#levelsFor(index),
       bind: "0.0.0.0:7946",
       advertise: targetOf(index),
       seeds: this.#seedsFor(index),
-      lazySeeds,
+      lazySeeds: isFounder,
+      ...{ [servesAtOnceKey]: isFounder, [skipsDataWaitKey]: !wait },
       ...process.options,
     });
     this.nodes[index] = node;

@@ -10,6 +10,8 @@ export class Survey {
   readonly #fetched = new Set<string>();
   #progressAt = Number.NEGATIVE_INFINITY;
   #lastReadySource: string | undefined;
+  /** The members that have failed during the fetch, and may have been ready. */
+  readonly #failed = new Set<string>();
   /** The members at the first leave. Later joiners do not count, or short-lived members would keep a pool from starting. */
   #possibleHeirs: Set<string> | undefined;
 
@@ -26,10 +28,10 @@ export class Survey {
     return this.#fetched.size > 0;
   }
 
-  /** Whether a ready source has failed during the fetch. */
+  /** Whether a member that was ready, or may have been, has failed during the fetch. */
   get hasLostSource(): boolean {
-    const name = this.#lastReadySource;
-    return name !== undefined && !this.has(name) && this.#scope.serf.member(name)?.status === "failed";
+    const isLost = (name: string) => !this.has(name) && this.#scope.serf.member(name)?.status === "failed";
+    return (this.#lastReadySource !== undefined && isLost(this.#lastReadySource)) || [...this.#failed].some(isLost);
   }
 
   has(name: string): boolean {
@@ -39,6 +41,10 @@ export class Survey {
   add(name: string, now: number): void {
     if (this.#scope.isLargePool && !this.has(name)) this.#progressAt = now;
     this.#fetched.add(name);
+  }
+
+  onFailure(name: string): void {
+    this.#failed.add(name);
   }
 
   onReadySource(name: string): void {

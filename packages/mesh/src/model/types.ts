@@ -13,6 +13,8 @@ export interface MeshOptions extends Omit<SerfOptions, "extensions"> {
   readonly maxSmallPool?: number | undefined;
   /** A cryptographic source for the nonces of connections. Default: `rng`, which suits only simulations. */
   readonly randomBytes?: (length: number) => Uint8Array;
+  /** Whether the node has the entry `start` in its tags until `ExtendedSerf.endStart`. */
+  readonly isStarting?: boolean;
 }
 
 /** Reasons for extension messages that were dropped. They are counted together with the other reasons. */

@@ -4,18 +4,12 @@
  * start.
  */
 
-import { systemTime, type TimeSource } from "../time/scheduler.ts";
 import { EVENT_BUFFER } from "./event-stream.ts";
 
 export class HeldEvents {
-  readonly #time: TimeSource;
   #held: (() => void)[] | undefined = [];
   #dropped = false;
   #lost = 0;
-
-  constructor(time: TimeSource = systemTime) {
-    this.#time = time;
-  }
 
   /** Whether events are still held back. They may never be delivered. */
   get holding(): boolean {
@@ -40,17 +34,15 @@ export class HeldEvents {
   }
 
   /**
-   * Called when the start has succeeded: from the next turn of the event loop on, events are delivered at once.
+   * Delivers the held events, and all later ones at once.
    * @param then called when all held events were delivered and none of them was cancelled by `drop`
    */
   release(then?: () => void): void {
-    this.#time.afterInput(() => {
-      if (this.#dropped) return;
-      // Events that a listener causes come after those that are held back.
-      for (let act = this.#held?.shift(); act; act = this.#held?.shift()) act();
-      this.#held = undefined;
-      if (!this.#dropped) then?.();
-    });
+    if (this.#dropped) return;
+    // Events that a listener causes come after those that are held back.
+    for (let act = this.#held?.shift(); act; act = this.#held?.shift()) act();
+    this.#held = undefined;
+    if (!this.#dropped) then?.();
   }
 
   /** Discards the events that are held back. */

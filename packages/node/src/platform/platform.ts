@@ -23,8 +23,6 @@ export interface Platform {
   readonly isSimulated?: boolean;
   /** See `MeshOptions.maxSmallPool`. */
   readonly maxSmallPool?: number | undefined;
-  /** Whether the start ends when the seeds were tried. For tests of the first fetch. */
-  readonly skipsDataWait?: boolean;
   /** What identifies this machine. */
   hardware(): Promise<Hardware>;
   readonly scheduler: Scheduler;

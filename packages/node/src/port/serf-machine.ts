@@ -1,8 +1,8 @@
 /** Creates the protocol machine of a pool from the node's settings and features, and the engine that runs it. */
 
 import { ExtendedSerf } from "@hearsay/mesh/extended-serf";
-import type { MeshEvent } from "@hearsay/mesh/model/types";
-import type { SerfConfig, SerfOptions } from "@hearsay/serf";
+import type { MeshEvent, MeshOptions } from "@hearsay/mesh/model/types";
+import type { SerfConfig } from "@hearsay/serf";
 import type { Keyring } from "@hearsay/wire";
 import type { Logger } from "../api/api.ts";
 import type { NodeSettings } from "../api/settings.ts";
@@ -40,7 +40,7 @@ export interface Parts {
 
 export function makeMachine(
   { settings, features, binding, platform, logger, keyring, recorder, saved }: Parts,
-  ofPool: Pick<SerfOptions, "hasLossyLinks" | "withholdsOldEvents">,
+  ofPool: Pick<MeshOptions, "hasLossyLinks" | "withholdsOldEvents" | "isStarting">,
 ): PoolMachine {
   const rng = platform.newRng();
   const { time } = platform.scheduler;

@@ -2,7 +2,7 @@
  * Selects members by their tags: those that are alive, and the owner of a key. The selections follow the changes of the
  * member list, so that a server in a pool of thousands can call these functions for every request.
  */
-import { hasBegunStop, isShell } from "@hearsay/mesh/peers/capabilities";
+import { hasBegunStop, isShell, isStarting } from "@hearsay/mesh/peers/capabilities";
 import { LivingMembers } from "../members/living-members.ts";
 import type { MemberSource } from "../members/member-index.ts";
 import { Selection } from "./selection.ts";
@@ -26,36 +26,42 @@ export class MemberSelector<M extends Selectable> {
   readonly #all: Serving<M>;
   /** Without this node. */
   readonly #others: Serving<M>;
-  readonly #candidates: ByTags<M>;
+  readonly #owners: Serving<M>;
 
   /** @param self name of this node */
   constructor(self: string, source: MemberSource<M>) {
     const living = new LivingMembers(source);
-    const servingAmong = (passes: (member: M) => boolean): Serving<M> => ({
-      stable: byTags(living, (one) => passes(one) && !isLastResort(one)),
-      lastResort: byTags(living, (one) => passes(one) && isLastResort(one)),
+    const servingAmong = (passes: (member: M) => boolean, isLast = isLastResort): Serving<M> => ({
+      stable: byTags(living, (one) => passes(one) && !isLast(one)),
+      lastResort: byTags(living, (one) => passes(one) && isLast(one)),
     });
     this.#all = servingAmong(isServing);
     this.#others = servingAmong((one) => isServing(one) && one.name !== self);
-    this.#candidates = byTags(living, (one) => !isShell(one.reservedTags));
+    this.#owners = servingAmong(
+      (one) => !isShell(one.reservedTags),
+      (one) => isStarting(one.reservedTags),
+    );
   }
 
   /** The result of `serving`, sorted by name. */
   alive(tags: Tags, withSelf: boolean): M[] {
-    const { stable, lastResort } = withSelf ? this.#all : this.#others;
-    const { members } = stable(tags);
-    return (members.length > 0 ? members : lastResort(tags).members).slice();
+    return chosen(withSelf ? this.#all : this.#others, tags).members.slice();
   }
 
-  /** Names of the owners of a key, best first. Suspects and leaving members are candidates, but shells are not. */
+  /** Names of the owners of a key, best first. Suspects and leaving members are candidates, starting ones are the last resort, and shells are omitted. */
   owners(key: string, count: number, tags: Tags): string[] {
-    return this.#candidates(tags).candidates.rank(key, count);
+    return chosen(this.#owners, tags).candidates.rank(key, count);
   }
 }
 
 /** Returns the current selection for a set of tags. */
 type ByTags<M extends Selectable> = (tags: Tags) => Selection<M>;
 type Serving<M extends Selectable> = Readonly<Record<"stable" | "lastResort", ByTags<M>>>;
+
+function chosen<M extends Selectable>({ stable, lastResort }: Serving<M>, tags: Tags): Selection<M> {
+  const selection = stable(tags);
+  return selection.size > 0 ? selection : lastResort(tags);
+}
 
 function byTags<M extends Selectable>(source: MemberSource<M>, passes: (member: M) => boolean): ByTags<M> {
   const kept = new Map<string, Selection<M>>();
@@ -76,7 +82,7 @@ function byTags<M extends Selectable>(source: MemberSource<M>, passes: (member: 
 
 /**
  * The members to send requests to: alive, neither suspect nor leaving nor stopping, and no shell.
- * A member that is damped, or has begun its graceful stop, is the last resort.
+ * A member that is damped, is starting, or has begun its graceful stop, is the last resort.
  * @param except name of a member to leave out
  */
 export function serving<M extends Selectable>(members: readonly M[], tags: Tags, except: string | undefined): M[] {
@@ -91,7 +97,7 @@ export function isCandidate(member: Selectable, tags: Tags): boolean {
 }
 
 function isLastResort({ damped, reservedTags }: Selectable): boolean {
-  return damped === true || hasBegunStop(reservedTags);
+  return damped === true || isStarting(reservedTags) || hasBegunStop(reservedTags);
 }
 
 function isServing({ state, status = "alive", stopping, reservedTags }: Selectable): boolean {

@@ -36,6 +36,10 @@ export class Selection<M extends Listed> {
     return this.#candidates;
   }
 
+  get size(): number {
+    return this.#index.values.size;
+  }
+
   get(name: string): M | undefined {
     return this.#index.values.get(name);
   }

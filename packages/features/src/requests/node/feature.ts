@@ -67,6 +67,7 @@ export const requestsFeature: Feature<RequestService | undefined, RequestPort | 
         answerWith: (answer) => requests.handlers.set(DASHBOARD_HANDLER, answer),
         now: () => host.node.scheduler.time.now(),
       },
+      open: () => requests.open(),
       finish: (phase) => requests.finish(phase),
       handOver: (phase) => requests.awaitCalls(phase, host.stop),
       leftBehind: () => requests.leftBehind(),

@@ -122,6 +122,8 @@ export class NodeRequests {
   readonly #answered: Run[] = [];
   readonly #times = new HandlerTimes();
   readonly #queue: HandlerQueue<Run>;
+  /** The requests that wait for the program to add its handlers. Undefined after `open`. */
+  #early: Run[] | undefined = [];
 
   /** @param port undefined if the node has no extensions */
   constructor(node: NodePort, port: RequestPort | undefined) {
@@ -196,6 +198,14 @@ export class NodeRequests {
       this.#calls.set(number, { to, name, at: (this.#calledAt ??= this.#now()), stopListening, resolve, reject });
       this.#submit(["call", number, bytes, to, name, timeoutMs, headers]);
     });
+  }
+
+  /** Passes requests to the program's handlers from now on. */
+  open(): void {
+    const early = this.#early!;
+    this.#early = undefined;
+    for (const run of early) this.#enqueue(run);
+    if (early.length > 0) void this.#queue.serve();
   }
 
   /** Refuses new requests for the program's handlers, and waits for the running ones. Features still get their requests. */
@@ -278,8 +288,8 @@ export class NodeRequests {
       else if (notice[0] === "run") {
         const run = this.#accept(notice);
         if (this.#isOfFeature(run) || this.isStillServed(run.job.from)) urgent.push(run);
-        else if (this.#leaveCalledAt !== undefined) this.#refuse(run, "leaving");
-        else this.#queue.add(run);
+        else if (this.#early) this.#hold(this.#early, run);
+        else this.#enqueue(run);
       } else
         Job.stop(
           this.#jobs.get(notice[1]),
@@ -293,6 +303,16 @@ export class NodeRequests {
       else this.#start(run, now);
     }
     void this.#queue.serve();
+  }
+
+  #hold(early: Run[], run: Run): void {
+    this.#keep(run);
+    early.push(run);
+  }
+
+  #enqueue(run: Run): void {
+    if (this.#leaveCalledAt !== undefined) this.#refuse(run, "leaving");
+    else this.#queue.add(run);
   }
 
   #accept([, key, value, from, name, headers, arrivedAt, timeoutMs]: Notice & { 0: "run" }): Run {

@@ -1,0 +1,98 @@
+/** Decides when a node removes the entry `start` from its tags. Until then, its peers choose it only as a last resort. */
+
+import { ExtendedSerf } from "@hearsay/mesh/extended-serf";
+import { capabilitiesOf, isStarting, startEntry, withoutEntry } from "@hearsay/mesh/peers/capabilities";
+import type { SerfMember } from "@hearsay/serf";
+import type { NodeSettings } from "../api/settings.ts";
+import { Alarm } from "../time/alarm.ts";
+import type { TimeSource } from "../time/scheduler.ts";
+import type { PoolMachine } from "./serf-machine.ts";
+
+/**
+ * Shortest life of the entry beside a Serf agent: ms. The agent passes on only a member's last event within 3 s
+ * (`serf coalesce_member.go`), so an earlier change of the tags would hide the join from its handlers.
+ */
+const BESIDE_SERF_MS = 4000;
+
+/** Whether a node knows of a pool or of other zones, whose data it must fetch. */
+export function hasPoolToJoin({ seeds, snapshotPath, place }: NodeSettings): boolean {
+  return seeds.length > 0 || snapshotPath !== undefined || place !== undefined;
+}
+
+export function joinsWithStartEntry(settings: NodeSettings): boolean {
+  return settings.isExtended && !settings.servesAtOnce && hasPoolToJoin(settings);
+}
+
+interface StartHost {
+  readonly machine: PoolMachine;
+  readonly time: TimeSource;
+  hasJoined(): boolean;
+  isSyncing(): boolean;
+  /** Runs a command of the machine, unless the node is closed. */
+  run(command: () => void): void;
+  /** Called when the result of `shown` has changed. */
+  onChanged(): void;
+}
+
+export class StartEntry {
+  readonly #host: StartHost;
+  readonly #alarm: Alarm;
+  /** `ending`: the entry only waits for the program's first turn. The node already counts itself as serving. */
+  #phase: "unready" | "beside-serf" | "ending" | "removed" = "unready";
+  #joinedAt: number | undefined;
+  #isOpen = false;
+  #isRemoving = false;
+
+  constructor(host: StartHost) {
+    this.#host = host;
+    this.#alarm = new Alarm(host.time);
+  }
+
+  /** Whether the machine's present events result from the removal. */
+  get isRemoving(): boolean {
+    return this.#isRemoving;
+  }
+
+  /** The node's own member as its program sees it. */
+  shown(own: SerfMember): SerfMember {
+    const isServing = this.#phase === "ending" || this.#phase === "removed";
+    return isServing && isStarting(own.tags) ? { ...own, tags: withoutEntry(own.tags, startEntry) } : own;
+  }
+
+  /** Called after each drain of the machine. */
+  review(): void {
+    const { machine, time, hasJoined, isSyncing } = this.#host;
+    if (this.#phase !== "unready" || !hasJoined()) return;
+    this.#joinedAt ??= time.now();
+    if (isSyncing()) return;
+    const leftMs = this.#joinedAt + BESIDE_SERF_MS - time.now();
+    if (leftMs > 0 && machine.serf.members(["alive"]).some(({ tags }) => capabilitiesOf(tags) === "")) {
+      this.#phase = "beside-serf";
+      this.#alarm.set(leftMs, () => this.#end());
+    } else this.#end();
+  }
+
+  /** Called one turn after `createNode` has resolved. */
+  open(): void {
+    this.#isOpen = true;
+    if (this.#phase === "ending") this.#remove();
+  }
+
+  close(): void {
+    this.#alarm.clear();
+  }
+
+  #end(): void {
+    this.#phase = "ending";
+    this.#host.onChanged();
+    // The machine accepts no command during its drain.
+    if (this.#isOpen) this.#alarm.set(0, () => this.#remove());
+  }
+
+  #remove(): void {
+    this.#phase = "removed";
+    this.#isRemoving = true;
+    this.#host.run(() => ExtendedSerf.endStart(this.#host.machine));
+    this.#isRemoving = false;
+  }
+}
