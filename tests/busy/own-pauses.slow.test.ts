@@ -12,7 +12,7 @@ test.each([
   await pool.nodes[0]!.shared.set("kept", true);
   await pool.advance("5s");
   pool.setLink(0, { delayMs: 20 });
-  const node = await pool.add({ signedClaims });
+  const node = await pool.add({ signedClaims }, { wait: false });
   const seen = node.ready().then(() => node.shared.get("kept"));
   for (const ms of pauses) {
     pool.pause(1, ms);
@@ -26,7 +26,7 @@ test.each([
 
 test.each([700, 11_000])("a joiner with turns of %i ms stops waiting for a frozen source", async (turnMs) => {
   await using pool = await createTestPool(1);
-  const node = await pool.add();
+  const node = await pool.add({}, { wait: false });
   pool.pause(0, "10m");
   pool.setTurn(1, turnMs);
   await pool.until(node.ready(), "3m");

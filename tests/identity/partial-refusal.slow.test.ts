@@ -11,13 +11,13 @@ test.each<[string, (pool: TestPool) => unknown]>([
   pool.crash(1);
   pool.disk(1).remove(signed.identityFile);
   await pool.until(() => pool.nodes[0]!.alive().length === 0);
-  const node = await pool.restart(1);
+  const node = await pool.restart(1, { wait: false });
   const refusals = () => node.health().reasons.filter(({ code }) => code === "refused");
   await pool.advance("20s");
   expect(refusals()).toMatchObject([{ severity: "not-ready" }]);
 
   // The newcomer has never seen the lost key.
-  await pool.add(signed);
+  await pool.add(signed, { wait: false });
   await pool.advance("40s");
   const message = expect.stringMatching(/^"node-0" is rejecting this node: .*identity forget/);
   expect(refusals()).toEqual([{ code: "refused", severity: "warning", message }]);

@@ -16,7 +16,7 @@ async function signedPool(maxSmallPool: number) {
 /** The time that a new node takes to become ready, and the number of other members that it then lists. */
 async function join(pool: MemoryPool, meanwhile?: () => Promise<void>) {
   const began = pool.now();
-  const node = await pool.add(options);
+  const node = await pool.add(options, { wait: false });
   await meanwhile?.();
   await pool.until(() => node.health().ready);
   expect(node.shared.get("key")).toBe(1);
@@ -58,7 +58,7 @@ test("the joiner of a large pool also waits for a member that its seeds do not l
   await using pool = await signedPool(4);
   const seeds = [0, 1, 2];
   for (const seed of seeds) pool.cut(seed, 5);
-  for (const seed of seeds) await pool.restart(seed);
+  for (const seed of seeds) await pool.restart(seed, { wait: false });
   await pool.advance("200ms");
   for (const seed of seeds) expect(pool.nodes[seed]!.member("node-5")).toBeUndefined();
   expect((await join(pool)).listed).toBe(size);

@@ -40,10 +40,10 @@ test.each([
   { joiners: 3, earlierLeavers: 1 },
 ])("all joiners get the keys that the last holder hands to one of them: %o", async ({ joiners, earlierLeavers }) => {
   await using pool = await slowHolder();
-  const starts = [atReady(await pool.add())];
+  const starts = [atReady(await pool.add({}, { wait: false }))];
   const leaves = [pool.nodes[0]!.leave({ timeoutMs: 20_000 })];
-  while (starts.length < joiners) starts.push(atReady(await pool.add()));
-  for (let i = 0; i < earlierLeavers; i++) leaves.push((await pool.add()).leave());
+  while (starts.length < joiners) starts.push(atReady(await pool.add({}, { wait: false })));
+  for (let i = 0; i < earlierLeavers; i++) leaves.push((await pool.add({}, { wait: false })).leave());
   // Anti-entropy must not deliver the keys in time by itself.
   for (let i = 2; i <= joiners; i++) pool.setLink(i, { bytesPerSecond: 60_000 });
   expect(await pool.until(Promise.all(starts))).toEqual(Array(joiners).fill(KEYS));
@@ -52,21 +52,21 @@ test.each([
 
 test("short-lived members do not keep a pool from its cold start", async () => {
   await using pool = await crashedPool(6);
-  const nodes = await Promise.all(pool.nodes.map((_, i) => pool.restart(i)));
+  const nodes = await Promise.all(pool.nodes.map((_, i) => pool.restart(i, { wait: false })));
   const counts: unknown[] = [];
   for (const node of nodes) void atReady(node).then((count) => counts.push(count));
   for (const end = pool.now() + 10_000; counts.length < nodes.length && pool.now() < end; await pool.advance(300))
-    (await pool.add()).leave().catch(() => {});
+    (await pool.add({}, { wait: false })).leave().catch(() => {});
   expect(counts).toEqual(nodes.map(() => 1));
 });
 
 test.each([3, 5])("a member that crashes in the cold start of %i members causes no warning", async (size) => {
   await using pool = await crashedPool(size);
   const beganAt = pool.now();
-  const starts = [atReady(await pool.restart(0))];
-  await pool.restart(1);
+  const starts = [atReady(await pool.restart(0, { wait: false }))];
+  await pool.restart(1, { wait: false });
   pool.crash(1);
-  for (let i = 2; i < size; i++) starts.push(atReady(await pool.restart(i)));
+  for (let i = 2; i < size; i++) starts.push(atReady(await pool.restart(i, { wait: false })));
   expect(await pool.until(Promise.all(starts))).toEqual(starts.map(() => 1));
   expect(pool.now() - beganAt).toBeLessThan(10_000);
 });

@@ -39,7 +39,7 @@ async function setUp() {
       vi.spyOn(performance, "now").mockImplementation(() => time.now());
       return open(features, Object.assign(settings, { seeds }), context, { ...platform!, resolver: systemResolver() });
     });
-    return pool.add({ logger: { trace() {}, debug() {}, info() {}, warn, error() {} } });
+    return pool.add({ logger: { trace() {}, debug() {}, info() {}, warn, error() {} } }, { wait: false });
   }
   return { pool, zone, running, warn, add, address: pool.nodes[0]!.address };
 }
@@ -77,7 +77,7 @@ test("a name that has timed out works again when its name server returns", async
 
 test("the ports of a silent host leave room for a name that resolves later", async () => {
   const { pool, zone, add, address } = await setUp();
-  const silent = await pool.add();
+  const silent = await pool.add({}, { wait: false });
   zone.later = { ms: 50, address };
   const node = await add([]);
   pool.partition([1]);

@@ -15,7 +15,7 @@ describe.each(maps)("node.%s", (map) => {
     await write(map, 400, 5000);
     await pool.advance("5s");
     pool.setLink(1, satellite);
-    const newcomer = await pool.restart(1);
+    const newcomer = await pool.restart(1, { wait: false });
     await pool.until(newcomer.ready(), 17_500);
     expect(countAt(newcomer, map)).toBe(400);
   });

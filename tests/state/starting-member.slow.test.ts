@@ -47,7 +47,7 @@ async function startAgent(pool: TestPool): Promise<HearsayNode> {
     .mockImplementation((features, settings, ...rest) =>
       open(features, Object.assign(settings, { lazySeeds: true }), ...rest),
     );
-  return await pool.restart(1);
+  return await pool.restart(1, { wait: false });
 }
 
 const join = (node: HearsayNode) => node.join(["10.0.0.1:7946"]).catch(() => {});
@@ -145,7 +145,7 @@ test.each([
   const warnings: string[] = [];
   await using pool = await startPool({ logger: { ...silent, warn: (_, text) => void warnings.push(text) } });
   pool.pause(0, 4000);
-  const node = await pool.restart(1);
+  const node = await pool.restart(1, { wait: false });
   for (const key of ["mode", "colour"]) expect(node.shared.get(key)).toBeUndefined();
   if (awaitsReady) await pool.until(node.ready());
   for (const key of written) await node.shared.set(key, "default");
@@ -160,7 +160,7 @@ test.each(["zone", "region", "all"] as const)("a watcher gets each saved key of 
   await pool.until(pool.nodes[1]!.leave());
   // Without a peer, no message makes the machine report its changes during the start.
   pool.crash(0);
-  const node = await pool.restart(1);
+  const node = await pool.restart(1, { wait: false });
   const changes = node.shared.watch("", { initial: true, scope });
   await node.shared.set("new", 1, { scope });
   await pool.advance("3s");

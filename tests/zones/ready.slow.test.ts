@@ -43,7 +43,7 @@ test.each<[string, TestNodeOptions, (pool: TestPool) => void]>([
   fault(pool);
   for (const index of [1, 2, 3]) {
     await pool.until(pool.nodes[index]!.leave());
-    const node = await pool.restart(index);
+    const node = await pool.restart(index, { wait: false });
     await pool.until(node.ready());
     expect(dataOf(node)).toEqual(allData);
   }
@@ -51,7 +51,7 @@ test.each<[string, TestNodeOptions, (pool: TestPool) => void]>([
 
 test("members that join a large zone together are ready with the data", async () => {
   await using pool = await federation(33);
-  const joiners = await Promise.all([1, 2, 3].map(() => pool.add(west)));
+  const joiners = await Promise.all([1, 2, 3].map(() => pool.add(west, { wait: false })));
   const seen = Promise.all(joiners.map((node) => node.ready().then(() => dataOf(node))));
   expect(await pool.until(seen)).toEqual(joiners.map(() => allData));
 });
@@ -65,7 +65,7 @@ test.each(["no fault", "a leave", "a crash", "a pause"])("slow keys are awaited 
   }
   await pool.until(() => pool.nodes.every((node) => node.shared.count(region) === 61));
   pool.partition([0]);
-  const node = await pool.add(west);
+  const node = await pool.add(west, { wait: false });
   pool.setLink(3, { bytesPerSecond: 100_000 });
   const count = node.ready().then(() => node.shared.count(region));
   await pool.advance("1s");
@@ -78,7 +78,7 @@ test.each(["no fault", "a leave", "a crash", "a pause"])("slow keys are awaited 
 test("a member of another region waits only for the scope all", async () => {
   await using pool = await federation(1);
   pool.partition([0]);
-  const node = await pool.add({ ...west, levels: { region: "emea" } });
+  const node = await pool.add({ ...west, levels: { region: "emea" } }, { wait: false });
   expect(await msUntilReady(pool, node)).toBeLessThan(200);
   expect(dataOf(node)).toEqual([undefined, 0n, "all", 7n]);
 });
@@ -86,7 +86,7 @@ test("a member of another region waits only for the scope all", async () => {
 test("a member without UDP stops waiting for the counters, and has the keys", async () => {
   await using pool = await federation(3);
   pool.setLink(3, { blocksUdp: true });
-  const node = await pool.restart(3);
+  const node = await pool.restart(3, { wait: false });
   expect(await msUntilReady(pool, node)).toBeLessThan(10_000);
   expect(node.shared.get("mode", { scope: "all" })).toBe("all");
   expect(codes(node)).not.toContain("not-synced");
@@ -96,7 +96,7 @@ test.each([{}, { stateFile: "/state" }])("an agent's early reads have the data: 
   await using pool = await federation(2, options);
   await pool.until(pool.nodes[2]!.leave());
   pool.partition([0]);
-  const call = { node: await pool.restart(2), signal: new AbortController().signal } as never;
+  const call = { node: await pool.restart(2, { wait: false }), signal: new AbortController().signal } as never;
   pool.pause(1, "1s");
   const reads = scopes.flatMap((scope) => [
     STATE_OPERATIONS.operations.getShared.run(call, { key: "mode", scope }),
@@ -109,7 +109,10 @@ test.each([{}, { stateFile: "/state" }])("an agent's early reads have the data: 
 test.each(scopes)("a default that is written to the scope %s before ready() gets a warning", async (scope) => {
   await using pool = await federation(1);
   const warnings: string[] = [];
-  const node = await pool.add({ ...west, logger: { ...silent, warn: (_, text) => void warnings.push(text) } });
+  const node = await pool.add(
+    { ...west, logger: { ...silent, warn: (_, text) => void warnings.push(text) } },
+    { wait: false },
+  );
   await node.shared.set("colour", node.shared.get("colour", { scope }) ?? "red", { scope });
   expect(warnings).toEqual([expect.stringContaining(`"colour" in scope "${scope}" was read and then written`)]);
 });
@@ -118,7 +121,7 @@ test("members without a region ignore the fetch of the first member that has one
   const warnings: string[] = [];
   const logger = { ...silent, warn: (_: unknown, text: string) => void warnings.push(text) };
   await using pool = await createTestPool({ nodes: [{ ...west, levels: {}, logger }] });
-  const node = await pool.add(west);
+  const node = await pool.add(west, { wait: false });
   expect(await msUntilReady(pool, node)).toBeLessThan(200);
   await pool.advance("15s");
   expect(warnings.filter((text) => text.includes("malformed"))).toEqual([]);

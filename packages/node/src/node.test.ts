@@ -40,7 +40,7 @@ async function pool(size: number, options: NodeOptions = {}): Promise<HearsayNod
     Array.from({ length: size - 1 }, (_, i) => start(`n${i + 1}`, { ...options, seeds: [at(first)] })),
   );
   const nodes = [first, ...others];
-  await until(() => nodes.every((node) => node.stats().alive === size), "all to see all");
+  await until(() => nodes.every((node) => node.alive().length === size - 1), "all to see all");
   return nodes;
 }
 

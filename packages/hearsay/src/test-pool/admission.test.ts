@@ -35,7 +35,7 @@ test("a process that has lost its key is not ready, its predecessor fails, and i
   await using pool = await createTestPool({ nodes: [enforce, enforce, { ...enforce, name: "c", logger }] });
   const others = pool.nodes.slice(0, 2);
   await pool.until(pool.nodes[2]!.close());
-  const next = await pool.restart(2);
+  const next = await pool.restart(2, { wait: false });
   await pool.until(() => others.every((node) => node.member("c")?.status === "failed"), "30s");
   expect(next.health().ready).toBe(false);
   expect(reasonsOf(next)).toMatch(
@@ -50,7 +50,10 @@ test("a ticket warns from a week before its end, and again at its end", async ()
   await using pool = await createTestPool({ nodes: 1 });
   const start = async (leftMs: number) => {
     const [lines, logger] = recorder();
-    const node = await pool.add({ signedClaims: "observe", admissionTicket: ticketUntil(pool.now() + leftMs), logger });
+    const node = await pool.add(
+      { signedClaims: "observe", admissionTicket: ticketUntil(pool.now() + leftMs), logger },
+      { wait: false },
+    );
     const metric = () =>
       node.metrics().find(({ name }) => name === "hearsay_ticket_remaining_seconds")!.samples[0]!.value;
     return { node, metric, warnings: () => lines.filter((line) => line.includes("ticket")).join("\n") };

@@ -18,7 +18,7 @@ test("a joiner of a pool without data is ready after one answer of its seed", as
   await using pool = await largePool();
   await pool.advance("10s");
   for (let i = 3; i < size; i++) pool.pause(i, 100);
-  const node = await pool.add();
+  const node = await pool.add({}, { wait: false });
   await pool.until(node.ready(), 20);
   expect(codes(node)).toEqual([]);
 });
@@ -32,7 +32,7 @@ test.each<[string, (node: HearsayNode) => unknown, (node: HearsayNode, writer: s
   const writer = pool.nodes.at(-1)!;
   await write(writer);
   await pool.advance("5s");
-  const node = await pool.add();
+  const node = await pool.add({}, { wait: false });
   await pool.until(() => node.health().ready);
   expect([has(node, writer.name), codes(node)]).toEqual([true, []]);
 });
@@ -43,7 +43,7 @@ test.each([0, 300])("members with turns of %i ms, of which none is ready, never 
     pool.crash(index);
     pool.setTurn(index, turnMs);
   }
-  await Promise.all(pool.nodes.map((_, index) => pool.restart(index)));
+  await Promise.all(pool.nodes.map((_, index) => pool.restart(index, { wait: false })));
   const seen = new Set<string>();
   for (let step = 0; step < 80; step++) {
     for (const code of pool.nodes.flatMap(codes)) seen.add(code);
@@ -55,7 +55,7 @@ test.each([0, 300])("members with turns of %i ms, of which none is ready, never 
 
 test("members that start together list each other within a second", async () => {
   await using pool = await largePool(1);
-  await Promise.all(Array.from({ length: 39 }, () => pool.add()));
+  await Promise.all(Array.from({ length: 39 }, () => pool.add({}, { wait: false })));
   await pool.advance("1s");
   expect(new Set(pool.nodes.map((node) => node.stats().alive))).toEqual(new Set([40]));
 });
@@ -84,7 +84,7 @@ test.each([
     pool.crash(index);
     pool.setTurn(index, 300);
   }
-  await Promise.all(pool.nodes.map((_, index) => pool.restart(index)));
+  await Promise.all(pool.nodes.map((_, index) => pool.restart(index, { wait: false })));
   const failed = failuresOf(pool);
   for (let index = 30; index < 40; index++) pool.setTurn(index, 5000);
   await pool.advance("40s");
@@ -100,7 +100,7 @@ test("busy members of a moderate pool list a scale-out within seconds", async ()
   await pool.start(new Array(12).fill({}));
   for (const index of pool.nodes.keys()) pool.setTurn(index, 100);
   await pool.advance("40s");
-  await Promise.all(Array.from({ length: 10 }, () => pool.add()));
+  await Promise.all(Array.from({ length: 10 }, () => pool.add({}, { wait: false })));
   await pool.advance("5s");
   expect(new Set(pool.nodes.map((node) => node.stats().alive))).toEqual(new Set([22]));
 });
@@ -117,7 +117,7 @@ test.each([
     await using pool = new MemoryPool(seed, undefined, true, maxSmallPool);
     await pool.start(new Array(from).fill({}));
     await pool.advance("30s");
-    await Promise.all(Array.from({ length: to - from }, () => pool.add()));
+    await Promise.all(Array.from({ length: to - from }, () => pool.add({}, { wait: false })));
     const suspects = suspectsOf(pool);
     for (let stall = 0; stall < 3; stall++) {
       for (const index of pool.nodes.keys()) pool.pause(index, stallMs);
@@ -138,7 +138,7 @@ test("late members of a moderate pool fail no slower member during a deploy", as
   for (const index of pool.nodes.keys()) pool.setTurn(index, 500);
   await pool.advance("5s");
   const failed = failuresOf(pool);
-  await pool.add();
+  await pool.add({}, { wait: false });
   pool.setTurn(36, 500);
   await pool.advance("2s");
   for (let index = 27; index < 36; index++) pool.pause(index, 6000);
@@ -152,7 +152,7 @@ test("a joiner that has caught up does not suspect the seed that kept it waiting
   await using pool = new MemoryPool(seed, undefined, true);
   await pool.start(new Array(16).fill({}));
   for (const index of [0, 1, 2]) pool.pause(index, 600);
-  const joiner = await pool.add();
+  const joiner = await pool.add({}, { wait: false });
   await pool.until(() => joiner.stats().alive === 17);
   for (let stall = 0; stall < 2; stall++) {
     pool.pause(16, 1500);

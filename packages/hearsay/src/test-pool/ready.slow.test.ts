@@ -45,7 +45,7 @@ test.each<[string, TestNodeOptions, number, number]>([
     return waiting.size === 0;
   };
   for (let i = 0; i < 3; i++) {
-    waiting.add(await pool.add({ ...options, logger }));
+    waiting.add(await pool.add({ ...options, logger }, { wait: false }));
     judge();
   }
   await pool.until(judge);
@@ -62,7 +62,7 @@ test("a member gets ready while the others keep writing and counting", async () 
   };
   write();
   await pool.advance("5s");
-  const node = await pool.add({ logger });
+  const node = await pool.add({ logger }, { wait: false });
   while (!node.health().ready) {
     write();
     await pool.advance(2);
@@ -77,7 +77,7 @@ test("a rolling restart that waits for ready() loses nothing, and the others sta
   await pool.nodes[0]!.counter("hits").add(7);
   await pool.advance("5s");
   for (let step = 0; step < 30; step++) {
-    const node = await pool.restart(step % 3);
+    const node = await pool.restart(step % 3, { wait: false });
     expect(pool.nodes.filter((one) => one !== node).map((one) => one.health().ready)).toEqual([true, true]);
     await pool.until(node.ready());
     expect([node.shared.get("kept"), node.counter("hits").value()]).toEqual([true, 7n]);
@@ -89,21 +89,21 @@ test("members that all start together get ready without a warning", async () => 
   await using pool = await createTestPool({ nodes: new Array<TestNodeOptions>(8).fill({ logger }) });
   expect(pool.nodes.flatMap(codes)).toEqual([]);
   for (const index of pool.nodes.keys()) pool.crash(index);
-  for (const index of pool.nodes.keys()) await pool.restart(index);
+  for (const index of pool.nodes.keys()) await pool.restart(index, { wait: false });
   await pool.until(() => pool.nodes.every((node) => node.health().ready));
   expect(warnings).toEqual([]);
 });
 
 test("a member is ready at once if no other member has replicated state", async () => {
   await using pool = await createTestPool({ nodes: [{ state: false }, { state: false }] });
-  expect((await pool.add()).health().ready).toBe(true);
-  expect((await pool.add({ state: false })).health().ready).toBe(true);
+  expect((await pool.add({}, { wait: false })).health().ready).toBe(true);
+  expect((await pool.add({ state: false }, { wait: false })).health().ready).toBe(true);
 });
 
 test("without an answer a member is ready after 10 s, with a warning", async () => {
   const { warnings, logger } = logged();
   await using pool = await createTestPool(2);
-  const node = await pool.add({ logger });
+  const node = await pool.add({ logger }, { wait: false });
   pool.partition([0, 1], [2]);
   expect(codes(node)).toEqual(["syncing"]);
   expect(await untilReady(pool, node)).toBeCloseTo(10_000, -3);
@@ -117,7 +117,7 @@ test.each(["15s", "5m"])("a member that has stopped waiting says so until it has
   await pool.nodes[0]!.shared.set("kept", true);
   await pool.nodes[0]!.counter("hits").add(7);
   await pool.advance("5s");
-  const node = await pool.add();
+  const node = await pool.add({}, { wait: false });
   pool.partition([0, 1], [2]);
   await pool.advance(cut);
   expect([node.health().ready, codes(node).includes("not-synced")]).toEqual([true, true]);
@@ -135,7 +135,7 @@ test.each([1, 3])("a member waits for keys that arrive slowly from %i members", 
   for (let i = 0; i < 400; i++) await pool.nodes[0]!.shared.set(`key ${i}`, noise(i));
   await pool.advance("1m");
   for (let i = 0; i < count; i++) pool.setLink(i, { bytesPerSecond: 200_000 });
-  const node = await pool.add({ logger });
+  const node = await pool.add({ logger }, { wait: false });
   const from = pool.now();
   await pool.until(node.ready(), "2m");
   expect(pool.now() - from).toBeGreaterThan(10_000);
@@ -145,7 +145,7 @@ test.each([1, 3])("a member waits for keys that arrive slowly from %i members", 
 test("members whose proofs do not arrive are waited for like their data", async () => {
   const { warnings, logger } = logged();
   await using pool = await createTestPool({ nodes: [{ signedClaims: "enforce" }] });
-  const node = await pool.add({ signedClaims: "enforce", logger });
+  const node = await pool.add({ signedClaims: "enforce", logger }, { wait: false });
   pool.partition([0], [1]);
   expect([node.alive(), codes(node)]).toEqual([[], ["syncing"]]);
   expect(await untilReady(pool, node)).toBeCloseTo(10_000, -3);
@@ -156,8 +156,8 @@ test("the data of a member that is not ready is not enough while other members d
   await using pool = await createTestPool(3);
   pool.partition([0], [1, 2]);
   await pool.nodes[0]!.shared.set("kept", true);
-  const b = await pool.restart(1);
-  const c = await pool.restart(2);
+  const b = await pool.restart(1, { wait: false });
+  const c = await pool.restart(2, { wait: false });
   await pool.advance("2s");
   expect([codes(b), codes(c)].map((list) => list[0])).toEqual(["syncing", "syncing"]);
   pool.heal();
@@ -167,7 +167,7 @@ test("the data of a member that is not ready is not enough while other members d
 
 test("ready() ends with its signal, and with its node", async () => {
   await using pool = await createTestPool(1);
-  const node = await pool.add();
+  const node = await pool.add({}, { wait: false });
   const stop = new AbortController();
   const calls = Promise.allSettled([node.ready({ signal: stop.signal }), node.ready()]);
   stop.abort();
@@ -182,7 +182,7 @@ test.each(["off", "enforce"] as const)("a source's leave ends the wait (signed c
   await old.shared.set("kept", true);
   await pool.advance("5s");
   pool.setLink(0, { delayMs: 20 });
-  const node = await pool.add({ signedClaims, logger });
+  const node = await pool.add({ signedClaims, logger }, { wait: false });
   await pool.until(() => old.alive().length > 0 && node.alive().length > 0);
   await pool.until(old.leave({ timeoutMs: 8500 }));
   await pool.until(node.ready(), "1s");
@@ -193,7 +193,7 @@ test.each(["off", "enforce"] as const)("a source's leave ends the wait (signed c
 
 test("a source's leave does not end the wait for a silent member", async () => {
   await using pool = await createTestPool(2);
-  const node = await pool.add();
+  const node = await pool.add({}, { wait: false });
   pool.partition([1]);
   await pool.until(pool.nodes[0]!.leave({ timeoutMs: 1000 }));
   await pool.advance("8s");
@@ -211,7 +211,7 @@ test.each([
     await pool.nodes[0]!.shared.set("key", 1);
     await pool.advance("3s");
     for (let i = 0; i < holders; i++) pool.setLink(i, { delayMs });
-    const joiner = await pool.add();
+    const joiner = await pool.add({}, { wait: false });
     return { pool, joiner, addedAt: pool.now(), [Symbol.asyncDispose]: () => pool.close() };
   }
   await using calm = await join();

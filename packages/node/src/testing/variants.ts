@@ -6,6 +6,7 @@
 import { existsSync } from "node:fs";
 import { createRequire } from "node:module";
 import { fileURLToPath } from "node:url";
+import { isStarting } from "@hearsay/mesh/peers/capabilities";
 import type { HearsayNode, NodeOptions } from "hearsay/api";
 import { createNode } from "hearsay/node";
 import { loopback } from "../../../../tests/loopback.ts";
@@ -52,13 +53,14 @@ export class Nodes {
     return node;
   }
 
-  /** Starts a pool whose members all know each other. The first node is the seed of the others. */
+  /** Starts a pool whose members all know each other, and have ended their starts. The first node is the seed of the others. */
   async pool(names: readonly string[], options: (name: string) => NodeOptions = () => ({})) {
     const all: HearsayNode[] = [];
     for (const name of names) {
       all.push(await this.start(name, { seeds: all.slice(0, 1).map(at), ...options(name) }));
     }
-    await until(() => all.every((node) => node.members().length === names.length), "company");
+    const serving = (node: HearsayNode) => node.members().filter(({ reservedTags }) => !isStarting(reservedTags));
+    await until(() => all.every((node) => serving(node).length === names.length), "company");
     return all as [HearsayNode, HearsayNode, HearsayNode];
   }
 

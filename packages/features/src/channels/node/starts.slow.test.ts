@@ -19,11 +19,11 @@ test.each([1, 2])("a subscription gets and counts nothing of a sender's processe
   await using pool = await createTestPool({ nodes: 4, seed });
   await listen(pool, pool.nodes[1]!);
   for (let i = 0; i < 20; i++) await publish(pool, `old ${i}`.padEnd(3000));
-  await pool.restart(0);
+  await pool.restart(0, { wait: false });
   await publish(pool, "between");
   await pool.advance("5s");
   const late = [await listen(pool, pool.nodes[2]!), await listen(pool, pool.nodes[3]!)];
-  await pool.restart(0);
+  await pool.restart(0, { wait: false });
   await publish(pool, "new");
   await pool.advance("10s");
   expect(late.map((got) => got())).toEqual([["new"], ["new"]]);
@@ -59,8 +59,8 @@ describe("a subscriber that first hears of a process from a later subscriber", (
     else pool.crash(0);
     await pool.advance("5s");
     pool.partition([0]);
-    if (earlier === "is unknown") got = await listen(pool, await pool.restart(1));
-    await pool.restart(0);
+    if (earlier === "is unknown") got = await listen(pool, await pool.restart(1, { wait: false }));
+    await pool.restart(0, { wait: false });
     await publish(pool, 1);
     await pool.advance("5s");
     await listen(pool, pool.nodes[2]!);
@@ -91,7 +91,7 @@ describe("a subscriber that first hears of a process from a later subscriber", (
     await pool.advance("5s");
     pool.crash(0);
     pool.heal();
-    await pool.restart(0);
+    await pool.restart(0, { wait: false });
     await publish(pool, 3);
     await pool.advance("20s");
     expect(got()).toEqual(["2 -1", "3"]);
@@ -130,7 +130,7 @@ test("the first message of a sender that restarted a while ago waits for no time
   await listen(pool, pool.nodes[2]!);
   const delayAfterRestart = async (change: () => void) => {
     await pool.until(pool.nodes[0]!.leave());
-    await pool.restart(0);
+    await pool.restart(0, { wait: false });
     await pool.advance("20s");
     change();
     const [began, count] = [pool.now(), got().length];
@@ -152,7 +152,7 @@ test.each([
   await pool.advance("5s");
   pool.partition([1]);
   const began = pool.now();
-  const node = await pool.restart(1);
+  const node = await pool.restart(1, { wait: false });
   let readyMs = Number.POSITIVE_INFINITY;
   void node
     .channel("x")
@@ -177,9 +177,9 @@ test("a resumed subscription that has forgotten a sender counts none of the mess
   const { position } = earlier;
   pool.crash(0);
   await pool.advance("3s");
-  const later = (await pool.restart(2)).channel("x").subscribe({ position });
+  const later = (await pool.restart(2, { wait: false })).channel("x").subscribe({ position });
   await pool.advance("20s");
-  await pool.restart(0);
+  await pool.restart(0, { wait: false });
   await publish(pool, "new");
   expect((await pool.until(later.next())).value).toMatchObject({ value: "new", missed: 0 });
 });

@@ -62,7 +62,7 @@ test.each([100, 2500, 3200])(
     await pool.advance("40s");
     await pool.until(Promise.all(keys.map((key) => first!.increment(key))));
 
-    const newcomer = await pool.add();
+    const newcomer = await pool.add({}, { wait: false });
     await pool.until(newcomer.ready());
     const store = storeOf(newcomer, 900_000, patient);
     pool.pause(0, 3500);

@@ -35,7 +35,7 @@ test.each([1, 2, 3])("newcomers beside busy members form no pool of their own: s
   pool.nodes.forEach(serve);
   for (const index of [0, 1]) pool.setTurn(index, 150);
   await pool.advance("3s");
-  await Promise.all([1, 2].map(() => pool.add().then(serve)));
+  await Promise.all([1, 2].map(() => pool.add({}, { wait: false }).then(serve)));
   await pool.advance("6s");
   for (const index of [0, 1]) pool.setTurn(index, 0);
   await pool.advance("2s");
@@ -74,7 +74,7 @@ test("during a long synchronisation the old owners serve caches and jobs, and th
   }
   pool.nodes.forEach(serve);
   await pool.advance("3s");
-  const newcomer = await pool.add();
+  const newcomer = await pool.add({}, { wait: false });
   const slow = delaySync(newcomer);
   serve(newcomer);
   await pool.advance("4s");
@@ -91,7 +91,7 @@ test("during a long synchronisation the old owners serve caches and jobs, and th
 
 test.each([0, 1300, 2500])("a newcomer that blocks for %i ms receives the entries of the last member", async (ms) => {
   const { pool, missing } = await warmPool(1);
-  const newcomer = await pool.add();
+  const newcomer = await pool.add({}, { wait: false });
   const cache = open(newcomer);
   if (ms > 0) {
     pool.setLink(1, { bytesPerSecond: 200_000 });
@@ -111,7 +111,7 @@ test.each([300, 350, 400, 500])("a deploy with turns of %i ms keeps the cache", 
   for (const index of [0, 1]) pool.setTurn(index, turnMs + 7 * index);
   for (const index of [0, 1]) {
     await pool.advance("2s");
-    const newcomer = await pool.add();
+    const newcomer = await pool.add({}, { wait: false });
     pool.setTurn(2 + index, turnMs + 5 * index);
     open(newcomer);
     await pool.until(newcomer.ready());
@@ -125,7 +125,7 @@ test.each([300, 350, 400, 500])("a deploy with turns of %i ms keeps the cache", 
 
 test.each([1900, 2300, 2800, 3500, 6000])("a synchronisation of %i ms loses and revives no entry", async (ms) => {
   const { pool, cache, missing } = await warmPool(2);
-  const newcomer = await pool.add();
+  const newcomer = await pool.add({}, { wait: false });
   pool.setLink(2, { bytesPerSecond: 200 * ids.length });
   const slow = delaySync(newcomer);
   open(newcomer);
@@ -144,7 +144,7 @@ test.each([1900, 2300, 2800, 3500, 6000])("a synchronisation of %i ms loses and 
 
 test.each([2, 3, 8])("a newcomer whose mark has reached none of %i members can write", async (nodes) => {
   const { pool, missing } = await warmPool(nodes);
-  const newcomer = await pool.add();
+  const newcomer = await pool.add({}, { wait: false });
   await pool.advance("3s");
   pool.partition([nodes]);
   const cache = open(newcomer);
@@ -187,7 +187,7 @@ test.each([1, 2].flatMap((count) => [5, 1990, 2010, 3000].map((ms) => [count, ms
   async (count, ms) => {
     const { pool, missing } = await warmPool(count);
     const old = [...pool.nodes];
-    const newcomers = await Promise.all(old.map(() => pool.add()));
+    const newcomers = await Promise.all(old.map(() => pool.add({}, { wait: false })));
     const delays = newcomers.map(delaySync);
     const [cache] = newcomers.map(open);
     await pool.advance(ms);
@@ -203,7 +203,7 @@ test.each([4, 34, 49, 54])(
   "a busy member that leaves just after the caches start loses no entry: seed %i",
   async (seed) => {
     await using pool = await createTestPool({ nodes: [{ state: false }, { state: false }], seed });
-    const [leaving, staying] = [await pool.add(), await pool.add()];
+    const [leaving, staying] = [await pool.add({}, { wait: false }), await pool.add({}, { wait: false })];
     for (const index of pool.nodes.keys()) pool.setTurn(index, 500);
     const [writer, reader] = [open(leaving), open(staying)];
     await pool.until(Promise.all(ids.map((id) => writer.set(id, id))));
@@ -217,7 +217,7 @@ test.each([4, 34, 49, 54])(
 
 test.each(["join", "leave"])("reads wait for no round of gossip in a %s, and stay hits", async (change) => {
   const { pool, cache } = await warmPool(4);
-  const changed = change === "join" ? pool.add().then(open) : pool.nodes[3]!.leave();
+  const changed = change === "join" ? pool.add({}, { wait: false }).then(open) : pool.nodes[3]!.leave();
   for (let step = 0; step < 20; step++) {
     await pool.advance(20);
     expect(await pool.until(Promise.all(ids.map((id) => cache.get(id))), 100)).not.toContain(undefined);
@@ -244,7 +244,7 @@ test("a newcomer with a short join learns of a frozen holder, although the other
 
 test("a newcomer that has inherited the entries passes them on to a ready owner", async () => {
   const { pool, missing } = await warmPool(1);
-  const [slow, ready] = [await pool.add(), await pool.add()];
+  const [slow, ready] = [await pool.add({}, { wait: false }), await pool.add({}, { wait: false })];
   delaySync(slow);
   open(slow);
   await pool.advance("3s");
@@ -261,7 +261,7 @@ test.each([false, true])("a paused last owner awaits the join of a newcomer (has
   await pool.advance(5300);
   pool.pause(0, "20s");
   pool.partition([0]);
-  const newcomer = await pool.add();
+  const newcomer = await pool.add({}, { wait: false });
   await pool.advance("15s");
   await pool.until(open(newcomer).clear());
   await pool.until(sleep(paused, 1));
