@@ -1,7 +1,6 @@
-/** A signed map travels in one message. It crosses a thin link once, even if that takes several time limits of a stream. */
+/** A signed map travels in one message. It crosses a thin link, even if that takes several time limits of a stream. */
 import { createTestPool, type TestPool } from "hearsay/testing";
 import { expect, test } from "vitest";
-import { fixedSeeds } from "../seeds.ts";
 
 const KEYS = 100;
 const VALUE_BYTES = 5000;
@@ -22,24 +21,20 @@ async function fill(pool: TestPool, owner: number): Promise<void> {
   for (let i = 0; i < KEYS; i++) await pool.nodes[owner]!.state.set(`item/${i}`, new Uint8Array(VALUE_BYTES));
 }
 
-// Known fault, in about one seed of ten: streams that began on the slower link all recover, so a peer can both answer a pull and push the map.
-test.each([
-  { seed: 5, copies: 3 },
-  { seed: 14, copies: 4 },
-])(
-  "health names a link below the least rate, and the map arrives within $copies copies when the link is merely thin",
-  async ({ seed, copies }) => {
-    fixedSeeds();
+// The receiver cannot tell whose link is thin, so it asks two sources, which then share its link.
+test.each([2, 5, 14, 26])(
+  "health names a link below the least rate, and no third stream brings the map when the link recovers: seed %i",
+  async (seed) => {
     await using pool = await start(seed);
-    const reasons = () => pool.nodes[REMOTE]!.health().reasons.map(({ code }) => code);
+    const isBehind = () => pool.nodes[REMOTE]!.health().reasons.some(({ code }) => code === "keys-behind");
     pool.setLink(REMOTE, { bytesPerSecond: 1600 });
     await fill(pool, 0);
     await pool.advance("60s");
-    expect(reasons()).toContain("keys-behind");
+    await pool.until(isBehind, "60s");
     pool.setLink(REMOTE, thin);
-    await pool.advance(copies * linkMs + 10_000);
+    await pool.advance(2 * linkMs + 10_000);
     expect(held(pool, REMOTE, 0)).toBe(KEYS);
-    expect(reasons()).not.toContain("keys-behind");
+    expect(isBehind()).toBe(false);
   },
 );
 

@@ -18,6 +18,7 @@ import type { NodeMaps } from "../maps/node-maps.ts";
 import type { Item, OverflowedDeltas } from "../maps/packing.ts";
 import { addressOf, type Peers } from "../model/peers.ts";
 import { idOf, type Line, maxWaiting, type Updates, type Version } from "../model/updates.ts";
+import type { Inflow } from "../streams/inflow.ts";
 import type { SlowRepair } from "../streams/slow-repair.ts";
 import { maxChunkBytes, StreamPace } from "../streams/stream-pace.ts";
 import type { OnReply } from "../streams/stream-requests.ts";
@@ -42,6 +43,7 @@ interface OfferParts {
   readonly exchange: Exchange;
   readonly wholeMaps: WholeMaps;
   readonly slowRepair: SlowRepair;
+  readonly inflow: Inflow;
   readonly mayPull: boolean;
   readonly isLeaving: boolean;
   send(to: Endpoint, bytes: Uint8Array): void;
@@ -158,7 +160,7 @@ export class Offers {
     if (!builder.isEmpty) this.pace.onServed(address, builder.bytes, now);
     if (message.keyWants.length >= maxListed) this.pace.onFullList(now);
     // A firewall may admit only the streams that the peer opens.
-    if (this.pace.isRecent("failed", now)) this.#addWants(builder, this.#lackingOf(link, now));
+    if (this.pace.isRecent("blocked", now)) this.#addWants(builder, this.#lackingOf(link, now));
     link.takeOffers(builder, this.#rng);
     return builder.finish({ ...requestHead, initiator: false });
   }
@@ -166,9 +168,10 @@ export class Offers {
   /** Opens a stream to the first peer that needs one. */
   handleTimeout(now: number): void {
     if (now < this.deadline) return;
+    const hasRoom = !this.#parts.inflow.isFull(now);
     for (const [address, link] of this.#links) {
       if (this.#open.has(address)) continue;
-      const wants = this.#lackingOf(link, now, (id) => this.#isDue(id, now));
+      const wants = this.#lackingOf(link, now, (id) => hasRoom && this.#isDue(id, now));
       if (link.isIdle) this.#links.delete(address);
       else if (wants.length > 0 || link.needsStream) {
         setNewest(this.#links, address, link, maxLinks);
@@ -214,7 +217,7 @@ export class Offers {
   }
 
   #pull(link: OfferLink, wants: readonly Line[], now: number): void {
-    const { config, exchange } = this.#parts;
+    const { config, exchange, inflow } = this.#parts;
     const hasFullList = Math.max(wants.length, link.outgoing.size) >= maxListed;
     if (hasFullList) this.pace.onFullList(now);
     const builder = new MessageBuilder(config.maxStreamBytes);
@@ -223,16 +226,17 @@ export class Offers {
     const ids = wants.map(idOf);
     for (const id of ids) this.#pulledAt.set(id, now);
     this.#openedAt = now;
-    this.#request(link.to, builder.finish(requestHead), wants, now, (reply) => {
+    if (wants.length > 0) inflow.beginPull(addressOf(link.to), now);
+    this.#request(link.to, builder.finish(requestHead), wants, now, (reply, hasConnected) => {
+      inflow.endPull(addressOf(link.to));
       const before = exchange.checksum;
       if (reply) {
         this.pace.onHandshake(addressOf(link.to), (reply.connectedAt ?? now) - now);
         this.pace.onReply(addressOf(link.to), reply.now - now, hasFullList, reply.now);
         this.#onReply(link.to, reply.bytes, reply.now);
       } else if (wants.length > 0) {
-        // Behind a firewall, this node gets a signed map only if the peer opens a further stream.
-        if (this.#parts.peers.takesProofs(link.to) && !this.pace.isRecent("failed", now)) this.invite(link.to, wants);
-        this.pace.onFailure(now + config.streamTimeoutMs);
+        if (!hasConnected) this.#onBlocked(link.to, wants, now);
+        this.pace.onFailure("failed", now + config.streamTimeoutMs);
       }
       const madeProgress = exchange.checksum !== before;
       for (const [i, id] of ids.entries()) {
@@ -240,6 +244,14 @@ export class Offers {
         if (!madeProgress && link.incoming.get(id) === wants[i]) link.incoming.delete(id);
       }
     });
+  }
+
+  /** Asks for a push after a pull that did not connect. A pull that times out later has met a full link, which pushes would fill further. */
+  #onBlocked(to: Endpoint, wants: readonly Line[], openedAt: number): void {
+    const { config, peers } = this.#parts;
+    // Behind a firewall, this node gets a signed map only if the peer opens a further stream.
+    if (peers.takesProofs(to) && !this.pace.isRecent("blocked", openedAt)) this.invite(to, wants);
+    this.pace.onFailure("blocked", openedAt + config.streamTimeoutMs);
   }
 
   /** Applies a reply. If the reply has wants, a second stream carries those writes. */
@@ -254,9 +266,9 @@ export class Offers {
   #request(to: Endpoint, bytes: Uint8Array, wants: readonly Line[], now: number, onReply?: OnReply): void {
     this.#open.add(addressOf(to));
     const owners = wants.flatMap((want) => ("owner" in want ? want.owner : []));
-    this.#parts.wholeMaps.pull(to, bytes, owners, now, (reply) => {
+    this.#parts.wholeMaps.pull(to, bytes, owners, now, (reply, hasConnected) => {
       this.#open.delete(addressOf(to));
-      onReply?.(reply);
+      onReply?.(reply, hasConnected);
     });
   }
 

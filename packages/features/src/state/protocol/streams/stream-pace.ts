@@ -19,10 +19,11 @@ export const maxGrowth = 8;
 const maxPeers = 32;
 
 /**
- * "served": a peer has pulled writes from this node. "failed": a pull got no reply. "slow": a stream was delayed by more than `slowMs`.
- * "saturated": a stream has a full list of offers or wants, and no such stream has been fast since.
+ * "served": a peer has pulled writes from this node. "failed": a pull got no reply. "blocked": a pull did not even connect.
+ * "slow": a stream was delayed by more than `slowMs`. "saturated": a stream has a full list of offers or wants, and no such stream has
+ * been fast since.
  */
-type Observation = "served" | "failed" | "slow" | "saturated";
+type Observation = "served" | "failed" | "blocked" | "slow" | "saturated";
 
 export class StreamPace {
   readonly #lateness: Lateness | undefined;
@@ -67,8 +68,8 @@ export class StreamPace {
   }
 
   /** @param deadline of the stream: monotonic ms */
-  onFailure(deadline: number): void {
-    this.#observedAt.set("failed", deadline);
+  onFailure(kind: "failed" | "blocked", deadline: number): void {
+    this.#observedAt.set(kind, deadline);
   }
 
   onServed(address: string, bytes: number, now: number): void {

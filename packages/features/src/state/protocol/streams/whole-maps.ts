@@ -36,9 +36,9 @@ export class WholeMaps {
   pull(to: Endpoint, bytes: Uint8Array, owners: Owners, now: number, onReply: OnReply, onProgress?: () => void): void {
     const pull = { to, since: now, owners, until: now + patienceMs };
     if (this.#peers.takesProofs(to)) this.#pulls.add(pull);
-    const onEnd: OnReply = (reply) => {
+    const onEnd: OnReply = (reply, hasConnected) => {
       this.#pulls.delete(pull);
-      onReply(reply);
+      onReply(reply, hasConnected);
     };
     this.#streams.send(to, bytes, onEnd, () => {
       pull.until = Number.POSITIVE_INFINITY;
@@ -56,14 +56,16 @@ export class WholeMaps {
     return [...this.#pulls].some(({ owners, until }) => owners === "any" && now < until);
   }
 
-  /** Whether to ask this peer for an owner's map. Of two sources, one is the owner. */
+  /**
+   * Whether to ask this peer for an owner's map. A silent stream can recover, so it counts as one of the two sources. Beside a stream
+   * that makes progress, one of the two is the owner.
+   */
   mayPull(owner: string, from: Endpoint, now: number): boolean {
-    const [first, second] = [...this.#pulls].filter(
-      ({ owners, until }) => now < until && (owners === "any" || owners.includes(owner)),
-    );
-    if (first === undefined) return true;
+    const [first, second] = [...this.#pulls].filter(({ owners }) => owners === "any" || owners.includes(owner));
+    if (second) return false;
+    if (first === undefined || now >= first.until) return true;
     const home = this.#peers.find(owner)?.endpoint;
-    if (second || home === undefined || now < first.since + secondSourceMs) return false;
+    if (home === undefined || now < first.since + secondSourceMs) return false;
     const isOwner = (peer: Endpoint) => addressOf(peer) === addressOf(home);
     return isOwner(from) !== isOwner(first.to);
   }
