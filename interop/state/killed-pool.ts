@@ -64,7 +64,7 @@ async function startNode(options: object): Promise<Member> {
 }
 
 async function startAgent(address: string, flags: readonly string[]): Promise<Member> {
-  const addresses = ["-bind", "-bind-wan", "-http-addr"].map((flag) => `${flag}=${address}`);
+  const addresses = ["-bind", "-retry-join-wan", "-http-addr"].map((flag) => `${flag}=${address}`);
   const fixed = ["-node=agent", "-insecure", "-tag=zone=eu", `-rpc-addr=${address}:7373`, `-http-token=${token}`];
   const child = launch([...program("hearsay"), "agent", ...addresses, ...fixed, ...flags]);
   const request = (method: string, path: string, body?: object) =>
