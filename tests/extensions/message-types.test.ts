@@ -21,7 +21,7 @@ test("released types keep their bytes", () => {
     stateMessageType: 0xe0,
     envelopeType: 0xe1,
     streamPushType: 0xe2,
-    wideRefusalType: 0xe3,
+    refusalType: 0xe3,
     readinessMessageType: 0xe4,
     counterMessageType: 0xe8,
     aggregateMessageType: 0xe9,

@@ -1,5 +1,5 @@
 /** Bugs to plant into the nodes, each with a history in which a checker of the swarm must report it. */
-import type { ChannelMessage, HearsayNode, SubscribeOptions, StateChange } from "hearsay";
+import type { ChannelMessage, HearsayNode, StateChange, SubscribeOptions } from "hearsay";
 import type { ExpressStore } from "hearsay/rate-limit";
 import { expect, vi } from "vitest";
 import { StateStore } from "../../packages/features/src/state/node/store/state-store.ts";
@@ -334,8 +334,18 @@ export const cases: Case[] = [
   ["shared data: state file", logsNoKeys, historyOf([{ do: "partition", side: ["n2"] }, set("n2"), ...restart("n2")])],
   [
     "shared data: leave",
-    (node) => patch(node, "leave", () => () => node.close()),
+    (node) => patch(node, "leave", () => async () => {}),
     historyOf([{ do: "partition", side: ["n0"] }, set("n0"), { do: "stop", on: "n0", by: "leave" }]),
+  ],
+  [
+    "shared data: close",
+    (node) => patch(node, "close", () => async () => {}),
+    historyOf([set("n0"), wait(1), { do: "stop", on: "n0", by: "close" }]),
+  ],
+  [
+    "shared data: second copy",
+    (node) => node.name === "n1" && patch(node.shared, "get", () => () => undefined),
+    historyOf([wait(1000), set("n0"), wait(1), { do: "stop", on: "n0", by: "leave" }]),
   ],
   [
     "ready: data",

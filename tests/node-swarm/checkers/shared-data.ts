@@ -1,6 +1,6 @@
 /**
  * Shared keys and counters (docs/guides/replicated-state.md, docs/guides/counters.md): an awaited change is there, or its loss was reported. A process never loses
- * a change; the state file and `leave()` keep what they promise; a ready node has the data (docs/production/health-checks.md); all members agree in the end.
+ * a change; the state file, `leave()` and `close()` keep what they promise; a ready node has the data (docs/production/health-checks.md); all members agree in the end.
  */
 import type { Counter } from "hearsay";
 import {
@@ -9,12 +9,16 @@ import {
   hasWarned,
   type Machine,
   type Process,
+  turnMsSince,
   type Violation,
   valueFor,
   zoneOf,
 } from "../checker.ts";
 import { type Call, RESET, type Scope } from "../history.ts";
 import { describe, type Holding, type Item, Ledger, lacking } from "./ledger.ts";
+
+/** `close()` hands the data of a scope over within this time of a write: ms. */
+const RECENT_MS = 5000;
 
 /** The data that a machine's state file has to bring back. */
 interface Saved {
@@ -37,6 +41,8 @@ export class SharedDataChecker implements Checker {
   readonly #past: { readonly at: number; readonly holdings: Map<Process, Holding> }[] = [];
   /** The counters that a process has deleted, with the additions that it knew. */
   readonly #deleted: { readonly process: Process; readonly counter: Counter; readonly value: bigint }[] = [];
+  /** When each process began its latest write in each scope. */
+  readonly #writtenAt = new Map<Process, Map<Scope, number>>();
   #endings = 0;
 
   constructor(run: Context) {
@@ -57,6 +63,7 @@ export class SharedDataChecker implements Checker {
   onCall(call: Call, process: Process): void {
     const run = this.#run;
     const { api, machine } = process;
+    const calledAt = run.pool.now();
     if (call.do === "set" || call.do === "delete") {
       const { key, scope } = call;
       if (call.do === "delete" && api.shared.get(key, { scope }) === undefined) return;
@@ -67,6 +74,7 @@ export class SharedDataChecker implements Checker {
           ? api.shared.set(key, valueFor(write.id!, call.bytes), { scope })
           : api.shared.delete(key, { scope });
       void run.call<unknown>(process, `shared.${call.do} ${describe(item, write)}`, writing).then((result) => {
+        if (result && !process.ending) this.#onWritten(process, scope, calledAt);
         if (result && !process.ending) this.#held.set(process, new Map(this.#held.get(process)).set(item, write));
         if (result && machine.spec.hasStateFile) this.#savedOn(machine).logged.set(item, write);
       });
@@ -75,6 +83,7 @@ export class SharedDataChecker implements Checker {
       if (amount === 0n) return;
       const adding = api.counter(call.counter, { scope: call.scope }).add(Number(amount));
       void run.call(process, `counter.add ${describe(item, amount)}`, adding).then((result) => {
+        if (result && !process.ending) this.#onWritten(process, call.scope, calledAt);
         // An addition that was not saved counts, too.
         if (!process.ending) this.#held.set(process, include(new Map(this.#held.get(process)), item, amount));
         if (result && machine.spec.hasStateFile) include(this.#savedOn(machine).logged, item, amount);
@@ -101,6 +110,9 @@ export class SharedDataChecker implements Checker {
     const holding = this.#look(process);
     const endings = ++this.#endings;
     const endingAt = this.#run.pool.now();
+    const mates = zoneOf(this.#run.nodes, process).filter(
+      (mate) => process.api.member(mate.machine.name)?.status === "alive" && this.#atReady.has(mate),
+    );
     if (ending === "power-cut") {
       this.#savedOn(machine).logged.clear();
       this.#savedOn(machine).resets.clear();
@@ -109,22 +121,35 @@ export class SharedDataChecker implements Checker {
       if (!isOrderly) return;
       if (machine.spec.hasStateFile && machine.fullUntil < endingAt) this.#onSaved(machine, holding);
       // Otherwise the member that took the data may have ended since.
-      if (
-        ending !== "leave" ||
-        endings !== this.#endings ||
-        hasWarned(machine, "may be lost unless they are in its state file")
-      )
-        return;
-      const others = this.#run.nodes.map((other) => this.#look(other));
-      for (const datum of holding) {
-        const losses = others.map((other) => lacking(other, new Map([datum])));
-        if (others.length > 0 && losses.every(Boolean))
-          this.#run.report(
-            "shared data: leave",
-            `${process.name} has left without a warning, and no member has ${describe(...datum)}`,
-          );
-      }
+      if (endings !== this.#endings || hasWarned(machine, "may be lost unless they are in its state file")) return;
+      const isRecent = ({ scope }: Item) =>
+        endingAt < (this.#writtenAt.get(process)?.get(scope) ?? Number.NEGATIVE_INFINITY) + RECENT_MS;
+      if (ending === "leave") this.#checkCopies(process, holding, mates, endingAt);
+      else if (mates.length > 0)
+        this.#checkCopies(process, new Map([...holding].filter(([item]) => isRecent(item))), mates, endingAt);
     });
+  }
+
+  /**
+   * One member has the data of a process that has ended without a warning. In a calm pool, two members have them.
+   * @param mates the ready members of its zone that the process knew to be alive
+   */
+  #checkCopies(process: Process, holding: Holding, mates: readonly Process[], endingAt: number): void {
+    const run = this.#run;
+    const others = run.nodes.map((other) => this.#look(other));
+    const isCalm = run.disturbedAt < endingAt && process.leaveTimeoutMs === undefined;
+    const responds = (mate: Process) => run.reaches(process, mate) && turnMsSince(mate.machine, endingAt) === 0;
+    const needsTwo = isCalm && mates.length >= 2 && mates.every(responds);
+    for (const datum of holding) {
+      const copies = others.filter((other) => !lacking(other, new Map([datum]))).length;
+      const text = `${process.name} has ended by ${process.ending}() without a warning, and ${copies} members have ${describe(...datum)}`;
+      if (others.length > 0 && copies === 0) run.report(`shared data: ${process.ending}`, text);
+      else if (needsTwo && copies < 2) run.report("shared data: second copy", text);
+    }
+  }
+
+  #onWritten(process: Process, scope: Scope, at: number): void {
+    this.#writtenAt.set(process, new Map(this.#writtenAt.get(process)).set(scope, at));
   }
 
   onFiles(step: "back-up" | "restore", machine: Machine): void {

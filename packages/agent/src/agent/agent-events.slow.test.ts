@@ -77,6 +77,14 @@ test("events are logged and passed to handlers and listeners", async () => {
   await expect.poll(() => content("seen")).toBe("p\nlater\n");
 });
 
+test("an agent that stops without a leave hands its recent writes over", async () => {
+  const agent = await start({}, "other");
+  await Promise.all([node.shared.set("import", "done"), node.counter("imports").add()]);
+  await agent.close();
+  const other = pool.of("other");
+  expect([other.shared.get("import"), other.counter("imports").value()]).toEqual(["done", 1n]);
+});
+
 test("stats: current handlers, lost events and coordinate resets", async () => {
   const agent = await start(handlers("user:a=x", "y"));
   expect(agent.stats()).toMatchObject({

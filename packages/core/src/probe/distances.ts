@@ -5,7 +5,14 @@ import type { Member } from "../model/member.ts";
 
 type Place = Pick<Member, "name" | "endpoint">;
 
+/** The share of `recentMs` that remains after a quicker ack. */
+const decay = 0.75;
+/** A slower ack shows a pause, and no distance: ms. */
+const longestMs = 2000;
+
 export class Distances {
+  /** The slowest of the latest round trips to any member, for waits that must also suit a link that has become slower. */
+  recentMs: number | undefined;
   /** Key: name of the member. */
   readonly #quickest = new Map<string, { readonly endpoint: Endpoint; readonly ms: number }>();
 
@@ -17,6 +24,11 @@ export class Distances {
 
   add(place: Place, ms: number): void {
     if (ms < (this.ms(place) ?? Infinity)) this.#quickest.set(place.name, { endpoint: place.endpoint, ms });
+  }
+
+  /** Takes any ack of a member, also one after the end of its probe. */
+  addRecent(ms: number): void {
+    this.recentMs = Math.max(decay * (this.recentMs ?? 0), Math.min(ms, longestMs));
   }
 
   forget(name: string): void {

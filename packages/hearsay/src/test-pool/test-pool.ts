@@ -98,6 +98,7 @@ export class MemoryPool implements TestPool {
   readonly #devices = new Map<Device, SimulatedHost>();
   readonly #turnOffsets: Rng;
   #deviceCount = 0;
+  #isClosed = false;
 
   /** @param maxSmallPool see `MeshOptions.maxSmallPool` */
   constructor(seed: number, advanceTimers: TestPoolOptions["advanceTimers"], hasDisks: boolean, maxSmallPool?: number) {
@@ -109,7 +110,14 @@ export class MemoryPool implements TestPool {
     const losses = new Rng(seed).fork("losses");
     // A key that follows from the seed must not reach the real disk.
     const randomBytes = (length: number) => Uint8Array.from({ length }, () => keys.below(256));
-    this.#platform = { ...seededPlatform(seed), disk: watchedDisk, ...(hasDisks && { randomBytes }), maxSmallPool };
+    const virtualTime = { isOver: () => this.#isClosed, passUntil: (work: Promise<unknown>) => this.until(work, "1h") };
+    this.#platform = {
+      ...seededPlatform(seed),
+      disk: watchedDisk,
+      ...(hasDisks && { randomBytes }),
+      maxSmallPool,
+      virtualTime,
+    };
     const passes = ({ address }: Endpoint, bytes: number) =>
       this.#byAddress.get(address)?.passes(bytes, () => losses.float()) ?? true;
     this.world.network.filter = (from, to, bytes) => passes(from.endpoint, bytes) && passes(to.endpoint, bytes);
@@ -259,6 +267,7 @@ export class MemoryPool implements TestPool {
   }
 
   async close(): Promise<void> {
+    this.#isClosed = true;
     await Promise.all([...this.#devices.keys()].map((device) => device.close()));
     const closed = Promise.all(this.nodes.map((node) => node.close()));
     // A node closes only after its leave, which takes virtual time. The last line reports a failure of `closed`.

@@ -8,13 +8,16 @@ import { ReplicaHandoff } from "./replica-handoff.ts";
 const peer = (name: string): CapablePeer => ({ name, endpoint: { address: name, port: 1 }, can: "", alive: true });
 let candidates: CapablePeer[];
 let asked: string[];
-let held: { state: boolean; counters: boolean };
+let hailed: string[];
+/** The members that have the keys, and those that have the counters. */
+let held: { state: string[]; counters: string[] };
 let handoff: ReplicaHandoff;
 
 beforeEach(() => {
   candidates = ["a", "b"].map(peer);
   asked = [];
-  held = { state: false, counters: false };
+  hailed = [];
+  held = { state: [], counters: [] };
   let to = "";
   const state = {
     beginLeaving: () => asked.push("state"),
@@ -22,8 +25,10 @@ beforeEach(() => {
       to = name;
     },
     askHandoff: () => asked.push(to),
+    holdsAnything: true,
+    hail: ({ name }: CapablePeer) => hailed.push(name),
     get isHandedOff() {
-      return held.state;
+      return held.state.includes(to);
     },
   };
   const counters = {
@@ -31,10 +36,11 @@ beforeEach(() => {
     handOff: ({ name }: CapablePeer) => expect(name).toBe(to),
     askHandoff: () => {},
     get isHandedOff() {
-      return held.counters;
+      return held.counters.includes(to);
     },
   };
-  handoff = new ReplicaHandoff([state, counters] as unknown as HeldData[], () => candidates, new Lateness());
+  const heirs = { living: () => candidates, areExpected: () => false, roundTripMs: () => 10, dial() {} };
+  handoff = new ReplicaHandoff([state, counters] as unknown as HeldData[], heirs, new Lateness());
 });
 
 /** Runs all deadlines up to `end`. Returns the members asked, with the time of the first request to each. */
@@ -48,15 +54,39 @@ function run(end: number): string[] {
   return lines;
 }
 
-it("asks every 50 ms until a member has the keys and the counters", () => {
+it("asks every 50 ms until two members have the keys and the counters", () => {
   handoff.start(0);
   expect([asked, handoff.hasPeer]).toEqual([["state", "counters", "a"], true]);
   run(100);
   expect(asked.slice(2)).toEqual(["a", "a", "a"]);
-  held.state = true;
+  held.state = ["a", "b"];
   expect([handoff.isDone, handoff.isOver(100)]).toEqual([false, false]);
-  held.counters = true;
+  held.counters = ["a"];
+  expect([handoff.isDone, handoff.isOver(100), asked.at(-1)]).toEqual([true, false, "b"]);
+  held.counters = ["a", "b"];
   expect([handoff.isDone, handoff.isOver(100), handoff.nextDeadline()]).toEqual([true, true, Number.POSITIVE_INFINITY]);
+});
+
+it("asks several members for the second copy, and gives up after 300 ms and four round trips", () => {
+  candidates = ["a", "b", "c", "d"].map(peer);
+  held = { state: ["a"], counters: ["a"] };
+  handoff.start(0);
+  expect(handoff.isOver(0)).toBe(false);
+  run(50);
+  expect([asked.at(-1), hailed]).toEqual(["b", ["c", "d"]]);
+  handoff.onAnswer("d", 60);
+  run(100);
+  expect([asked.at(-1), handoff.isOver(339), handoff.isOver(340), handoff.isDone]).toEqual(["d", false, true, true]);
+  expect([handoff.receiver, handoff.nextDeadline()]).toEqual(["a", Number.POSITIVE_INFINITY]);
+});
+
+it.each(["fails", "restarts"])("is not done if the first member %s before the second one has confirmed", (end) => {
+  held = { state: ["a"], counters: ["a"] };
+  handoff.start(0);
+  handoff.isOver(0);
+  if (end === "fails") candidates = [peer("b")];
+  else handoff.onRestart("a", 10);
+  expect([handoff.isOver(1000), handoff.isDone, handoff.receiver]).toEqual([false, false, "b"]);
 });
 
 it("tries another member after 300 ms without an answer, then after 600 ms", () => {
@@ -119,7 +149,7 @@ it("gives up at the fourth restart of a receiver, whatever the earlier process h
   handoff.start(0);
   for (const now of [10, 20, 30]) handoff.onRestart("a", now);
   expect([handoff.isOver(30), handoff.isPending]).toEqual([false, true]);
-  held = { state: true, counters: true };
+  held = { state: ["a"], counters: ["a"] };
   handoff.onRestart("a", 40);
   expect([handoff.isOver(40), handoff.isPending, handoff.isDone, handoff.hasPeer]).toEqual([true, false, false, true]);
   expect(handoff.nextDeadline()).toBe(Number.POSITIVE_INFINITY);

@@ -53,6 +53,6 @@ export interface JoinEngine {
   readonly closed: boolean;
   /** Whether the node leaves, has left, or is closed. */
   readonly isEnding: boolean;
-  requireOpen(): void;
+  requireCanJoin(): void;
   run<T>(command: (now: number) => T): T;
 }

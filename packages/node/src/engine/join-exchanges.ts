@@ -71,7 +71,7 @@ export class JoinExchanges {
 
   /** Joins one address. Rejects with CLOSED or LEFT. */
   async join(to: Endpoint, replay: boolean): Promise<JoinFailure | undefined> {
-    this.#engine.requireOpen();
+    this.#engine.requireCanJoin();
     if (this.#options.settings.usesAccountKey && !isLoopback(to.address))
       return { code: "beyond-loopback", text: beyondLoopback(formatEndpoint(to)) };
     if (!(await this.#address.beforeJoin(to))) return this.#pushPull(to, replay);
@@ -88,7 +88,7 @@ export class JoinExchanges {
   }
 
   #pushPull(to: Endpoint, replay: boolean): Exchange {
-    this.#engine.requireOpen();
+    this.#engine.requireCanJoin();
     return new Promise((resolve, reject) => {
       this.#engine.run((now) => {
         const id = this.#options.join(to, now, replay);
@@ -98,7 +98,7 @@ export class JoinExchanges {
   }
 
   #tryJoin(to: Endpoint): Exchange {
-    this.#engine.requireOpen();
+    this.#engine.requireCanJoin();
     return new Promise((resolve, reject) => {
       const waiter = { resolve, reject };
       this.#trials.add(waiter);

@@ -220,6 +220,14 @@ export class PoolFinder {
     return this.#run({ is: "call", targets, replays: replay === "missed" ? this.#isReturning : replay });
   }
 
+  /** Runs a round at the seeds. Resolves to whether another process has answered. Undefined if the node may contact no seed. */
+  trySeeds(): Promise<boolean> | undefined {
+    const { targets } = this.#seeds;
+    if (targets.length === 0 || this.state.is === "lazy") return undefined;
+    const own = this.#ownAddresses();
+    return this.join(targets, false).then(({ answered }) => answered.some((to) => !own.has(formatEndpoint(to))));
+  }
+
   /** Called when the node leaves. No further round begins. */
   stop(): void {
     this.#seeds.stop();

@@ -21,6 +21,13 @@ export interface Platform {
    * warnings about them.
    */
   readonly isSimulated?: boolean;
+  /** Set if time passes only on request, as in a test pool. */
+  readonly virtualTime?: {
+    /** Whether the whole pool is closing, so that no member remains to take over data. */
+    isOver(): boolean;
+    /** Lets time pass until the work has settled. */
+    passUntil(work: Promise<unknown>): Promise<unknown>;
+  };
   /** See `MeshOptions.maxSmallPool`. */
   readonly maxSmallPool?: number | undefined;
   /** What identifies this machine. */

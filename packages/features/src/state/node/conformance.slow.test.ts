@@ -460,12 +460,20 @@ describe.each(variants)("$where", (variant) => {
     expect(await open("one more")).toBe("TOO_MANY_AGGREGATES");
   });
 
+  here("everything written before a close arrives", async () => {
+    const [a, b, c] = await pool(["a", "b", "c"]);
+    await Promise.all(Array.from({ length: 500 }, (_, i) => c.shared.set(`k/${i}`, i)));
+    for (let i = 0; i < 8; i++) await c.counter("n").add();
+    await c.close();
+    await until(() => a.shared.count() === 500 && b.shared.count() === 500, "keys");
+    await until(() => a.counter("n").value() === 8n && b.counter("n").value() === 8n, "counts");
+  });
+
   here("everything written before a leave arrives", async () => {
     const [a, b, c] = await pool(["a", "b", "c"]);
     await Promise.all(Array.from({ length: 500 }, (_, i) => c.shared.set(`k/${i}`, i)));
     for (let i = 0; i < 8; i++) await c.counter("n").add();
     await Promise.all([c.leave(), c.close()]);
-    // The leaving node has passed it to one of the two members, which passes it to the other.
     await until(() => a.shared.count() === 500 && b.shared.count() === 500, "keys");
     await until(() => a.counter("n").value() === 8n && b.counter("n").value() === 8n, "counts");
   });

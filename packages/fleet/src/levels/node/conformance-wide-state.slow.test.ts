@@ -64,4 +64,16 @@ describe.each(variants)("$where", (variant) => {
     await joiner.ready();
     expect([joiner.shared.get("version", all), joiner.counter("jobs", all).value()]).toEqual([2, 3n]);
   });
+
+  here("a node that closes hands them to the other zone", async () => {
+    const binds = [`${loopback}:${await freePort()}`, `${loopback}:${await freePort()}`];
+    const start = (zone: string, bind: string) =>
+      nodes.start("web-1", { tags: { zone }, levels: { bind, seeds: binds } });
+    const [eu, us] = await Promise.all([start("eu", binds[0]!), start("us", binds[1]!)]);
+    await us.shared.set("greeting", 1, all);
+    await until(() => eu.shared.count(all) === 1, "the other zone");
+    await Promise.all([eu.shared.set("import", "done", all), eu.counter("imports", all).add()]);
+    await eu.close();
+    await until(() => us.shared.count(all) === 2 && us.counter("imports", all).value() === 1n, "the last writes");
+  });
 });

@@ -18,7 +18,9 @@ import type { NodeSettings } from "@hearsay/node/api/settings";
 import type { Engine } from "@hearsay/node/engine/engine";
 import type { Binding } from "@hearsay/node/network/binding";
 import type { Host } from "@hearsay/node/port/feature";
+import { seekHeir } from "@hearsay/node/port/lone-leave";
 import { makeEngine, makeMachine, type PoolMachine } from "@hearsay/node/port/serf-machine";
+import type { TimeSource } from "@hearsay/node/time/scheduler";
 import { bridgeConfig, bridgeLinks } from "../protocol/bridge-config.ts";
 import type { UpperRequest } from "../protocol/types.ts";
 import type { ZoneOverview } from "./levels-api.ts";
@@ -118,6 +120,11 @@ export class UpperPool {
 
   keepProcess(keeps: boolean): void {
     this.#binding.keepProcess(keeps);
+  }
+
+  /** See `seekHeir` in `lone-leave.ts`. */
+  seekHeir(time: TimeSource, signal: AbortSignal): Promise<void> | undefined {
+    return seekHeir(this.machine, this.#engine, time, signal);
   }
 
   /** Announces that this node leaves. Resolves when that has spread. */

@@ -90,10 +90,11 @@ test("if a whole zone leaves, another one has its data", () => {
   expect(jobs(farBridge)).toBe(9n);
 });
 
+// Each time includes 300 ms for a second receiver, which is silent here. A silent first choice costs another 300 ms.
 test.each([
-  ["member", "a bridge", () => [a, b], 0, 300],
-  ["member", "another one if the bridge does not answer", () => [a, bridge], 300, 600],
-  ["bridge", "another zone", () => [bridge, a, b], 0, 300],
+  ["member", "a bridge", () => [a, b], 300, 600],
+  ["member", "another one if the bridge does not answer", () => [a, bridge], 600, 900],
+  ["bridge", "another zone", () => [bridge, a, b], 300, 600],
   ["bridge", "its own zone if no other one answers", () => [bridge, farBridge], 300, 1000],
 ])("a leaving %s hands over its data to %s", (_, _to, given, least, most) => {
   const [leaving, ...silent] = given() as [Member, ...Member[]];
@@ -127,6 +128,7 @@ test("without a bridge a member waits, because it may become one; without other 
 });
 
 test("a leaving bridge waits for 250 ms after it has served another member", () => {
+  b.isStaying = false;
   write(a, bridge);
   const [first, second] = leave(a, bridge).map((line) => Number(line.split(" ")[1])) as [number, number];
   expect([second >= first + 250 - 20, second < first + 1000]).toEqual([true, true]);

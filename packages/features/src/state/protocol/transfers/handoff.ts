@@ -25,6 +25,12 @@ import { compareLines, type SharedMap } from "../maps/shared-map.ts";
 
 /** Maximum number of tree nodes in one question: about as many as one packet can answer. */
 const maxQuestions = 10;
+const head = { mode: "push-pull", initiator: true, rumour: false } as const;
+
+/** Encodes a question that a peer answers even if it holds the same data. */
+export function hailing(config: StateConfig, [owners, keys]: readonly [number, number]): Uint8Array {
+  return new MessageBuilder(config.maxPacketBytes).finish({ ...head, roots: [~owners >>> 0, ~keys >>> 0] });
+}
 
 export class StateHandoff {
   /** Number of tree nodes that the peer has confirmed, or has answered with their children. */
@@ -79,7 +85,6 @@ export class StateHandoff {
         builder.add(Section.nodes, encodeTreeNode({ tree, node: parent, children }));
       }
     }
-    const head = { mode: "push-pull", initiator: true, rumour: false } as const;
     if (asksRoot(Tree.deletions)) return builder.finish({ ...head, roots: [roots[0]!, roots[1]!, roots[2]!] });
     return builder.finish({ ...head, roots: asksRoots ? [roots[0]!, roots[1]!] : undefined });
   }

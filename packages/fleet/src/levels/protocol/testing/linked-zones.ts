@@ -78,6 +78,7 @@ export class LinkedMember<T> {
       wallAt: (now: number) => zones.wallAt(now),
       lateness: new Lateness(),
       silences: { givenUp: new Set() },
+      serf: { swim: { recentRoundTripMs: 0, roundTripMs: () => 0 } },
       run: (now: number, command: (now: number) => unknown) => command(now),
       send: (to: string, message: Uint8Array) => {
         if (message.length > scope.maxBytes) throw new Error(`a message of ${message.length} bytes fits no packet`);
