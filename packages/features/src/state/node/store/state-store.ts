@@ -203,6 +203,7 @@ export class StateStore {
     const { state, counters } = machine;
     const now = this.#time.now();
     this.#savedMs = saved.savedMs;
+    state.useSnapshots(this.#time.wallNow());
     // Some computers have a wrong clock until they have contacted a time server. This node's own keys would then seem to come
     // from the future, and would be refused and lost.
     state.setWallClock(Math.max(this.#time.wallNow(), saved.savedMs), now);

@@ -39,6 +39,7 @@ import {
 } from "../codec/messages.ts";
 import type { StateConfig } from "../config/config.ts";
 import type { Heartbeats } from "../heartbeats/heartbeats.ts";
+import type { Lineage } from "../lineage/lineage.ts";
 import type { NodeMaps } from "../maps/node-maps.ts";
 import type { OwnerMap } from "../maps/owner-map.ts";
 import { OverflowedDeltas, type Place, packDeletions, packDeltas, packWrites, shuffle } from "../maps/packing.ts";
@@ -80,6 +81,7 @@ interface ExchangeParts {
   readonly keys: HashTree;
   readonly heartbeats: Heartbeats;
   readonly peers: Peers;
+  readonly lineage: Lineage;
 }
 
 /** Contents of an answer before they are packed. */
@@ -102,15 +104,17 @@ export class Exchange {
   readonly #keys: HashTree;
   readonly #heartbeats: Heartbeats;
   readonly #peers: Peers;
+  readonly #lineage: Lineage;
   readonly #rng: Rng;
 
-  constructor({ config, maps, shared, keys, heartbeats, peers }: ExchangeParts, rng: Rng) {
+  constructor({ config, maps, shared, keys, heartbeats, peers, lineage }: ExchangeParts, rng: Rng) {
     this.#config = config;
     this.#maps = maps;
     this.#shared = shared;
     this.#keys = keys;
     this.#heartbeats = heartbeats;
     this.#peers = peers;
+    this.#lineage = lineage;
     this.#rng = rng;
   }
 
@@ -124,7 +128,7 @@ export class Exchange {
     const { mode } = this.#config;
     const { size, root } = this.#tree(Tree.deletions);
     const roots = size === 0 ? this.#roots() : ([...this.#roots(), root] as const);
-    return builder.finish({ mode, initiator: true, rumour: false, roots, rates });
+    return builder.finish({ mode, initiator: true, rumour: false, roots, rates, lineage: this.#lineage.line });
   }
 
   /** Packs a complete digest of these tree nodes, of any size, for a stream. */
@@ -208,7 +212,7 @@ export class Exchange {
     // Not on a stream: it would take all waiting heartbeats, but only one peer would receive them.
     if (maxBytes <= this.#config.maxPacketBytes) this.#heartbeats.fill(builder);
     const hasMore = partBytes !== undefined && !overflowed.isEmpty;
-    const head = { mode, initiator: !initiator, rumour: false, roots: undefined, rates };
+    const head = { mode, initiator: !initiator, rumour: false, roots: undefined, rates, lineage: this.#lineage.line };
     return { bytes: builder.finish({ ...head, partBytes, hasMore, isBusy }), overflowed, gave, hasWants };
   }
 
@@ -343,7 +347,7 @@ export class Exchange {
     }
     for (const key of message.keyWants) {
       const entry = this.#shared.get(key);
-      if (entry !== undefined) plan.writes.set(key, entry);
+      if (entry !== undefined && !this.#lineage.restored.withholds(key)) plan.writes.set(key, entry);
     }
   }
 

@@ -152,6 +152,14 @@ export function leafOf(name: string): number {
   return firstLeaf + (finish(hashText(name)) >>> 20);
 }
 
+/** Whether an item of this name belongs under one of these tree nodes. */
+export function isUnderAny(name: string, nodes: ReadonlySet<number>): boolean {
+  if (nodes.size === 0) return false;
+  let node = leafOf(name);
+  while (node > 0 && !nodes.has(node)) node = parentOf(node);
+  return nodes.has(node);
+}
+
 function parentOf(node: number): number {
   return Math.floor((node - 1) / fanOut);
 }

@@ -23,6 +23,11 @@ export class DeletionRecord {
     return this.#lines.at(-1) ?? noStamp;
   }
 
+  /** The record may have lost the deletions before this time: wall-clock ms. 0 until it is full. */
+  get horizonMs(): number {
+    return this.#lines.length < maxDeletions ? 0 : this.#lines[0]!.ms;
+  }
+
   get(id: string): DeletionLine | undefined {
     return this.#byId.get(id);
   }

@@ -93,7 +93,10 @@ export class StateFetch {
   #onRepairEnd(node: number, completedAt: number | undefined): void {
     this.#repair = undefined;
     if (completedAt === undefined) this.#onEnd(false);
-    else if (node === root) this.#onEnd(true);
-    else this.#ask(root, completedAt);
+    else if (node === sample) this.#ask(root, completedAt);
+    else {
+      this.#parts.lineage.onFetched(this.#to, this.#parts.wallAt(completedAt));
+      this.#onEnd(true);
+    }
   }
 }
