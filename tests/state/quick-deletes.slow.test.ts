@@ -14,7 +14,7 @@ const places = (node: Node) =>
     .flatMap(({ samples }) => samples)
     .find(({ labels }) => labels.limit === "shared-tombstones")!.value;
 
-describe.each([0, "30s", -30_000])("with the deleter's clock off by %s", (offset) => {
+describe.each([0, "30s", -30_000, -50])("with the deleter's clock off by %s", (offset) => {
   async function skewedPool(): Promise<Pool> {
     const pool = await createTestPool(3);
     pool.setClock(1, offset);
@@ -65,10 +65,15 @@ describe.each([0, "30s", -30_000])("with the deleter's clock off by %s", (offset
   });
 });
 
-test("with right clocks, a set survives 2 ms after the deletion", async () => {
+test.each([
+  [0, 2],
+  [50, 60],
+])("with clocks %i ms apart, a set survives %i ms after the deletion", async (offsetMs, delayMs) => {
   await using pool = await createTestPool(2);
+  pool.setClock(0, offsetMs);
+  await pool.advance("2s");
   await pool.nodes[1]!.shared.delete("key");
-  await pool.advance(2);
+  await pool.advance(delayMs);
   await pool.nodes[0]!.shared.set("key", 1);
   await pool.advance("2s");
   expect(valuesOf(pool.nodes)).toEqual([1, 1]);

@@ -68,6 +68,16 @@ test("a key with a time to live", async () => {
   expect(await changes.next()).toMatchObject({ value: { before: 1, after: undefined } });
 });
 
+test("the deletion of a shared key that has not arrived answers 404, and takes effect", async () => {
+  const { agent, b } = await pool();
+  await using _ = agent;
+  for (const key of ["ended", "kept"]) await b.shared.set(key, 1);
+  await agent.pool.world.advance(2);
+  expect(await agent.ask("DELETE /v1/shared/ended")).toMatchObject({ status: 404 });
+  await agent.pool.settle();
+  for (const { shared } of [agent.node, b]) expect(shared.entries().map(({ key }) => key)).toEqual(["kept"]);
+});
+
 test("shared keys, in pages", async () => {
   const { agent, b } = await pool();
   await using _ = agent;

@@ -104,6 +104,17 @@ describe.each(variants)("$where", (variant) => {
     for (const watch of watches) expect((await take(watch, keys.length)).map(({ key }) => key).sort()).toEqual(keys);
   });
 
+  here("a deletion wins against an earlier write that arrives later", async () => {
+    const [a, b] = [await start("a"), await start("b")];
+    for (const key of ["ended", "kept"]) await a.shared.set(key, 1);
+    const { time } = a.shared.entries("kept")[0]!;
+    await until(() => Date.now() > time.getTime() + 5, "a later timestamp");
+    expect(await b.shared.delete("ended")).toBe(false);
+    await b.join([at(a)]);
+    await until(() => b.shared.get("kept") === 1 && a.shared.get("ended") === undefined, "the deletion");
+    expect(b.shared.get("ended")).toBeUndefined();
+  });
+
   here("values are copied when they are written and read", async () => {
     const a = await start("a");
     const value = { list: [1] };

@@ -11,10 +11,7 @@ import type { SharedWrite } from "../codec/messages.ts";
 
 const maxRemembered = 16_384;
 
-/**
- * A stamp that is further ahead than this on arrival comes from a wrong clock, and cannot show whether the write was earlier. Such a write counts
- * as earlier if it arrives within this time of the deletion: ms.
- */
+/** A write that arrives within this time of a deletion may have been on its way, whatever its stamp says: ms. */
 const transitMs = 500;
 
 interface Remembered {
@@ -68,9 +65,11 @@ export class AbsentDeletions {
     const remembered = this.#byKey.get(write.key);
     if (remembered === undefined) return undefined;
     const { deletion, calledMs } = remembered;
-    const wasOnItsWay = calledMs !== undefined && Math.abs(wallMs - calledMs) < transitMs;
-    const isEarlier = compareStamps(write, deletion) < 0 || (wasOnItsWay && write.ms > wallMs + transitMs);
-    return isEarlier ? deletion : undefined;
+    if (compareStamps(write, deletion) < 0) return deletion;
+    if (calledMs === undefined) return undefined;
+    // A stamp from the future shows that the clocks differ. If they differ by more than the deletion's age, the stamps cannot show the order.
+    const ageMs = Math.abs(wallMs - calledMs);
+    return ageMs < Math.min(transitMs, write.ms - wallMs) ? deletion : undefined;
   }
 
   dropAfter(wallMs: number): void {
