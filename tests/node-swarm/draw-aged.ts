@@ -7,6 +7,8 @@ import type { Ending, History, NodeSpec, Step } from "./history.ts";
 
 /** The seeds above this number have aged pools. */
 export const AGED_SEEDS = 1_000_000;
+/** Above this number, a server is off while the pool forgets its deletions. */
+export const SPARE_SEEDS = 1_100_000;
 /** Every seed that this number divides has megabytes of counters, and a deploy. */
 const LONG_HISTORY_SEEDS = 8;
 const HOUR_MS = 3_600_000;
@@ -40,6 +42,19 @@ export function drawAgedHistory(seed: number): History {
   if (isLong) story.deploy();
   for (let left = isLong ? 1 : 2 + dice.below(3); left > 0; left--) story[dice.pick(kinds)]();
   return { seed, ...signed, age, nodes: story.nodes, devices: [], steps: story.steps };
+}
+
+export function drawSpareHistory(seed: number): History {
+  const dice = new Dice(seed);
+  const residents = Array.from(
+    { length: 2 + dice.below(2) },
+    (_, i): NodeSpec => ({ name: `n${i}`, ...((i === 0 || dice.chance(50)) && { hasStateFile: true }) }),
+  );
+  const story = new Story(dice, residents);
+  story.begin();
+  story.longAbsence("n0");
+  const age = { counters: 1, isForgetful: true, hasDefaultLimits: true };
+  return { seed, age, nodes: story.nodes, devices: [], steps: story.steps };
 }
 
 class Story {
@@ -119,6 +134,27 @@ class Story {
     for (const kind of this.#dice.some(["weekend", "deploy", "tokens"] as const, 35)) this[kind]();
     this.#start(on);
     this.#wait(3000, 35_000);
+  }
+
+  /** A node misses more deletions than the pool remembers. Its file can have a key that no other node ever had. */
+  longAbsence(on: string): void {
+    const dice = this.#dice;
+    // The state file learns with the next save which keys a peer has.
+    this.#wait(25_000);
+    if (dice.chance(50)) this.#stop(on);
+    else
+      this.#isolate(on, () => {
+        this.steps.push({ do: "put", on, key: "lone" });
+        this.#wait(0, 30_000);
+        this.#stop(on, "close");
+      });
+    for (const key of dice.some(KEYS, 60)) this.steps.push({ do: "remove", on: this.#any(), key });
+    this.#wait(1000);
+    this.steps.push({ do: "logouts", on: this.#any() });
+    this.#wait(90_000);
+    if (dice.chance(30)) this.deploy();
+    this.#start(on);
+    this.#wait(35_000);
   }
 
   /** A node starts from a backup. */

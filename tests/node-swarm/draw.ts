@@ -3,7 +3,7 @@
  * "Swarm Testing", ISSTA 2012). A change of this file changes the meaning of the seeds in `seed-tiers.ts`.
  */
 import { Dice } from "./dice.ts";
-import { AGED_SEEDS, drawAgedHistory } from "./draw-aged.ts";
+import { AGED_SEEDS, drawAgedHistory, drawSpareHistory, SPARE_SEEDS } from "./draw-aged.ts";
 import { DISTANCE_SEEDS, drawDistantHistory } from "./draw-distance.ts";
 import { drawEventHistory, EVENT_SEEDS } from "./draw-events.ts";
 import { drawFirmwareHistory, FIRMWARE_SEEDS } from "./draw-firmware.ts";
@@ -49,6 +49,7 @@ export function drawHistory(seed: number): History {
   if (seed > REUNION_SEEDS) return drawReunionHistory(seed);
   if (seed > NEWCOMER_SEEDS) return drawNewcomerHistory(seed);
   if (seed > OWNER_SEEDS) return drawOwnerHistory(seed);
+  if (seed > SPARE_SEEDS) return drawSpareHistory(seed);
   if (seed > AGED_SEEDS) return drawAgedHistory(seed);
   const history = { ...drawBaseHistory(seed), ...(seed > LARGE_SEEDS && { maxSmallPool: 8 }) };
   // Dice of its own leave the other draws of the seed as they are.

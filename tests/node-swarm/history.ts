@@ -60,11 +60,13 @@ export type Call = { readonly on: string } & (
   | { readonly do: "save" }
   // Writes `count` new keys at once.
   | { readonly do: "fill"; readonly map: "state" | "shared"; readonly count: number; readonly bytes: number }
-  // The shared keys of an aged pool. A node with a wrong clock skips these three calls.
+  // The shared keys of an aged pool. A node with a wrong clock skips these four calls.
   | { readonly do: "put"; readonly key: string; readonly ttl?: number }
   | { readonly do: "remove"; readonly key: string }
   // Writes new keys that expire soon.
   | { readonly do: "tokens"; readonly count: number; readonly deletes?: boolean }
+  // Sets and deletes so many keys that the pool will forget all earlier deletions. Needs `hasDefaultLimits`.
+  | { readonly do: "logouts" }
   // Sets own keys that stay, then sets and deletes others.
   | { readonly do: "users"; readonly staying: number; readonly visiting: number }
   | { readonly do: "publish"; readonly scope: Scope; readonly count: number; readonly bytes: number }
@@ -130,12 +132,14 @@ export type Step =
   // Ends all faults, waits until the pool has forgotten its guests, and measures the tables of the first node.
   | { readonly do: "measure" };
 
-/** The settings of an aged pool. Its nodes also have `agedLimits`. */
+/** The settings of an aged pool. */
 export interface Age {
   /** The number of counters to which each former process has added. */
   readonly counters: number;
   /** Tombstones and departed members stay for seconds instead of a day. */
   readonly isForgetful?: boolean;
+  /** Otherwise the nodes have `agedLimits`. */
+  readonly hasDefaultLimits?: boolean;
 }
 
 /** Limits that a history reaches with tens of keys, and within seconds. */

@@ -48,6 +48,9 @@ const lostOwner = historyOf([
 ]);
 const gateway = { nodes: [{ name: "n0", isGateway: true }], devices: [{ name: "d0", power: "battery" }] } as const;
 
+const skipsAbsentKeys: Plant = ({ shared }) =>
+  patch(shared, "delete", (real) => async (key: string) => shared.get(key) !== undefined && real(key));
+
 /** Changes or drops the messages of each subscription. */
 const filterMessages =
   (filter: (message: ChannelMessage) => ChannelMessage[]): Plant =>
@@ -319,6 +322,16 @@ export const cases: Case[] = [
       { do: "add", on: "n0", counter: RESET, scope: "zone" },
       { do: "reset", on: "n0", scope: "zone" },
     ]),
+  ],
+  [
+    "shared data: lost",
+    skipsAbsentKeys,
+    historyOf([set("n0"), wait(5), { do: "delete", on: "n1", key: "a", scope: "zone" }, wait(1000)]),
+  ],
+  [
+    "old keys: deleted key returns",
+    skipsAbsentKeys,
+    agedHistoryOf([{ do: "put", on: "n0", key: "k0" }, wait(5), { do: "remove", on: "n1", key: "k0" }, wait(1000)]),
   ],
   [
     "shared data: state file",

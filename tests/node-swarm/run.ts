@@ -280,7 +280,7 @@ class Run implements Context {
       ...short,
       ...(zone && { tags: { zone }, levels: { bridges: 1 } }),
       ...(hasStateFile && { stateFile: STATE_FILE }),
-      ...(age && { state: { ...short?.state, ...agedLimits } }),
+      ...(age && !age.hasDefaultLimits && { state: { ...short?.state, ...agedLimits } }),
       // The tombstone of a key with a `ttl` lasts this long.
       ...(shop && { state: { ...forgetful.state, maxDriftMs: agedLimits.maxDriftMs } }),
       ...(age && formerProcesses && { disk: { [`${STATE_FILE}.log`]: counterHistory(formerProcesses, age.counters) } }),

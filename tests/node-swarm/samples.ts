@@ -127,6 +127,9 @@ export const samples = {
       onTick: ({ api }) => api.shared.set("feature/search", { enabled: true }),
       async onOrder({ api }, order) {
         const key = `order/${order}/status`;
+        // The deletion of an absent key spares a later write, whichever clock is ahead.
+        await api.shared.delete(key);
+        await run.sleep(1000);
         const changes = api.shared.watch(`order/${order}/`, { initial: true });
         await anyServer().api.shared.set(key, "paid", { ttl: TTL_MS });
         for await (const { after } of changes) {

@@ -1,6 +1,6 @@
 /** The seeds of the swarm that the tests run, and the tier of each. */
 import { LARGE_SEEDS } from "./draw.ts";
-import { AGED_SEEDS } from "./draw-aged.ts";
+import { AGED_SEEDS, SPARE_SEEDS } from "./draw-aged.ts";
 import { DISTANCE_SEEDS } from "./draw-distance.ts";
 import { EVENT_SEEDS } from "./draw-events.ts";
 import { FIRMWARE_SEEDS, LOST_GATEWAYS_SEEDS, NEVER_WAKES_SEEDS } from "./draw-firmware.ts";
@@ -32,6 +32,7 @@ const series: readonly Series[] = [
   { base: LARGE_SEEDS, last: 6, inCi: [44] },
   // 8 has a deploy with the counters of 8,000 former processes.
   { base: AGED_SEEDS, last: 80, inCi: [3, 7, 8] },
+  { base: SPARE_SEEDS, last: 12, inCi: [1] },
   { base: OWNER_SEEDS, last: 120, inCi: [1, 2, 3, 4, 5, 6] },
   { base: NEWCOMER_SEEDS, last: 30, inCi: [1, 2] },
   { base: REUNION_SEEDS, last: 60, inCi: [1, 2] },

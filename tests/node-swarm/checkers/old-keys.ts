@@ -1,5 +1,5 @@
 /**
- * The shared keys of an aged pool (docs/guides/replicated-state.md): a deleted key stays deleted, a key that was not deleted stays, and a key that
+ * The shared keys of an aged pool (docs/guides/replicated-state.md): a deleted key stays deleted, also if it had not arrived, a key that was not deleted stays, and a key that
  * expires frees its place. The checker tracks the versions that each process must know: from its own reads and writes, from its state
  * file, and from the members that it has met.
  */
@@ -24,6 +24,9 @@ const TOKEN_TTL_MS = 2000;
 /** A token takes a place for this long, including the wait for the next collection: ms. */
 const TOKEN_PLACE_MS = TOKEN_TTL_MS + agedLimits.maxDriftMs + 15_000;
 
+/** The number of deletions that a pool remembers after their tombstones. */
+const RECORDED_DELETIONS = 16_384;
+
 /** A write or a deletion. Its times are those of `Context.wallNow`. */
 interface Version {
   /** The place in the order of all versions, and the value of a write. */
@@ -34,6 +37,7 @@ interface Version {
   readonly until: number;
   /** The version that its writer held, and all that this one had replaced. */
   readonly replaced: readonly Version[];
+  readonly writer: Process;
 }
 
 const isLasting = ({ until }: Version) => until === Number.POSITIVE_INFINITY;
@@ -91,11 +95,12 @@ export class OldKeyChecker implements Checker {
     }
     if (machine.clockOffsetMs !== 0) return;
     if (call.do === "tokens") this.#writeTokens(process, call.count, call.deletes);
+    if (call.do === "logouts") void run.call(process, "logouts", this.#overflowRecord(process));
     if (call.do !== "put" && call.do !== "remove") return;
     const { key } = call;
     const [held, at, id] = [this.#read(process, key), run.wallNow, this.#versions.length];
     // The order of two writes within a millisecond is unknown.
-    if ((call.do === "remove" && !held) || this.#versionsOf(key).some((one) => one.at + 2 > at)) return;
+    if (this.#versionsOf(key).some((one) => one.at + 2 > at)) return;
     const ttl = call.do === "put" ? call.ttl : 0;
     const version = {
       id,
@@ -103,6 +108,7 @@ export class OldKeyChecker implements Checker {
       at,
       until: at + (ttl ?? Number.POSITIVE_INFINITY),
       replaced: held ? [held, ...held.replaced] : [],
+      writer: process,
     };
     this.#versions.push(version);
     const writing =
@@ -161,7 +167,12 @@ export class OldKeyChecker implements Checker {
     const held = this.#read(process, key);
     if (held) {
       const has = `${process.name} has ${key}=${held.id}`;
-      const later = known.find((one) => one.id > held.id && (isFinal(one) || one.replaced.includes(held)));
+      // Only the caller remembers the deletion of a key that had not arrived.
+      const isRemembered = (one: Version) =>
+        isDeletion(one) && one.replaced.length === 0 && one.writer === process && one === known.at(-1);
+      const later = known.find(
+        (one) => one.id > held.id && (isFinal(one) || one.replaced.includes(held) || isRemembered(one)),
+      );
       if (later && isDeletion(later))
         run.report("old keys: deleted key returns", `${has} after the deletion ${later.id}`);
       else if (later) run.report("old keys: replaced value returns", `${has} after the write ${later.id}`);
@@ -214,6 +225,11 @@ export class OldKeyChecker implements Checker {
         this.#refusals(),
       );
     }
+  }
+
+  async #overflowRecord({ api: { shared } }: Process): Promise<void> {
+    const keys = Array.from({ length: RECORDED_DELETIONS }, (_, i) => `session/${i}`);
+    await Promise.all(keys.flatMap((key) => [shared.set(key, true, this.#where), shared.delete(key, this.#where)]));
   }
 
   /** The codes with which a write may reject now. */

@@ -58,6 +58,9 @@ export class SharedDataChecker implements Checker {
     for (const [scope, removed] of saved?.resets ?? [])
       if ((process.api.counter(RESET, { scope }).value() & removed) !== 0n)
         this.#run.report("shared data: state file", `${process.name} starts with additions that it has deleted`);
+    // A saved deletion also wins against the earlier writes that arrive later.
+    for (const [item, held] of [...(saved?.logged ?? []), ...(saved?.synced ?? [])])
+      if (typeof held === "object" && held.id === undefined && !holding.has(item)) holding.set(item, held);
   }
 
   onCall(call: Call, process: Process): void {
@@ -66,7 +69,6 @@ export class SharedDataChecker implements Checker {
     const calledAt = run.pool.now();
     if (call.do === "set" || call.do === "delete") {
       const { key, scope } = call;
-      if (call.do === "delete" && api.shared.get(key, { scope }) === undefined) return;
       const held = this.#look(process);
       const [item, write] = this.#ledger.write(process, key, scope, held, run.pool.now(), call.do === "delete");
       const writing =
