@@ -90,6 +90,24 @@ test("a deletion wins against a set in another zone", async () => {
   expect(valuesOf(pool.nodes, all)).toEqual([undefined, undefined]);
 });
 
+test.each(["leave", "kill"] as const)("a deletion in the scope all survives the deleter's %s", async (ending) => {
+  const nodes = ["east", "west", "west"].map((zone) => ({ tags: { zone }, levels: {}, stateFile: "/state" }));
+  await using pool = await createTestPool({ disk: "memory", nodes });
+  pool.partition([0]);
+  for (const key of ["key", "kept"]) await pool.nodes[0]!.shared.set(key, 1, all);
+  await pool.advance(100);
+  await pool.until(pool.nodes[2]!.shared.delete("key", all));
+  if (ending === "kill") {
+    pool.crash(2);
+    await pool.restart(2);
+  } else await pool.until(pool.nodes[2]![ending]());
+  pool.heal();
+  const running = pool.nodes.slice(0, 2);
+  await pool.until(() => running[1]!.shared.get("kept", all) === 1, "2m");
+  await pool.advance("5s");
+  expect(valuesOf(running, all)).toEqual([undefined, undefined]);
+});
+
 describe("a deletion wins against a set behind a partition", () => {
   /** Node 0 is cut off, and has set two keys. Node 1 has deleted one of them, among many others. */
   async function deletedPool(options = {}): Promise<Pool> {
@@ -122,11 +140,13 @@ describe("a deletion wins against a set behind a partition", () => {
     await expectDeletedAfterHealing(pool, [0, 2]);
   });
 
-  test("if the deleter has restarted with its state file", async () => {
+  test("if the deleter was killed at once, and has restarted twice with its state file", async () => {
     await using pool = await deletedPool({ stateFile: "/state" });
-    await pool.until(pool.nodes[1]!.saveState());
-    pool.crash(1);
-    await pool.restart(1);
+    // The first start reads the log, and the second one the state file.
+    for (let i = 0; i < 2; i++) {
+      pool.crash(1);
+      await pool.restart(1);
+    }
     await expectDeletedAfterHealing(pool, [0, 1, 2]);
   });
 });
