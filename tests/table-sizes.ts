@@ -21,7 +21,7 @@ export const limitedTables: ReadonlyMap<string, number> = new Map([
   ["DeletionRecord.tree", 16_384],
   ["CounterDigests.#recent", 64], // bucketCount
   ["CounterDigests.#recent[]", 256], // maxRecent
-  ["CounterNumbers.#free", 16_384], // maxCounters; new counters take these numbers first
+  ["CounterNumbers.#free", 2 ** 20], // maxNames; new names take these numbers first
   ["CounterSync.#pulled", 64], // bucketCount
   ["CounterTransfers.#told", 64], // maxTold
   ["EvidenceLog.#byName", 4096], // maxNames

@@ -210,7 +210,7 @@ test("with the cut detector, a member whose program is not healthy is removed, a
 });
 
 test("counts that this node has no place for are shown by their reason", () => {
-  const [a, b] = [network.add({}), network.add({ counters: { maxCounters: 1 } })];
+  const [a, b] = [network.add({}), network.add({ counters: { maxNames: 1 } })];
   for (const name of ["jobs", "errors"]) a.addTo(name, 1, network.now);
   network.run(3000);
   expect(Object.keys(b.extensionDrops())).toEqual(["counters: full"]);

@@ -105,9 +105,8 @@ test("numbers of members, samples and outages are whole", () => {
     expect(() => phiSettings({ [name]: 5.5 })).toThrow(new RegExp(`${name} must be an integer from .*, received 5.5`));
 });
 
-test("a counter table has no more counters than a member of the first release can number", () => {
-  expect(table({}).limits).toEqual({ maxCounters: 16_384, maxGenerations: 1_048_576 });
-  expect(table({ maxCounters: 1e6 }).limits.maxCounters).toBe(65_535);
+test("a counter table has default limits, and checks its writer", () => {
+  expect(table({}).limits).toEqual({ maxCounters: 16_384, maxNames: 1_048_576, maxGenerations: 1_048_576 });
   const code = expect.objectContaining({ name: "CounterError", code: "counter-writer" });
   for (const wrong of [
     { writer: "" },

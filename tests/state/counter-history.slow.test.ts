@@ -136,7 +136,7 @@ test("new members whose only source fails report that they lack its data, until 
   expect(joiners.map(total)).toEqual([8000, 8000]);
 });
 
-test("a deleted counter that the source has not dropped yet delays no deploy", async () => {
+test("a deleted counter of 1,000 processes delays no deploy", async () => {
   await using pool = await start(aged(1000, 1));
   await pool.advance("2s");
   await pool.nodes[0]!.counter("c0").delete();
@@ -196,11 +196,15 @@ describe("the history file", () => {
     expect(total(await pool.restart(0))).toBe(80_000);
   });
 
-  test("loses a deleted counter", async () => {
+  test("loses a forgotten counter", async () => {
     await using pool = await start(aged(1000, 80));
-    await pool.nodes[0]!.counter("c1").delete();
-    await pool.advance("80s");
-    expect(text(pool, "/s.history")).not.toContain('"c1"');
+    for (let i = 1; i <= 17; i++) {
+      await pool.nodes[0]!.counter(`c${i}`).delete();
+      await pool.advance(1);
+    }
+    pool.setClock(0, "12m");
+    await pool.advance("15s");
+    expect(['"c1"', '"c2"'].map((name) => text(pool, "/s.history").includes(name))).toEqual([false, true]);
   });
 
   test("is read up to its damage, and kept", async () => {

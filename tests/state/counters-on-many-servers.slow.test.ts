@@ -7,7 +7,7 @@ const range = (count: number) => Array.from({ length: count }, (_, i) => i);
 
 describe.each(scopes)("in the scope %s", (scope) => {
   test.each([{ servers: 6, routes: 1000, minutes: 2 }, ...fullOnly({ servers: 12, routes: 2000, minutes: 5 })])(
-    "$servers servers that create the same counters together take few places beyond one for each",
+    "$servers servers that create the same counters together take one place for each",
     async ({ servers, routes, minutes }) => {
       const { pool, counter, totals, untilFullMinute, warnings } = await counterPool(servers, scope);
       for (const at of range(minutes)) {
@@ -18,7 +18,7 @@ describe.each(scopes)("in the scope %s", (scope) => {
       const wrong = pool.nodes[0]!.counters({ scope }).filter((name) => totals(name).some((one) => one !== servers));
       expect([pool.nodes[0]!.counters({ scope }).length, wrong, warnings]).toEqual([routes * minutes, [], []]);
       const places = 16_384 * metricOf(pool.nodes[0]!, "hearsay_limit_usage_ratio", "counters");
-      expect(places).toBeLessThanOrEqual(routes * minutes + 3072);
+      expect(places).toBe(routes * minutes);
     },
   );
 
@@ -42,7 +42,7 @@ describe.each(scopes)("in the scope %s", (scope) => {
     expect(withDrops - 5 * atRest).toBeLessThan(creation / 5);
   });
 
-  test("deletions neither delay other counts nor cause a copy of the table in each round", async () => {
+  test("deletions neither delay other counts nor cause a copy of the table", async () => {
     const { pool, counter, totals, bytesDuring, malformed } = await counterPool(4, scope);
     const creation = await bytesDuring(async () => {
       for (const i of range(3000)) await counter(i % 4, `customer/${i}`).add();
@@ -60,24 +60,18 @@ describe.each(scopes)("in the scope %s", (scope) => {
     const without = await bytesDuring(() => takeOrders(0, false));
     const withDeletions = await bytesDuring(() => takeOrders(50, true));
     expect([totals("orders"), malformed()]).toEqual([[100, 100, 100, 100], []]);
-    // Two members may copy a generation in each direction before both have seen a void tally of it, and again after 15 s.
-    expect(withDeletions - without).toBeLessThan(4 * creation);
+    expect(withDeletions - without).toBeLessThan(creation / 2);
   });
 
-  test("records of deletions leave room in the shared map, and health says when they crowd it", async () => {
-    const { pool, counter, skipMinutes } = await counterPool(2, scope, { state: { maxSharedKeys: 200 } });
-    for (const order of range(400)) {
+  test("deletions take no shared keys", async () => {
+    const { pool, counter } = await counterPool(2, scope, { state: { maxSharedKeys: 20 } });
+    for (const order of range(40)) {
       await counter(order % 2, `order/${order}`).add();
       await counter(order % 2, `order/${order}`).delete();
       await pool.advance(200);
-      if (order % 4 === 0) await skipMinutes(1);
     }
-    await pool.nodes[0]!.shared.set("feature", true, { scope });
-    const crowding = {
-      code: "near-limit",
-      message: expect.stringContaining("records of deleted counters are crowding"),
-    };
-    for (const node of pool.nodes) expect(node.health().reasons).toContainEqual(expect.objectContaining(crowding));
+    for (const key of range(20)) await pool.nodes[0]!.shared.set(`feature/${key}`, true, { scope });
+    expect(pool.nodes[0]!.shared.count({ scope })).toBe(20);
   });
 });
 
@@ -141,15 +135,16 @@ test.each([false, true])(
 );
 
 test("the gauge of entries grows with each process that adds to a counter, and falls when the counter is dropped", async () => {
-  const { pool, counter } = await counterPool(2);
+  const { pool, counter, skipMinutes } = await counterPool(2);
   const entries = () => metricOf(pool.nodes[0]!, "hearsay_counters_entries");
   for (const processes of [1, 2, 3]) {
-    for (const name of ["a", "b", "a"]) await counter(1, name).add();
+    await pool.until(pool.nodes[1]!.ready());
+    for (const name of ["a", "b", "a"]) await counter(1, name).add(1, name === "a" ? { ttl: minute } : {});
     await pool.advance("5s");
     expect(entries()).toBe(2 * processes);
     await pool.restart(1);
   }
-  await counter(0, "a").delete();
-  await pool.advance("65s");
+  await skipMinutes(9);
+  await pool.advance("5s");
   expect(entries()).toBe(3);
 });

@@ -40,8 +40,8 @@ loses the additions that have reached no other member.`,
     name: "counter delete",
     args: "NAME",
     summary: "Deletes a counter",
-    about: `Deletes a counter in the whole pool. This includes additions that other members make before they receive the
-deletion. The exit code is 1 if the counter does not exist.`,
+    about: `Deletes a counter in the whole pool. Additions that have not reached this agent yet remain.
+The exit code is 1 if the counter does not exist.`,
     flags: [COUNTER_SCOPE, ...RPC_FLAGS],
     load: async () => ({ run: (await import("./counter.ts")).remove }),
   },

@@ -15,20 +15,19 @@ export interface Counter {
    * resolves. Resolves when the addition survives the end of this process: with `stateFile` when it is written there, otherwise
    * at once. An addition that was under way when the process died may count or not.
    * @param options `ttl`: the counter ends on all members this long after its first `add`: ms. Use it for counters for each
-   * minute or user. For an existing counter it has no effect. Members whose clocks differ end the counter at different moments. If members
-   * create hundreds of counters within seconds, those with a `ttl` of whole seconds can end up to 10 s late.
+   * minute or user. For an existing counter it has no effect. Members whose clocks differ end the counter at different moments.
    * @throws NodeError BAD_OPTION (amount, ttl), COUNTER_OVERFLOW (the additions of this process would exceed 2^53 - 1),
    * TOO_MANY_COUNTERS, STATE_FILE (the addition counts but could not be written), UNSUPPORTED, LEFT, CLOSED, ABORTED
    */
   add(amount?: number, options?: SetOptions): Promise<void>;
   /**
-   * Deletes the counter on all members, with what they add before they learn of the deletion. The next `add` begins at 0.
-   * Resolves to whether the counter existed. A member that returns after more than seven days brings the counter back; sooner if
-   * thousands of deletions crowd the shared map.
-   * @throws NodeError TOO_MANY_KEYS (a deletion takes one shared key for that time), UNSUPPORTED, LEFT, CLOSED, ABORTED
+   * Removes, on all members, exactly the additions that `value` shows here. Additions that have not arrived yet remain. Resolves to
+   * whether the counter existed here; with `stateFile`, when the deletion is written there.
+   * @throws NodeError STATE_FILE (the deletion counts but could not be written), TOO_MANY_COUNTERS, TOO_MANY_KEYS (only beside a
+   * member of 0.13.0), UNSUPPORTED, LEFT, CLOSED, ABORTED
    */
   delete(options?: CallOptions): Promise<boolean>;
-  /** Sum of all additions that have arrived here. */
+  /** Sum of all additions that have arrived here, and that no deletion has removed. */
   value(): bigint;
   /**
    * Sum of the additions of one member in all its processes, as far as they have arrived here. Processes that ended long ago

@@ -15,7 +15,7 @@ export const counterTables: FeatureTables = {
     {
       name: "hearsay_counters_entries",
       type: "gauge",
-      help: "Counts that this node keeps in all scopes: one for each counter and each process that has added to it.",
+      help: "Counts that this node keeps in all scopes: one for each counter and each process that has added to it, and the marks of deletions.",
       read: ({ measures }) => measures.zoneCounts + measures.regionCounts + measures.allZonesCounts,
     },
   ],
@@ -26,7 +26,8 @@ export const counterTables: FeatureTables = {
   dropTexts: {
     "counters: gap": normal("an earlier update of this counter was lost and will be resent"),
     "counters: full": {
-      cause: "the number of counters, or of processes that update them, exceeds this node's limit",
+      cause:
+        "the number of recently created or deleted counters, or of processes that update them, exceeds this node's limit",
       losesData: true,
     },
     "counters: own": normal("this node received its own counts from before its restart"),

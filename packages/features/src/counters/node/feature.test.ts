@@ -8,7 +8,6 @@ import { CounterError, type CounterErrorCode } from "../protocol/table/counter-e
 import { maxCounterNameBytes } from "../protocol/table/counter-limits.ts";
 import type { CounterApi } from "./counter-api.ts";
 import { CounterCalls } from "./counter-calls.ts";
-import { CounterWarnings } from "./counter-warnings.ts";
 import { countersFeature } from "./feature.ts";
 
 const scopes = ["zone", "region", "all"] as const;
@@ -20,7 +19,7 @@ function setUp(store?: object) {
     const contribution = (writer: string) => (writer === "me" ? 5n : 0n);
     const instances = { names: () => ["n", "m"], value: () => BigInt(i), contribution };
     const { host } = fakeHost({ add: note, delete: note, instances }, scope);
-    return new CounterCalls(host.scope, new StateCalls(host, store as never), new CounterWarnings(host));
+    return new CounterCalls(host, new StateCalls(host, store as never));
   });
   const port = (_: unknown, scope: Scope) => ports[scopes.indexOf(scope)];
   const host = { settings: { place: { zone: "eu-1", region: "eu" } }, port };
@@ -40,7 +39,7 @@ test.each(scopes)("each call reaches the counters of its scope, unless it adds 0
   expect(log).toEqual([
     [scope, "n", 3, 50],
     [scope, "n", 1, undefined],
-    [scope, "n"],
+    [scope, "n", undefined],
   ]);
   const read = [counter.value(), counter.contribution(), counter.contribution("you"), api.counters({ scope })];
   expect(read).toEqual([BigInt(scopes.indexOf(scope)), 5n, 0n, ["m", "n"]]);
@@ -81,10 +80,6 @@ test.each<[CounterErrorCode, string]>([
     throw cause;
   };
   const { host } = fakeHost({ add });
-  const added = new CounterCalls(host.scope, new StateCalls(host, undefined), new CounterWarnings(host)).add(
-    "n",
-    1,
-    undefined,
-  );
+  const added = new CounterCalls(host, new StateCalls(host, undefined)).add("n", 1, undefined);
   await expect(added).rejects.toMatchObject({ name: "NodeError", code, message: "why", cause });
 });

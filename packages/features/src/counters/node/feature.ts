@@ -1,4 +1,4 @@
-/** Replicated counters in a node. With a state file, an addition is written to its log before the call resolves. */
+/** Replicated counters in a node. With a state file, an addition or deletion is written to its log before the call resolves. */
 
 import { optionError } from "@hearsay/node/api/errors";
 import { requireScope } from "@hearsay/node/options/call-checks";
@@ -15,7 +15,6 @@ import type { Counter, CounterApi } from "./counter-api.ts";
 import { CounterCalls, type CounterPort } from "./counter-calls.ts";
 import { counterLogFormat } from "./counter-log.ts";
 import { counterTables } from "./counter-tables.ts";
-import { CounterWarnings } from "./counter-warnings.ts";
 import * as mirror from "./mirror.ts";
 
 /** Generations that can begin in the same millisecond and still differ. */
@@ -35,7 +34,7 @@ export const countersFeature: Feature<CounterCalls | undefined, CounterPort | un
   },
   open(host) {
     const state = host.service(stateFeature);
-    return state && new CounterCalls(host.scope, state, new CounterWarnings(host));
+    return state && new CounterCalls(host, state);
   },
   mirror,
   api(host, inZone): ApiPart<CounterApi> {
@@ -61,7 +60,7 @@ function counterFor(port: CounterPort, name: string): Counter {
       const { ttl, signal } = checkWrite("counter.add", options);
       await port.add(name, checkAmount(amount), ttl, signal);
     },
-    delete: async (options) => port.delete(name, callOptions("counter.delete", options).signal),
+    delete: async (options) => port.delete(name, undefined, callOptions("counter.delete", options).signal),
     value: () => port.counters.value(name),
     contribution: (member = port.name) => port.counters.contribution(member, name),
   };

@@ -1,13 +1,13 @@
 /** Tests both sides of the mirror of counters: the changes that the worker collects, and the copy in the main thread. */
 import { expect, test } from "vitest";
-import type { CounterInstances } from "../protocol/endings/counter-instances.ts";
-import { CounterTable } from "../protocol/table/counter-table.ts";
+import { CounterTable, type Mark } from "../protocol/table/counter-table.ts";
 import { collect, copy } from "./mirror.ts";
 
 function pair() {
   const counters = new CounterTable({ writer: "w", counterGeneration: 7 });
   const mirror = collect({ table: counters });
-  const link = { scope: { kind: "zone", name: "w" }, port: () => ({ getShared() {} }), calls: () => ({}) };
+  const calls = { delete: async (counter: string, marks: Mark[]) => counters.mark(counter, marks) };
+  const link = { scope: { kind: "zone", name: "w" }, port: () => ({ getShared() {} }), calls: () => calls };
   const main = copy(link as never)!;
   return { mirror, main, counters, sync: () => main.apply(structuredClone(mirror.take())) };
 }
@@ -62,27 +62,33 @@ test("counters of several zones are sent from their first use on", () => {
   expect([mirror.isDue(), mirror.take().generations]).toEqual([true, [source.table.deltaOf(source.table.ownId, 0)]]);
 });
 
-test("additions arrive after the copy has dropped all counters of their generation before the worker", () => {
+test("additions arrive in the batch that drops all earlier counters of their generation", () => {
   const { main, counters, sync } = pair();
-  counters.add("deleted", 1);
+  counters.add("forgotten", 1);
   sync();
-  (main.counters as CounterInstances).table.isVoid = (name) => name === "deleted";
-  main.report!();
   counters.add("n", 5);
+  counters.drop(({ counter }) => counter === "forgotten");
   sync();
-  expect(main.counters.value("n")).toBe(5n);
+  expect([main.counters.names(), main.counters.value("n")]).toEqual([["n"], 5n]);
 });
 
-test("the copy of an idle node drops a deleted counter with the worker, before the deletion's record ends", () => {
+test("the copy of an idle node drops an instance with the worker", () => {
   const { mirror, main, counters, sync } = pair();
-  const { table } = main.counters as CounterInstances;
-  counters.add("deleted", 1);
+  counters.add("forgotten", 1);
   sync();
-  main.report!();
-  for (const one of [table, counters]) one.isVoid = (name) => name === "deleted";
-  counters.drop();
+  counters.drop(() => true);
   expect(mirror.isDue()).toBe(true);
   sync();
-  main.report!();
-  expect([table.names(), mirror.isDue()]).toEqual([[], false]);
+  expect([main.counters.names(), mirror.isDue()]).toEqual([[], false]);
+});
+
+test("a deletion removes what the copy has shown, although the worker has further counts", async () => {
+  const { main, counters, sync } = pair();
+  counters.add("n", 5);
+  sync();
+  counters.add("n", 2);
+  expect(main.counters.value("n")).toBe(5n);
+  await main.delete("n");
+  sync();
+  expect(main.counters.value("n")).toBe(2n);
 });

@@ -4,18 +4,17 @@ import type { Collector, Copy, Link } from "@hearsay/node/port/feature";
 import { stateFeature } from "../../state/node/feature.ts";
 import { CounterInstances } from "../protocol/endings/counter-instances.ts";
 import type { CounterGeneration, GenerationDelta } from "../protocol/table/counter-generation.ts";
+import type { Instance } from "../protocol/table/counter-remainders.ts";
 import { CounterTable } from "../protocol/table/counter-table.ts";
 import type { CounterCalls, CounterPort } from "./counter-calls.ts";
 
-/** Time between two removals of deleted and expired counters: ms. */
-const DROP_EVERY_MS = 60_000;
 /** Maximum number of generations whose sent version is kept. Any other generation is sent whole when it changes. */
 const MAX_REPORTED = 8192;
 
 interface CounterBatch {
   readonly generations: readonly GenerationDelta[];
-  /** The worker has removed counts that would return with the end of their deletion's record. The copy must remove them, too. */
-  readonly hasErased: boolean;
+  /** Ids of the instances that the worker has dropped. */
+  readonly dropped: readonly string[];
 }
 
 export const collect = (source: Pick<CounterCalls, "table">) => new SentGenerations(source);
@@ -25,30 +24,24 @@ export function copy(link: Link): (CounterPort & Copy<CounterBatch>) | undefined
   const state = link.port(stateFeature, kind);
   if (!state) return undefined;
   // No limits of its own, because the worker has applied them. No process has the generation 0.
-  const limits = { maxCounters: 0xffff, maxGenerations: Number.POSITIVE_INFINITY };
+  const limits = { maxNames: Number.POSITIVE_INFINITY, maxGenerations: Number.POSITIVE_INFINITY };
   const table = new CounterTable({ writer: name, counterGeneration: 0, ...limits });
-  const counters = new CounterInstances(table, (key) => state.getShared(key)?.value, Date.now);
-  table.isVoid = (counter) => counters.isVoid(counter);
-  table.makeRoom = () => counters.dropExpired();
+  const counters = new CounterInstances(table, state, Date.now);
   const calls = link.calls<CounterCalls>();
-  let droppedAt = 0;
   return {
     name,
     counters,
     add: calls.add,
-    delete: calls.delete,
-    apply({ generations, hasErased }) {
-      if (hasErased) droppedAt = 0;
+    // The worker may hold further counts, which this thread has not shown.
+    delete: (counter, _, signal) => calls.delete(counter, counters.marksFor(counter), signal),
+    apply({ generations, dropped }) {
+      const gone = new Set(dropped);
+      if (gone.size > 0) table.drop(({ id }) => gone.has(id));
       for (const generation of generations) {
         if (generation.replaces) table.replace(generation);
-        // The copy may have dropped a generation before the worker, so an apparent gap has only void tallies.
+        // A drop may have emptied the copy of a generation whose new tallies follow here.
         else table.merge({ ...generation, from: 0 });
       }
-    },
-    report() {
-      if (Date.now() - droppedAt < DROP_EVERY_MS) return;
-      droppedAt = Date.now();
-      table.drop();
     },
     // As in the worker, the additions of a forgotten member remain without its name.
     forget: (member) => kind === "zone" && table.compact(member),
@@ -61,7 +54,9 @@ class SentGenerations implements Collector<CounterBatch> {
   /** The sent versions. A generation whose contents were replaced is another object. */
   readonly #reported = new Map<CounterGeneration, number>();
   #changes = 0;
-  #erasures = 0;
+  /** The instances that the copy holds. */
+  readonly #instances = new Set<Instance>();
+  #dropCount = 0;
 
   constructor(source: Pick<CounterCalls, "table">) {
     this.#source = source;
@@ -69,14 +64,24 @@ class SentGenerations implements Collector<CounterBatch> {
 
   isDue(): boolean {
     const { table } = this.#source;
-    return table !== undefined && (table.changes !== this.#changes || table.erasures !== this.#erasures);
+    return table !== undefined && (table.changes !== this.#changes || table.dropCount !== this.#dropCount);
   }
 
   take(): CounterBatch {
     const table = this.#source.table!;
-    const hasErased = table.erasures !== this.#erasures;
-    this.#erasures = table.erasures;
-    return { generations: this.#takeGenerations(table), hasErased };
+    const dropped = this.#takeDropped(table);
+    const generations = this.#takeGenerations(table);
+    for (const { tallies } of generations)
+      for (const { counter } of tallies) this.#instances.add(table.instanceOf(counter)!);
+    return { generations, dropped };
+  }
+
+  #takeDropped({ dropCount, remainders }: CounterTable): string[] {
+    if (dropCount === this.#dropCount) return [];
+    this.#dropCount = dropCount;
+    const dropped = [...this.#instances].filter((instance) => remainders.instances.get(instance.id) !== instance);
+    for (const instance of dropped) this.#instances.delete(instance);
+    return dropped.map(({ id }) => id);
   }
 
   #takeGenerations(table: CounterTable): GenerationDelta[] {

@@ -101,8 +101,7 @@ export function batchOf(
     }
     const delta = signed ? undefined : deltaForPeer(table, id, version, maxItems);
     if (delta === undefined) continue;
-    // A whole generation may begin with a void tally, which must not travel alone.
-    const [part] = cut(delta, Math.min(delta.tallies.length, Math.max(2, fitting(delta, left))));
+    const [part] = cut(delta, Math.max(1, fitting(delta, left)));
     generations.push(part);
     if (part.to < table.versionOf(id)) return upTo(done, part.to);
     left -= bytesOf(part);
@@ -111,15 +110,15 @@ export function batchOf(
 }
 
 /**
- * Like `CounterTable.deltaOf`, but a whole generation begins with at most one void tally. A receiver takes no new generation from a
- * part with only void tallies, and would see a gap before the next part. The one tally tells it why the contents differ (`DropLag`).
+ * Like `CounterTable.deltaOf`, but a whole generation begins with a tally that is not void. A receiver takes no new generation from a
+ * part with only void tallies, and would see a gap before the next part.
  */
 export function deltaForPeer(table: CounterTable, id: string, from: number, most: number): GenerationDelta | undefined {
   if (from > 0) return table.deltaOf(id, from, most);
   const whole = table.deltaOf(id, 0);
   if (whole === undefined) return undefined;
   const firstLive = whole.tallies.findIndex(({ counter }) => !table.isVoid(counter));
-  const tallies = whole.tallies.slice(firstLive < 0 ? -1 : Math.max(0, firstLive - 1));
+  const tallies = whole.tallies.slice(firstLive < 0 ? -1 : firstLive);
   return cut({ ...whole, tallies }, Math.min(most, tallies.length))[0];
 }
 

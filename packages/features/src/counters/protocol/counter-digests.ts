@@ -5,6 +5,7 @@
 
 import type { CounterProofs } from "./counter-proofs.ts";
 import { type Digest, type IdVersion, idVersionBytes } from "./table/counter-codec.ts";
+import { CounterConflicts } from "./table/counter-conflicts.ts";
 import type { CounterTable } from "./table/counter-table.ts";
 import { boundsOf, bucketOf, idBeside } from "./table/generation-buckets.ts";
 
@@ -19,6 +20,7 @@ const decay = 15 / 16;
 
 export class CounterDigests {
   readonly #table: CounterTable;
+  readonly #conflicts: CounterConflicts;
   /** By bucket and id: the round of the last change, the latest last. */
   readonly #recent: Map<string, number>[] = [];
   #round = 0;
@@ -27,6 +29,7 @@ export class CounterDigests {
 
   constructor(table: CounterTable) {
     this.#table = table;
+    this.#conflicts = new CounterConflicts(table);
   }
 
   /** A packet has changed this generation. */
@@ -51,6 +54,7 @@ export class CounterDigests {
 
   onRound(): void {
     this.#round++;
+    this.#conflicts.onRound();
     this.#recent.forEach((recent) => {
       for (const [id, round] of recent) if (round < this.#round - recentRounds) recent.delete(id);
     });
@@ -87,7 +91,7 @@ export class CounterDigests {
   /**
    * The versions above which this node lacks changes of the digest's sender (`wanted`), and the reverse (`newer`).
    * @param startFor where to start with a generation that has the same version on both sides, but other contents
-   * @param waitsForDrops whether the table's judge may skip such a generation
+   * @param waitsForDrops whether such a generation waits for its copy: see `CounterConflicts`
    */
   compare(
     { first, last, have, contents, rest }: Digest,
@@ -105,7 +109,7 @@ export class CounterDigests {
       if (version < ours) newer.push({ id, version });
       if (version !== ours || contents[i] === table.contentOf(id)) return;
       // Counts that lack their proofs may be false, so they never wait.
-      if (waitsForDrops && needed === ours && table.judge?.skipsRepair(id, contents[i]!)) return;
+      if (waitsForDrops && needed === ours && !this.#conflicts.isCopyDue(id, contents[i]!)) return;
       const conflict = { id, version: startFor(version) };
       wanted.push(conflict);
       newer.push(conflict);

@@ -72,7 +72,7 @@ describe("forged messages", () => {
   });
 
   it("that grow a compacted generation cost time in proportion to their size only", () => {
-    const table = new CounterTable({ writer: "a", counterGeneration: 1, maxCounters: 65_535 });
+    const table = new CounterTable({ writer: "a", counterGeneration: 1 });
     const id = "ab".repeat(8);
     const began = process.cpuUsage().user;
     for (let at = 0; at < 40_000; at += 20) {

@@ -2,14 +2,12 @@ import { describe, expect, it } from "vitest";
 import { CounterTable } from "./table/counter-table.ts";
 import { CounterNet } from "./testing/counter-net.ts";
 
-const limits = { maxCounters: 20_000 };
-
 describe("a new member", () => {
   it("receives 10,000 counters of ten writers within 15 seconds, at a bounded rate, and then traffic stops", () => {
-    const net = new CounterNet({ size: 3, limits });
+    const net = new CounterNet({ size: 3 });
     net.parted = () => true;
     for (let writer = 0; writer < 10; writer++) {
-      const table = new CounterTable({ writer: `w${writer}`, counterGeneration: 1, ...limits });
+      const table = new CounterTable({ writer: `w${writer}`, counterGeneration: 1 });
       for (let i = 0; i < 10_000; i++) table.add(`requests to page ${i}`, i + 1);
       for (const delta of table.deltas()) for (const at of [0, 1]) net.table(at).merge(delta);
     }
@@ -35,7 +33,7 @@ describe("a new member", () => {
 
   it("receives everything with 10 % packet loss too, mostly within 25 seconds", () => {
     const told = [1, 2, 3, 4, 5, 6, 7, 8, 9].map((seed) => {
-      const net = new CounterNet({ size: 3, loss: 0.1, limits, seed });
+      const net = new CounterNet({ size: 3, loss: 0.1, seed });
       for (let i = 0; i < 4_000; i++) net.table(0).add(`counter ${i}`, 1);
       const isTold = (at: number) => net.table(at).checksums().join() === net.table(0).checksums().join();
       let seconds = 0;

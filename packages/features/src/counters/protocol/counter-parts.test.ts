@@ -4,27 +4,17 @@ import { BucketCheck } from "./bucket-check.ts";
 import { packSigned } from "./counter-batch.ts";
 import { encodeCounterMessage } from "./table/counter-codec.ts";
 import type { SignedDelta } from "./table/counter-generation.ts";
-import { instanceName } from "./table/counter-names.ts";
 import { CounterNumbers } from "./table/counter-numbers.ts";
 import { CounterTable } from "./table/counter-table.ts";
 
-test("the number of a removed counter is used again, and its name is forgotten", () => {
-  const numbers = new CounterNumbers(3);
-  const timed = instanceName("b", 1, 2);
-  expect(["a", "b", timed, "c"].map((name) => numbers.findOrAdd(name))).toEqual([0, 1, 2, undefined]);
-  expect(numbers.findOrAdd("a")).toBe(0);
-  expect(numbers.instancesOf("b")).toEqual(["b", timed]);
-  numbers.remove(1);
-  expect([numbers.find("b"), numbers.size, numbers.names(), numbers.instancesOf("b")]).toEqual([
-    undefined,
-    2,
-    ["a", timed],
-    [timed],
-  ]);
+test("the numbers of removed names are used again in ascending order", () => {
+  const numbers = new CounterNumbers();
+  expect(["a", "b", "c", "d"].map((name) => numbers.add(name))).toEqual([0, 1, 2, 3]);
+  numbers.remove([1, 2]);
+  expect([numbers.find("b"), numbers.size, numbers.names()]).toEqual([undefined, 2, ["a", "d"]]);
   const before = numbers.hashes[1];
-  expect([numbers.findOrAdd("c"), numbers.nameOf(1), numbers.hashes[1] === before]).toEqual([1, "c", false]);
-  numbers.remove(2);
-  expect(numbers.instancesOf("b")).toEqual([]);
+  expect([numbers.add("e"), numbers.nameOf(1), numbers.hashes[1] === before]).toEqual([1, "e", false]);
+  expect([numbers.add("f"), numbers.add("g")]).toEqual([2, 4]);
 });
 
 test("signed changes are sent in order, in packets up to their size, or alone", () => {

@@ -38,8 +38,7 @@ test("a late answer shortens the digests for half a minute", () => {
 });
 
 test("the counts of a new process arrive although its first counters, which fill several packets, are void", () => {
-  const net = new CounterNet({ size: 2 });
-  for (const at of [0, 1]) net.table(at).isVoid = (name) => name.startsWith("deleted/");
+  const net = new CounterNet({ size: 2, table: { isVoid: ({ counter }) => counter.startsWith("deleted/") } });
   for (let i = 0; i < 100; i++) net.table(0).add(`deleted/${i}`, 1);
   net.table(0).add("orders", 100);
   net.run(3);

@@ -3,7 +3,7 @@
  * counts. Usually their signed copy follows within seconds. It never follows if the counts are forged, or if their signatures are lost.
  */
 import type { GenerationDelta } from "./table/counter-generation.ts";
-import { parseInstance } from "./table/counter-names.ts";
+import { instanceIdOf, parseInstance } from "./table/counter-names.ts";
 import type { CounterTable } from "./table/counter-table.ts";
 
 /** A count that is refused for this time splits the total. After as long without a refusal, the split has ended: ms. */
@@ -51,8 +51,11 @@ export class RefusedCounts {
     for (const refusal of this.#refusals.values()) {
       const { id, tally, firstAt, lastAt } = refusal;
       if (!this.#isOpen(refusal, now)) this.#refusals.delete(id);
-      else if (lastAt - firstAt >= lastingMs)
-        totals.push({ counter: parseInstance(tally.counter).counter, writer: this.#table.generation(id)!.writer });
+      else if (lastAt - firstAt >= lastingMs) {
+        const { counter } =
+          this.#table.remainders.instances.get(instanceIdOf(tally.counter)) ?? parseInstance(tally.counter);
+        totals.push({ counter, writer: this.#table.generation(id)!.writer });
+      }
     }
     return totals;
   }

@@ -1,52 +1,42 @@
-/**
- * Counters that can be deleted, or expire after a time to live. This part carries out their operations and drops void counters
- * (deleted or expired ones) from the table.
- */
+/** Counters that can be deleted, or expire. This part chooses the instance for an addition, writes marks, and drops void instances. */
 
-import { StateError } from "../../../state/protocol/config/errors.ts";
+import { utf8Length } from "@hearsay/wire";
 import type { ReplicatedState } from "../../../state/protocol/replicated-state.ts";
-import { dropEveryMs } from "../table/counter-limits.ts";
-import { parseInstance } from "../table/counter-names.ts";
-import type { CounterTable } from "../table/counter-table.ts";
-import { DeletionRecords, decodeDeletion, encodeDeletion, watermarkKey } from "./counter-deletions.ts";
+import { CounterError } from "../table/counter-errors.ts";
+import { dropEveryMs, graceMs, maxCounterNameBytes, reuseMs } from "../table/counter-limits.ts";
+import { instanceIdOf, instanceName, largestTime } from "../table/counter-names.ts";
+import type { Instance, InstanceKey } from "../table/counter-remainders.ts";
+import { type CounterOptions, CounterTable } from "../table/counter-table.ts";
 import { CounterInstances } from "./counter-instances.ts";
-import { DropLag } from "./drop-lag.ts";
-import { ExactAllowance } from "./instance-times.ts";
+import type { CounterPool } from "./counter-pool.ts";
+import { instancesToForget } from "./forgetting.ts";
+import * as previous from "./previous-release.ts";
 
-/** How long the watermark stays a shared key: ms. The grace time of its instances ends earlier. */
-const watermarkKeptMs = 15 * 60_000;
+/** A deletion closes an older instance at once, so that the tallies of its former processes can be forgotten: ms. */
+const youngMs = 24 * 3600 * 1000;
+/** Least time between two searches of the whole table: ms. */
+const searchPauseMs = 1000;
 
 export class EndingCounters {
+  readonly table: CounterTable;
   readonly instances: CounterInstances;
-  readonly deletions: DeletionRecords;
-  readonly #allowance: ExactAllowance;
-  readonly #lag: DropLag;
   readonly #state: ReplicatedState;
+  readonly #pool: CounterPool;
   protected now = 0;
-  /** Number of the wall-clock interval of the last drop. */
-  #droppedIn = 0;
-  /** The highest watermark that was written to or read from the shared key. */
-  #sharedWatermark = 0;
+  /** Since when this node may lack deletions: wall-clock ms. 0: it is informed. */
+  #uninformedSince = 0;
+  /** Number of the wall-clock interval of the last sweep. */
+  #sweptIn = 0;
+  /** The record of deletions when it was last compared with the table, and the earliest time of the next comparison. */
+  #compared = { root: 0, nextAt: Number.NEGATIVE_INFINITY };
+  /** The counters that had ended at the last search of the table. They take no place. */
+  #ended = { counters: new Set<string>(), nextAt: Number.NEGATIVE_INFINITY };
 
-  /** @param members number of members that can create counters, this node included */
-  constructor(table: CounterTable, state: ReplicatedState, members: () => number = () => 1) {
+  constructor(options: CounterOptions, state: ReplicatedState, pool: CounterPool) {
     this.#state = state;
-    this.instances = new CounterInstances(
-      table,
-      (key) => state.getShared(key)?.value,
-      () => this.#wallMs,
-    );
-    this.deletions = new DeletionRecords(state);
-    this.#allowance = new ExactAllowance(table, members);
-    this.#lag = new DropLag(
-      this.instances,
-      () => this.#wallMs,
-      () => this.#highestWatermark,
-    );
-    table.isVoid = (name) => this.instances.isVoid(name);
-    table.mayReturn = (name) => this.#outlastsItsDeletion(name);
-    table.judge = this.#lag;
-    table.makeRoom = () => this.instances.dropExpired();
+    this.#pool = pool;
+    this.table = new CounterTable({ ...options, isVoid: (instance) => this.#isVoid(instance) });
+    this.instances = new CounterInstances(this.table, state, () => this.#wallMs);
   }
 
   /** Sets the time for the methods below: monotonic ms. To be called first on every input. */
@@ -59,73 +49,138 @@ export class EndingCounters {
    * @param ttlMs ms; applies if this call creates the counter
    */
   add(counter: string, amount: number, ttlMs: number | undefined): void {
-    const { instances } = this;
-    instances.table.add(instances.target(counter, ttlMs, this.#allowance), amount);
+    const { limits, remainders } = this.table;
+    const mayBeFull = remainders.counters.size >= limits.maxCounters && !this.instances.find(counter);
+    if (mayBeFull && this.#usedPlaces >= limits.maxCounters) {
+      const problem = `the limit of ${limits.maxCounters} counters has been reached`;
+      throw new CounterError("counters-full", `cannot create counter "${counter}": ${problem}`);
+    }
+    this.#uninformedSince = this.#pool.isInformed ? 0 : this.#uninformedSince || Math.floor(this.#wallMs);
+    this.table.add(this.#openInstance(counter, ttlMs)?.name ?? this.#newInstance(counter, ttlMs), amount);
+    this.#ended.counters.delete(counter);
   }
 
-  /** Deletes a counter. Returns whether it existed. Throws CounterError, StateError. */
-  delete(counter: string): boolean {
-    const ms = this.instances.deletionFor(counter);
-    if (ms === undefined) return false;
-    this.deletions.write(counter, ms, this.now);
+  /**
+   * Deletes a counter. Returns whether it existed. Throws CounterError, StateError.
+   * @param marks default: for all counts in this table. A mirror passes the marks for the counts that it has shown
+   */
+  delete(counter: string, marks = this.instances.marksFor(counter)): boolean {
+    if (marks.length === 0) return false;
+    if (this.#hasPreviousRelease) this.#writeRecord(counter);
+    else this.table.mark(counter, marks);
     return true;
   }
 
-  /** Whether the counter's deletion voids additions of this process that the table still holds. */
-  hasDeletedAdditions(counter: string): boolean {
-    const { table } = this.instances;
-    const deleted = table.instancesOf(counter).filter((name) => this.instances.isDeleted(name));
-    return deleted.some((name) => table.hasOwnTally(name));
-  }
-
-  /** The used share of the limit on counters. An expired counter frees its place on demand. */
+  /** The used share of the limit on counters, or of the limit on names if that is higher. */
   get counterUsage(): number {
-    const { table } = this.instances;
-    return table.countUnexpired(this.#wallMs) / table.limits.maxCounters;
+    const { limits, size } = this.table;
+    return Math.max(this.#usedPlaces / limits.maxCounters, size / limits.maxNames);
   }
 
-  /** Drops void counters, at most once in each interval of the wall clock. */
+  /** Drops void instances: once in each interval of the wall clock, and when another member has forgotten some. */
   sweep(): void {
-    this.#shareWatermark();
     const interval = Math.floor(this.#wallMs / dropEveryMs);
-    if (interval === this.#droppedIn) return;
-    // The previous interval recurs after a small correction of the clock, which cannot have dropped a live counter.
-    this.#lag.onInterval(interval < this.#droppedIn - 1);
-    this.#droppedIn = interval;
-    this.instances.table.drop();
+    if (interval !== this.#sweptIn) {
+      this.#sweptIn = interval;
+      if (this.#pool.isBridge && this.#pool.listsPreviousRelease)
+        previous.announcePreviousRelease(this.#state, this.now);
+      this.#forget(interval * dropEveryMs);
+      this.#drop();
+    }
+    const { tree, lines } = this.#state.deletionRecord;
+    if (this.now < this.#compared.nextAt || tree.root === this.#compared.root) return;
+    const holdsForgotten = lines.some(({ id }) => this.table.remainders.instances.has(id));
+    this.#compared = { root: tree.root, nextAt: holdsForgotten ? this.now + searchPauseMs : this.now };
+    if (holdsForgotten) this.#drop();
   }
 
-  /** Members whose tables differ would exchange them again and again, so all follow the highest watermark. */
-  #shareWatermark(): void {
-    const { instances } = this;
-    const stored = this.#state.getShared(watermarkKey)?.value;
-    const shared = decodeDeletion(stored);
-    // The watermark of a member with a fast clock waits for this node's clock, because it would void live counters.
-    if (shared > instances.watermark && shared <= this.#wallMs) {
-      instances.watermark = shared;
-      instances.table.drop();
-    }
-    try {
-      if (instances.watermark > (stored ? shared : this.#sharedWatermark))
-        this.#state.setShared(watermarkKey, encodeDeletion(instances.watermark), this.now, watermarkKeptMs);
-    } catch (error) {
-      // With a full shared map the tables differ until the grace time ends.
-      if (!(error instanceof StateError)) throw error;
-    }
-    this.#sharedWatermark = instances.watermark;
+  /** Throws StateError. */
+  #writeRecord(counter: string): void {
+    const born = this.instances.live(counter).at(-1)?.born;
+    if (born === undefined) return;
+    previous.writeRecord(this.#state, counter, Math.max(Math.floor(this.#wallMs), born), this.now);
+    this.#ended.counters.add(counter);
   }
 
-  /** Whether a deleted instance is still unexpired when the record of its deletion ends. */
-  #outlastsItsDeletion(name: string): boolean {
-    const { counter, end } = parseInstance(name);
-    return this.instances.isDeleted(name) && end > this.deletions.endOf(counter);
+  /** @param wallMs the start of the interval, so that all members write the same lines */
+  #forget(wallMs: number): void {
+    if (!this.#pool.seesAllZones || !this.#pool.isInformed || this.#hasPreviousRelease) return;
+    const forgotten = instancesToForget(this.table.remainders.instances.values(), wallMs);
+    const lines = forgotten.map(({ id }) => ({ id, ms: wallMs, count: 0 }));
+    if (lines.length > 0) this.#state.recordDeletions(lines, this.now);
+  }
+
+  #drop(): void {
+    this.table.drop((instance) => this.#isVoid(instance), this.#wallMs);
+    this.#ended = { counters: new Set(), nextAt: this.now };
+  }
+
+  /** Whether no member counts an instance any more. Members must drop the same expired instances, so the interval's start decides. */
+  #isVoid({ id, counter, born, end }: InstanceKey): boolean {
+    const now = this.#wallMs;
+    const isExpired =
+      end <= now && end <= Math.max(now - (now % dropEveryMs) - graceMs, previous.watermarkOf(this.#state));
+    return isExpired || this.#isForgotten(id) || born <= previous.recordedDeletion(this.#state, counter);
+  }
+
+  #isForgotten(id: string): boolean {
+    return this.#state.deletionRecord.get(id) !== undefined;
+  }
+
+  /** The instance that takes further additions. An uninformed node avoids older instances, which the pool may forget in its absence. */
+  #openInstance(counter: string, ttlMs: number | undefined): Instance | undefined {
+    const isSafe = ({ id, born }: Instance) => born >= this.#uninformedSince && !this.#isForgotten(id);
+    const undeleted = this.instances.find(counter, (instance) => instance.deletedAt === 0 && isSafe(instance));
+    if (undeleted) return undeleted;
+    const youngest = this.table.remainders.youngestOf(counter);
+    // A counter that does not exist takes the caller's time to live.
+    if (youngest === undefined || (youngest.remaining === 0 && ttlMs !== undefined)) return undefined;
+    const isOpen = this.#wallMs < Math.min(youngest.deletedAt + reuseMs, youngest.born + youngMs);
+    return isOpen && isSafe(youngest) && !this.#isVoid(youngest) ? youngest : undefined;
+  }
+
+  /** The name of a new instance. Throws CounterError "counter-name". */
+  #newInstance(counter: string, ttlMs: number | undefined): string {
+    const { remainders, size } = this.table;
+    const isTaken = (id: string) => remainders.instances.has(id) || this.#isForgotten(id);
+    const now = Math.floor(this.#wallMs);
+    const isRounded = size > previous.maxExactNames && this.#hasPreviousRelease;
+    const [first, last] = isRounded ? previous.stepAround(now, ttlMs) : [now, now];
+    const existing = this.instances.find(counter, ({ deletedAt }) => deletedAt === 0);
+    const end = existing?.end ?? last + Math.ceil(ttlMs ?? Number.POSITIVE_INFINITY);
+    const most = maxCounterNameBytes - instanceName("", now, end).length;
+    const hasRoomForTimes = utf8Length(counter) <= most;
+    if (end === Number.POSITIVE_INFINITY) {
+      const plain = { id: instanceIdOf(counter), counter, born: 0, end };
+      // A name with a NUL could be mistaken for an instance or a mark.
+      const isFree = this.#uninformedSince === 0 && !isTaken(plain.id) && !counter.includes("\0");
+      if ((isFree || !hasRoomForTimes) && !this.#isVoid(plain)) return counter;
+    }
+    if (!hasRoomForTimes)
+      throw new CounterError(
+        "counter-name",
+        `the counter name must be at most ${most} bytes long, received ${utf8Length(counter)} bytes`,
+      );
+    const latest = Math.max(remainders.youngestOf(counter)?.born ?? 0, previous.recordedDeletion(this.#state, counter));
+    let born = Math.max(first, this.#uninformedSince, latest + 1);
+    while (born < largestTime && isTaken(instanceIdOf(instanceName(counter, born, end)))) born++;
+    return instanceName(counter, born, end);
+  }
+
+  get #usedPlaces(): number {
+    const { counters } = this.table.remainders;
+    if (this.now >= this.#ended.nextAt) {
+      const ended = [...counters.keys()].filter((counter) => !this.instances.find(counter));
+      this.#ended = { counters: new Set(ended), nextAt: this.now + searchPauseMs };
+    }
+    return counters.size - this.#ended.counters.size;
+  }
+
+  get #hasPreviousRelease(): boolean {
+    return this.#pool.listsPreviousRelease || previous.isPreviousReleaseAnnounced(this.#state);
   }
 
   get #wallMs(): number {
     return this.#state.wallAt(this.now);
-  }
-
-  get #highestWatermark(): number {
-    return Math.max(this.instances.watermark, decodeDeletion(this.#state.getShared(watermarkKey)?.value));
   }
 }

@@ -10,7 +10,7 @@ export type CounterErrorCode =
    * or count in larger units.
    */
   | "counter-overflow"
-  /** The table has `maxCounters` counters already, or the pool has no room for another generation. */
+  /** The table has reached one of its `CounterLimits`. */
   | "counters-full"
   /** The writer's name or generation is invalid. */
   | "counter-writer"

@@ -107,17 +107,6 @@ export class CounterGeneration {
     });
   }
 
-  /**
-   * The part of `content` that the chosen counters contribute.
-   * @param names hashes by number of the counter
-   */
-  contentOfSome(isChosen: (counter: number) => boolean, names: readonly number[]): number {
-    let content = 0;
-    for (const tally of this.tallies.all())
-      if (isChosen(tally.counter)) content = (content + tallyChecksum(names[tally.counter]!, tally)) >>> 0;
-    return content;
-  }
-
   compact(): void {
     this.writer = "";
     // The key of the writer is forgotten, too.

@@ -1,8 +1,8 @@
 /** Limits shared by all parts of the counters. */
 
 export const maxCounterNameBytes = 128;
-/** The full life of a deletion's record: ms, 7 days. A member or state file that was away for longer brings the counter back. */
-export const deletionKeptMs = 7 * 24 * 3600 * 1000;
+/** Time after a deletion for which a young, lasting instance takes further additions: ms. */
+export const reuseMs = 5 * 60 * 1000;
 /** Interval between drops of void instances: ms. Each member drops them when its wall clock passes a multiple of it. */
 export const dropEveryMs = 60_000;
 /** Time that an expired instance stays in the table, hidden, since clocks may differ by 5 minutes: ms. */

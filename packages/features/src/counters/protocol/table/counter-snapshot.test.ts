@@ -50,12 +50,12 @@ describe("a snapshot", () => {
   });
 
   it("restores generations that were split into several pieces", () => {
-    const table = new CounterTable({ writer: "a", counterGeneration: 1, maxCounters: 20_000 });
+    const table = new CounterTable({ writer: "a", counterGeneration: 1 });
     for (let i = 0; i < 20_000; i++) table.add(`counter ${i}`, i + 1);
-    const back = new CounterTable({ writer: "a", counterGeneration: 2, maxCounters: 20_000 });
+    const back = new CounterTable({ writer: "a", counterGeneration: 2 });
     expect(back.restore(table.save())).toEqual({ refused: 0 });
     expect(back.checksums()).toEqual(table.checksums());
-    const small = new CounterTable({ writer: "a", counterGeneration: 2, maxCounters: 10 });
+    const small = new CounterTable({ writer: "a", counterGeneration: 2, maxNames: 10 });
     expect(small.restore(table.save()).refused).toBeGreaterThan(0);
     expect(small.names()).toEqual([]);
   });

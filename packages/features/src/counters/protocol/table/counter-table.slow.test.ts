@@ -40,7 +40,7 @@ describe("a counter", () => {
   });
 
   it("is refused beyond the maximum number, from the caller and from other members", () => {
-    const table = new CounterTable({ writer: "a", counterGeneration: 1, maxCounters: 1, maxGenerations: 3 });
+    const table = new CounterTable({ writer: "a", counterGeneration: 1, maxNames: 1, maxGenerations: 3 });
     table.add("x", 1);
     expect(() => table.add("y", 1)).toThrow(expect.objectContaining({ code: "counters-full" }));
     expect(table.merge(deltaBy("b", [["y", 1]]))).toBe("full");
@@ -271,8 +271,7 @@ describe("dropping counters", () => {
         }) as [CounterTable, CounterTable];
         for (let i = 0; i < 8; i++) compacted.compact(`w${i}`);
         for (const table of [open, compacted]) {
-          table.isVoid = (name) => gone.includes(name);
-          table.drop();
+          table.drop(({ counter }) => gone.includes(counter));
           for (const name of gone) expect(table.value(name)).toBe(0n);
         }
         expect(compacted.names()).toEqual(open.names());
@@ -296,8 +295,7 @@ it("a process whose only counter was removed counts on under a new generation, w
   send(table, other);
   const before = table.ownId;
   for (const each of [table, other]) {
-    each.isVoid = (name) => name === "old";
-    expect(each.drop()).toBe(1);
+    expect(each.drop(({ counter }) => counter === "old")).toBe(1);
     expect([each.names(), each.versionOf(before)]).toEqual([[], 0]);
   }
   expect(table.ownIds).toEqual([table.ownId]);

@@ -1,7 +1,6 @@
 /**
- * Replicated counters that every member can increment and decrement: a PN-counter (CRDT). For each generation of each
- * writer the table keeps the sums added and subtracted. The value of a counter is the sum over all generations. It is
- * exact once all changes have been received.
+ * The table of replicated counters: a PN-counter (CRDT). For each generation of each writer it keeps the sums added and subtracted.
+ * A deletion adds marks, which are tallies, too. `CounterRemainders` has the values that follow from both.
  *
  * A restarted process writes under a new generation. So it need not know its earlier counts, and late messages cannot
  * conflict with its new ones. Counts that a crashed process had neither sent nor saved are lost: see `save`.
@@ -14,19 +13,21 @@
  * scuttlebutt protocol (van Renesse et al. 2008).
  */
 import { utf8Length } from "@hearsay/wire";
-import { CounterError } from "./counter-errors.ts";
+import { CounterError, type CounterErrorCode } from "./counter-errors.ts";
 import { CounterGeneration, type GenerationDelta, generationId } from "./counter-generation.ts";
-import { maxWriterBytes } from "./counter-limits.ts";
-import { parseInstance } from "./counter-names.ts";
+import { maxCounterNameBytes, maxWriterBytes } from "./counter-limits.ts";
+import { instanceIdOf, markName, parseInstance, parseMark } from "./counter-names.ts";
 import { CounterNumbers } from "./counter-numbers.ts";
+import { CounterRemainders, type Instance, type InstanceKey } from "./counter-remainders.ts";
 import { decodeGenerations, encodeGenerations } from "./counter-snapshot.ts";
-import type { Tally } from "./counter-tallies.ts";
+import { type Counts, noCounts, type Tally } from "./counter-tallies.ts";
 import { GenerationBuckets } from "./generation-buckets.ts";
 import { keepLatest, separateVersions } from "./tally-versions.ts";
 
-const none: Tally = { plus: 0, minus: 0, version: 0 };
+const none: Tally = { ...noCounts, version: 0 };
 /** Maximum number of tallies in one piece of a saved file. */
 const savedAtOnce = 4_096;
+const tooManyNames = "too many counters were created or deleted recently; try again in a few minutes";
 
 /**
  * A table takes a sixteenth more from other members than its limits say. Members that fill the last places at the same time would
@@ -35,8 +36,10 @@ const savedAtOnce = 4_096;
 const withReserve = (limit: number) => limit + Math.floor(limit / 16);
 
 export interface CounterLimits {
-  /** Maximum number of counters, 1 ... 65,535. Default 16,384. */
+  /** Maximum number of existing counters. It limits no merge, because counts can arrive before their marks. Default 16,384. */
   readonly maxCounters: number;
+  /** Maximum number of names of instances and marks. Default 1,048,576. */
+  readonly maxNames: number;
   /** Maximum number of generations, compacted ones included. Default 1,048,576. */
   readonly maxGenerations: number;
 }
@@ -49,30 +52,21 @@ export interface CounterOptions extends Partial<CounterLimits> {
    * 4,096 plus 12 random bits are suitable: then no generation repeats, even if the clock is set back.
    */
   readonly counterGeneration: number;
+  /** Whether a merge refuses the tallies of an instance, because the pool has dropped it. Default: none is void. */
+  readonly isVoid?: (instance: InstanceKey) => boolean;
+}
+
+export interface Mark extends Counts {
+  readonly name: string;
 }
 
 /**
  * Result of merging a delta. "news": it contained changes. "known": it contained none. "own": it contains more of this
  * process's own generation than the process has written, so another process uses the same generation, or the delta is
  * forged; it was merged, and this process continues under a new generation. Refused without effect: "gap": the delta
- * starts above the version held; "full": no space for the generation or the counter.
+ * starts above the version held; "full": no space for the generation or a name.
  */
 export type MergeOutcome = "news" | "known" | "gap" | "full" | "own";
-
-/** Tallies that a generation has lost to a drop. `content`: their part of its content hash; 0 for tallies that a merge has refused. */
-export interface Removal {
-  readonly id: string;
-  readonly content: number;
-}
-
-/** Decides whether to repair a conflict: one version of a generation with different contents on two members. */
-export interface ConflictJudge {
-  /** @param names the void instances whose tallies were removed */
-  onRemoved(removals: readonly Removal[], names: readonly string[]): void;
-  /** A merge has restored a count that this table lacked in spite of its version. */
-  onRepaired(): void;
-  skipsRepair(id: string, theirContent: number): boolean;
-}
 
 export class CounterTable {
   readonly limits: CounterLimits;
@@ -82,26 +76,21 @@ export class CounterTable {
   #ownNumber: number;
   #ownIds: string[] = [];
   readonly #generations = new GenerationBuckets();
-  /** Whether an instance is refused from other members, because `drop` has removed it or would remove it. */
-  isVoid: (name: string) => boolean = () => false;
-  /** Whether an earlier copy of the table could bring back this void instance. */
-  mayReturn: (name: string) => boolean = () => true;
-  /** Undefined: each conflict is repaired at once. */
-  judge: ConflictJudge | undefined;
-  /** Called when the table is full. Returns whether it has dropped instances. */
-  makeRoom: () => boolean = () => false;
+  readonly remainders = new CounterRemainders();
+  readonly #isVoid: (instance: InstanceKey) => boolean;
   #dropCount = 0;
+  #repairs = 0;
   #tallyCount = 0;
-  /** How often counts were removed that an earlier copy of the table could bring back. */
-  erasures = 0;
-  readonly #numbers: CounterNumbers;
-  /** Values by number of the counter. */
-  readonly #totals: bigint[] = [];
-  /** `changes` when each counter was created. A generation that has not changed since has no tally of it. */
+  #erasures = 0;
+  readonly #numbers = new CounterNumbers();
+  /** By number of a name: the instance to which its tallies belong. */
+  readonly #instances: (Instance | undefined)[] = [];
+  /** By number of a name: `changes` when the name was added. A generation that has not changed since has no tally of it. */
   readonly #createdAt: number[] = [];
 
   /** Throws CounterError "counter-writer". */
-  constructor({ writer, counterGeneration, maxCounters = 16_384, maxGenerations = 2 ** 20 }: CounterOptions) {
+  constructor(options: CounterOptions) {
+    const { writer, counterGeneration, maxCounters = 16_384, maxNames = 2 ** 20, maxGenerations = 2 ** 20 } = options;
     const bytes = utf8Length(writer);
     if (bytes < 1 || bytes > maxWriterBytes)
       throw new CounterError(
@@ -113,8 +102,8 @@ export class CounterTable {
         "counter-writer",
         `the writer's generation must be an integer from 0 to 2^53 - 1, received ${counterGeneration}`,
       );
-    this.limits = { maxCounters: Math.min(maxCounters, 0xffff), maxGenerations };
-    this.#numbers = new CounterNumbers(withReserve(this.limits.maxCounters));
+    this.limits = { maxCounters, maxNames, maxGenerations };
+    this.#isVoid = options.isVoid ?? (() => false);
     this.writer = writer;
     this.#ownNumber = counterGeneration;
     this.#own = this.#admit(generationId(writer, counterGeneration), writer);
@@ -136,66 +125,72 @@ export class CounterTable {
   }
 
   /**
-   * Adds an integer; a negative one subtracts. Throws CounterError "counter-name", "counter-amount", "counter-overflow"
+   * Adds an integer to an instance; a negative one subtracts. Throws CounterError "counter-name", "counter-amount", "counter-overflow"
    * or "counters-full".
    */
-  add(counter: string, amount: number): void {
-    if (!Number.isSafeInteger(amount))
-      throw new CounterError(
-        "counter-amount",
-        `cannot add ${amount} to "${counter}": the amount must be a safe integer`,
-      );
-    const hasRoom = () => this.has(counter) || this.size < this.limits.maxCounters;
-    if (!hasRoom() && !(this.makeRoom() && hasRoom()))
-      throw new CounterError(
-        "counters-full",
-        `cannot create counter "${parseInstance(counter).counter}": the limit of ${this.limits.maxCounters} counters has been reached`,
-      );
-    const number = this.#numberOf(counter);
+  add(name: string, amount: number): void {
+    const refusal = (code: CounterErrorCode, why: string) =>
+      new CounterError(code, `cannot add ${amount} to "${parseInstance(name).counter}": ${why}`);
+    if (!Number.isSafeInteger(amount)) throw refusal("counter-amount", "the amount must be a safe integer");
     if (amount === 0) return;
-    const tally = this.#own.tallies.get(number) ?? none;
+    if (!this.has(name)) {
+      const bytes = utf8Length(name);
+      if (bytes < 1 || bytes > maxCounterNameBytes)
+        throw refusal(
+          "counter-name",
+          `the name must be 1 to ${maxCounterNameBytes} bytes long, received ${bytes} bytes`,
+        );
+      if (this.size >= this.limits.maxNames) throw refusal("counters-full", tooManyNames);
+    }
+    const tally = this.#tallyOf(this.#own, name);
     const side = amount < 0 ? "minus" : "plus";
     const sum = tally[side] + Math.abs(amount);
-    if (!Number.isSafeInteger(sum))
-      throw new CounterError(
-        "counter-overflow",
-        `cannot add ${amount} to "${parseInstance(counter).counter}": this process's total would exceed 2^53 - 1`,
-      );
-    const before = this.#own.checksum();
-    this.#own.version++;
-    this.#put(this.#own, number, { ...tally, [side]: sum, version: this.#own.version });
-    this.#generations.onChange(this.#own, before);
-    this.#totals[number]! += BigInt(amount);
+    if (!Number.isSafeInteger(sum)) throw refusal("counter-overflow", "this process's total would exceed 2^53 - 1");
+    this.#write(name, { ...tally, [side]: sum });
   }
 
-  /** Value as far as known here, exact at any size. 0 for an unknown counter. */
-  value(counter: string): bigint {
-    return this.#totals[this.#numbers.find(counter) ?? -1] ?? 0n;
+  /** The marks for all tallies of an instance that have a remainder. */
+  marksFor(instance: Instance): Mark[] {
+    const number = this.#numbers.find(instance.name)!;
+    return this.changedSince(this.#createdAt[number]!).flatMap(({ id, tallies }) => {
+      const { plus, minus } = tallies.get(number) ?? none;
+      return instance.hasRemainder(id, { plus, minus }) ? { name: markName(instance, id), plus, minus } : [];
+    });
   }
 
-  /** Names of all instances in the table, in the order of their numbers. */
+  /** Writes the marks of a counter's deletion. Throws CounterError "counters-full". */
+  mark(counter: string, marks: readonly Mark[]): void {
+    // Deletions may use the reserve, because they are the remedy for a full table.
+    if (this.size + marks.length > withReserve(this.limits.maxNames))
+      throw new CounterError("counters-full", `cannot delete counter "${counter}": ${tooManyNames}`);
+    for (const mark of marks)
+      if (!this.isVoid(mark.name)) this.#write(mark.name, highest(this.#tallyOf(this.#own, mark.name), mark));
+  }
+
+  /** Value of an instance as far as known here, exact at any size. 0 for an unknown one. */
+  value(name: string): bigint {
+    return this.instanceOf(name)?.value ?? 0n;
+  }
+
+  /** The instance to which the tallies of this name belong. */
+  instanceOf(name: string): Instance | undefined {
+    const number = this.#numbers.find(name);
+    return number === undefined ? undefined : this.#instances[number];
+  }
+
+  /** See `CounterOptions.isVoid`. */
+  isVoid(name: string): boolean {
+    return this.#isVoid(this.instanceOf(name) ?? { id: instanceIdOf(name), ...parseInstance(name) });
+  }
+
+  /** Names of all instances and marks, in the order of their numbers. */
   names(): readonly string[] {
     return this.#numbers.names();
   }
 
-  /** Names of the instances of one counter. */
-  instancesOf(counter: string): readonly string[] {
-    return this.#numbers.instancesOf(counter);
-  }
-
-  /** Number of instances in the table. */
+  /** Number of names. */
   get size(): number {
     return this.#numbers.size;
-  }
-
-  /** Number of instances that expire after this time: wall-clock ms. */
-  countUnexpired(wallMs: number): number {
-    return this.#numbers.countUnexpired(wallMs);
-  }
-
-  /** See `CounterNumbers.countDuplicates`. */
-  countDuplicates(wallMs: number): number {
-    return this.#numbers.countDuplicates(wallMs);
   }
 
   /** Number of tallies in all generations. */
@@ -203,41 +198,37 @@ export class CounterTable {
     return this.#tallyCount;
   }
 
-  /** The part of a generation's content hash that the instances which pass the test contribute. */
-  contentOfSome(id: string, test: (name: string) => boolean): number {
-    const isChosen = (number: number) => test(this.#numbers.nameOf(number));
-    return this.#generations.get(id)?.contentOfSome(isChosen, this.#numbers.hashes) ?? 0;
+  has(name: string): boolean {
+    return this.#numbers.find(name) !== undefined;
   }
 
-  /** Whether this process has added to an instance. */
-  hasOwnTally(name: string): boolean {
-    const number = this.#numbers.find(name) ?? -1;
-    return this.#ownIds.some((id) => this.#generations.get(id)?.tallies.get(number) !== undefined);
-  }
-
-  has(counter: string): boolean {
-    return this.#numbers.find(counter) !== undefined;
-  }
-
-  /** Whether the table has no counters. */
+  /** Whether the table has no instances and no marks. */
   get isEmpty(): boolean {
     return this.#numbers.size === 0;
   }
 
-  /** Contribution of a writer to a counter, without compacted generations. */
-  contribution(writer: string, counter: string): bigint {
-    const number = this.#numbers.find(counter) ?? -1;
-    let sum = 0n;
-    for (const counterGeneration of this.#generations.of(writer)) {
-      const tally = counterGeneration.tallies.get(number);
-      if (tally) sum += BigInt(tally.plus) - BigInt(tally.minus);
-    }
-    return sum;
+  /** The remainders of a writer in an instance, without compacted generations. */
+  contribution(writer: string, name: string): bigint {
+    const instance = this.instanceOf(name);
+    if (instance === undefined) return 0n;
+    return this.#generations
+      .of(writer)
+      .reduce((sum, one) => sum + instance.remainder(one.id, this.#tallyOf(one, name)), 0n);
   }
 
-  /** How often `drop` has removed counters. */
+  /** How often `drop` has removed instances. */
   get dropCount(): number {
     return this.#dropCount;
+  }
+
+  /** How often tallies were removed that an earlier copy of the table could bring back. */
+  get erasures(): number {
+    return this.#erasures;
+  }
+
+  /** How often a merge has restored a tally that this table lacked in spite of its generation's version. */
+  get repairs(): number {
+    return this.#repairs;
   }
 
   /** A generation, read-only but for its proofs. */
@@ -277,22 +268,25 @@ export class CounterTable {
   }
 
   /**
-   * Removes void instances, and generations that have no tallies left. All members have to do this at about the same
+   * Removes instances with their marks, and generations that have no tallies left. All members have to do this at about the same
    * time, since their checksums differ in the meantime. Returns the number of instances removed.
+   * @param wallMs an instance that has expired by this time cannot return from an earlier copy
    */
-  drop(): number {
-    const gone = this.names().filter((name) => this.isVoid(name));
-    if (gone.length === 0) return 0;
+  drop(isGone: (instance: Instance) => boolean, wallMs = 0): number {
+    const gone = new Set([...this.remainders.instances.values()].filter(isGone));
+    if (gone.size === 0) return 0;
     this.#dropCount++;
-    const numbers = new Set(gone.map((name) => this.#numbers.find(name)!));
-    if (gone.some(this.mayReturn)) this.erasures++;
-    const createdAt = [...numbers].reduce((first, number) => Math.min(first, this.#createdAt[number]!), this.changes);
+    if ([...gone].some(({ end }) => end > wallMs)) this.#erasures++;
+    const numbers = [...this.#instances.keys()].filter((number) => gone.has(this.#instances[number]!));
+    const createdAt = numbers.reduce((first, number) => Math.min(first, this.#createdAt[number]!), this.changes);
     const holders = this.changedSince(createdAt);
-    const removals = holders.flatMap((one) => this.#dropFrom(one, numbers) ?? []);
-    this.judge?.onRemoved(removals, gone);
+    const dropped = new Set(numbers);
+    for (const holder of holders) this.#dropFrom(holder, dropped);
     this.#generations.delete(holders.filter(({ tallies }) => tallies.size === 0));
-    for (const number of numbers) this.#numbers.remove(number);
-    return gone.length;
+    for (const instance of gone) this.remainders.remove(instance);
+    for (const number of numbers) this.#instances[number] = undefined;
+    this.#numbers.remove(numbers);
+    return gone.size;
   }
 
   /**
@@ -348,13 +342,11 @@ export class CounterTable {
     if (!known && this.#generations.size >= withReserve(this.limits.maxGenerations)) return "full";
     // Merge all tallies or none: if one were omitted while the version rose, it would never be sent again.
     const fresh = new Set(unknown.filter((name) => !refused.has(name)));
-    if (this.size + fresh.size > this.limits.maxCounters && this.makeRoom()) return this.merge(received);
-    if (this.size + fresh.size > withReserve(this.limits.maxCounters)) return "full";
+    if (this.size + fresh.size > withReserve(this.limits.maxNames)) return "full";
     if (!known && tallies.length === 0) return "known";
     const own = this.#own;
     const ownContent = own.content;
     const counterGeneration = known ?? this.#admit(delta.id, delta.writer);
-    if (refused.size > 0) this.judge?.onRemoved([{ id: delta.id, content: 0 }], [...refused]);
     if (!this.#mergeTallies(counterGeneration, delta)) return "known";
     if (!known) counterGeneration.tallies.trim();
     if (counterGeneration !== own) return "news";
@@ -382,11 +374,12 @@ export class CounterTable {
     const former = this.#generations.get(delta.id);
     const proofs = former?.proofs;
     if (former !== undefined) {
-      for (const { counter, plus, minus } of former.tallies.all())
-        this.#totals[counter]! += BigInt(minus) - BigInt(plus);
+      const before = former.checksum();
+      for (const { counter } of former.tallies.all()) this.#put(former, counter, none);
+      this.#generations.onChange(former, before);
       this.#tallyCount -= former.tallies.size;
       this.#generations.delete([former]);
-      this.erasures++;
+      this.#erasures++;
     }
     this.merge(delta);
     const present = this.#generations.get(delta.id);
@@ -445,20 +438,17 @@ export class CounterTable {
     let mayShareVersion = false;
     for (const received of tallies) {
       const number = this.#numberOf(received.counter);
-      const { plus, minus, version } = counterGeneration.tallies.get(number) ?? none;
+      const held = counterGeneration.tallies.get(number) ?? none;
       const isVersionNew = received.version > latest;
       // Known counts with a version that this node has passed are no news: a peer's `keepLatest` has raised that version.
-      if (received.plus <= plus && received.minus <= minus && !isVersionNew) continue;
+      if (received.plus <= held.plus && received.minus <= held.minus && !isVersionNew) continue;
       if (isVersionNew) latest = received.version;
       else mayShareVersion = true;
-      if (received.version <= counterGeneration.version && !this.isVoid(received.counter)) this.judge?.onRepaired();
-      const most = {
-        plus: Math.max(plus, received.plus),
-        minus: Math.max(minus, received.minus),
-        version: Math.max(version, received.version),
-      };
-      this.#put(counterGeneration, number, most);
-      this.#totals[number]! += BigInt(most.plus - plus - (most.minus - minus));
+      if (received.version <= counterGeneration.version && !this.isVoid(received.counter)) this.#repairs++;
+      this.#put(counterGeneration, number, {
+        ...highest(held, received),
+        version: Math.max(held.version, received.version),
+      });
       grew = true;
     }
     counterGeneration.version = Math.max(counterGeneration.version, to);
@@ -470,26 +460,52 @@ export class CounterTable {
     return grew;
   }
 
-  #put(counterGeneration: CounterGeneration, number: number, tally: Tally): void {
-    const { size } = counterGeneration.tallies;
-    counterGeneration.put(number, this.#numbers.hashes[number]!, tally);
-    this.#tallyCount += counterGeneration.tallies.size - size;
+  /** Replaces a tally of this process. */
+  #write(name: string, { plus, minus }: Counts): void {
+    const number = this.#numberOf(name);
+    const before = this.#own.checksum();
+    this.#put(this.#own, number, { plus, minus, version: ++this.#own.version });
+    this.#generations.onChange(this.#own, before);
   }
 
-  #dropFrom(counterGeneration: CounterGeneration, gone: ReadonlySet<number>): Removal | undefined {
+  #put(counterGeneration: CounterGeneration, number: number, tally: Tally): void {
+    const before = counterGeneration.tallies.get(number);
+    if (before === undefined) this.#tallyCount++;
+    counterGeneration.put(number, this.#numbers.hashes[number]!, tally);
+    const instance = this.#instances[number]!;
+    const mark = parseMark(this.#numbers.nameOf(number));
+    if (mark === undefined) this.remainders.onCounts(instance, counterGeneration.id, before ?? none, tally);
+    else if (tally === none) this.#setMark(instance, mark.generationId, this.#highestOf(number));
+    else this.#setMark(instance, mark.generationId, highest(instance.markOf(mark.generationId), tally));
+  }
+
+  #setMark(instance: Instance, generationId: string | undefined, mark: Counts): void {
+    if (generationId === undefined) instance.deletedAt = mark.plus;
+    else
+      this.remainders.onMark(instance, generationId, this.#tallyOf(this.generation(generationId), instance.name), mark);
+  }
+
+  /** The highest counts that any generation has under a name. */
+  #highestOf(number: number): Counts {
+    const holders = this.changedSince(this.#createdAt[number]!);
+    return holders.reduce((most, { tallies }) => highest(most, tallies.get(number) ?? none), noCounts);
+  }
+
+  #tallyOf(counterGeneration: CounterGeneration | undefined, name: string): Tally {
+    return counterGeneration?.tallies.get(this.#numbers.find(name) ?? -1) ?? none;
+  }
+
+  #dropFrom(counterGeneration: CounterGeneration, gone: ReadonlySet<number>): void {
     const before = counterGeneration.checksum();
-    const { id, content } = counterGeneration;
     const { size } = counterGeneration.tallies;
     counterGeneration.remove(gone, this.#numbers.hashes);
-    if (counterGeneration.tallies.size === size) return undefined;
+    if (counterGeneration.tallies.size === size) return;
     this.#tallyCount -= size - counterGeneration.tallies.size;
     keepLatest(counterGeneration);
     this.#generations.onChange(counterGeneration, before);
-    if (counterGeneration.tallies.size === 0) {
-      if (counterGeneration === this.#own) this.#startGeneration(counterGeneration.version);
-      this.#ownIds = this.#ownIds.filter((one) => one !== id);
-    }
-    return { id, content: (content - counterGeneration.content) >>> 0 };
+    if (counterGeneration.tallies.size > 0) return;
+    if (counterGeneration === this.#own) this.#startGeneration(counterGeneration.version);
+    this.#ownIds = this.#ownIds.filter((id) => id !== counterGeneration.id);
   }
 
   /**
@@ -516,13 +532,17 @@ export class CounterTable {
     return counterGeneration;
   }
 
-  /** Number of a counter, which is added if it is new. The caller has checked the limit. Throws on an invalid name. */
-  #numberOf(counter: string): number {
-    const known = this.#numbers.find(counter);
+  /** Number of a name, which is added if it is new. The caller has checked the limit. */
+  #numberOf(name: string): number {
+    const known = this.#numbers.find(name);
     if (known !== undefined) return known;
-    const number = this.#numbers.findOrAdd(counter)!;
-    this.#totals[number] = 0n;
+    const number = this.#numbers.add(name);
+    this.#instances[number] = this.remainders.onName(name);
     this.#createdAt[number] = this.changes;
     return number;
   }
+}
+
+function highest(a: Counts, b: Counts): Counts {
+  return { plus: Math.max(a.plus, b.plus), minus: Math.max(a.minus, b.minus) };
 }

@@ -1,11 +1,16 @@
 /** Storage for the tallies of one generation. */
 
 /** The contribution of one generation to one counter. */
-export interface Tally {
+export interface Counts {
   /** Sum of all additions, 0 ... 2^53 - 1. Never falls. */
   readonly plus: number;
   /** Sum of all subtractions, 0 ... 2^53 - 1. Never falls. */
   readonly minus: number;
+}
+
+export const noCounts: Counts = { plus: 0, minus: 0 };
+
+export interface Tally extends Counts {
   /** Version of the generation when this tally last changed. */
   readonly version: number;
 }

@@ -25,18 +25,17 @@ function copy(from: CounterTable, to: CounterTable, id: string, version: number,
 test("in any order of additions, deletions, drops and exchanges", () => {
   const property = fc.property(fc.array(step, { minLength: 30, maxLength: 80 }), (steps) => {
     const deleted = [0, 1, 2, 3].map(() => new Set<string>());
-    const tables = deleted.map((known, i) => {
-      const table = new CounterTable({ writer: `w${i}`, counterGeneration: 1 });
-      table.isVoid = (counter) => known.has(counter);
-      return table;
-    });
+    const tables = deleted.map(
+      (known, i) =>
+        new CounterTable({ writer: `w${i}`, counterGeneration: 1, isVoid: ({ counter }) => known.has(counter) }),
+    );
     const writer = tables[0]!;
     const { ownId } = writer;
     writer.add("a", 1);
     for (const one of steps) {
       if ("add" in one) writer.add(writer.isVoid(one.add) ? "b" : one.add, 1);
       else if ("hears" in one) deleted[one.hears]!.add(one.of);
-      else if ("drops" in one) tables[one.drops]!.drop();
+      else if ("drops" in one) tables[one.drops]!.drop(({ counter }) => deleted[one.drops]!.has(counter));
       else {
         const to = tables[one.to]!;
         copy(tables[one.from]!, to, ownId, one.isConflict ? 0 : to.versionOf(ownId), one.most);

@@ -2,13 +2,13 @@
 import { Rng } from "@hearsay/core";
 import type { Attestor } from "@hearsay/mesh/model/attestor";
 import { CounterSync, type CounterSyncSettings, type CounterSyncStats } from "../counter-sync.ts";
-import { type CounterLimits, CounterTable } from "../table/counter-table.ts";
+import { type CounterOptions, CounterTable } from "../table/counter-table.ts";
 
 export interface CounterNetOptions {
   readonly size: number;
   /** Probability that a packet is lost. */
   readonly loss?: number;
-  readonly limits?: Partial<CounterLimits>;
+  readonly table?: Partial<CounterOptions>;
   readonly settings?: Partial<CounterSyncSettings>;
   /** Signatures of a member. Default: none. */
   readonly attestor?: (name: string) => Attestor | undefined;
@@ -93,7 +93,7 @@ export class CounterNet {
     const serial = this.#generations++;
     // A process can raise its number. As with a wall clock, the number of its successor lies far above.
     const counterGeneration = serial < size ? serial : serial * 2 ** 32;
-    const table = new CounterTable({ writer: `n${at}`, counterGeneration, ...this.#options.limits });
+    const table = new CounterTable({ writer: `n${at}`, counterGeneration, ...this.#options.table });
     const { settings, attestor } = this.#options;
     const sync = new CounterSync(table, new Rng(serial), this.#now, settings, attestor?.(`n${at}`));
     sync.setPeers(Array.from({ length: size }, (_, i) => `n${i}`).filter((name) => name !== `n${at}`));
