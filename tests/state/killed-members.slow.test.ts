@@ -43,6 +43,21 @@ test("the keys of a member without a state file survive in the log of another me
   expect((await pool.restart(0)).shared.get("price")).toBe(5);
 });
 
+test.each(["zone", "all"] as const)("another member's reset and additions survive in the log (%s)", async (scope) => {
+  const inZone = { tags: { zone: "eu" }, levels: {} };
+  await using pool = await createTestPool({ disk: "memory", nodes: [{ ...inZone, stateFile }, inZone] });
+  const orders = (member: number) => pool.nodes[member]!.counter("orders", { scope });
+  await pool.until(orders(0).add(100));
+  await pool.until(() => orders(1).value() === 100n);
+  await orders(1).delete();
+  await orders(1).add(5);
+  await pool.until(() => orders(0).value() === 5n);
+  await pool.advance(1);
+  pool.crash(1);
+  await pool.restart(0);
+  expect(orders(0).value()).toBe(5n);
+});
+
 test("the deletion of a key that has not arrived survives", async () => {
   await using pool = await createTestPool({ disk: "memory", nodes: [{}, { stateFile }] });
   pool.partition([0], [1]);

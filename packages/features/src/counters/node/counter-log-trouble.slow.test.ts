@@ -66,6 +66,7 @@ async function begin() {
     now: () => performance.now(),
     problem: ({ message }) => problems.push(message),
     requireOwnership: () => {},
+    savedChanges: () => 0,
   });
   const add = (amount = 1) => {
     table.add(name, amount);
@@ -196,6 +197,7 @@ test("by the rules of Windows: created again, truncated after a full disk, and c
     now: () => performance.now(),
     problem: () => {},
     requireOwnership: () => {},
+    savedChanges: () => 0,
   }).close();
   expect([fs.statSync(path).size, problems.length]).toEqual([0, 2]);
 });

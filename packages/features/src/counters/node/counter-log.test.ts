@@ -29,6 +29,7 @@ const owner: LogOwner = {
   now: () => performance.now(),
   problem: ({ message }) => problems.push(message),
   requireOwnership: () => {},
+  savedChanges: () => 0,
 };
 
 async function begin(path = join(folder, `${++files}`)) {
@@ -61,6 +62,42 @@ test("the additions of one turn are written as one line, before their calls reso
   expect([seen.value("odd"), seen.value("even")]).toEqual([43n, 50n]);
   log.close();
   expect(lines()).toHaveLength(2);
+});
+
+test("received changes stay in the log until the state file has them, and a large fetch does not fill it", async () => {
+  const path = join(folder, `${++files}`);
+  const table = new CounterTable({ writer: "a", counterGeneration: 1 });
+  const peer = new CounterTable({ writer: "b", counterGeneration: 1 });
+  let [savedChanges, saved] = [0, table.save()];
+  const log = new CounterLog(path, table, { ...owner, savedChanges: () => savedChanges });
+  async function receive(name: string) {
+    peer.add(name, 1);
+    table.merge(peer.deltaOf(peer.ownId, table.versionOf(peer.ownId))!);
+    await log.commit();
+  }
+  await receive("early");
+  [savedChanges, saved] = [table.changes, table.save()];
+  await receive("late");
+  table.add("forgotten", 1);
+  await log.commit();
+  table.drop(({ counter }) => counter === "forgotten");
+  await receive("last");
+  expect(readFileSync(path, "utf8")).not.toMatch(/early|forgotten/);
+  const next = new CounterTable({ writer: "a", counterGeneration: 2 });
+  next.restore(saved);
+  for (const line of (await readCounterLog(path, realDisk)).generations) next.merge(line);
+  expect(next.names()).toEqual(["early", "late", "last"]);
+
+  const tallies = Array.from({ length: 100 }, (_, i) => ({
+    counter: `${i}`.repeat(60),
+    plus: 1,
+    minus: 0,
+    version: i + 1,
+  }));
+  for (let i = 0; i < 500; i++) table.merge({ id: `${i}`.padStart(16, "0"), writer: "", from: 0, to: 100, tallies });
+  await log.commit();
+  expect(statSync(path).size).toBeLessThan(4.1 * 2 ** 20);
+  log.close();
 });
 
 test("closing writes pending additions; a new run begins with an empty log", async () => {

@@ -1,6 +1,6 @@
 /**
- * The counter log, `stateFile` with `.log` appended: the additions to counters of this run. Each line contains the totals up to
- * a version, so lines can be read twice, and a truncated file is readable.
+ * The counter log, `stateFile` with `.log` appended: the additions and marks of this run, and those received since the last save. Each line
+ * contains the totals up to a version, so lines can be read twice, and a truncated file is readable.
  *
  * All additions of one turn of the event loop are written as one line, synchronously and before the turn ends, so before any
  * other member can receive them. Otherwise a process that was killed in between would restart with lower totals than the other
@@ -16,6 +16,7 @@ import type { SavedGeneration, SavedTable } from "../../state/node/store/generat
 import { generationLine, parseGenerationLine } from "../../state/node/store/generation-lines.ts";
 import { readWhole, stateFileError } from "../../state/node/store/state-file.ts";
 import type { LoadedLog, LogFormat, LogOwner, TableLog } from "../../state/node/store/table-log.ts";
+import { ReceivedLines } from "./received-lines.ts";
 
 /** Largest file: bytes. */
 const MAX_FILE_BYTES = 64 * 1024 * 1024;
@@ -74,6 +75,10 @@ export class CounterLog implements TableLog {
    * identity.
    */
   #written = new Map<string, number>();
+  readonly #received: ReceivedLines;
+  /** The table's `changes` at the last write, and its `erasures` at the last compaction. */
+  #changes = 0;
+  #erasures = 0;
   #compactAt = COMPACT_AT_BYTES;
   #lookAt = 0;
   /** The write that is planned for the end of this turn. */
@@ -92,6 +97,7 @@ export class CounterLog implements TableLog {
     this.#path = path;
     this.#table = table;
     this.#owner = owner;
+    this.#received = new ReceivedLines(table, () => owner.savedChanges());
     this.#rewrite();
   }
 
@@ -132,12 +138,13 @@ export class CounterLog implements TableLog {
       throw error;
     }
     this.#troubles.clear();
-    if (this.#bytes >= this.#compactAt) this.#compact();
+    // The log must not bring back counts whose deletion the pool has forgotten.
+    if (this.#bytes >= this.#compactAt || this.#erasures !== this.#table.erasures) this.#compact();
   }
 
   /** Appends the additions since the last write. */
   #write(): void {
-    const lines = this.#lines(this.#written);
+    const lines = this.#lines(this.#written, this.#changes);
     if (this.#file === undefined) throw new Error("the log cannot be reopened");
     try {
       if (this.#bytes + lines.length > MAX_FILE_BYTES) throw new Error("the log is full and could not be compacted");
@@ -195,6 +202,7 @@ export class CounterLog implements TableLog {
    * Compacts the log. After a failure the old file is complete; the problem is reported, and the next attempt follows later.
    */
   #compact(): void {
+    this.#erasures = this.#table.erasures;
     try {
       this.#rewrite();
     } catch (error) {
@@ -205,7 +213,7 @@ export class CounterLog implements TableLog {
 
   /** Replaces the log by a compacted one. The old file remains until the new one is complete. */
   #rewrite(): void {
-    const lines = this.#lines(new Map());
+    const lines = this.#lines(new Map(), 0);
     const before = this.#file?.stat(exact);
     // Closed first, because Windows does not replace an open file.
     this.#closeFile();
@@ -232,14 +240,17 @@ export class CounterLog implements TableLog {
 
   /** Records that all additions until now are in the file. */
   #note(): void {
+    this.#changes = this.#table.changes;
     this.#written.clear();
     for (const id of this.#table.ownIds) this.#written.set(id, this.#table.versionOf(id));
   }
 
-  /** The lines with all additions since these versions. */
-  #lines(known: ReadonlyMap<string, number>): Buffer {
+  /** The lines with this process's changes since these versions, and the received ones since the table's `changes`. */
+  #lines(known: ReadonlyMap<string, number>, changes: number): Buffer {
     const deltas = this.#table.ownIds.map((id) => this.#table.deltaOf(id, known.get(id) ?? 0));
-    return Buffer.from(deltas.map((delta) => (delta ? generationLine(delta) : "")).join(""));
+    return Buffer.from(
+      deltas.map((delta) => (delta ? generationLine(delta) : "")).join("") + this.#received.since(changes),
+    );
   }
 
   /** Reports a problem. A lasting one is reported once. */

@@ -47,7 +47,7 @@ test.each(scopes)("each call reaches the counters of its scope, unless it adds 0
 
 test("an addition resolves when it is in the log of the state file", async () => {
   let written = () => {};
-  const { api } = setUp({ counted: () => new Promise<void>((resolve) => (written = resolve)) });
+  const { api } = setUp({ logAll: () => new Promise<void>((resolve) => (written = resolve)) });
   let isDone = false;
   const added = api
     .counter("n")

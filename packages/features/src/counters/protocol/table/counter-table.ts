@@ -338,12 +338,12 @@ export class CounterTable {
     const tallies = received.tallies.filter(({ counter }) => !refused.has(counter));
     const delta = { ...received, tallies };
     const known = this.#generations.get(delta.id);
+    if (!known && tallies.length === 0) return "known";
     if (delta.from > (known?.version ?? 0)) return "gap";
     if (!known && this.#generations.size >= withReserve(this.limits.maxGenerations)) return "full";
     // Merge all tallies or none: if one were omitted while the version rose, it would never be sent again.
     const fresh = new Set(unknown.filter((name) => !refused.has(name)));
     if (this.size + fresh.size > withReserve(this.limits.maxNames)) return "full";
-    if (!known && tallies.length === 0) return "known";
     const own = this.#own;
     const ownContent = own.content;
     const counterGeneration = known ?? this.#admit(delta.id, delta.writer);
@@ -475,6 +475,7 @@ export class CounterTable {
     const instance = this.#instances[number]!;
     const mark = parseMark(this.#numbers.nameOf(number));
     if (mark === undefined) this.remainders.onCounts(instance, counterGeneration.id, before ?? none, tally);
+    // `replace` withdraws a mark, which may have been the highest.
     else if (tally === none) this.#setMark(instance, mark.generationId, this.#highestOf(number));
     else this.#setMark(instance, mark.generationId, highest(instance.markOf(mark.generationId), tally));
   }

@@ -88,6 +88,9 @@ export class StateStore {
   #mayLook = false;
   readonly #closing = new AbortController();
   #savedChecksum = "";
+  /** The `changes` of the counters at the start of the last successful save, and at the last drain. */
+  #savedChanges = 0;
+  #drainedChanges = 0;
   /** Time of the restored files: wall-clock ms. */
   #savedMs = 0;
   #chain: Promise<void> = Promise.resolve();
@@ -165,10 +168,14 @@ export class StateStore {
     ),
   );
 
-  /** Logs the changes that no call waits for, such as the keys of other members. After a failure, the next save has them. */
+  /** Logs the changes that no call waits for, such as the keys and counts of other members. After a failure, the next save has them. */
   onDrained(): void {
-    if (this.#restored?.keyLog.unsaved.isEmpty !== false) return;
-    if (this.#hasFiles && !this.#failure) this.logKeys().catch(() => {});
+    if (!this.#restored || !this.#hasFiles || this.#failure) return;
+    const { counters, keyLog } = this.#restored;
+    if (this.#tableLog && counters.changes !== this.#drainedChanges) {
+      this.#drainedChanges = counters.changes;
+      this.logAll().catch(() => {});
+    } else if (!keyLog.unsaved.isEmpty) this.logKeys().catch(() => {});
   }
 
   /**
@@ -286,6 +293,7 @@ export class StateStore {
         now: () => this.#time.now(),
         problem: (error) => this.#report(error),
         requireOwnership: () => this.#requireFiles(),
+        savedChanges: () => this.#savedChanges,
       });
     });
   }
@@ -439,6 +447,7 @@ export class StateStore {
   async #write(): Promise<void> {
     const { state, counters, keyLog, history } = this.#restored!;
     const checksum = this.#checksum();
+    const { changes } = counters;
     const save = async () => {
       if (!this.#checkFiles()) throw cannotWrite(this.#path, new FilesTaken());
       const saved = { generation: this.#generation(), savedMs: this.#fileMs(), shared: state.saveShared() };
@@ -452,6 +461,7 @@ export class StateStore {
     };
     await writing(keyLog.path, () => keyLog.during(save));
     this.#savedChecksum = checksum;
+    this.#savedChanges = changes;
     this.#failure = undefined;
     this.#retryAt = Number.NEGATIVE_INFINITY;
     if (history.size > 0 && !this.#hadHistory) this.#warnOfHistory(history.path);

@@ -30,6 +30,8 @@ export interface LogOwner {
   problem(error: NodeError): void;
   /** Throws if another node has taken over the files. */
   requireOwnership(): void;
+  /** The table's `changes` up to which the state file has the table. */
+  savedChanges(): number;
 }
 
 /** The log of this run. Its methods throw the system's errors. */
