@@ -21,9 +21,11 @@ function endOfWait(before: JoinProgress, awaitsProof: (now: number) => boolean) 
     list: { data: [], holders: () => [] },
     emit: ({ isComplete }: { isComplete: boolean }) => ends.push({ at: now, isComplete }),
   } as unknown as Extensions);
-  sync.begin(() => (now < 8000 ? before : "settled"), now);
+  const join = { progress: before, holdsBack: () => false };
+  sync.begin(join, now);
   for (; now < 30_000; now += 100) {
     identity.holdsBackMembers = awaitsProof(now);
+    if (now >= 8000) join.progress = "settled";
     sync.review(now);
   }
   return ends;

@@ -19,11 +19,22 @@ export const readyAloneReason: HealthReason = {
     "if other members are running, open the gossip port for TCP and UDP before they stop, or their shared data will be lost",
 };
 
+/** The remedy for a node that is among its own seeds, while all other seeds are down. */
+function strandedRemedy(isReadyAlone: boolean): string {
+  const remedy =
+    "this node is a seed, and stays unready because the other seeds may have the pool's data: start one of them, or open its " +
+    "port for TCP and UDP; to begin a new pool without them, remove them from the seeds";
+  return isReadyAlone ? remedy : `${remedy}, or set readyAlone in createNode`;
+}
+
 interface JoinHost {
   readonly isLazy: boolean;
+  readonly isReadyAlone: boolean;
   hasSeeds(): boolean;
   /** Whether the node has never been in a pool with other members during this run. */
   isNew(): boolean;
+  /** See `SeedWait`. */
+  isExpecting(): boolean;
 }
 
 export class FirstJoin {
@@ -41,7 +52,8 @@ export class FirstJoin {
 
   get state(): JoinState {
     const state: JoinState = this.#host.isNew() ? (this.#decision ?? this.#latest) : { is: "joined" };
-    return this.#host.hasSeeds() || state.is === "gave-up" ? state : { is: "no-seeds" };
+    if (!this.#host.hasSeeds() && state.is !== "gave-up") return { is: "no-seeds" };
+    return state.is === "first" && this.#host.isExpecting() ? { is: "expecting" } : state;
   }
 
   /** Whether the latest round has ended without a failure that prevents readiness. */
@@ -61,7 +73,9 @@ export class FirstJoin {
     // A name without an address belongs to a member that has never started. An address that does not let this node in belongs
     // to its pool. If the seeds lead only to this node, it is the first member.
     const error = round.refusal ?? (leadsHere ? undefined : round.failures[0]?.error);
-    this.#latest = error === undefined ? { is: "first" } : { is: "failed", error };
+    const isStranded = leadsHere && round.failures.every(({ cause }) => cause !== "rejected");
+    const remedy = isStranded ? strandedRemedy(this.#host.isReadyAlone) : undefined;
+    this.#latest = error === undefined ? { is: "first" } : { is: "failed", error, remedy };
   }
 
   /** Applies `readyAlone` after a round at all seeds. Returns whether the node gives up now. */

@@ -1,6 +1,7 @@
 /** Resolves and dials the targets of one join, and collects the failures. A target is an address, a name, a range of ports, or the program's seed function. */
 
 import { type Endpoint, formatEndpoint } from "@hearsay/core";
+import { isLoopback } from "../network/advertise.ts";
 import { type ResolveContext, resolveTarget } from "../network/resolve.ts";
 import { parseTarget, seedFunction } from "../network/target.ts";
 import { checkSeeds } from "../options/address-options.ts";
@@ -49,6 +50,8 @@ export class JoinTargets {
   readonly found = new Set<string>();
   /** The first failure of an address that was dialled. */
   refusal: string | undefined;
+  /** Whether all addresses of the targets are on loopback. */
+  isOnLoopback = true;
   readonly #wanted: (to: Endpoint) => boolean;
   readonly #dial: (to: Endpoint) => Promise<void>;
   /** The wanted addresses so far, as text. */
@@ -147,6 +150,7 @@ export class JoinTargets {
     const target = parseTarget(text);
     const last = "lastPort" in target ? target.lastPort : undefined;
     for (const { address, port: first } of endpoints) {
+      this.isOnLoopback &&= isLoopback(address);
       const range = {
         text: `${formatEndpoint({ address, port: first })}-${last}`,
         first,

@@ -23,6 +23,7 @@ import { ReferredJoins } from "./referred-join.ts";
 import { Rejoiner, type RememberedPool } from "./rejoin.ts";
 import { reachedAddress } from "./return-path.ts";
 import { type Joined, SeedRounds } from "./seed-rounds.ts";
+import { SeedWait } from "./seed-wait.ts";
 import { SetupWarnings } from "./setup-warnings.ts";
 
 /** One attempt to join the addresses of some targets. With `replays`, each join also requests the peer's recent user events. */
@@ -52,6 +53,7 @@ export class PoolFinder {
   readonly #rejoiner: Rejoiner | undefined;
   readonly #referred: ReferredJoins;
   readonly #firstJoin: FirstJoin;
+  readonly #wait: SeedWait;
   /** Aborts DNS queries when the engine closes. */
   readonly #lifetime = new AbortController();
   /** Set while `Engine.start` waits for the first round. */
@@ -70,8 +72,11 @@ export class PoolFinder {
     this.#options = options;
     const { swim, binding, settings, platform } = options;
     const { scheduler } = platform;
+    this.#wait = new SeedWait(scheduler.time, swim, () => options.onSeedsTried?.());
     this.#firstJoin = new FirstJoin({
       isLazy: settings.lazySeeds,
+      isReadyAlone: settings.readyAlone === true,
+      isExpecting: () => this.#wait.isRunning,
       hasSeeds: () => this.#seeds.targets.length > 0,
       isNew: () => this.#isNew,
     });
@@ -131,6 +136,7 @@ export class PoolFinder {
       hasKey: options.hasKey,
       endpoints: () => this.#ownEndpoints(),
       seedFailures: () => this.#seeds.blockingFailures,
+      joinState: () => this.state,
       unmetPort: () => (this.#isNew && this.#seeds.targets.length === 0 ? settings.takenPort : undefined),
       warn: (code, message) => options.warn?.(code, message),
     });
@@ -183,7 +189,14 @@ export class PoolFinder {
     if (isJoining(state)) return "unjoined";
     // Gossip may name some members before a seed has sent the whole list.
     if (state.is !== "no-seeds" && !this.#hasJoinResult) return "searching";
-    return this.#rejoiner?.isFirstRound && this.#options.swim.aliveCount <= 1 ? "searching" : "settled";
+    const isAlone = this.#options.swim.aliveCount <= 1;
+    if (this.#wait.isRunning) return isAlone ? "searching" : "expecting";
+    return this.#rejoiner?.isFirstRound && isAlone ? "searching" : "settled";
+  }
+
+  /** See `SeedWait`. */
+  holdsBack(member: Endpoint): boolean {
+    return this.#wait.holdsBack(member);
   }
 
   /** Called when the protocol machine has started. */
@@ -231,6 +244,7 @@ export class PoolFinder {
   /** Called when the node leaves. No further round begins. */
   stop(): void {
     this.#seeds.stop();
+    this.#wait.stop();
     this.warnings.stop();
     this.#rejoiner?.stop();
   }
@@ -239,6 +253,7 @@ export class PoolFinder {
   close(): void {
     this.#lifetime.abort();
     this.#seeds.stop();
+    this.#wait.stop();
     this.#rejoiner?.stop();
     this.address.close();
     this.warnings.stop();
@@ -268,7 +283,7 @@ export class PoolFinder {
         break;
       case "member-leave":
       case "member-failed":
-        this.#seeds.onMemberGone();
+        this.#seeds.onMemberGone(event.member.endpoint);
         this.#seeds.update();
         break;
       case "dropped":
@@ -298,7 +313,10 @@ export class PoolFinder {
     const own = this.#ownAddresses();
     const all = new JoinTargets(round.is === "seeds" ? round.wanted : () => true, async (to) => {
       const error = await this.#referred.join(to, (address) => this.#exchange(round, address));
-      if (error === undefined && !this.#hasJoinResult && !own.has(formatEndpoint(to))) this.#onJoinResult();
+      if (error === undefined && !this.#hasJoinResult && !own.has(formatEndpoint(to))) {
+        if (this.#includesSeed(round) && !this.#engine.isEnding) this.#wait.onAnswered(all);
+        this.#onJoinResult();
+      }
       if (error === undefined) answered.push(to);
       else if (!this.#isAtCurrentSeeds(round) || !isOtherProgram(this.#options.settings.label, error.code))
         all.onFailed(to, error);
@@ -307,10 +325,12 @@ export class PoolFinder {
     await all.resolve(round.targets, this.#resolveContext());
     if (this.#engine.closed) throw closedError();
     if (this.#isAtCurrentSeeds(round)) this.#seedRound = all;
+    const leadsHere = [...own].some((address) => all.found.has(address));
+    if (this.#includesSeed(round) && !this.#engine.isEnding) this.#wait.onResolved(all, leadsHere);
     await all.finish();
     if (answered.length > 0 && !this.#engine.isEnding) this.#engine.run((now) => this.#options.joined(now));
     this.#wasMember ||= answered.some((to) => !own.has(formatEndpoint(to)));
-    if (this.#includesSeed(round)) this.#afterSeedsTried(round, all, own);
+    if (this.#includesSeed(round)) this.#afterSeedsTried(round, all, leadsHere);
     return { failures: all.failures, answered };
   }
 
@@ -329,9 +349,8 @@ export class PoolFinder {
     return targets.some((target) => this.#seeds.targets.includes(target));
   }
 
-  /** @param own this node's addresses when the round began */
-  #afterSeedsTried(round: Round, all: JoinTargets, own: ReadonlySet<string>): void {
-    const leadsHere = [...own].some((address) => all.found.has(address));
+  /** @param leadsHere one of the seeds is this node */
+  #afterSeedsTried(round: Round, all: JoinTargets, leadsHere: boolean): void {
     this.#firstJoin.onRound(all, leadsHere);
     const { settings, swim } = this.#options;
     const mayGiveUp = settings.readyAlone && this.#isAtCurrentSeeds(round);

@@ -9,6 +9,7 @@ import { NO_DESCRIPTOR } from "../network/system-words.ts";
 import type { Scheduler, TimerHandle } from "../time/scheduler.ts";
 import { readyAloneReason } from "./first-join.ts";
 import { isKeyMismatch } from "./join-failure.ts";
+import { describeJoin, type JoinState } from "./join-state.ts";
 import type { SeedFailure } from "./join-targets.ts";
 
 /** Time after the start at which the seeds are judged: ms. A seed that starts 20 s late has been reached by then. */
@@ -25,6 +26,7 @@ interface SetupHost {
   endpoints(): readonly Endpoint[];
   /** The failures of seeds that keep this node from its pool. */
   seedFailures(): readonly SeedFailure[];
+  joinState(): JoinState;
   /** The taken port of its range, if this node has no seeds and has met no member. */
   unmetPort(): number | undefined;
   /** Emits a process warning, unless the program has a logger. */
@@ -117,10 +119,17 @@ export class SetupWarnings {
     this.#host.warn("HEARSAY_SEEDS_MISSING", message);
   }
 
-  /** A logger has received each failure already. */
+  /** A logger has received each failure already, and lacks only the remedy for a seed whose other seeds are down. */
   #checkSeeds(): void {
     const failures = this.#host.seedFailures();
     if (failures.length === 0 || this.#hasWarnedOfLoopbackRule) return;
+    const state = this.#host.joinState();
+    if (state.is === "failed" && state.remedy) {
+      const message = `this node has not found its pool and is still trying: the seed ${describeJoin(state)}`;
+      this.#host.conditions.warn("seeds-down", "", {}, message);
+      this.#host.warn("HEARSAY_NO_SEED", message);
+      return;
+    }
     const code = failures.some(({ cause }) => cause === "rejected") ? "HEARSAY_SEED_MISMATCH" : "HEARSAY_NO_SEED";
     this.#host.warn(code, `this node has not found its pool and is still trying: ${this.explain(failures)}`);
   }
