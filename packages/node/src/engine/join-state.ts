@@ -24,7 +24,8 @@ export type JoinState =
   | { readonly is: "joined" };
 
 /** Whether the node waits for a seed to let it in, or for its pool to find it. Such a node is not ready. */
-export const isJoining = ({ is }: JoinState): boolean => is === "lazy" || is === "trying" || is === "expecting" || is === "failed";
+export const isJoining = ({ is }: JoinState): boolean =>
+  is === "lazy" || is === "trying" || is === "expecting" || is === "failed";
 
 /** The cause of a node's wait, for messages. */
 export function describeJoin(state: JoinState): string {

@@ -105,3 +105,15 @@ test("a referral during a failing round ends the next pause, and only that one",
   plan.done(30);
   expect(plan.deadline).toBe(530);
 });
+
+test.each([32, 100, 1000])("a lost seed gets 10 to 22 attempts a second from a pool of %i members", (aliveCount) => {
+  const firstAttempts = Array.from({ length: aliveCount }, (_, member) => {
+    const plan = new SeedPlan({ random: () => member / aliveCount, lookIntervalMs: 600_000 });
+    plan.connected(0);
+    plan.retrySoon(0, aliveCount);
+    return plan.deadline;
+  });
+  const inOneSecond = firstAttempts.filter((at) => at < 2500).length;
+  expect(inOneSecond).toBeGreaterThanOrEqual(10);
+  expect(inOneSecond).toBeLessThanOrEqual(22);
+});

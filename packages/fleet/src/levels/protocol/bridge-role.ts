@@ -34,6 +34,11 @@ export class BridgeRole {
     this.#settledAt = now + settleMs;
   }
 
+  /** Ends the time in which this node joins its zone. */
+  settle(now: number): void {
+    this.#settledAt = Math.min(this.#settledAt, now);
+  }
+
   /**
    * Compares the role with the choice. Returns whether the role has changed.
    * @param others living members of the zone that can be bridges
