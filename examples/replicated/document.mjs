@@ -34,7 +34,7 @@ export async function openDocument(node, name, onError = console.error) {
 
   // The subscription comes first, so that no update falls between the replies and the channel.
   await updates.ready;
-  // A restarted seed opens the document alone, and its pool finds it later.
+  // A member that joins later, as after a partition, may have updates that this copy lacks.
   const onJoin = (member) => repairFrom(member.name);
   node.on("member-join", onJoin);
   // `alive()` omits a member that has begun to stop, which may have the last copy.

@@ -65,6 +65,18 @@ test.each<[number, Ending, number]>([
   expect(pool.nodes.map((node) => node.alive().length)).toEqual(Array(size).fill(size - 1));
 });
 
+test("the answer of a seed that is still leaving does not end the search for it", async () => {
+  const pool = await poolWithSeed(2);
+  for (const downMs of [40_000, 45_000, 50_000]) {
+    const left = pool.nodes[0]!.leave();
+    await pool.until(() => pool.nodes[1]!.members().some(({ status }) => status === "left"));
+    pool.pause(0, "1200ms");
+    await pool.until(left);
+    await pool.advance(downMs);
+    expect(await pool.until(modeWhenReady(await pool.restart(0, { wait: false })))).toBe("maintenance");
+  }
+});
+
 test("a seed that reaches itself through an alias waits, too", async () => {
   const pool = await poolWithSeed(3, ALIAS);
   await stopSeed(pool, "leave");

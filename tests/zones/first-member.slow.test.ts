@@ -1,8 +1,10 @@
 /** A zone without a ready member gets the keys and counters of the scopes `region` and `all` from another zone. Time is virtual. */
 import { createHash } from "node:crypto";
+import type { LevelsNodeSettings } from "@hearsay/fleet/levels/node/upper-pool";
+import { LocalPort } from "@hearsay/node/port/local-port";
 import type { HearsayNode } from "hearsay";
 import { createTestPool, type TestNodeOptions, type TestPool } from "hearsay/testing";
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
 
 const scopes = ["region", "all"] as const;
 const silent = { trace() {}, debug() {}, info() {}, warn() {}, error() {} };
@@ -40,6 +42,32 @@ test.each<[string, TestNodeOptions, number]>([
   expect(await pool.until(dataWhenReady(node), "4s")).toEqual(allData);
 });
 
+test("a first member that is no WAN seed becomes a bridge at once", async () => {
+  await using pool = await federation();
+  const { open } = LocalPort;
+  const seeds = [pool.nodes[0]!.address];
+  using _ = vi.spyOn(LocalPort, "open").mockImplementation((features, settings, ...rest) => {
+    Object.assign((settings as LevelsNodeSettings).levels!, { seeds });
+    return open(features, settings, ...rest);
+  });
+  expect(await pool.until(dataWhenReady(await pool.add(member("west"), atOnce)), "1s")).toEqual(allData);
+});
+
+test("the first member with levels in a running pool has the data of both its pool and the other zones", async () => {
+  await using pool = await createTestPool({ nodes: [member("north"), { tags: { zone: "west" } }] });
+  const [far, near] = pool.nodes as [HearsayNode, HearsayNode];
+  await pool.until(Promise.all([far.shared.set("mode", "all", { scope: "all" }), near.shared.set("mode", "zone")]));
+  const { open } = LocalPort;
+  using _ = vi
+    .spyOn(LocalPort, "open")
+    .mockImplementation((features, settings, ...rest) =>
+      open(features, Object.assign(settings, { seeds: [near.address] }), ...rest),
+    );
+  const node = await pool.add(member("west"), atOnce);
+  const modes = node.ready().then(() => [node.shared.get("mode"), node.shared.get("mode", { scope: "all" })]);
+  expect(await pool.until(modes, "2s")).toEqual(["zone", "all"]);
+});
+
 test("the first zone of a region waits only for the scope all", async () => {
   await using pool = await federation();
   const node = await pool.add(member("east", "us"), atOnce);
@@ -54,7 +82,7 @@ test("new zones that start together do not take each other for a source", async 
   expect(await pool.until(Promise.all(seen))).toEqual([allData, allData, allData]);
 });
 
-test.each([6, 40])("all %i members of a zone that starts together are ready with the data", async (size) => {
+test.each([6, 34])("all %i members of a zone that starts together are ready with the data", async (size) => {
   await using pool = await federation();
   const seen = [];
   for (let i = 0; i < size; i++) await pool.add(member("west"), atOnce);

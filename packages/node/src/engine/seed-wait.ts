@@ -3,18 +3,18 @@
  * restart, and may know no other member. Its pool looks for it (`seeds.ts`), so the wait lasts as long as that search needs.
  */
 
-import { type Endpoint, formatEndpoint, Swim } from "@hearsay/core";
+import { type Endpoint, formatEndpoint, type Swim } from "@hearsay/core";
 import { Alarm } from "../time/alarm.ts";
 import type { TimeSource } from "../time/scheduler.ts";
 import type { JoinTargets } from "./join-targets.ts";
 import { RETRY_MS } from "./seeds.ts";
 
 /** The longest pause between two attempts of a member, and a second for its connection: ms. */
-export const SEED_WAIT_MS = RETRY_MS + 1000;
+const SEED_WAIT_MS = RETRY_MS + 1000;
 
 export class SeedWait {
   readonly #time: TimeSource;
-  readonly #swim: Swim;
+  readonly #swim: Pick<Swim, "aliveCount">;
   readonly #onEnd: () => void;
   readonly #alarm: Alarm;
   /** How this node has found itself among its seeds. A node waits only once. */
@@ -22,7 +22,7 @@ export class SeedWait {
   /** The addresses of the seeds in the latest round, as text. */
   #seeds: ReadonlySet<string> = new Set();
 
-  constructor(time: TimeSource, swim: Swim, onEnd: () => void) {
+  constructor(time: TimeSource, swim: Pick<Swim, "aliveCount">, onEnd: () => void) {
     this.#time = time;
     this.#swim = swim;
     this.#onEnd = onEnd;
@@ -58,14 +58,12 @@ export class SeedWait {
     // Several seeds on loopback, such as the port range of a laptop, are taken for the addresses of all members.
     if (this.#foundBy || (round.isOnLoopback && round.found.size > 1)) return;
     this.#foundBy = foundBy;
-    this.#waitFrom(this.#time.now());
-  }
-
-  /** A blocked process has not read the connections of its pool, so its pauses do not count. */
-  #waitFrom(since: number): void {
-    Swim.noteTime(this.#swim, this.#time.now());
-    const leftMs = since + SEED_WAIT_MS + this.#swim.lateness.pausedSince(since) - this.#time.now();
-    if (leftMs > 0) this.#alarm.set(leftMs, () => this.#waitFrom(since));
-    else this.#onEnd();
+    const endsAt = this.#time.now() + SEED_WAIT_MS;
+    // A process that wakes late has not read the connections of its pool yet, and some of them may have timed out.
+    const makeUpForPause = () => {
+      const lateMs = Math.max(0, this.#time.now() - endsAt);
+      this.#alarm.set(Math.min(lateMs, SEED_WAIT_MS), this.#onEnd);
+    };
+    this.#alarm.set(SEED_WAIT_MS, makeUpForPause);
   }
 }
