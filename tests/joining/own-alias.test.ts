@@ -40,9 +40,11 @@ test.each([
   ["no key", 1, 0, false],
   ["a key that its seed lacks", 0, 2, false],
   ["another key that joins as an agent does", 1, 2, true],
-])("a node with %s is ready, and reports the seed at once", async (_, seedKey, ownKey, isLazy) => {
-  const { add, seed } = await setUp(seedKey);
+])("a node with %s reports the seed at once, and is ready after a seed's wait", async (_, seedKey, ownKey, isLazy) => {
+  const { pool, add, seed } = await setUp(seedKey);
   const node = await add(ownKey, [ALIAS, seed], isLazy);
+  expect(codes(node)).toContain("seeds-unreached");
+  await pool.advance("4s");
   const reasons = [{ code: "seeds-unreached", message: expect.stringContaining(seed) }];
   expect(node.health()).toMatchObject({ ready: true, reasons });
 });
@@ -50,7 +52,9 @@ test.each([
 test("a first server whose other seed is down has no reason", async () => {
   const { pool, add, seed } = await setUp(1);
   pool.crash(0);
-  expect(codes(await add(1, [ALIAS, seed]))).toEqual([]);
+  const node = await add(1, [ALIAS, seed]);
+  await pool.advance("4s");
+  expect(codes(node)).toEqual([]);
 });
 
 test("the reason ends when a member on another host joins", async () => {

@@ -126,7 +126,9 @@ export class MemoryPool implements TestPool {
   async start(nodes: readonly TestNodeOptions[]): Promise<void> {
     for (const options of nodes) this.#enter(options);
     for (const index of nodes.keys()) await this.#boot(index, { isFounder: true });
-    for (const index of nodes.keys()) if (this.#zoneMates(index)[0] === index) await this.#beFirst(index);
+    // Without seeds, a node is the first member of its pool. Otherwise all would wait a second for a ready member.
+    const firsts = [...nodes.keys()].filter((index) => this.#zoneMates(index)[0] === index);
+    for (const index of firsts) await this.#setSeeds(index, []);
     const joins = this.nodes.flatMap((node, i) => {
       const [first] = this.#zoneMates(i);
       return first === i ? [] : node.join([targetOf(first!)]);
@@ -139,6 +141,7 @@ export class MemoryPool implements TestPool {
         "TIMED_OUT",
         "the nodes failed to discover each other; use the same label, keys and profile on all nodes",
       );
+    for (const index of firsts) await this.#setSeeds(index, this.#seedsFor(index));
     // A lone node is ready before any time has passed, and still waits for the turn after its start.
     await this.until(Promise.all(this.nodes.map((node) => node.ready())));
   }
@@ -316,10 +319,8 @@ export class MemoryPool implements TestPool {
     return this.#hasDisks ? new MemoryDisk(() => this.now()) : undefined;
   }
 
-  /** Makes a node the first member of its pool, which is ready at once. Otherwise all would wait a second for a ready member. */
-  async #beFirst(index: number): Promise<void> {
-    const options = { ...this.#options[index], ...this.#levelsFor(index) };
-    for (const seeds of [[], this.#seedsFor(index)]) await reconfigure(this.nodes[index]!, { ...options, seeds });
+  async #setSeeds(index: number, seeds: string[]): Promise<void> {
+    await reconfigure(this.nodes[index]!, { ...this.#options[index], ...this.#levelsFor(index), seeds });
   }
 
   async #boot(index: number, { isFounder = false, wait = true }): Promise<HearsayNode> {
