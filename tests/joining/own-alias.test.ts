@@ -27,7 +27,7 @@ async function setUp(key: number) {
         open(features, Object.assign(settings, { seeds, lazySeeds }), ...rest),
       );
     const logger = { trace() {}, debug() {}, info() {}, warn() {}, error() {} };
-    const node = await pool.add({ ...keysOf(ownKey), logger });
+    const node = await pool.add({ ...keysOf(ownKey), logger }, { wait: false });
     if (lazySeeds) await pool.until(node.join(seeds));
     await pool.advance("1s");
     return node;

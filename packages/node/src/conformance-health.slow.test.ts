@@ -63,6 +63,17 @@ describe.each(variants)("$where", (variant) => {
     expect(node.health().reasons).toMatchObject([{ code: "joining" }]);
   });
 
+  here("the only seed starts again with the data of its pool", async () => {
+    const address = await freeAddress();
+    const old = await nodes.start("seed", { bind: address });
+    await old.shared.set("kept", true);
+    await nodes.start("other", { seeds: [address] });
+    await old.leave();
+    const seed = await nodes.start("seed", { bind: address, seeds: [address] });
+    await seed.ready();
+    expect(seed.shared.get("kept")).toBe(true);
+  });
+
   here("a node whose seeds lead only to itself is the first member", async () => {
     const address = await freeAddress();
     const other = await freeAddress();

@@ -403,3 +403,12 @@ test.each([
   expect(warnings).toEqual(warning ? [expect.stringMatching(warning)] : []);
   await engine.close();
 });
+
+test.each([
+  ["its own address", "127.0.0.1", "expecting"],
+  ["a range on loopback, as on a laptop", "127.0.0.1:7946-7949", "first"],
+])("the state of a lone node whose seeds are %s", async (_, seed, state) => {
+  const { engine } = stand({ "127.0.0.1": { code: "refused", text: "refused" } }, { seeds: [seed] });
+  await engine.start();
+  expect(engine.joinState.is).toBe(state);
+});
