@@ -52,7 +52,7 @@ describe.each<[string, number, number, TestNodeOptions]>([
     for (let deploy = 1; deploy <= 2; deploy++) {
       const old = pool.nodes.at(-1)!;
       await Promise.all(Array.from({ length: 2000 }, (_, i) => old.counter(`c${i}`).add()));
-      const next = await pool.add(options);
+      const next = await pool.add(options, { wait: false });
       await whileAdding(pool, [old, next], next.ready());
       expect([total(next), codes(next)]).toEqual([processes * counters + 2000 * deploy, []]);
       expect([old.name, "web-1"].map((name) => next.counter("c0").contribution(name))).toEqual([1n, 1n]);
@@ -62,7 +62,7 @@ describe.each<[string, number, number, TestNodeOptions]>([
 
   test("a leave hands the history to a member that has just joined", async () => {
     await using pool = await start({ ...aged(processes, counters), ...options });
-    const next = await pool.add(options);
+    const next = await pool.add(options, { wait: false });
     await pool.until(() => pool.nodes[0]!.stats().members === 2);
     await whileAdding(pool, [next], pool.nodes[0]!.leave());
     expect(total(next)).toBe(processes * counters);
@@ -84,7 +84,7 @@ test.each([{ bytesPerSecond: 10_000 }, { loss: 0.2 }])(
   async (link) => {
     await using pool = await start(aged(3000, 8));
     pool.setLink(0, link);
-    const next = await pool.add();
+    const next = await pool.add({}, { wait: false });
     await pool.until(next.ready(), "2m");
     expect(total(next)).toBe(24_000);
   },
@@ -99,7 +99,7 @@ describe.each([
   test("a member whose source leaves is ready when the history has arrived", async () => {
     await using pool = await start(aged(processes, counters));
     pool.setLink(0, thin);
-    const next = await pool.add();
+    const next = await pool.add({}, { wait: false });
     await pool.advance("2s");
     const left = pool.nodes[0]!.leave();
     await pool.until(next.ready(), "3m");
@@ -110,11 +110,11 @@ describe.each([
 
   test("a member whose source restarts without its data waits for another source", async () => {
     await using pool = await start(aged(processes, counters), {});
-    const next = await pool.add();
+    const next = await pool.add({}, { wait: false });
     pool.cut(0, 2);
     for (const index of [0, 2]) pool.setLink(index, thin);
     await pool.advance("3s");
-    await pool.restart(1);
+    await pool.restart(1, { wait: false });
     await pool.advance("3s");
     pool.heal();
     await pool.until(next.ready(), "5m");
@@ -125,7 +125,7 @@ describe.each([
 test("new members whose only source fails report that they lack its data, until it returns", async () => {
   await using pool = await start(aged(1000, 8));
   pool.setLink(0, { bytesPerSecond: 10_000 });
-  const joiners = [await pool.add(), await pool.add()];
+  const joiners = [await pool.add({}, { wait: false }), await pool.add({}, { wait: false })];
   const lacking = () => joiners.filter((node) => codes(node).includes("not-synced")).length;
   await pool.advance("2s");
   pool.partition([0], [1, 2]);
