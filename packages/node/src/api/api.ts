@@ -141,7 +141,7 @@ export interface Conflict {
 
 /** The events of a node that belong to no feature, with the arguments of their listeners. */
 export interface BaseEventMap {
-  /** A member is new, or alive again. */
+  /** A member is new, alive again or restarted. A starting member counts as joined when it has the data of the pool. */
   "member-join": [Member];
   /** A member left, or was declared left: by `forceLeave`, or because its key was revoked. */
   "member-leave": [Member];

@@ -205,9 +205,8 @@ export interface KeysApi {
    */
   readonly state: NodeState;
   /**
-   * Keys that every member may write. A node that has just started lacks the pool's keys until `ready()` resolves.
+   * Keys that every member may write. A node that has reached no seed lacks the pool's keys until `ready()` resolves.
    * @example
-   * await node.ready();
    * await node.shared.set("search-enabled", true);
    * const isEnabled = node.shared.get("search-enabled");
    */
