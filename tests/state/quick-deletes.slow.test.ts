@@ -90,7 +90,7 @@ test("a deletion wins against a set in another zone", async () => {
   expect(valuesOf(pool.nodes, all)).toEqual([undefined, undefined]);
 });
 
-test.each(["leave", "kill"] as const)("a deletion in the scope all survives the deleter's %s", async (ending) => {
+test.each(["leave", "close", "kill"] as const)("a deletion in the scope all survives the deleter's %s", async (ending) => {
   const nodes = ["east", "west", "west"].map((zone) => ({ tags: { zone }, levels: {}, stateFile: "/state" }));
   await using pool = await createTestPool({ disk: "memory", nodes });
   pool.partition([0]);
@@ -134,7 +134,7 @@ describe("a deletion wins against a set behind a partition", () => {
     await expectDeletedAfterHealing(pool, [0, 1, 2]);
   });
 
-  test.each(["leave"] as const)("if the deleter has called %s() at once", async (stop) => {
+  test.each(["leave", "close"] as const)("if the deleter has called %s() at once", async (stop) => {
     await using pool = await deletedPool();
     await pool.until(pool.nodes[1]![stop]());
     await expectDeletedAfterHealing(pool, [0, 2]);

@@ -78,11 +78,11 @@ export class StateWrites {
     const key = sharedKey(this.#rng.below(Math.ceil(sharedRange * this.#contents.sharedKeys)));
     const value = isWrite ? this.#value(node) : null;
     const done = this.#pool.act(node, (state, now) => {
-      if (value === null) return state.deleteShared(key, now);
+      if (value === null) return state.getShared(key) !== undefined && state.deleteShared(key, now);
       state.setShared(key, value, now);
       return true;
     });
-    // A key that this node does not know cannot be deleted.
+    // The workload deletes only keys that this node has.
     if (!done) return;
     this.#count(isWrite);
     this.#shared.set(key, value);
