@@ -95,7 +95,7 @@ describe("real nodes", () => {
     const first = await start("member", desk, options);
     await expect.poll(async () => (await first.rollouts.status("app"))?.phase).toBe("stopped");
     await first.close();
-    for (const file of ["state", "state.log"]) rmSync(join(folder, file), { force: true });
+    for (const file of ["state", "state.keys", "state.log"]) rmSync(join(folder, file), { force: true });
     await using second = await start("member", undefined, options);
     expect([isKept, await second.rollouts.status("app")]).toMatchObject([true, { version: "2", phase: "stopped" }]);
   });

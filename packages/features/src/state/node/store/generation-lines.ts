@@ -85,7 +85,9 @@ export function contentOfLine(line: string): string | undefined {
 }
 
 function checksum(text: string): string {
-  return zlib.crc32(text).toString(16).padStart(8, "0");
+  const crc = zlib.crc32(text);
+  // In halves, because V8 prints a number above 2^31 by its slow way for fractions.
+  return (crc >>> 16).toString(16).padStart(4, "0") + (crc & 0xffff).toString(16).padStart(4, "0");
 }
 
 function generationOf(value: unknown): SavedGeneration | undefined {

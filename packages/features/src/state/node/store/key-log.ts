@@ -21,7 +21,7 @@ import type { LogDamage } from "./table-log.ts";
 const MAX_FILE_BYTES = 2 ** 31 - 1;
 /** A save is due when the log has this size and the size of the last snapshot: bytes. At twice that size, the log is full. */
 const SAVE_AT_BYTES = 4 * 1024 * 1024;
-const KEYS_PER_LINE = 64;
+const KEYS_PER_LINE = 16;
 
 /** The log of an earlier run. */
 interface LoadedKeys extends LogDamage {

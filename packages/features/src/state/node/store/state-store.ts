@@ -217,8 +217,8 @@ export class StateStore {
     const hasKeys = state.holdsAnything;
     saved.mergeKeys(state, now, this.#time.wallNow());
     const keyLog = new KeyLog(keyLogPath(this.#path), state, this.#disk);
-    // Beyond the zone, the first write precedes the files.
-    if (hasKeys) keyLog.unsaved.requireSnapshot();
+    // Beyond the zone, the first write precedes the log, and a start looks only for the state file.
+    if (hasKeys || saved.generation === 0) keyLog.unsaved.requireSnapshot();
     this.#checkClock(state, now);
     saved.mergeCounters(counters);
     this.#restored = { ...machine, keyLog, history: saved.history };
