@@ -1,8 +1,5 @@
 /** Two processes use one state file, as in a deploy on one volume. When the later one has ended, the earlier one takes the files back. */
-import { mkdtempSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
-import { createNode, type HearsayNode } from "hearsay";
+import type { HearsayNode } from "hearsay";
 import { createTestPool, type TestPool } from "hearsay/testing";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { MemoryDisk } from "../../packages/hearsay/src/test-pool/memory-disk.ts";
@@ -103,21 +100,4 @@ test("a paused holder loses the files but no data, and gets them back", async ()
   await pool.until(first.close());
   await pool.until(second.close());
   expect(await saved()).toEqual(inBothScopes("before", "later", "refused", "second"));
-});
-
-test.each([false, true])("a script with the server's name does not end its saving; isolate: %s", async (isolate) => {
-  const folder = mkdtempSync(join(tmpdir(), "hearsay-volume-"));
-  onTestFinished(() => rmSync(folder, { recursive: true }));
-  const start = (more = {}) =>
-    createNode({ name: "web", bind: "127.0.0.1:0", stateFile: join(folder, "state"), ...more });
-  await using server = await start({ isolate });
-  await server.counter("orders").add(5);
-  await using script = await start();
-  await Promise.all([script.shared.set("imported", true), script.counter("orders").add(1)]);
-  await script.close();
-  await Promise.all([server.shared.set("price", 20), server.counter("orders").add(10)]);
-  expect([server.shared.get("imported"), server.counter("orders").value()]).toEqual([true, 16n]);
-  await server.close();
-  await using next = await start();
-  expect([next.shared.count(), next.counter("orders").value()]).toEqual([2, 16n]);
 });

@@ -291,6 +291,21 @@ describe.each(variants)("$where", (variant) => {
     expect(await outcome(() => start("a", { stateFile: folder }))).toBe("STATE_FILE");
   });
 
+  here("a script with the server's name and stateFile does not end the server's saving", async () => {
+    const stateFile = freshPath();
+    const server = await start("a", { stateFile });
+    await server.counter("orders").add(5);
+    const script = await start("a", { stateFile });
+    await Promise.all([script.shared.set("imported", true), script.counter("orders").add(1)]);
+    expect(await outcome(() => server.shared.set("refused", true))).toBe("STATE_FILE");
+    await script.close();
+    await Promise.all([server.shared.set("price", 20), server.counter("orders").add(10)]);
+    expect([server.shared.get("imported"), server.counter("orders").value()]).toEqual([true, 16n]);
+    await server.close();
+    const next = await start("a", { stateFile });
+    expect([next.shared.count(), next.counter("orders").value()]).toEqual([3, 16n]);
+  });
+
   here("the file is only written after changes", async () => {
     const stateFile = freshPath();
     const a = await start("a", { stateFile, stateSaveIntervalMs: 100 });
