@@ -202,6 +202,7 @@ export class CounterLog implements TableLog {
    * Compacts the log. After a failure the old file is complete; the problem is reported, and the next attempt follows later.
    */
   #compact(): void {
+    this.#owner.requireOwnership();
     this.#erasures = this.#table.erasures;
     try {
       this.#rewrite();
