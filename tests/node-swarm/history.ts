@@ -24,6 +24,8 @@ export interface NodeSpec {
   readonly resumes?: boolean;
   /** Its program takes part in roll-outs. */
   readonly installs?: boolean;
+  /** Its program's value in the aggregate. Without one, the program only reads. */
+  readonly value?: number;
   /** Its program has no rate limit store. */
   readonly lacksStore?: boolean;
   /** Joins at its first step `start`, and stays away after its last `stop`. All other nodes run at the start, and at the end unless retired. */
@@ -199,6 +201,8 @@ export interface History {
   readonly firmware?: Firmware;
   /** The nodes send user events and queries, and use no other feature. */
   readonly hasOnlyEvents?: true;
+  /** The nodes contribute to one aggregate or read it, and use no other feature. */
+  readonly hasOnlyAggregates?: true;
   /** The only call is `fill`. Its keys have to cross a thin link `copies` times. */
   readonly repairs?: { readonly copies: number };
   /** The only calls are `fill` and one `add` for each counter. A single joiner fetches their data in `fetchMs`. */

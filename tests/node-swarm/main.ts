@@ -22,6 +22,7 @@ From 9000001 on, keys cross thin links. From 10000001 on, round trips take up to
 From 11000001 on, signed counters meet power cuts. From 11100001 on, a federation with a channel has a deploy.
 From 12000001 on, members leave, crash and pause while joiners fetch.
 From 13000001 on, only TCP passes. From 14000001 on, servers run the guides' samples through deploys, without faults.
+From 19000001 on, members contribute to an aggregate or read it, through restarts and partitions.
 From 20000001 on, pools recover from crash loops, lost machines, slow starts, long partitions and wrong clocks.
 Exit codes: 0 no violations; 1 violations; 64 wrong arguments`;
 

@@ -5,6 +5,7 @@ import { drawHistory } from "./draw.ts";
 import { OWNER_SEEDS } from "./draw-owners.ts";
 import type { History } from "./history.ts";
 import { cases, historyOf, isCaught, losesWrites, restart, set, wait } from "./planted.ts";
+import { aggregateCases } from "./planted-aggregates.ts";
 import { eventCases } from "./planted-events.ts";
 import { furtherOwnerCases, mainOwnerCases } from "./planted-owners.ts";
 import { furtherRecoveryCases, mainRecoveryCases } from "./planted-recovery.ts";
@@ -23,6 +24,7 @@ const all = [
   ...mainRecoveryCases,
   ...furtherRecoveryCases,
   ...useCases,
+  ...aggregateCases,
 ];
 
 test.each(all)("%s", async (...planted) => {

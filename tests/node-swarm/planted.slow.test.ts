@@ -2,6 +2,7 @@
 import { expect, test } from "vitest";
 import { fixedSeeds } from "../seeds.ts";
 import { cases, isCaught } from "./planted.ts";
+import { aggregateCases } from "./planted-aggregates.ts";
 import { eventCases } from "./planted-events.ts";
 import { mainOwnerCases } from "./planted-owners.ts";
 import { mainRecoveryCases } from "./planted-recovery.ts";
@@ -11,6 +12,9 @@ import { seedOffset } from "./seed-tests.ts";
 fixedSeeds();
 
 // The histories force their bugs to show, so any seed will do. `planted.full.test.ts` checks that with further seeds.
-test.each([...cases, ...eventCases, ...mainOwnerCases, ...mainRecoveryCases, ...useCases])("%s", async (...planted) => {
-  expect(await isCaught(planted, seedOffset + 1)).toBe(true);
-});
+test.each([...cases, ...eventCases, ...mainOwnerCases, ...mainRecoveryCases, ...useCases, ...aggregateCases])(
+  "%s",
+  async (...planted) => {
+    expect(await isCaught(planted, seedOffset + 1)).toBe(true);
+  },
+);

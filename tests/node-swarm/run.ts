@@ -10,6 +10,7 @@ import type { MemoryPool } from "../../packages/hearsay/src/test-pool/test-pool.
 import { counterHistory } from "../counter-history.ts";
 import type { OwnerLibrary } from "../owner-model/program.ts";
 import { type Checker, type Context, type Machine, type Process, RECOVERY_MS, type Violation } from "./checker.ts";
+import { AggregateChecker } from "./checkers/aggregates.ts";
 import { ChannelChecker } from "./checkers/channels.ts";
 import { EventChecker } from "./checkers/events.ts";
 import { FileChecker } from "./checkers/files.ts";
@@ -143,6 +144,7 @@ class Run implements Context {
       (history.writes && SteadyWriteChecker) ??
       (history.starts && StartChecker) ??
       (history.repairs && RepairChecker) ??
+      (history.hasOnlyAggregates && AggregateChecker) ??
       (history.hasOnlyEvents && EventChecker);
     const several =
       (history.servers && [IdleServerChecker, OldKeyChecker]) ??

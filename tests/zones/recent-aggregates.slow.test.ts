@@ -56,16 +56,15 @@ test.each([
   }
 });
 
-test("idle members, bridges among them, read and report the values of the other members, and nothing once all are idle", async () => {
+test("idle members, bridges among them, read and report the values of the other members, also if their whole zone is idle", async () => {
   let idle: number[] = [];
   const { pool, members } = await twoZones((i) => idle.includes(i));
   for (idle of [us.slice(0, 2), us.slice(2), us]) {
     await pool.advance("120s");
-    for (const i of idle === us ? eu : members.keys()) {
+    for (const i of members.keys()) {
       const { count, min } = members.get(i)!.clock.read()!;
       expect(count).toBeCloseTo(8 - idle.length, 0);
       expect(pool.now() - min).toBeLessThan(110_000);
     }
   }
-  for (const i of us) expect(members.get(i)!.clock.read()).toBeUndefined();
 });

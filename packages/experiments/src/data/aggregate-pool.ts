@@ -122,7 +122,8 @@ export class AggregatePool {
 
   #notifyGone(index: number): void {
     this.#memberList.remove(index);
-    for (const { node, aggregates } of this.#members) if (node.alive) aggregates.handleGone(nameOf(index));
+    for (const { node, aggregates } of this.#members)
+      if (node.alive) aggregates.handleGone(nameOf(index), this.world.now);
   }
 
   #valueOf(base: number): number {

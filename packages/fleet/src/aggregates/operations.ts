@@ -2,7 +2,7 @@
 import { type OperationTable, operation } from "@hearsay/agent/operations/operation";
 import { Refusal } from "@hearsay/agent/operations/refusal";
 import * as s from "@hearsay/agent/operations/shape";
-import { stateErrors } from "@hearsay/features/state/operations";
+import { scope, stateErrors } from "@hearsay/features/state/operations";
 import { AgentAggregates } from "./agent/agent-aggregates.ts";
 
 /** Errors of the RPC. */
@@ -45,20 +45,14 @@ const reading = s.struct(
 const aggregate = {
   ...s.struct({
     name: s.text("The aggregate's name."),
-    value: s.number("The value of this agent."),
+    value: s.optional(s.number("The value of this agent. Missing if it only reads the aggregate."), null),
     reading: s.optional(reading, null),
   }),
   name: "Aggregate",
 };
 export type AggregateRecord = s.ReadOf<typeof aggregate>;
 
-const unknownAggregate = (name: string) =>
-  new Refusal(
-    404,
-    "UNKNOWN_AGGREGATE",
-    `this agent does not contribute to an aggregate named "${name}"`,
-    NO_SUCH_AGGREGATE,
-  );
+const unknownAggregate = (message: string) => new Refusal(404, "UNKNOWN_AGGREGATE", message, NO_SUCH_AGGREGATE);
 
 export const AGGREGATE_OPERATIONS = {
   statuses: { TOO_MANY_AGGREGATES: 507 },
@@ -71,13 +65,13 @@ export const AGGREGATE_OPERATIONS = {
       run: ({ service }) => ({ aggregates: service(AgentAggregates).list() }),
     }),
     get: operation({
-      input: { name: s.text() },
+      input: { name: s.text(), scope },
       output: aggregate,
       rpc: { command: "aggregate-get", field: "Aggregate", refuse: ({ reading }) => (reading ? undefined : NO_RESULT) },
-      http: { route: "GET /v1/aggregates/{name}", summary: "One aggregate." },
-      run({ service }, { name }) {
-        const view = service(AgentAggregates).get(name);
-        if (view === undefined) throw unknownAggregate(name);
+      http: { route: "GET /v1/aggregates/{name}", summary: "One aggregate, also if this agent has no value in it." },
+      run({ service }, { name, scope }) {
+        const view = service(AgentAggregates).get(name, scope);
+        if (view === undefined) throw unknownAggregate(`this agent has heard of no aggregate named "${name}"`);
         return view;
       },
     }),
@@ -103,7 +97,8 @@ export const AGGREGATE_OPERATIONS = {
       rpc: { command: "aggregate-unset" },
       http: { route: "DELETE /v1/aggregates/{name}", summary: "Removes this agent's value from an aggregate." },
       run({ service }, { name }) {
-        if (!service(AgentAggregates).unset(name)) throw unknownAggregate(name);
+        if (!service(AgentAggregates).unset(name))
+          throw unknownAggregate(`this agent does not contribute to an aggregate named "${name}"`);
       },
     }),
   },

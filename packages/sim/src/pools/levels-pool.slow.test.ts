@@ -131,6 +131,7 @@ test("zones of one member each are connected, and combine an aggregate", () => {
       scope: "all",
       epochMs: 50_000,
       openedAt: 0,
+      hasValue: () => true,
       estimate: (now) => node.machine.scope.get(AggregatesExtension).estimate("load", now),
     });
   }

@@ -367,6 +367,15 @@ describe.each(variants)("$where", (variant) => {
     expect(all[0].aggregates()).toEqual([]);
   });
 
+  here("a node reads an aggregate in which it takes no part", async () => {
+    const [a, b, reader] = await pool(["a", "b", "c"]);
+    expect(reader.readAggregate("load")).toBeUndefined();
+    a.aggregate("load", () => 10, { roundMs: 60, epochRounds: 30 });
+    b.aggregate("load", () => 30, { roundMs: 60, epochRounds: 30 });
+    await until(() => Math.abs((reader.readAggregate("load")?.sum ?? 0) - 40) < 0.5, "the sum");
+    expect(reader.aggregates()).toEqual([]);
+  });
+
   here("values outside the bounds of an aggregate are ignored, those of this node and of others", async () => {
     const [a, b, c] = await pool(["a", "b", "c"]);
     const terms = { roundMs: 60, epochRounds: 30 };

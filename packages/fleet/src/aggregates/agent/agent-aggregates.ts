@@ -2,6 +2,7 @@
  * The aggregates (cluster-wide sums, averages and so on) for which this agent has a value set over the RPC. A value stays
  * until it is set again or removed, or the node stops.
  */
+import type { Scope } from "@hearsay/node/api/serf-api";
 import type { Aggregate, AggregateApi, AggregateOptions, AggregateReading } from "../node/aggregate-api.ts";
 
 /** The settings that were given: see `AggregateOptions`. */
@@ -10,8 +11,8 @@ type AggregateParams = Pick<AggregateOptions, "roundMs" | "epochRounds">;
 /** One aggregate as the RPC reports it. */
 interface AggregateView {
   readonly name: string;
-  /** This agent's value. */
-  readonly value: number;
+  /** This agent's value. Undefined if it only reads. */
+  readonly value: number | undefined;
   /** Undefined while there is no recent result. */
   readonly reading: AggregateReading | undefined;
 }
@@ -60,9 +61,15 @@ export class AgentAggregates {
     return this.#taken.delete(name);
   }
 
-  get(name: string): AggregateView | undefined {
-    const taken = this.#taken.get(name);
-    return taken && { name, value: taken.value, reading: taken.aggregate.read() };
+  /**
+   * Undefined if this agent has neither a value nor a reading. Its own values belong to the scope "zone".
+   * @throws NodeError as `AggregateApi.readAggregate` does
+   */
+  get(name: string, scope: Scope = "zone"): AggregateView | undefined {
+    const taken = scope === "zone" ? this.#taken.get(name) : undefined;
+    if (taken) return { name, value: taken.value, reading: taken.aggregate.read() };
+    const reading = this.#node.readAggregate(name, { scope });
+    return reading && { name, value: undefined, reading };
   }
 
   /** In name order. */

@@ -20,7 +20,17 @@ test("aggregates", async () => {
   });
   expect(await agent.ask("GET /v1/aggregates")).toMatchObject({ body: { aggregates: [{ name: "load" }] } });
   expect(await agent.ask("DELETE /v1/aggregates/load")).toMatchObject({ status: 204 });
-  for (const route of ["GET /v1/aggregates/load", "DELETE /v1/aggregates/load"]) {
+  for (const route of ["GET /v1/aggregates/other", "DELETE /v1/aggregates/load"]) {
     expect(await agent.ask(route)).toMatchObject({ status: 404, body: { code: "UNKNOWN_AGGREGATE" } });
   }
+});
+
+test("an agent without a value reads an aggregate, and is not counted", async () => {
+  const { agent, b } = await pool();
+  await using _ = agent;
+  b.aggregate("load", () => 3, { roundMs: 100 });
+  await agent.pool.world.advance("30s");
+  const { status, body } = await agent.ask("GET /v1/aggregates/load");
+  expect([status, body]).toEqual([200, { name: "load", reading: expect.objectContaining({ count: 1, mean: 3 }) }]);
+  expect(await agent.ask("GET /v1/aggregates")).toMatchObject({ body: { aggregates: [] } });
 });

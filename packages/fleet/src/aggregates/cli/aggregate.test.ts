@@ -35,12 +35,30 @@ age     2.1s  epoch 3
       reading: { count: 1, mean: -2.5, stddev: 0, quantiles: { p50: -2.5 }, meanError: 0.0012 },
     });
     expect(await stand.ok("aggregate", "list")).toBe(
-      "later  own 7     no result yet\nload   own -2.5  mean -2.5 of 1\n",
+      "later  own 7     no result yet\nload   own -2.5  mean -2.5 of 1 ± 3.4 %\n",
     );
     expect(await stand.ok("aggregate", "unset", "load")).toBe("");
     expect(JSON.parse(await stand.ok("aggregate", "list", "-format=json"))).toEqual({
       aggregates: [{ name: "later", value: 7, reading: null }],
     });
+  });
+
+  test("get prints an aggregate in which this agent has no value, and omits unknown quantiles", async () => {
+    const figures = { age: 2100, epoch: 0, count: 2, sum: 6, mean: 3, min: 1, max: 5, variance: 4 };
+    const quantiles = { p01: NaN, p05: NaN, p25: NaN, p50: NaN, p75: NaN, p95: NaN, p99: NaN };
+    const reading = { ...figures, quantiles, meanError: 0.5, countError: 0.5, quantileError: 0 };
+    const read = vi.spyOn(stand.node, "readAggregate").mockReturnValue(reading);
+    expect(await stand.ok("aggregate", "get", "-scope=all", "load")).toBe(`count   2     ± 50 %
+sum     6     ± 50 %
+mean    3     ± 50 %
+min     1
+max     5
+stddev  2
+age     2.1s
+`);
+    expect(read).toHaveBeenCalledWith("load", { scope: "all" });
+    const printed = JSON.parse(await stand.ok("aggregate", "get", "load", "-format=json"));
+    expect(printed).toMatchObject({ name: "load", value: null, reading: figures });
   });
 
   test.each([
@@ -53,8 +71,9 @@ age     2.1s  epoch 3
     [["set", "load", "1", "-epoch=0"], '-epoch must be a positive integer, received "0"'],
     [
       ["get", "load"],
-      'Error accessing aggregate "load": No such aggregate; this agent does not contribute to it; run "hearsay aggregate set',
+      'Error accessing aggregate "load": No such aggregate; this agent has heard of no value in it; check the name',
     ],
+    [["get", "load", "-scope=world"], '-scope must be zone, region or all, received "world"'],
     [["unset", "load"], 'Error accessing aggregate "load": No such aggregate'],
   ])("refused: %j", async (words, message) => {
     expect(await stand.fails("aggregate", ...words)).toContain(`1 ${message}`);

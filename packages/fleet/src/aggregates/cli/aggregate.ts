@@ -2,6 +2,7 @@
 
 import { withHearsayAgent } from "@hearsay/agent/cli/client/hearsay-agent";
 import { json, parseFormat, table } from "@hearsay/agent/cli/output";
+import { scopeOf } from "@hearsay/agent/cli/scope";
 import { type Call, CommandError, type Flags, UsageError } from "@hearsay/agent/cli/spec";
 import { named } from "@hearsay/agent/cli/value-text";
 import { formatDuration, parseDuration } from "@hearsay/agent/duration";
@@ -9,6 +10,8 @@ import type { AggregateReading } from "../node/aggregate-api.ts";
 import { AGGREGATE_OPERATIONS, type AggregateRecord, NO_RESULT, NO_SUCH_AGGREGATE } from "../operations.ts";
 
 const NO_AGGREGATES = "does not support aggregates";
+/** The list states an error above this share. */
+const SHOWN_ERROR = 0.01;
 
 export async function set(call: Call): Promise<number> {
   const [name, text] = call.args as [string, string];
@@ -22,14 +25,15 @@ export async function set(call: Call): Promise<number> {
 
 export async function unset(call: Call): Promise<number> {
   const name = call.args[0]!;
-  await explained(call, name, (client) => client.of(AGGREGATE_OPERATIONS).unset({ name }));
+  await explained(call, name, UNSET_HINTS, (client) => client.of(AGGREGATE_OPERATIONS).unset({ name }));
   return 0;
 }
 
 export async function get(call: Call): Promise<number> {
   const format = parseFormat(call.flags.text("format"));
   const name = call.args[0]!;
-  const view = await explained(call, name, (client) => client.of(AGGREGATE_OPERATIONS).get({ name }));
+  const scope = scopeOf(call.flags.text("scope"));
+  const view = await explained(call, name, GET_HINTS, (client) => client.of(AGGREGATE_OPERATIONS).get({ name, scope }));
   call.io.out(format === "json" ? json(jsonView(view)) : readingText(view.reading!));
   return 0;
 }
@@ -44,22 +48,31 @@ export async function list(call: Call): Promise<number> {
 }
 
 /** The agent's error messages are short and must not change. This adds advice to them. */
-async function explained<T>(call: Call, name: string, ask: Parameters<typeof withHearsayAgent<T>>[3]): Promise<T> {
+async function explained<T>(
+  call: Call,
+  name: string,
+  hints: Hints,
+  ask: Parameters<typeof withHearsayAgent<T>>[3],
+): Promise<T> {
   const failing = `Error accessing aggregate ${named(name)}`;
   return withHearsayAgent(call, failing, NO_AGGREGATES, async (client) => {
     try {
       return await ask(client);
     } catch (error) {
       const { message } = error as Error;
-      const hint = HINTS[message];
+      const hint = hints[message];
       if (hint === undefined) throw error;
       throw new CommandError(`${failing}: ${message}; ${hint}`);
     }
   });
 }
 
-const HINTS: Readonly<Record<string, string>> = {
-  [NO_SUCH_AGGREGATE]: 'this agent does not contribute to it; run "hearsay aggregate set NAME VALUE"',
+type Hints = Readonly<Record<string, string>>;
+
+const UNSET_HINTS: Hints = { [NO_SUCH_AGGREGATE]: "this agent has no value in it" };
+const GET_HINTS: Hints = {
+  [NO_SUCH_AGGREGATE]:
+    "this agent has heard of no value in it; check the name and -scope, or try again in a few seconds",
   [NO_RESULT]: "an estimate needs several rounds; try again later",
 };
 
@@ -95,8 +108,10 @@ function readingText(reading: AggregateReading): string {
     ["min", short(min), ""],
     ["max", short(max), ""],
     ["stddev", short(Math.sqrt(Math.max(variance, 0))), ""],
-    ...Object.entries(quantiles).map(([name, value]) => [name, short(value), off(quantileError)]),
-    ["age", formatDuration(Math.round(age / 100) * 100), `epoch ${epoch}`],
+    ...Object.entries(quantiles)
+      .filter(([, value]) => !Number.isNaN(value))
+      .map(([name, value]) => [name, short(value), off(quantileError)]),
+    ["age", formatDuration(Math.round(age / 100) * 100), epoch > 0 ? `epoch ${epoch}` : ""],
   ];
   return table(rows)
     .split("\n")
@@ -105,10 +120,14 @@ function readingText(reading: AggregateReading): string {
 }
 
 function row({ name, value, reading }: AggregateRecord): string[] {
-  const own = `own ${short(value)}`;
-  return reading === undefined
-    ? [name, own, "no result yet"]
-    : [name, own, `mean ${short(reading.mean)} of ${members(reading)}`];
+  const own = `own ${short(value!)}`;
+  if (reading === undefined) return [name, own, "no result yet"];
+  const error = Math.max(reading.meanError, reading.countError);
+  return [
+    name,
+    own,
+    `mean ${short(reading.mean)} of ${members(reading)}${error > SHOWN_ERROR ? ` ${off(error)}` : ""}`,
+  ];
 }
 
 /** A whole number of members, unless the estimate is further from one than its error allows. */
@@ -122,7 +141,8 @@ const short = (value: number): string => String(Number(value.toPrecision(6)));
 
 const off = (share: number): string => (share > 0 ? `± ${Number((share * 100).toPrecision(2))} %` : "");
 
-function jsonView({ name, value, reading }: AggregateRecord): unknown {
+function jsonView({ name, value: own, reading }: AggregateRecord): unknown {
+  const value = own ?? null;
   if (reading === undefined) return { name, value, reading: null };
   const { quantiles, ...figures } = reading;
   return { name, value, reading: { ...figures, quantiles, stddev: Math.sqrt(Math.max(reading.variance, 0)) } };

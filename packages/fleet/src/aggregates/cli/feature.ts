@@ -2,7 +2,7 @@
 import type { AgentFeature } from "@hearsay/agent/agent/feature";
 import { RPC_FLAGS } from "@hearsay/agent/cli/client/rpc-connection";
 import type { CommandSpec } from "@hearsay/agent/cli/spec";
-import { FORMAT, family } from "@hearsay/agent/cli/specs/shared";
+import { FORMAT, family, scopeFlag } from "@hearsay/agent/cli/specs/shared";
 
 const AGGREGATE_VERBS: readonly CommandSpec[] = [
   {
@@ -39,9 +39,15 @@ removed with "unset". All members that take part must use the same -round and -e
     args: "NAME",
     summary: "Prints the result of an aggregate",
     about: `Prints statistics over the values of all members that take part: count, sum, mean, minimum, maximum,
-standard deviation and quantiles, each with its possible error, and the age of the result. This agent must
-take part itself. The exit code is 1 while there is no result.`,
-    flags: [FORMAT, ...RPC_FLAGS],
+standard deviation and quantiles, each with its possible error, and the age of the result. This agent needs
+no value of its own. The exit code is 1 while there is no result.`,
+    flags: [
+      scopeFlag(
+        "zone (the default): the values of the agent's pool. region, all: an aggregate that programs have opened with that scope.",
+      ),
+      FORMAT,
+      ...RPC_FLAGS,
+    ],
     load: async () => ({ run: (await import("./aggregate.ts")).get }),
   },
   {

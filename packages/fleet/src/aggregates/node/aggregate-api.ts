@@ -29,11 +29,17 @@ export interface AggregateOptions {
   readonly signal?: AbortSignal;
 }
 
+/** Options of `readAggregate`. */
+export interface ReadAggregateOptions {
+  /** The scope with which the members have opened the aggregate. `"zone"` also reads this zone's part of a wider aggregate. Default `"zone"`. */
+  readonly scope?: Scope;
+}
+
 /** The present estimate of an aggregate. A snapshot of plain data. */
 export interface AggregateReading {
   /** Time since the members took the values of this estimate: ms. Over several zones, the age of the oldest values. */
   readonly age: number;
-  /** Number of the epoch that gave this estimate. */
+  /** Number of the epoch that gave this estimate. Over several zones, this zone's epoch, or 0 if this zone has no values. */
   readonly epoch: number;
   /** Number of members that had a value. */
   readonly count: number;
@@ -80,6 +86,14 @@ export interface AggregateApi {
    * console.log(`mean uptime: ${uptime.read()?.mean ?? "not known yet"}`);
    */
   aggregate(name: string, source: () => number | undefined, options?: AggregateOptions): Aggregate;
+  /**
+   * The latest estimate of an aggregate, whether or not this node takes part in it. Undefined if this node has heard of no recent
+   * result. The call sends nothing, and has no effect on the aggregate.
+   * @throws NodeError BAD_KEY_NAME, BAD_OPTION
+   * @example
+   * console.log(`mean uptime: ${node.readAggregate("uptime")?.mean ?? "not known yet"}`);
+   */
+  readAggregate(name: string, options?: ReadAggregateOptions): AggregateReading | undefined;
   /** Names of the aggregates that this node takes part in, in name order. */
   aggregates(): string[];
 }

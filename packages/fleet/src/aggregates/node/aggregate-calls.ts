@@ -18,15 +18,22 @@ export interface AggregateTerms {
 }
 
 /** The aggregates in this thread, or their mirror. */
-export type AggregatePort = Pick<AggregateCalls, "requireOpen" | "reading" | "openAggregate" | "closeAggregate">;
+export type AggregatePort = Pick<
+  AggregateCalls,
+  "requireOpen" | "reading" | "poolReading" | "openAggregate" | "closeAggregate"
+>;
 
 export class AggregateCalls {
   readonly #host: Host;
-  /** Names of the aggregates over several zones. */
-  readonly #wide = new Set<string>();
+  /** The scopes of the open aggregates. */
+  readonly #scopes = new Map<string, Scope>();
 
   constructor(host: Host) {
     this.#host = host;
+  }
+
+  begin(): void {
+    this.#levels?.machine.setPoolEstimates((name, now) => this.#machine.poolEstimate(name, now));
   }
 
   /** @throws NodeError CLOSED, LEFT */
@@ -34,29 +41,45 @@ export class AggregateCalls {
     this.#host.commands.requireOpen();
   }
 
+  /** The reading of an aggregate that this node has open. */
   reading(name: string): AggregateReading | undefined {
+    const scope = this.#scopes.get(name);
+    return scope && this.poolReading(name, scope);
+  }
+
+  /** The reading of an aggregate that any member has open. */
+  poolReading(name: string, scope: Scope): AggregateReading | undefined {
     const now = this.#now();
-    const estimate = this.#machine.estimate(name, now);
-    const reading = estimate && readingFor(estimate);
-    return this.#wide.has(name) ? wideReading(reading, this.#levels.estimate(name), now) : reading;
+    const estimate = this.#machine.poolEstimate(name, now);
+    if (scope === "zone") return estimate && readingFor(estimate);
+    const all = this.#levels?.machine.estimate(name, scope);
+    return all && wideReading(all, estimate?.epoch ?? 0, now);
+  }
+
+  /** The names for which `poolReading` may have a result. */
+  poolNames(scope: Scope): readonly string[] {
+    if (scope === "zone") return this.#machine.poolNames();
+    return this.#levels?.machine.aggregates(scope).map(({ name }) => name) ?? [];
   }
 
   /** `source` never throws and returns a finite number or undefined. An aggregate must not be opened twice. */
   openAggregate(name: string, source: () => number | undefined, { scope, ...terms }: AggregateTerms): void {
     this.#host.scope.run(AggregatesExtension, (machine, now) => machine.open(name, source, now, terms));
+    this.#scopes.set(name, scope);
     if (scope === "zone") return;
-    this.#levels.addAggregate(name, {
+    this.#levels?.addAggregate(name, {
       scope,
       epochMs: terms.roundMs * terms.epochRounds,
       openedAt: this.#now(),
+      hasValue: () => this.#machine.hasValue(name),
       estimate: (now) => this.#machine.estimate(name, now),
     });
-    this.#wide.add(name);
   }
 
   closeAggregate(name: string): void {
-    if (this.#wide.delete(name)) this.#levels.removeAggregate(name);
-    this.#machine.close(name);
+    if (this.#scopes.get(name) !== "zone") this.#levels?.machine.removeAggregate(name);
+    this.#scopes.delete(name);
+    this.#machine.leave(name, this.#now());
   }
 
   #now(): number {
@@ -68,6 +91,6 @@ export class AggregateCalls {
   }
 
   get #levels() {
-    return this.#host.service(levelsFeature)!.machine;
+    return this.#host.service(levelsFeature);
   }
 }

@@ -4,7 +4,7 @@
  */
 
 import { warnOnce } from "@hearsay/node/log/process-warning";
-import type { NoticeAggregate } from "../../levels/protocol/messages.ts";
+import type { AggregateSummary } from "../../levels/protocol/messages.ts";
 import type { AggregateEstimate } from "../protocol/aggregate-config.ts";
 import type { AggregateReading } from "./aggregate-api.ts";
 
@@ -39,21 +39,25 @@ export function readingFor(estimate: AggregateEstimate): AggregateReading {
 
 /**
  * The reading of an aggregate over several zones.
- * @param own reading of this node's zone. Its age and errors stand in if the notice states none
- * @param all value of all zones in the scope. Undefined before the first notice with it
+ * @param epoch of this node's zone
  */
-export function wideReading(
-  own: AggregateReading | undefined,
-  all: NoticeAggregate | undefined,
-  now: number,
-): AggregateReading | undefined {
-  if (!own || !all) return undefined;
-  const { count, mean, min, max, variance, quality } = all;
-  const unknown = { p01: NaN, p05: NaN, p25: NaN, p50: NaN, p75: NaN, p95: NaN, p99: NaN };
-  const reading = { ...own, count, sum: count * mean, mean, min, max, variance, quantiles: unknown };
-  if (!quality) return reading;
-  const { takenAt, meanError, countError } = quality;
-  return { ...reading, age: Math.max(own.age, now - takenAt), meanError, countError };
+export function wideReading(all: AggregateSummary, epoch: number, now: number): AggregateReading {
+  const { count, mean, min, max, variance } = all;
+  const { takenAt, meanError, countError } = all.quality;
+  return {
+    age: now - takenAt,
+    epoch,
+    count,
+    sum: count * mean,
+    mean,
+    min,
+    max,
+    variance,
+    quantiles: { p01: NaN, p05: NaN, p25: NaN, p50: NaN, p75: NaN, p95: NaN, p99: NaN },
+    meanError,
+    countError,
+    quantileError: 0,
+  };
 }
 
 /**

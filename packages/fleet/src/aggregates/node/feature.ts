@@ -2,13 +2,14 @@
 
 import { withState } from "@hearsay/features/state/node/state-errors";
 import { checkScope, requireScope } from "@hearsay/node/options/call-checks";
+import { callOptions } from "@hearsay/node/options/call-options";
 import type { ApiPart, Feature } from "@hearsay/node/port/feature";
 import { aggregatesExtension } from "../protocol/extension.ts";
 import type { AggregateApi } from "./aggregate-api.ts";
 import { AggregateCalls, type AggregatePort } from "./aggregate-calls.ts";
 import { aggregateTables } from "./aggregate-tables.ts";
 import * as mirror from "./mirror.ts";
-import { OpenAggregates } from "./open-aggregates.ts";
+import { checkAggregateName, OpenAggregates } from "./open-aggregates.ts";
 
 export const aggregatesFeature: Feature<AggregateCalls | undefined, AggregatePort | undefined> = {
   ...aggregateTables,
@@ -23,6 +24,11 @@ export const aggregatesFeature: Feature<AggregateCalls | undefined, AggregatePor
         aggregate(name, source, options) {
           requireScope(checkScope(options?.scope), settings.place);
           return withState(aggregates).open(name, source, options);
+        },
+        readAggregate(name, options) {
+          const scope = checkScope(callOptions("readAggregate", options, ["scope"]).scope);
+          requireScope(scope, settings.place);
+          return withState(port).poolReading(checkAggregateName(name), scope);
         },
         aggregates: () => withState(aggregates).names(),
       },

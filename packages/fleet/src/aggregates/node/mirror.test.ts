@@ -14,7 +14,8 @@ function pair() {
     requireOpen() {},
     openAggregate: (name, source) => void sources.set(name, source),
     closeAggregate: (name) => void sources.delete(name),
-    reading: (name) => ({ age: 100, mean: sources.get(name)?.() }) as AggregateReading,
+    poolNames: (scope) => (scope === "zone" ? [...sources.keys()] : []),
+    poolReading: (name) => ({ age: 100, mean: sources.get(name)?.() }) as AggregateReading,
   });
   const node = { requireOpen: vi.fn() };
   const tell = vi.fn((message: unknown) => mirror.onMessage!(message));
@@ -35,7 +36,19 @@ test("readings are sent once a second while an aggregate is open", () => {
   const late = mirror.take(6000);
   main.closeAggregate("load");
   main.apply(late);
-  expect([main.reading("load"), mirror.isDue(8000)]).toEqual([undefined, false]);
+  expect([main.reading("load"), mirror.take(7000), mirror.isDue(8000)]).toEqual([undefined, [], false]);
+});
+
+test("the readings of aggregates that only other members have open are sent, too, and so is their end", () => {
+  const { mirror, main, sources } = pair();
+  sources.set("load", () => 3);
+  expect(mirror.isDue(5000)).toBe(true);
+  main.apply(mirror.take(5000));
+  expect([main.poolReading("load", "zone")?.mean, main.poolReading("load", "all")]).toEqual([3, undefined]);
+  sources.clear();
+  expect(mirror.isDue(6000)).toBe(true);
+  main.apply(mirror.take(6000));
+  expect(main.poolReading("load", "zone")).toBeUndefined();
 });
 
 test("a source is called in the main thread, and changed values are sent", () => {

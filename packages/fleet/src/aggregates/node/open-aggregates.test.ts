@@ -100,8 +100,8 @@ test("names, rounds and epochs have limits", () => {
 test("aggregates over several zones are also known to the levels", () => {
   const log: string[] = [];
   const note = (what: string) => (name: string) => void log.push(`${what} ${name}`);
-  const levels = { machine: { addAggregate: note("add"), removeAggregate: note("remove") } };
-  const { host } = fakeHost({ open: note("open"), close: note("close") });
+  const levels = { addAggregate: note("add"), machine: { removeAggregate: note("remove") } };
+  const { host } = fakeHost({ open: note("open"), leave: note("close") });
   const calls = new AggregateCalls({ ...host, service: () => levels as never });
   const terms = { roundMs: 1, epochRounds: 10, least: 0, greatest: 1 };
   calls.openAggregate("near", () => 1, { ...terms, scope: "zone" });
@@ -120,16 +120,13 @@ test("a reading has all numbers of the estimate", () => {
   expect(readingFor({ ...estimate, quantile: () => undefined }).quantiles.p50).toBeNaN();
   // Over several zones, the sums are of all zones, and quantiles are not known.
   const all = { count: 100, mean: 2, min: 0, max: 20, variance: 8 };
-  const wide = wideReading(reading, all as Parameters<typeof wideReading>[1], 0);
-  expect(wide).toMatchObject({ ...all, sum: 200, age: 7, epoch: 3, ...errors });
-  expect(Object.values(wide!.quantiles)).toEqual(Array(7).fill(Number.NaN));
-  expect([wideReading(undefined, all as never, 0), wideReading(reading, undefined, 0)]).toEqual([undefined, undefined]);
-  const quality = { takenAt: 100, meanError: 0.4, countError: 0.5 };
-  expect(wideReading(reading, { ...all, name: "load", quality }, 900)).toMatchObject({
-    age: 800,
-    meanError: 0.4,
-    countError: 0.5,
-  });
+  const wide = wideReading(
+    { ...all, name: "load", quality: { takenAt: 100, meanError: 0.4, countError: 0.5 } },
+    3,
+    900,
+  );
+  expect(wide).toMatchObject({ ...all, sum: 200, age: 800, epoch: 3, meanError: 0.4, countError: 0.5 });
+  expect(Object.values(wide.quantiles)).toEqual(Array(7).fill(Number.NaN));
 });
 
 test("only a finite number of the program's function counts", () => {

@@ -18,7 +18,7 @@ import { keyOffset, maxLevel } from "./sketch.ts";
 /**
  * "ask": request with the sender's partial aggregate. "answer": the difference that the requester must add. "busy": the
  * responder takes no part in this epoch. "ahead": the requester's epoch is over; the message contains the current one.
- * "hello": a new member asks for the current epoch; the answer is "ahead".
+ * "hello": a new member asks for the current epoch; the answer is "ahead". "closed": the sender has left the epoch.
  */
 export type AggregateMessage = {
   readonly name: string;
@@ -27,10 +27,10 @@ export type AggregateMessage = {
   readonly exchange: number;
 } & (
   | { readonly type: "ask" | "answer"; readonly share: PartialAggregateMessage }
-  | { readonly type: "busy" | "ahead" | "hello"; readonly share?: undefined }
+  | { readonly type: "busy" | "ahead" | "hello" | "closed"; readonly share?: undefined }
 );
 
-const kinds = ["ask", "answer", "busy", "ahead", "hello"] as const;
+const kinds = ["ask", "answer", "busy", "ahead", "hello", "closed"] as const;
 const maxSamples = 64;
 /** Largest distance of a key at level 0 from the offset, given by the range of floats. */
 const maxIndex = 40_000;

@@ -33,7 +33,17 @@ test("the errors are the largest differences in the latest six exchanges, and 1 
 /** The estimate of a member whose partial aggregate has these numbers. */
 function estimateOf(numbers: Partial<PartialAggregate>, inputs: Partial<EstimateInputs> = {}) {
   const aggregate = Object.assign(new PartialAggregate(5, 0, new Rng(1), 8, 18), numbers);
-  const all = { epoch: 1, at: 0, finished: false, exchanges: 9, gone: 0, members: 100, gaps: undefined, ...inputs };
+  const all = {
+    epoch: 1,
+    at: 0,
+    finished: false,
+    exchanges: 9,
+    gone: 0,
+    firstMembers: 100,
+    members: 100,
+    gaps: undefined,
+    ...inputs,
+  };
   return outcomeOf(aggregate, all).estimate;
 }
 
@@ -78,7 +88,16 @@ test.each([
     const buckets = new Sketch();
     buckets.add(1, q + error);
     buckets.add(100, 1 - q - error);
-    const inputs = { epoch: 1, at: 0, finished: true, exchanges: 9, gone: 0, members: count, gaps: undefined };
+    const inputs = {
+      epoch: 1,
+      at: 0,
+      finished: true,
+      exchanges: 9,
+      gone: 0,
+      firstMembers: 100,
+      members: count,
+      gaps: undefined,
+    };
     const { quantile } = outcomeOf({ ...share(1, count), max: 100, buckets }, inputs).estimate;
     expect(quantile(q)).toBeLessThan(2);
     expect(quantile(q + 0.001)).toBeGreaterThan(98);

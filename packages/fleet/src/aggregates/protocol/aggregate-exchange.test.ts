@@ -109,7 +109,7 @@ describe("a question without an answer", () => {
     expect(pauses.slice(0, 7)).toEqual([250, 500, 1000, 2000, 4000, 4000, 4000]);
     expect(new Set(asked.map(({ exchange }) => exchange)).size).toBe(1);
     expect(aggregates.statsOf("load")!.repeated).toBe(asked.length - 1);
-    aggregates.handleGone("a");
+    aggregates.handleGone("a", 0);
     const next = run(32_000).find(({ type }) => type === "ask")!;
     expect(next.exchange).toBe(asked[0]!.exchange + 1);
   });
@@ -174,7 +174,7 @@ describe("a member in an epoch", () => {
     for (let i = 0; i < 7; i++) receive(`p${i}`, { type: "ask", share: share(4 + i / 100) }, 6500);
     const { meanError } = aggregates.present("load", 6500)!;
     expect(meanError).toBeLessThan(0.1);
-    aggregates.handleGone("b");
+    aggregates.handleGone("b", 0);
     expect(aggregates.present("load", 6500)!.meanError).toBeGreaterThan(meanError);
   });
 

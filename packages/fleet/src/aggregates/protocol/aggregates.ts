@@ -1,14 +1,26 @@
 /**
  * All aggregates of a node, driven like the other state machines: the driver passes in packets and the time, and polls
  * packets and the next deadline. A peer without an aggregate of that name replies so, and is asked again in a later
- * round.
+ * round. It also listens to those requests, so every member can read every aggregate of its pool without a further message.
  */
-import { Fifo, type Rng } from "@hearsay/core";
-import { Aggregate, type AggregatePacket, type AggregatePeers, type AggregateStats } from "./aggregate.ts";
-import { checkName, decodeAggregateMessage, encodeAggregateMessage } from "./aggregate-codec.ts";
-import { type AggregateEstimate, type AggregateSettings, aggregateSettings } from "./aggregate-config.ts";
+import { Fifo, type Rng, setNewest } from "@hearsay/core";
+import {
+  Aggregate,
+  type AggregateHost,
+  type AggregatePacket,
+  type AggregatePeers,
+  type AggregateStats,
+} from "./aggregate.ts";
+import { type AggregateMessage, checkName, decodeAggregateMessage, encodeAggregateMessage } from "./aggregate-codec.ts";
+import {
+  type AggregateEstimate,
+  type AggregateSettings,
+  aggregateDefaults,
+  aggregateSettings,
+} from "./aggregate-config.ts";
+import { Departures } from "./departures.ts";
 
-/** Maximum number of aggregates of one node. */
+/** Maximum number of open aggregates of one node, and of its listeners. */
 const maxAggregates = 256;
 /** Maximum number of packets that wait to be polled, to bound memory if the driver does not poll. */
 const maxQueued = 4_096;
@@ -21,15 +33,17 @@ export class Aggregates {
    */
   readonly stats = { malformed: 0, unknown: 0, unsent: 0 };
   readonly #all = new Map<string, Aggregate>();
+  /** For the aggregates that only other members have open, in the order of their latest requests. */
+  readonly #listeners = new Map<string, Aggregate>();
   /** Refusals by aggregates that were closed. */
   readonly #closedCounts = { leaps: 0, unconfirmed: 0, implausible: 0, forgotten: 0 };
   readonly #queue = new Fifo<AggregatePacket>();
-  readonly #peers: AggregatePeers;
+  readonly #host: AggregateHost;
   readonly #rng: Rng;
   #opened = 0;
 
   constructor(peers: AggregatePeers, rng: Rng) {
-    this.#peers = peers;
+    this.#host = { peers, departures: new Departures(), send: (packet) => this.push(packet) };
     this.#rng = rng;
   }
 
@@ -43,10 +57,10 @@ export class Aggregates {
     if (this.#all.has(name)) throw new RangeError(`aggregate "${name}" already exists`);
     if (this.#all.size >= maxAggregates)
       throw new RangeError(`the limit of ${maxAggregates} aggregates has been reached`);
-    const send = (packet: AggregatePacket): void => this.#push(packet);
     // A reopened aggregate must not repeat the random numbers and exchange numbers of the closed one.
     const rng = this.#rng.fork(`${name} ${this.#opened++}`);
-    this.#all.set(name, new Aggregate(name, source, this.#peers, send, rng, now, aggregateSettings(settings)));
+    this.#all.set(name, new Aggregate(name, source, this.#host, rng, now, aggregateSettings(settings)));
+    this.#listeners.delete(name);
   }
 
   /** Leaves an aggregate. Returns whether there was one. */
@@ -63,6 +77,23 @@ export class Aggregates {
   /** See `Aggregate.estimate`. */
   estimate(name: string, now: number): AggregateEstimate | undefined {
     return this.#all.get(name)?.estimate(now);
+  }
+
+  /** The names for which `poolEstimate` may have a result. */
+  poolNames(): readonly string[] {
+    return [...this.#all.keys(), ...this.#listeners.keys()];
+  }
+
+  /** Like `estimate`, but also of an aggregate that only other members have open. */
+  poolEstimate(name: string, now: number): AggregateEstimate | undefined {
+    const estimate = (this.#all.get(name) ?? this.#listeners.get(name))?.estimate(now);
+    if (estimate === undefined) this.#listeners.delete(name);
+    return estimate;
+  }
+
+  /** Whether this node has the aggregate open, and expects to have a value in it. */
+  hasValue(name: string): boolean {
+    return this.#all.get(name)?.hasValue ?? false;
   }
 
   /** Estimate of the current epoch, however rough. */
@@ -110,19 +141,33 @@ export class Aggregates {
       return;
     }
     const aggregate = this.#all.get(message.name);
-    if (aggregate) {
-      aggregate.handleMessage(from, message, now);
-      return;
-    }
+    if (message.type === "closed") {
+      this.noteDeparture(now);
+      (aggregate ?? this.#listeners.get(message.name))?.handleGone(from);
+    } else if (aggregate) aggregate.handleMessage(from, message, now);
+    else this.#decline(from, message, now);
+  }
+
+  #decline(from: string, message: AggregateMessage, now: number): void {
     this.stats.unknown++;
     if (message.type !== "ask") return;
     const { name, epoch, ageMs, exchange } = message;
-    this.#push({ to: from, bytes: encodeAggregateMessage({ type: "busy", name, epoch, ageMs, exchange }) });
+    this.push({ to: from, bytes: encodeAggregateMessage({ type: "busy", name, epoch, ageMs, exchange }) });
+    const listener =
+      this.#listeners.get(name) ?? new Aggregate(name, undefined, this.#host, this.#rng, now, aggregateDefaults);
+    setNewest(this.#listeners, name, listener, maxAggregates);
+    listener.listen(message, message.share, now);
   }
 
-  /** Reports that a member has failed or left. */
-  handleGone(name: string): void {
-    for (const aggregate of this.#all.values()) aggregate.handleGone(name);
+  /** Reports that a member has failed, left or restarted. */
+  handleGone(name: string, now: number): void {
+    this.noteDeparture(now);
+    for (const aggregate of [...this.#all.values(), ...this.#listeners.values()]) aggregate.handleGone(name);
+  }
+
+  /** An epoch that began before this time may have lost a member. */
+  protected noteDeparture(now: number): void {
+    this.#host.departures.add(now);
   }
 
   /** The next packet to send, or undefined. Drain after each call of a handle method. */
@@ -130,7 +175,7 @@ export class Aggregates {
     return this.#queue.shift();
   }
 
-  #push(packet: AggregatePacket): void {
+  protected push(packet: AggregatePacket): void {
     if (this.#queue.length < maxQueued) this.#queue.push(packet);
     else this.stats.unsent++;
   }

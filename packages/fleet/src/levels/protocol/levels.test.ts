@@ -286,11 +286,7 @@ test("an aggregate over the region has the value of the region", () => {
   const levels = levelsOf();
   const regional = [{ ...notice.aggregates[0]!, mean: 7 }];
   levels.onLowerEvent(message("a", encodeNotice({ ...notice, regional }, 1200)), 0);
-  levels.addAggregate("load", { scope: "region", epochMs: 50_000, openedAt: 0, estimate: () => undefined });
-  expect(levels.estimate("load")?.mean).toBe(7);
-  levels.removeAggregate("load");
-  levels.addAggregate("load", { scope: "all", epochMs: 50_000, openedAt: 0, estimate: () => undefined });
-  expect(levels.estimate("load")?.mean).toBe(2);
+  expect([levels.estimate("load", "region")?.mean, levels.estimate("load", "all")?.mean]).toEqual([7, 2]);
 });
 
 test("a new bridge that has had no notice relays the recent events of its zone", () => {

@@ -4,10 +4,12 @@
  *
  *     0xf0   kind, u8   notice
  *
+ * Members tell that bridge of their aggregates in the same form, with an announcement in place of the notice.
+ *
  * The other kinds are in `query-messages.ts`, `key-messages.ts` and `links.ts`.
  *
  * Structures are arrays of their fields in the order below. Later versions may append fields. Without regions, a
- * summary and a notice end before their fields for regions.
+ * notice ends before its fields for regions.
  */
 import { type Endpoint, levelsMessageType } from "@hearsay/core";
 import { field, Writer } from "@hearsay/wire";
@@ -24,7 +26,19 @@ export const messageKind = {
   regionLink: 5,
   /** On streams: see `key-messages.ts`. */
   keys: 6,
+  announcement: 7,
 } as const;
+
+/** The first revision whose members announce their aggregates, and whose bridges state the error of missing zones. */
+export const announcingRevision = 10;
+
+/** An aggregate over several zones in which a member of a zone has a value. */
+export interface Announcement {
+  readonly name: string;
+  readonly isRegional: boolean;
+  /** The length of an epoch: ms. */
+  readonly epochMs: number;
+}
 
 /** A member that has failed. */
 export interface RemoteFailure {
@@ -72,6 +86,8 @@ export interface ZoneSummary {
   readonly aggregates: readonly AggregateSummary[];
   /** Aggregates over the region of the zone. */
   readonly regional: readonly AggregateSummary[];
+  /** All aggregates that have values in the zone, also those without an estimate. Undefined: the zone may have any aggregate. */
+  readonly announced?: readonly Announcement[] | undefined;
 }
 
 export interface ZoneSize {
@@ -127,6 +143,8 @@ export function zonesIn({ lost, sizes }: Notice): readonly string[] {
 export const maxFailures = 16;
 /** In each scope. */
 export const maxAggregates = 8;
+/** In both scopes together. */
+export const maxAnnounced = 32;
 const maxContacts = 5;
 export const maxSizes = 32;
 export const maxLost = 32;
@@ -167,11 +185,13 @@ const noticeAggregateTable = field.struct<NoticeAggregate>({
 const contactTable = field.struct<Endpoint>({ address: name, port: field.u16 });
 const sizeTable = field.struct<ZoneSize>({ zone: name, members: field.u32, region: regionOrNone });
 const regionTable = field.struct<RegionSize>({ region: name, zones: field.u32, members: field.u53 });
+const announcementTable = field.struct<Announcement>({ name, isRegional: field.bool, epochMs: field.u32 });
 const summaryTable = field.struct<ZoneSummary>({
   members: field.u32,
   failures: field.firstOf(failureTable, maxFailures),
   aggregates: field.firstOf(aggregateTable, maxAggregates),
   regional: field.firstOf(aggregateTable, maxAggregates),
+  announced: { read: field.list(announcementTable, maxAnnounced), missing: undefined },
 });
 const noticeTable = field.struct<Notice>({
   zones: field.u32,
@@ -198,13 +218,24 @@ export function shifted<T extends Pick<Notice, "aggregates" | "regional" | "lost
   return { ...message, ...losses, aggregates: message.aggregates.map(shift), regional: message.regional.map(shift) };
 }
 
-export function encodeSummary({ members, failures, aggregates, regional }: ZoneSummary): Uint8Array {
-  const hasRegional = regional.length > 0;
-  const writer = new Writer().array(hasRegional ? 4 : 3).uint(members);
+export function encodeSummary({ members, failures, aggregates, regional, announced }: ZoneSummary): Uint8Array {
+  const writer = new Writer().array(announced ? 5 : 4).uint(members);
   writeList(writer, failures, writeFailure);
   writeList(writer, aggregates, writeAggregate);
-  if (hasRegional) writeList(writer, regional, writeAggregate);
+  writeList(writer, regional, writeAggregate);
+  if (announced) writeList(writer, announced, writeAnnouncement);
   return writer.finish();
+}
+
+export function encodeAnnouncement(announcement: Announcement): Uint8Array {
+  const writer = new Writer().byte(levelsMessageType).byte(messageKind.announcement);
+  writeAnnouncement(writer, announcement);
+  return writer.finish();
+}
+
+/** Undefined if the message is malformed. */
+export function decodeAnnouncement(bytes: Uint8Array): Announcement | undefined {
+  return field.decode(announcementTable, bytes, 2);
 }
 
 /** Undefined if the bytes are malformed. */
@@ -280,7 +311,14 @@ function ageOf(time: number): number {
   return Math.min(Number.MAX_SAFE_INTEGER, Math.max(0, Math.round(-time)));
 }
 
-/** Whether the age and errors of the receiver's own zone can replace the value's age and errors. */
+/** The value of a notice that has arrived at this time. An omitted quality is replaced by its limits. */
+export function withQuality({ quality, ...value }: NoticeAggregate, arrivedAt: number): AggregateSummary {
+  return {
+    ...value,
+    quality: quality ?? { takenAt: arrivedAt - usualAgeMs, meanError: usualError, countError: usualError },
+  };
+}
+
 function hasUsualQuality({ quality }: NoticeAggregate): boolean {
   if (!quality) return false;
   return -quality.takenAt <= usualAgeMs && Math.max(quality.meanError, quality.countError) <= usualError;
@@ -316,6 +354,10 @@ function writeAggregate(writer: Writer, { name, count, mean, variance, min, max,
   // Huge values in a faulty summary can make an error NaN.
   const steps = (error: number) => (error < 1 ? Math.round(error * errorSteps) : errorSteps);
   writer.array(3).uint(ageOf(quality.takenAt)).uint(steps(quality.meanError)).uint(steps(quality.countError));
+}
+
+function writeAnnouncement(writer: Writer, { name, isRegional, epochMs }: Announcement): void {
+  writer.array(3).text(name).bool(isRegional).uint(Math.ceil(epochMs));
 }
 
 function writeSize(writer: Writer, { zone, members, region }: ZoneSize): void {

@@ -29,7 +29,7 @@ export interface NoticeOptions {
   /** Called with the number of aggregates for which a notice has no space. */
   readonly onUnsentAggregates: (count: number) => void;
   /** Takes the notices that this bridge sends. */
-  readonly onNotice: (notice: Notice) => void;
+  readonly onNotice: (notice: Notice, now: number) => void;
 }
 
 type Content = Omit<Notice, "eventTime">;
@@ -104,7 +104,7 @@ export class NoticeSender {
       const unsent = aggregatesIn(content) - aggregatesIn(sent);
       if (isChanged && unsent > 0) this.#options.onUnsentAggregates(unsent);
       // Also a repetition: the notice of another bridge may have replaced this one meanwhile.
-      this.#options.onNotice(shifted(sent, now));
+      this.#options.onNotice(shifted(sent, now), now);
     } else if (this.#newcomers.size > 0) {
       const alive = new Set(receivers);
       const newcomers = [...this.#newcomers].filter((name) => alive.has(name));

@@ -35,7 +35,7 @@ function reporter() {
   });
   const take = (changes: Partial<Notice>) => {
     events.length = 0;
-    view.take({ ...notice, ...changes });
+    view.take({ ...notice, ...changes }, 0);
     return [...events];
   };
   return { view, take };
@@ -109,8 +109,13 @@ test("only the latest 128 failures and returns are remembered", () => {
 
 test("the value of an aggregate is that of the region, or of all zones", () => {
   const { view, take } = reporter();
-  expect(view.estimate("load", "all")).toBeUndefined();
+  expect(view.aggregates("all")).toEqual([]);
   take({});
-  expect([view.estimate("load", "all")?.mean, view.estimate("load", "region")?.mean]).toEqual([2, 3]);
-  expect(view.estimate("other", "all")).toBeUndefined();
+  expect([view.aggregates("all"), view.aggregates("region")]).toMatchObject([[{ mean: 2 }], [{ mean: 3 }]]);
+});
+
+test("a value whose quality did not fit into the notice states the most that a notice may omit", () => {
+  const { view } = reporter();
+  view.take(notice, 150_000);
+  expect(view.aggregates("all")[0]!.quality).toEqual({ takenAt: 50_000, meanError: 0.01, countError: 0.01 });
 });

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import type { AggregateQuality, AggregateSummary } from "./messages.ts";
+import type { AggregateQuality, AggregateSummary, Announcement } from "./messages.ts";
 import { ZoneAggregates } from "./zone-aggregates.ts";
 
 const newAggregates = () => new ZoneAggregates({ timingOf: () => ({ epochMs: 50_000, openedAt: -1e6 }) });
@@ -11,7 +11,8 @@ function load(count: number, mean: number, changes: Partial<AggregateQuality> = 
 
 /** A zone of two members. */
 function zone(name: string, values: AggregateSummary[], region?: string) {
-  return { zone: name, region, summary: { members: 2, failures: [], aggregates: values, regional: values } };
+  const announced = values.map(({ name }) => ({ name, isRegional: false, epochMs: 50_000 }));
+  return { zone: name, region, summary: { members: 2, failures: [], aggregates: values, regional: values, announced } };
 }
 
 /** The result for an up-to-date zone with a count of 8, and a zone "b" with these values. Undefined: "b" has no bridge. */
@@ -68,10 +69,20 @@ test("the outdated summary of a bridge that takes over replaces no recent value"
   expect(resultOf(aggregates, [load(50, 9, { takenAt: -3_600_000 })], 1000).count).toBe(10);
 });
 
-test("a zone without bridges and without a value adds an error, unless the zone is lost", () => {
+test("a zone without bridges and without a value adds an error", () => {
   const aggregates = newAggregates();
   resultOf(aggregates, [], 0);
   expect(resultOf(aggregates, undefined, 20_000).error).toBe(0.25);
-  aggregates.update([zone("a", [load(8, 1)])], 21_000, ["b"]);
-  expect(resultOf(aggregates, undefined, 21_000).error).toBe(0);
+});
+
+test("a zone that has announced an aggregate, or may have any, adds an error while it has no estimate", () => {
+  const errorWith = (announced: readonly Announcement[] | undefined) => {
+    const aggregates = newAggregates();
+    const b = zone("b", []);
+    for (const now of [0, 200_000])
+      aggregates.update([zone("a", [load(8, 1)]), { ...b, summary: { ...b.summary, announced } }], now);
+    return aggregates.combined(undefined, 200_000).aggregates[0]!.quality.countError;
+  };
+  const named = (name: string) => [{ name, isRegional: false, epochMs: 50_000 }];
+  expect([named("load"), undefined, named("other")].map(errorWith)).toEqual([0.25, 0.25, 0]);
 });

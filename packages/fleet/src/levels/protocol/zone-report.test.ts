@@ -8,7 +8,7 @@ import { ZoneReport } from "./zone-report.ts";
 
 const estimates = new Map<string, Partial<AggregateEstimate>>();
 const machine = {
-  scope: { wallAt: (now: number) => 1_000_000 + now },
+  scope: { wallAt: (now: number) => 1_000_000 + now, peers: { living: () => [] } },
   swim: { aliveCount: 7 },
 } as unknown as ExtendedSerf;
 const estimateOf = (name: string) => () => estimates.get(name) as AggregateEstimate | undefined;
@@ -37,7 +37,13 @@ test("a summary has the latest 16 failures, and says which members have returned
 test("an aggregate is read every five seconds, and reported when it has changed by half a percent", () => {
   const report = new ZoneReport(machine, "eu");
   expect(report.hasAggregates).toBe(false);
-  report.addAggregate("load", { scope: "all", epochMs: 50_000, openedAt: 0, estimate: estimateOf("load") });
+  report.addAggregate("load", {
+    scope: "all",
+    epochMs: 50_000,
+    openedAt: 0,
+    hasValue: () => true,
+    estimate: estimateOf("load"),
+  });
   expect([report.hasAggregates, report.summary(0).aggregates]).toEqual([true, []]);
   let now = 0;
   const meanAfter = (changes: Partial<AggregateEstimate>, ms = 5000) => {
@@ -74,7 +80,13 @@ test("an aggregate is read every five seconds, and reported when it has changed 
 
 test("an estimate is not reported while its error is above 5 %, unless its epoch has ended", () => {
   const report = new ZoneReport(machine, "eu");
-  report.addAggregate("load", { scope: "all", epochMs: 50_000, openedAt: 0, estimate: estimateOf("load") });
+  report.addAggregate("load", {
+    scope: "all",
+    epochMs: 50_000,
+    openedAt: 0,
+    hasValue: () => true,
+    estimate: estimateOf("load"),
+  });
   let now = 0;
   const meanOf = (changes: Partial<AggregateEstimate>) => {
     estimates.set("load", { ...value, ...changes });
@@ -82,8 +94,9 @@ test("an estimate is not reported while its error is above 5 %, unless its epoch
   };
   expect([meanOf({ meanError: 0.051 }), meanOf({ countError: 0.051 })]).toEqual([undefined, undefined]);
   expect(meanOf({ meanError: 0.05, countError: 0.05 })).toBe(10);
+  const rough = { epoch: 2, mean: 50, countError: 1 };
   // The last accurate value stays until there is a better one.
-  expect([meanOf({ mean: 50, countError: 1 }), meanOf({ mean: 50, countError: 1, finished: true })]).toEqual([10, 50]);
+  expect([meanOf(rough), meanOf({ ...rough, finished: true })]).toEqual([10, 50]);
 });
 
 test("at most eight aggregates for all zones, and eight for the region", () => {
@@ -94,14 +107,47 @@ test("at most eight aggregates for all zones, and eight for the region", () => {
       scope: i % 2 === 0 ? "all" : "region",
       epochMs: 50_000,
       openedAt: 0,
+      hasValue: () => true,
       estimate: estimateOf(`a${i}`),
     });
   }
   const { aggregates, regional } = report.summary(0);
   const names = (start: number) => Array.from({ length: 8 }, (_, i) => `a${start + 2 * i}`);
   expect([aggregates, regional].map((list) => list.map(({ name }) => name))).toEqual([names(0), names(1)]);
-  expect([report.isRegional("a1"), report.isRegional("a0")]).toEqual([true, false]);
   report.removeAggregate("a1");
-  report.addAggregate("a1", { scope: "all", epochMs: 50_000, openedAt: 0, estimate: estimateOf("a1") });
-  expect(report.isRegional("a1")).toBe(false);
+  report.addAggregate("a1", {
+    scope: "all",
+    epochMs: 50_000,
+    openedAt: 0,
+    hasValue: () => true,
+    estimate: estimateOf("a1"),
+  });
+  expect(report.summary(0).regional.map(({ name }) => name)).toEqual(names(3));
+});
+
+test("a reported epoch is reported again when its error grows", () => {
+  const report = new ZoneReport(machine, "eu");
+  report.addAggregate("load", {
+    scope: "all",
+    epochMs: 50_000,
+    openedAt: 0,
+    hasValue: () => true,
+    estimate: estimateOf("load"),
+  });
+  const errors = [0, 0.004, 0.02, 0.25].map((countError, i) => {
+    estimates.set("load", { ...value, countError });
+    return report.summary(5000 * i).aggregates[0]!.quality.countError;
+  });
+  expect(errors).toEqual([0, 0, 0.02, 0.25]);
+});
+
+test("an announced aggregate is reported for one epoch, and beyond 32 of them the list counts as unknown", () => {
+  const report = new ZoneReport(machine, "eu");
+  report.poolEstimate = () => value;
+  const announcement = { name: "load", isRegional: false, epochMs: 50_000 };
+  report.onAnnouncement(announcement, 0);
+  expect(report.summary(50_000)).toMatchObject({ aggregates: [{ name: "load" }], announced: [announcement] });
+  expect(report.summary(50_001)).toMatchObject({ aggregates: [], announced: [] });
+  for (let i = 0; i < 33; i++) report.onAnnouncement({ ...announcement, name: `a${i}` }, 60_000);
+  expect(report.summary(60_000).announced).toBeUndefined();
 });

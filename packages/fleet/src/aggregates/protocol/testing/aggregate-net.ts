@@ -79,7 +79,7 @@ export class AggregateNet {
   kill(at = this.#rng.below(this.#nodes.length)): void {
     const [node] = this.#nodes.splice(at, 1);
     this.#byId.delete(node!.id);
-    for (const { aggregates } of this.#nodes) aggregates.handleGone(`n${node!.id}`);
+    for (const { aggregates } of this.#nodes) aggregates.handleGone(`n${node!.id}`, this.now);
   }
 
   run(rounds: number): void {
