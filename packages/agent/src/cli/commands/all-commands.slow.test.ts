@@ -24,6 +24,7 @@ const LINES = `
 aggregate set -round=500ms -epoch=30 load 2.5
 aggregate get load
 aggregate get -format=json load
+aggregate get -scope=zone load
 aggregate list
 aggregate list -format=json
 aggregate unset load
