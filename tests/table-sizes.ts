@@ -24,6 +24,7 @@ export const limitedTables: ReadonlyMap<string, number> = new Map([
   ["CounterNumbers.#free", 2 ** 20], // maxNames; new names take these numbers first
   ["CounterSync.#pulled", 64], // bucketCount
   ["CounterTransfers.#told", 64], // maxTold
+  ["Departures.#times", 64], // maxTimes
   ["EvidenceLog.#byName", 4096], // maxNames
   ["EvidenceLog.#byName[]", 64], // evidencePerMember
   ["EvidenceLog.#byName[][]: fields", 12], // the largest kind of evidence

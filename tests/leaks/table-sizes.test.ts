@@ -5,6 +5,7 @@ import { RpcConnection } from "@hearsay/agent/rpc/client/connection";
 import { encode } from "@hearsay/agent/rpc/messages/messages";
 import { Fifo, MemberState, NameMap, NameTable, RateLimiter } from "@hearsay/core";
 import { OwnList } from "@hearsay/features/channels/protocol/peers/own-list";
+import { Departures } from "@hearsay/fleet/aggregates/protocol/departures";
 import { ZoneReport } from "@hearsay/fleet/levels/protocol/zone-report";
 import type { ExtendedSerf } from "@hearsay/mesh/extended-serf";
 import { AsyncQueue } from "@hearsay/node/events/async-queue";
@@ -133,6 +134,11 @@ describe("a table reaches its limit and does not pass it", () => {
       list.set(`channel ${i % 2}`, i);
       list.compact(list.latest);
     });
+  });
+
+  it("the departures from aggregates", async () => {
+    const departures = new Departures();
+    await expectLimit("Departures.#times", departures, (i) => departures.add(i));
   });
 
   it("the failures of a zone", async () => {
