@@ -106,13 +106,13 @@ export class Drain {
     for (const [socket, responses] of this.#connections) if (responses.size === 0) socket.end();
   }
 
-  /** Returns whether there was a WebSocket. */
+  /** Returns whether there was a WebSocket or an open response, such as an event stream. */
   closeAll(): boolean {
-    const hasUpgraded = this.#upgraded.size > 0;
+    const hasClients = this.#upgraded.size + this.#responses.length + this.#streams.size > 0;
     this.#closeAllConnections?.();
     for (const socket of [...this.#connections.keys(), ...this.#upgraded]) socket.destroy();
     for (const stream of this.#streams.keys()) stream.close(CANCEL);
-    return hasUpgraded;
+    return hasClients;
   }
 
   get #responses(): Response[] {

@@ -82,9 +82,9 @@ export class Servers {
   async close(): Promise<void> {
     const close = async (server: SocketServer) => server.close();
     for (const server of this.#socketServers) if (server.engine) close(server).catch(this.#onError);
-    const hadWebSockets = Array.from(this.#drains.values(), (drain) => drain.closeAll()).includes(true);
+    const hadClients = Array.from(this.#drains.values(), (drain) => drain.closeAll()).includes(true);
     // The program's listeners of `close` may use the node.
-    if (hadWebSockets) await sleep(POLL_MS);
+    if (hadClients) await sleep(POLL_MS);
   }
 
   /** Runs Fastify's `onClose` hooks, and the `close` of other frameworks. */
