@@ -68,7 +68,10 @@ describe.concurrent("servers", needsUnix("process groups"), () => {
       const urls = Array.from(demo.output().matchAll(/GET (\S+): 200 Hello/g), ([, url]) => url);
       expect(new Set(urls).size).toBe(3);
       expect(demo.linesOf("web-3", "active").join("\n")).toMatch(
-        new RegExp(`active: ${urls.join(", ")}\n.*web-1 has failed.*web-2 has left; active: ${urls[2]}$`, "s"),
+        new RegExp(
+          `active: ${urls.join(", ")}\nactive: ${urls[1]}, ${urls[2]}\nactive: ${urls[2]}(\nactive: none)?$`,
+          "s",
+        ),
       );
     });
 

@@ -27,16 +27,16 @@ interface Command {
 }
 
 /** The text of a guide from its first program to the next heading, with free ports. */
-async function firstSection(guide: string): Promise<string> {
+export async function firstSection(guide: string): Promise<string> {
   const page = readFileSync(join(root, `docs/guides/${guide}.md`), "utf8");
-  const section = /Save this as `[\w-]+\.mjs`:\n\n```js\n.*?(?=^#+ )/ms.exec(page);
-  expect(section?.index, "the first program").toBeLessThan(page.indexOf("```js"));
+  const section = /Save this as `[\w-]+\.m[jt]s`:\n\n```[jt]s\n.*?(?=^#+ )/ms.exec(page);
+  expect(section?.index, "the first program").toBeLessThan(page.search(/```[jt]s/));
   const ports = new Map<string, number>();
   for (const printed of new Set(section![0].match(PORTS))) ports.set(printed, await freePort("0.0.0.0"));
   return section![0].replace(PORTS, (printed) => String(ports.get(printed)));
 }
 
-function commandsOf(section: string): Command[] {
+export function commandsOf(section: string): Command[] {
   const blocks = Array.from(section.matchAll(/^```console\n(.*?)^```/gms), ([, block]) => block!);
   return blocks
     .flatMap((block) => block.split(/^\$ /m).slice(1))
@@ -84,7 +84,7 @@ async function outputOf(project: string, line: string): Promise<string> {
 
 export async function checkFirstProgram(guide: string): Promise<void> {
   const section = await firstSection(guide);
-  const [first, ...others] = section.matchAll(/`([\w-]+\.mjs)`:\n\n```js\n(.*?)^```/gms);
+  const [first, ...others] = section.matchAll(/`([\w-]+\.m[jt]s)`:\n\n```[jt]s\n(.*?)^```/gms);
   const project = first![1]!;
   const address = save(project, first![0]);
   const local = (text: string) => text.replaceAll("127.0.0.1", address);

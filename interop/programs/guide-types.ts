@@ -16,6 +16,8 @@ interface TypedForm {
 
 export const guides: Readonly<Record<string, TypedForm>> = {
   members: {},
+  "service-registry": {},
+  presence: {},
   "replicated-state": {
     printed: [
       ["watch(", "watch<Guest>("],
@@ -86,7 +88,7 @@ export const READERS_DECLARATIONS = `
 
 export const read = (page: string) => readFileSync(join(root, page), "utf8");
 export const firstPartOf = (guide: string) => read(`docs/guides/${guide}.md`).split("\n## Exact behaviour\n")[0]!;
-export const samplesOf = (text: string) => Array.from(text.matchAll(/^```js\n(.*?)^```/gms), ([, code]) => code!);
+export const samplesOf = (text: string) => Array.from(text.matchAll(/^```[jt]s\n(.*?)^```/gms), ([, code]) => code!);
 
 /** The names that a sample imports or declares at its top level. */
 function namesOf(sample: string): string[] {
@@ -106,7 +108,7 @@ export function modulesOf(guide: string): [file: string, code: string][] {
     samples = samples.map((sample) => sample.replaceAll(javaScript, typeScript));
   }
 
-  const shared = namesOf(samples[0]!);
+  const shared = samples.length > 1 ? namesOf(samples[0]!) : [];
   return samples.map((sample, index) => {
     const missing = shared.filter((name) => !namesOf(sample).includes(name));
     const link = index === 0 ? `export { ${shared} };` : `import { ${missing} } from "./${guide}-0.js";`;

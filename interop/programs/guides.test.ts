@@ -5,6 +5,7 @@ import { checkFirstProgram } from "./first-programs.ts";
 const guides = [
   // One line for each guide.
   "members",
+  "service-registry",
   "channels",
   "counters",
   "replicated-state",

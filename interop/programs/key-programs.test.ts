@@ -1,11 +1,10 @@
-/** Runs the two whole programs of the guide to replicated state as printed, through a rolling restart, against the built package in `dist`. */
+/** Runs the feature switches of the guide to replicated state as printed, through a rolling restart, against the built package in `dist`. */
 import { execFile } from "node:child_process";
 import { once } from "node:events";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import { expect, test } from "vitest";
 import { root } from "../../scripts/bootstrap.mjs";
-import { sleep } from "../harness.ts";
 import { printedPrograms, shows, type Terminal, textAfter } from "./printed-programs.ts";
 
 const { save, start, projectOf } = printedPrograms("key-programs");
@@ -48,37 +47,5 @@ test("a switch keeps its value through a rolling restart, and returns to its def
   }
   await shell("switches.mjs", restore!);
   await allPrint("feature/search is off", "feature/chat is off", "feature/search is on");
-  for (const server of servers) await stop(server);
-});
-
-test("the registry lists exactly the running servers through a rolling restart, and after their first ttl", async () => {
-  const text = textAfter(PAGE, "registry.mjs");
-  save("registry.mjs", text);
-  const startServer = () => startOne("registry.mjs", "http://");
-  const servers = [await startServer(), await startServer(), await startServer()];
-  const allListEachOther = async () => {
-    const urls = servers.map(({ output }) => output.trim());
-    for (const url of urls) {
-      const listed = async () => ((await (await fetch(url)).json()) as string[]).toSorted();
-      await expect.poll(listed).toEqual(urls.filter((other) => other !== url).toSorted());
-    }
-  };
-
-  for (let restarts = 0; restarts < 3; restarts++) {
-    await stop(servers.shift()!);
-    await allListEachOther();
-    servers.push(await startServer());
-    await allListEachOther();
-  }
-  await sleep(Number(/ttl: ([\d_]+)/.exec(text)![1]!.replaceAll("_", "")));
-  await allListEachOther();
-  for (const server of servers) await stop(server);
-});
-
-test("the registry stops cleanly while it renews its key", async () => {
-  const text = textAfter(PAGE, "registry.mjs");
-  expect(text).toContain("register, 5_000");
-  save("eager.mjs", text.replace("register, 5_000", "register, 2"));
-  const servers = [await startOne("eager.mjs", "http://"), await startOne("eager.mjs", "http://")];
   for (const server of servers) await stop(server);
 });

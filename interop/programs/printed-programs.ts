@@ -5,7 +5,11 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll } from "vitest";
 import { root } from "../../scripts/bootstrap.mjs";
+import { bringNode, nodeVersions } from "../../scripts/peers.mjs";
 import { mendedMs, Pool, waitFor } from "../harness.ts";
+
+/** A Node.js that runs TypeScript. */
+const typedNode = await bringNode(nodeVersions.fast);
 
 export interface Terminal {
   readonly child: ChildProcess;
@@ -46,7 +50,7 @@ export function printedPrograms(title: string) {
     const { address } = pool.place("program");
     mkdirSync(projectOf(file));
     writeFileSync(join(projectOf(file), "package.json"), "{}");
-    writeFileSync(join(projectOf(file), file), /```js\n(.*?)```/s.exec(text)![1]!.replaceAll("127.0.0.1", address));
+    writeFileSync(join(projectOf(file), file), /```[jt]s\n(.*?)```/s.exec(text)![1]!.replaceAll("127.0.0.1", address));
     return address;
   }
 
@@ -55,23 +59,33 @@ export function printedPrograms(title: string) {
     writeFileSync(join(projectOf(project), file), program);
   }
 
-  function launch(variables: readonly string[], path: string, args: readonly string[]): Terminal {
+  function launch(project: string, variables: readonly string[], file: string, args: readonly string[]): Terminal {
+    const program = file.endsWith(".mts") ? typedNode : process.execPath;
     // These tests may run in a container, and after a build, which sets NODE_ENV.
-    const node = ["env", "-u", "NODE_ENV", ...variables, process.execPath, "--disable-warning=HEARSAY_CONTAINER_ALONE"];
-    const terminal = { child: pool.run([...node, path, ...args]), output: "" };
+    const node = [
+      "env",
+      "-C",
+      projectOf(project),
+      "-u",
+      "NODE_ENV",
+      ...variables,
+      program,
+      "--disable-warning=HEARSAY_CONTAINER_ALONE",
+    ];
+    const terminal = { child: pool.run([...node, file, ...args]), output: "" };
     for (const stream of [terminal.child.stdout!, terminal.child.stderr!])
       stream.on("data", (data) => (terminal.output += data));
     return terminal;
   }
 
-  const start = (file: string, ...args: string[]) => launch([], join(projectOf(file), file), args);
+  const start = (file: string, ...args: string[]) => launch(file, [], file, args);
 
   /** Starts a command such as `PORT=3001 node server.mjs alice` with the files of a project. */
   function startIn(project: string, command: string): Terminal {
     const words = command.split(" ");
     if (!words.includes("node")) throw new Error(`the command must start node: ${command}`);
     const [file, ...args] = words.slice(words.indexOf("node") + 1);
-    return launch(words.slice(0, words.indexOf("node")), join(projectOf(project), file!), args);
+    return launch(project, words.slice(0, words.indexOf("node")), file!, args);
   }
 
   return { save, saveBeside, start, startIn, projectOf };

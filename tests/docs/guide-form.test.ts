@@ -5,6 +5,8 @@ import { expect, test } from "vitest";
 const guides = [
   // One line for each guide.
   "members",
+  "service-registry",
+  "presence",
   "channels",
   "counters",
   "replicated-state",

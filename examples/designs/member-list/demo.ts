@@ -27,11 +27,10 @@ for (const url of [url1, url2, url3]) {
 
 step("web-1, the seed, crashes (SIGKILL)");
 await web1.kill("SIGKILL");
-await waitFor([web2, web3], /^web-1 has failed/);
 await waitFor([web2, web3], new RegExp(`active: ${url2}, ${url3}$`));
 
 step("web-2 leaves (SIGTERM)");
 await web2.kill("SIGTERM");
-await waitFor([web3], `web-2 has left; active: ${url3}`);
+await waitFor([web3], new RegExp(`active: ${url3}$`));
 
 await finish();
