@@ -133,7 +133,7 @@ test("replicated-state.md", async () => {
   expect(await task("Share a setting", alice)).toEqual(["false"]);
   await task("Report a value for each member", alice);
   await pool.advance("5s");
-  expect(await task("Report a value for each member", bob)).toEqual(["alice 3", "bob 3", "carol "]);
+  expect(await task("Report a value for each member", bob)).toEqual(["alice 3", "bob 3"]);
   const changes = await task("React to changes", bob);
   await pool.until(alice.shared.delete("feature/search"));
   await pool.advance("5s");

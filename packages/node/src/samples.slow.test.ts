@@ -201,7 +201,7 @@ test("production/health-checks.md", async () => {
 test("guides/recipes.md: wait for other members", async () => {
   const node = await create({ name: "web-1", tags: { role: "web" } });
   let isOver = false;
-  const program = run(sample("guides/recipes.md", "length < 2"), { node, setTimeout }).then(() => (isOver = true));
+  const program = run(sample("guides/recipes.md", "length >= 2"), { node }).then(() => (isOver = true));
   await create({ name: "web-2", tags: { role: "web" } });
   await expect.poll(() => node.alive({ role: "web" }).length).toBe(1);
   expect(isOver).toBe(false);

@@ -9,6 +9,7 @@ const key = new Uint8Array(16);
 /** The method, its options, a call, and whether the method ignores an argument that is no object, as the first release did. */
 const methods: readonly (readonly [method: string, options: string, call: Call, isLenient?: true])[] = [
   ["alive", "self", (n, o) => n.alive({}, o)],
+  ["watchAlive", "self signal", (n, o) => n.watchAlive({}, o)],
   ["events", "signal", (n, o) => n.events(o), true],
   ["join", "replay signal", (n, o) => n.join([], o), true],
   ["metrics", "serfNames", (n, o) => n.metrics(o)],

@@ -136,6 +136,14 @@ describe("get", () => {
   });
 });
 
+test("the keys of a failed member are missing", async () => {
+  await stand.pool.write("n2", "load", 0.5);
+  expect(await stand.ok("state", "list")).toContain("load");
+  await stand.pool.fail("n2");
+  expect(await stand.ok("state", "list")).toBe("");
+  expect(await stand.fails("state", "get", "-member=n2", "load")).toBe('1 Error reading "load": No such key\n');
+});
+
 test("delete", async () => {
   await stand.node.state.set("k", 1);
   await stand.node.shared.set("k", 2);
