@@ -46,6 +46,11 @@ export class Asker {
     this.#own = own;
   }
 
+  /** Whether a question is under way, and no peer has listed the holders yet. */
+  get awaitsList(): boolean {
+    return !this.#hasList && this.#underWay > 0;
+  }
+
   nextDeadline(): number {
     let deadline = Number.POSITIVE_INFINITY;
     for (const { inquiry } of this.#peers.asked) deadline = Math.min(deadline, inquiry!.dueAt);
@@ -63,8 +68,7 @@ export class Asker {
       this.#continue(peer);
     }
     if (need === "nothing") return;
-    const awaitsList = !this.#hasList && this.#underWay > 0;
-    if (need === "outcomes" && !awaitsList) this.#earlier.settleIfDone();
+    if (need === "outcomes" && !this.awaitsList) this.#earlier.settleIfDone();
     this.#begin(open, need === "list" ? this.#listWidth : WIDTH);
     if (need !== "outcomes") return;
     if (open.size === 0) this.#begin(witnesses, WIDTH);

@@ -109,6 +109,11 @@ export class HandOver {
     return this.#earlier.isSettled;
   }
 
+  /** See `Asker.awaitsList`. */
+  get awaitsList(): boolean {
+    return this.#asker.awaitsList;
+  }
+
   /** Whether a release with the cause `lost` may follow. */
   get isInDoubt(): boolean {
     return this.#earlier.isInDoubt;
