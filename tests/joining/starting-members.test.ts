@@ -40,9 +40,9 @@ describe("createNode", () => {
     expect([node.shared.count(), node.counter("visits").value()]).toEqual([KEYS, 3n]);
     expect(names(node.alive({}, { self: true }))).toEqual(["node-0", "node-1"]);
     expect(node.ring().owners("key", 2)).toHaveLength(2);
-    const seen = eventsOf(node);
+    const [seen, own] = [eventsOf(node), node.local()];
     await pool.advance("2s");
-    expect(seen).toEqual([]);
+    expect([seen, node.local()]).toEqual([[], own]);
   });
 
   test("waits at most 10 s for a slow fetch, during which the node owns no keys", async () => {

@@ -53,10 +53,14 @@ export class StartEntry {
     return this.#isRemoving;
   }
 
-  /** The node's own member as its program sees it. */
+  /**
+   * The node's own member as its program sees it. It anticipates the removal with its incarnation, because hand-overs take a new
+   * incarnation with unchanged tags for a refutation.
+   */
   shown(own: SerfMember): SerfMember {
     const isServing = this.#phase === "ending" || this.#phase === "removed";
-    return isServing && isStarting(own.tags) ? { ...own, tags: withoutEntry(own.tags, startEntry) } : own;
+    if (!isServing || !isStarting(own.tags)) return own;
+    return { ...own, tags: withoutEntry(own.tags, startEntry), incarnation: own.incarnation + 1 };
   }
 
   /** Called after each drain of the machine. */
