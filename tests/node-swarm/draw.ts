@@ -56,7 +56,19 @@ export function drawHistory(seed: number): History {
   const history = { ...drawBaseHistory(seed), ...(seed > LARGE_SEEDS && { maxSmallPool: 8 }) };
   // Dice of its own leave the other draws of the seed as they are.
   const dice = new Dice(seed + 0.75);
-  return seed % GUEST_SEEDS === 0 || dice.chance(60) ? history : { ...history, steps: withGreyFailures(dice, history) };
+  if (seed % GUEST_SEEDS === 0) return history;
+  const steps = dice.chance(60) ? history.steps : withGreyFailures(dice, history);
+  return { ...history, steps: withLastWrites(dice, { ...history, steps }) };
+}
+
+/** Lets a node repeat a write of the history just before its close or leave, so that only the handover can save that write. */
+function withLastWrites(dice: Dice, { nodes, steps }: History): Step[] {
+  const writes = steps.filter((step) => step.do === "set" || step.do === "add");
+  return steps.flatMap((step): Step[] => {
+    const isOrderly = step.do === "stop" && (step.by === "close" || step.by === "leave");
+    if (!isOrderly || writes.length === 0 || !nodes.some(({ name }) => name === step.on)) return [step];
+    return [{ ...dice.pick(writes), on: step.on }, { do: "wait", ms: 1 }, step];
+  });
 }
 
 /** Adds faults under which members stay alive: slow turns, thin links and cut pairs. Each lasts for a part of the history. */
