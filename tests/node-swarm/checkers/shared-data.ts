@@ -19,6 +19,8 @@ import { describe, type Holding, type Item, Ledger, lacking } from "./ledger.ts"
 
 /** `close()` hands the data of a scope over within this time of a write: ms. */
 const RECENT_MS = 5000;
+/** The warnings of a leave and of a close that no member has confirmed. */
+const LOSS_WARNINGS = ["may be lost unless they are in its state file", "its latest writes may be lost"];
 
 /** The data that a machine's state file has to bring back. */
 interface Saved {
@@ -123,7 +125,7 @@ export class SharedDataChecker implements Checker {
       if (!isOrderly) return;
       if (machine.spec.hasStateFile && machine.fullUntil < endingAt) this.#onSaved(machine, holding);
       // Otherwise the member that took the data may have ended since.
-      if (endings !== this.#endings || hasWarned(machine, "may be lost unless they are in its state file")) return;
+      if (endings !== this.#endings || LOSS_WARNINGS.some((words) => hasWarned(machine, words))) return;
       const isRecent = ({ scope }: Item) =>
         endingAt < (this.#writtenAt.get(process)?.get(scope) ?? Number.NEGATIVE_INFINITY) + RECENT_MS;
       if (ending === "leave") this.#checkCopies(process, holding, mates, endingAt);
