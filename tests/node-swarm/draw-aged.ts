@@ -47,7 +47,7 @@ export function drawAgedHistory(seed: number): History {
 export function drawSpareHistory(seed: number): History {
   const dice = new Dice(seed);
   const residents = Array.from(
-    { length: 2 + dice.below(2) },
+    { length: 3 + dice.below(2) },
     (_, i): NodeSpec => ({ name: `n${i}`, ...((i === 0 || dice.chance(50)) && { hasStateFile: true }) }),
   );
   const story = new Story(dice, residents);

@@ -43,10 +43,11 @@ class SavingNet extends Net {
     this.introduceAll();
   }
 
-  /** Delivers the first packet of a round, without letting time pass for the other nodes. */
+  /** Delivers the first packet of a round and loses the answer, without letting time pass for the other nodes. */
   openOneExchange(from: number, to: number): void {
     this.nodes[from]!.handleTimeout(this.now + 2000);
     this.nodes[to]!.handlePacket(endpointOf(from), this.nodes[from]!.pollPacket()!.bytes, this.now);
+    while (this.nodes[to]!.pollPacket());
   }
 
   /** Later deletions push all earlier ones out of the records of the running nodes. */
@@ -77,6 +78,8 @@ function forgetfulNet(nodes: number, spares: number[], seed?: number): SavingNet
   net.stop(...spares);
   for (const key of ["ended/theirs", "ended/own"]) net.nodes[0]!.deleteShared(key, net.now);
   net.forget();
+  // A node without a running peer would keep its tombstones.
+  expect(net.nodes[0]!.inspect().sharedTombstones).toBe(0);
   return net;
 }
 
@@ -94,7 +97,7 @@ describe("a deleted key does not return", () => {
   });
 
   test("and is gone when the first fetch ends, while the other keys stay readable", () => {
-    const net = forgetfulNet(2, [1]);
+    const net = forgetfulNet(3, [1]);
     net.start(1);
     net.tick();
     net.events[1] = [];
@@ -106,7 +109,7 @@ describe("a deleted key does not return", () => {
   });
 
   test("after the server has restarted again, with the pool's record and with unsettled keys", () => {
-    const net = forgetfulNet(2, [1]);
+    const net = forgetfulNet(3, [1]);
     net.start(1);
     net.openOneExchange(0, 1);
     net.nodes[1]!.restoreShared(encodeSnapshot([], [{ id: ids[0]!, ms: wallStartMs + net.now, count: 0 }]), net.now);
@@ -117,10 +120,10 @@ describe("a deleted key does not return", () => {
   });
 
   test("after members without files have replaced the pool", () => {
-    const net = forgetfulNet(2, [1]);
-    net.boot(2, wallStartMs + net.now);
+    const net = forgetfulNet(3, [1]);
+    net.boot(3, wallStartMs + net.now);
     net.introduceAll();
-    net.nodes[2]!.fetchFrom(endpointOf(0), () => net.stop(0), net.now);
+    net.nodes[3]!.fetchFrom(endpointOf(0), () => net.stop(0, 2), net.now);
     net.until(() => !net.up.has(0), 5000);
     net.start(1);
     expect(net.settledKeys()).toEqual(["kept"]);
@@ -138,7 +141,7 @@ describe("a deleted key does not return", () => {
     for (const key of ["ended/own", "ended/theirs"]) await shared.delete(key);
     await pool.advance("1s");
     for (let i = 0; i < maxDeletions; i++) await shared.set(`later/${i}`, 1).then(() => shared.delete(`later/${i}`));
-    await pool.add();
+    await pool.add(options);
     await pool.advance("40s");
     const returned = await pool.restart(1);
     await pool.until(returned.ready());
@@ -196,10 +199,10 @@ describe("a saved key that no call has deleted reaches the pool", () => {
   });
 
   test("if the pool stops while the server withholds the key", () => {
-    const net = forgetfulNet(2, [1]);
+    const net = forgetfulNet(3, [1]);
     net.start(1);
     net.openOneExchange(0, 1);
-    net.stop(0);
+    net.stop(0, 2);
     net.start(0, { hasFile: false });
     net.run(70_000);
     expect(net.keys(0)).toContain("kept");
