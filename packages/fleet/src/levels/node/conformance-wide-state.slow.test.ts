@@ -35,7 +35,6 @@ describe.each(variants)("$where", (variant) => {
       for await (const { key, after, writer, isLocal } of us.shared.watch("", all))
         changes.push(`${key} ${after} ${writer} ${isLocal}`);
     })();
-    expect(existsSync(join(folder, "eu.all"))).toBe(false);
     await eu.shared.set("version", 2, all);
     await eu.counter("jobs", all).add(3);
     const isComplete = (node: HearsayNode, jobs: bigint) =>
@@ -49,6 +48,7 @@ describe.each(variants)("$where", (variant) => {
     expect([eu.shared.count(), eu.counters(), eu.counters(all)]).toEqual([0, [], ["jobs"]]);
     await nodes.close();
     await reading;
+    expect(existsSync(join(folder, "eu.all"))).toBe(true);
     expect(changes).toEqual(["version 2 web-1.eu false"]);
     expect(await outcome(() => eu.shared.set("x", 1, all))).toBe("CLOSED");
 
