@@ -91,11 +91,12 @@ test("a newcomer that meets the seed before its pool does begins no new pool wit
   expect(await pool.until(Promise.all(nodes.map(modeWhenReady)))).toEqual(["maintenance", "maintenance"]);
 });
 
-test("a pause of the seed does not count towards its wait", async () => {
+test("a seed that wakes from a pause gives its pool time to find it", async () => {
   const pool = await poolWithSeed(3);
   await stopSeed(pool, "leave");
   const mode = modeWhenReady(await pool.restart(0, { wait: false }));
   pool.pause(0, "20s");
+  for (const index of [1, 2]) pool.pause(index, "21s");
   expect(await pool.until(mode)).toBe("maintenance");
 });
 
