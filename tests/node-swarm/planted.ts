@@ -325,6 +325,25 @@ export const cases: Case[] = [
   ],
   [
     "shared data: lost",
+    // The first deletion also removes a later addition, which its caller has not seen.
+    (node) =>
+      patch(node, "counter", (real) => (name: string) => ({
+        add: (amount: number) =>
+          real(name)
+            .add(amount)
+            .then(() => amount > 1 && real(name).delete()),
+        value: () => real(name).value(),
+        delete: () => real(name).delete(),
+      })),
+    historyOf([
+      { do: "add", on: "n0", counter: RESET, scope: "zone" },
+      { do: "reset", on: "n0", scope: "zone" },
+      { do: "add", on: "n0", counter: RESET, scope: "zone" },
+      wait(1000),
+    ]),
+  ],
+  [
+    "shared data: lost",
     skipsAbsentKeys,
     historyOf([set("n0"), wait(5), { do: "delete", on: "n1", key: "a", scope: "zone" }, wait(1000)]),
   ],

@@ -62,7 +62,7 @@ export const samples = {
     };
   },
 
-  /** The same, with `delete`. Each deletion is recorded for seven days, so the counters are named after users, not orders. */
+  /** The same, with `delete`. The pool keeps its latest 16,384 marks, which a history does not reach. */
   carts: ({ run, anyServer, expect }) => ({
     async onOrder({ api }, order) {
       const cart = `cart/${order % (2 * USERS)}`;

@@ -203,7 +203,7 @@ describe("the history file", () => {
       await pool.advance(1);
     }
     pool.setClock(0, "12m");
-    await pool.advance("15s");
+    await pool.advance("75s");
     expect(['"c1"', '"c2"'].map((name) => text(pool, "/s.history").includes(name))).toEqual([false, true]);
   });
 

@@ -16,14 +16,18 @@ export function metricOf(node: HearsayNode, name: string, label?: string): numbe
 }
 
 /** Starts the servers, in two zones for the scope "all". Resolves at a full minute. */
-export async function counterPool(size: number, scope: CounterScope = "zone", options: TestNodeOptions = {}) {
+export async function counterPool(
+  size: number,
+  scope: CounterScope = "zone",
+  options: TestNodeOptions | ((index: number) => TestNodeOptions) = {},
+) {
   const warnings: string[] = [];
   const warn = (_: object, text: string) => void warnings.push(text);
   const logger = { trace() {}, debug() {}, info() {}, warn, error: warn };
   const optionsOf = (i: number): TestNodeOptions => ({
     logger,
     ...(scope === "all" && { tags: { zone: `zone-${i % 2}` }, levels: {} }),
-    ...options,
+    ...(typeof options === "function" ? options(i) : options),
   });
   const pool = await createTestPool({ disk: "memory", nodes: Array.from({ length: size }, (_, i) => optionsOf(i)) });
   onTestFinished(() => pool.close());

@@ -14,14 +14,21 @@ const LEAST_RISE = { share: 0.1, entries: REPLACED };
 const MOST_TRAFFIC = 2;
 /** A joiner's download includes what its subscriptions bring within this time after it is ready: ms. */
 const JOIN_MS = 1000;
-/** A counter without a `ttl` keeps an entry for each former process (docs/guides/counters.md, "Former processes"). */
-const FORMER_PROCESSES = /^(Counter|Generation|Tallies)/;
+const RECEIVED = /^hearsay_(stream_|connection_)?received_bytes_total$/;
+/**
+ * A counter without a `ttl` keeps an entry for each former process, and a deletion keeps a mark for each entry (docs/guides/counters.md,
+ * "Former processes" and "Delete counters").
+ */
+const FORMER_PROCESSES = /^(Counter|Generation|Tallies|Instance\.marks)/;
+/** What a joiner downloads for such an entry or mark, with its share of the digests: bytes. */
+const ENTRY_BYTES = 80;
 
 export class GrowthChecker implements Checker {
   readonly #run: Context;
   /** Each of these has one entry for each period that has ended. */
   readonly #traffic: number[] = [];
   readonly #downloads: number[] = [];
+  readonly #entries: number[] = [];
   readonly #tables: ReadonlyMap<string, number>[] = [];
   #meter: (() => number) | undefined;
   #joins: number[] = [];
@@ -35,7 +42,8 @@ export class GrowthChecker implements Checker {
   }
 
   onReady(joiner: Process): void {
-    if (joiner.machine.spec.isGuest) void this.#run.sleep(JOIN_MS).then(() => this.#joins.push(receivedBy(joiner)));
+    if (joiner.machine.spec.isGuest)
+      void this.#run.sleep(JOIN_MS).then(() => this.#joins.push(totalOf(joiner, RECEIVED)));
   }
 
   onPeriodEnd(): void {
@@ -44,11 +52,19 @@ export class GrowthChecker implements Checker {
     this.#meter = meterTraffic(run);
     this.#downloads.push(Math.min(...this.#joins));
     this.#joins = [];
+    this.#entries.push(
+      run.history.shop!.samples.includes("carts") ? totalOf(run.started[0]!, /^hearsay_counters_entries$/) : 0,
+    );
     if (this.#traffic.length > 1) this.#tables.push(tablesOf(run.started[0]!));
     if (this.#tables.length < 3) return;
     if (keepsRising(this.#traffic) || this.#traffic.at(-1)! > MOST_TRAFFIC * this.#traffic[0]!)
       run.report("growth: traffic", `a server sends ${this.#traffic.join(", ")} bytes a second`);
-    if (keepsRising(this.#downloads))
+    if (
+      keepsRising(
+        this.#downloads,
+        this.#entries.map((count) => count * ENTRY_BYTES),
+      )
+    )
       run.report("growth: download", `a joiner receives ${this.#downloads.join(", ")} bytes`);
     this.#checkTables();
   }
@@ -63,7 +79,7 @@ export class GrowthChecker implements Checker {
       ["NameMap: unused slots", nodes.length],
     ]);
     for (const text of exceededLimits(latest, limits)) this.#run.report("growth: limit", text);
-    const hasLastingCounter = shop!.samples.includes("total");
+    const hasLastingCounter = shop!.samples.some((name) => name === "total" || name === "carts");
     for (const table of latest.keys()) {
       if (limits.has(table) || (hasLastingCounter && FORMER_PROCESSES.test(table))) continue;
       const sizes = this.#tables.map((tables) => tables.get(table) ?? 0);
@@ -74,13 +90,15 @@ export class GrowthChecker implements Checker {
   }
 }
 
-function keepsRising(costs: readonly number[]): boolean {
-  const rises = (from: number, to: number) => to - from >= Math.max(LEAST_RISE.share * from, LEAST_RISE.entries);
-  const [a, b, c] = costs.slice(-3) as [number, number, number];
-  return rises(a, b) && rises(b, c);
+/** @param explained the part of each cost that may rise */
+function keepsRising(costs: readonly number[], explained: readonly number[] = []): boolean {
+  const restAt = (period: number) => costs.at(period)! - (explained.at(period) ?? 0);
+  const rises = (period: number) =>
+    restAt(period) - restAt(period - 1) >= Math.max(LEAST_RISE.share * costs.at(period - 1)!, LEAST_RISE.entries);
+  return rises(-2) && rises(-1);
 }
 
-function receivedBy({ api }: Process): number {
-  const totals = api.metrics().filter(({ name }) => /^hearsay_(stream_|connection_)?received_bytes_total$/.test(name));
+function totalOf({ api }: Process, metrics: RegExp): number {
+  const totals = api.metrics().filter(({ name }) => metrics.test(name));
   return totals.reduce((sum, { samples }) => sum + samples[0]!.value, 0);
 }

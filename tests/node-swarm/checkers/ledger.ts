@@ -1,6 +1,6 @@
 /** The writes to shared keys and the additions to counters of a history, and which of them a node has. */
 import { idOf, type Process } from "../checker.ts";
-import { type History, RESET, type Scope } from "../history.ts";
+import type { History, Scope } from "../history.ts";
 
 /** Additions to one counter. Addition i adds 4^i, so a value shows which additions it includes, and how often. */
 const MAX_ADDITIONS = 26;
@@ -23,6 +23,8 @@ export interface Item {
   readonly writes: Write[];
   /** Sum of all additions that were begun. */
   sum: bigint;
+  /** The additions that a process has shown when it deleted the counter. */
+  removed: bigint;
 }
 
 /** The latest write of each key, and the value of each counter. */
@@ -66,6 +68,11 @@ export class Ledger {
     return [item, amount];
   }
 
+  /** Records the deletion of a counter by a process that shows this value. */
+  reset(process: Process, counter: string, scope: Scope, value: bigint): void {
+    itemOf(this.#counters, process, counter, scope).removed |= value;
+  }
+
   /**
    * Reads the data of a node.
    * @param before its last holding, which tells a deleted key from one that has not arrived
@@ -91,7 +98,7 @@ export class Ledger {
 function itemOf(items: Map<string, Item>, { machine }: Process, name: string, scope: Scope): Item {
   const zone = scope === "all" ? undefined : machine.spec.zone;
   const id = `${scope} ${zone} ${name}`;
-  if (!items.has(id)) items.set(id, { name, scope, zone, writes: [], sum: 0n });
+  if (!items.has(id)) items.set(id, { name, scope, zone, writes: [], sum: 0n, removed: 0n });
   return items.get(id)!;
 }
 
@@ -107,11 +114,10 @@ export function describe({ name, scope }: Item, held: Write | bigint | undefined
 /** The first datum of `wanted` that is neither in `holding` nor replaced there. */
 export function lacking(holding: Holding, wanted: Holding, scope?: Scope): string | undefined {
   for (const [item, want] of wanted) {
-    // A deletion also removes the additions that its caller does not know.
-    if ((scope && item.scope !== scope) || item.name === RESET) continue;
+    if (scope && item.scope !== scope) continue;
     const held = holding.get(item);
     let isLost: boolean;
-    if (typeof want === "bigint") isLost = (want & ~((held as bigint | undefined) ?? 0n)) !== 0n;
+    if (typeof want === "bigint") isLost = (want & ~item.removed & ~((held as bigint | undefined) ?? 0n)) !== 0n;
     else if (typeof held === "object" && held.id !== undefined) isLost = want.beats.has(held);
     else isLost = want.id !== undefined && !isDeletable(item, want);
     if (isLost) return `${describe(item, held)} instead of ${describe(item, want)}`;

@@ -97,7 +97,9 @@ export class SharedDataChecker implements Checker {
     } else if (call.do === "reset") {
       const counter = api.counter(RESET, { scope: call.scope });
       const value = counter.value();
+      this.#ledger.reset(process, RESET, call.scope, value);
       void run.call(process, `counter.delete ${call.scope}`, counter.delete()).then((result) => {
+        if (result && value > 0n && !process.ending) this.#onWritten(process, call.scope, calledAt);
         if (result) this.#deleted.push({ process, counter, value });
         if (result && machine.spec.hasStateFile) this.#savedOn(machine).resets.set(call.scope, value);
       });

@@ -155,6 +155,17 @@ test("an uninformed member adds to an instance of its own, which keeps the count
   expect(value()).toBe(0);
 });
 
+test("a member that is cut off again avoids the instance of its first partition", () => {
+  const { pool, add, births, sweepAt } = setUp();
+  for (const ms of [0, day]) {
+    pool.isInformed = true;
+    sweepAt(ms);
+    pool.isInformed = false;
+    add();
+  }
+  expect(births()).toEqual([0, day]);
+});
+
 describe("beyond 16,384 deleted counts", () => {
   function crowded() {
     const member = setUp();
@@ -182,10 +193,17 @@ describe("beyond 16,384 deleted counts", () => {
     (view) => {
       const { pool, births, sweepAt } = crowded();
       Object.assign(pool, view);
+      sweepAt(10 * minute);
       sweepAt(11 * minute);
       expect(births()).toEqual(["plain"]);
     },
   );
+
+  test("a member forgets nothing at the first sweep after a pause", () => {
+    const { births, sweepAt } = crowded();
+    sweepAt(20 * minute);
+    expect(births()).toEqual(["plain"]);
+  });
 });
 
 test("an instance that another member has forgotten is dropped at once", () => {

@@ -81,10 +81,12 @@ export class EndingCounters {
   sweep(): void {
     const interval = Math.floor(this.#wallMs / dropEveryMs);
     if (interval !== this.#sweptIn) {
-      this.#sweptIn = interval;
+      if (this.#pool.isInformed) this.#uninformedSince = 0;
       if (this.#pool.isBridge && this.#pool.listsPreviousRelease)
         previous.announcePreviousRelease(this.#state, this.now);
-      this.#forget(interval * dropEveryMs);
+      // A process that has just started, or was paused, may lack additions.
+      if (interval === this.#sweptIn + 1) this.#forget(interval * dropEveryMs);
+      this.#sweptIn = interval;
       this.#drop();
     }
     const { tree, lines } = this.#state.deletionRecord;
