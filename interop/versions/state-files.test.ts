@@ -33,3 +33,19 @@ test.each([1, 200])(
     expect(warnings).toMatchObject(counters === 1 ? [] : [{ message: expect.stringContaining("back it up") }]);
   },
 );
+
+test("a node beside a later process of the last release merges its saves, and does not lock it out", async () => {
+  const folder = mkdtempSync(join(tmpdir(), "hearsay-"));
+  onTestFinished(() => rmSync(folder, { recursive: true }));
+  const options = { bind: `${loopback}:0`, stateFile: join(folder, "state"), logger: recordingLogger().logger };
+  await using current = await createNode({ ...options, name: "current" });
+  await using old = await (await releasedLibrary()).createNode({ ...options, name: "old" });
+  for (const [i, node] of [old, current, old, current].entries()) {
+    await node.shared.set(`key/${i}`, i);
+    await node.saveState();
+  }
+  await old.close();
+  await current.close();
+  await using next = await createNode({ ...options, name: "next" });
+  expect(next.shared.count()).toBe(4);
+});

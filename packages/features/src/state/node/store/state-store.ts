@@ -505,8 +505,8 @@ export class StateStore {
   }
 
   async #saveWithoutFiles(): Promise<void> {
-    // The holder has read the last save.
-    if (this.#checksum() === this.#savedChecksum && !this.#taking) return;
+    // The process that took the lease has read the last save.
+    if (this.#lease.isLost && this.#checksum() === this.#savedChecksum && !this.#taking) return;
     if (!(await this.#takeBack(new AbortController().signal))) throw cannotWrite(this.#path, new FilesTaken());
     // `#takeBack` may have joined an earlier save.
     if (!this.#isSaved()) await this.save();
