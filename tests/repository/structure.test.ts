@@ -154,7 +154,7 @@ describe("names of features", () => {
       "texts that use the docs' words for the data of all extensions",
     ],
     [
-      /^(features\/state\/(agent\/part|node\/state-(file|tables))|fleet\/levels\/node\/handover)\.ts/,
+      /^(features\/state\/(agent\/part|node\/(store\/state-file|state-tables))|fleet\/levels\/node\/handover)\.ts/,
       /^(and counters|aggregates|channels)/,
       "texts that list what one option, file or handoff covers",
     ],
