@@ -1,3 +1,4 @@
+import { servesAtOnceKey } from "@hearsay/node/options/options";
 import { expect, test } from "vitest";
 import { type ConfigLayer, mergeConfig } from "../../test/composed.ts";
 import { nodeOptions, withPort } from "./node-options.ts";
@@ -77,6 +78,7 @@ test("each setting reaches the node as the option that it belongs to", () => {
     queryResponseSizeLimit: 503,
     seeds: ["b", "c", "d"],
     lazySeeds: true,
+    [servesAtOnceKey]: true,
     snapshotPath: "snapshot",
     rejoinAfterLeave: true,
     state: true,

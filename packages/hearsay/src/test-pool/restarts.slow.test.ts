@@ -10,6 +10,9 @@ const enforce: TestNodeOptions = { ...plain, signedClaims: "enforce", identityFi
 const poolOf = (count: number, options: TestNodeOptions, seed = 1) =>
   createTestPool({ nodes: Array(count).fill(options), disk: "memory", seed });
 
+/** A peer that sees the entry `start` of a quick restart also reports its arrival, its removal, and a join. */
+const seenStarting = /^(update update join restart|restart update update join)/;
+
 /** The events about node-0, as a line for each other node. */
 function watch(pool: TestPool): () => string[] {
   const lines = pool.nodes.slice(1).map((node) => {
@@ -18,7 +21,7 @@ function watch(pool: TestPool): () => string[] {
       node.on(`member-${type}`, ({ name }) => name === "node-0" && events.push(type));
     return events;
   });
-  return () => [...new Set(lines.map((events) => events.join(" ")))];
+  return () => [...new Set(lines.map((events) => events.join(" ").replace(seenStarting, "restart")))];
 }
 
 const crashFor = (duration: string) => (pool: TestPool) => {
@@ -111,7 +114,7 @@ test.each([1, 2, 3])("with 20 %% loss all members see a restart and then a leave
 test("a member that the leaving one does not know yet sees a leave, not a failure", async () => {
   await using pool = await poolOf(4, plain);
   await pool.advance("5s");
-  const newcomer = await pool.add(plain);
+  const newcomer = await pool.add(plain, { wait: false });
   expect([newcomer.member("node-3")?.status, pool.nodes[3]!.member("node-4")]).toEqual(["alive", undefined]);
   const events: string[] = [];
   for (const type of ["member-failed", "member-leave"] as const) newcomer.on(type, () => events.push(type));
