@@ -33,7 +33,8 @@ const series: readonly Series[] = [
   { base: LARGE_SEEDS, last: 6, inCi: [44] },
   // 8 has a deploy with the counters of 8,000 former processes.
   { base: AGED_SEEDS, last: 80, inCi: [3, 7, 8] },
-  { base: SPARE_SEEDS, last: 12, inCi: [1] },
+  // In 4, the file has a deleted key, and a key that no other member has had.
+  { base: SPARE_SEEDS, last: 12, inCi: [4] },
   { base: OWNER_SEEDS, last: 120, inCi: [1, 2, 3, 4, 5, 6] },
   { base: NEWCOMER_SEEDS, last: 30, inCi: [1, 2] },
   { base: REUNION_SEEDS, last: 60, inCi: [1, 2] },
