@@ -90,23 +90,26 @@ test("a deletion wins against a set in another zone", async () => {
   expect(valuesOf(pool.nodes, all)).toEqual([undefined, undefined]);
 });
 
-test.each(["leave", "close", "kill"] as const)("a deletion in the scope all survives the deleter's %s", async (ending) => {
-  const nodes = ["east", "west", "west"].map((zone) => ({ tags: { zone }, levels: {}, stateFile: "/state" }));
-  await using pool = await createTestPool({ disk: "memory", nodes });
-  pool.partition([0]);
-  for (const key of ["key", "kept"]) await pool.nodes[0]!.shared.set(key, 1, all);
-  await pool.advance(100);
-  await pool.until(pool.nodes[2]!.shared.delete("key", all));
-  if (ending === "kill") {
-    pool.crash(2);
-    await pool.restart(2);
-  } else await pool.until(pool.nodes[2]![ending]());
-  pool.heal();
-  const running = pool.nodes.slice(0, 2);
-  await pool.until(() => running[1]!.shared.get("kept", all) === 1, "2m");
-  await pool.advance("5s");
-  expect(valuesOf(running, all)).toEqual([undefined, undefined]);
-});
+test.each(["leave", "close", "kill"] as const)(
+  "a deletion in the scope all survives the deleter's %s",
+  async (ending) => {
+    const nodes = ["east", "west", "west"].map((zone) => ({ tags: { zone }, levels: {}, stateFile: "/state" }));
+    await using pool = await createTestPool({ disk: "memory", nodes });
+    pool.partition([0]);
+    for (const key of ["key", "kept"]) await pool.nodes[0]!.shared.set(key, 1, all);
+    await pool.advance(100);
+    await pool.until(pool.nodes[2]!.shared.delete("key", all));
+    if (ending === "kill") {
+      pool.crash(2);
+      await pool.restart(2);
+    } else await pool.until(pool.nodes[2]![ending]());
+    pool.heal();
+    const running = pool.nodes.slice(0, 2);
+    await pool.until(() => running[1]!.shared.get("kept", all) === 1, "2m");
+    await pool.advance("5s");
+    expect(valuesOf(running, all)).toEqual([undefined, undefined]);
+  },
+);
 
 describe("a deletion wins against a set behind a partition", () => {
   /** Node 0 is cut off, and has set two keys. Node 1 has deleted one of them, among many others. */
