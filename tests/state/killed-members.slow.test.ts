@@ -18,6 +18,15 @@ test.each(["reset", "expiry"])("additions after a counter's %s survive", async (
   expect(next.health().reasons).toEqual([]);
 });
 
+test("additions survive if the counter of an earlier line expires while the node is off", async () => {
+  await using pool = await createTestPool({ disk: "memory", nodes: [{ stateFile }] });
+  await pool.nodes[0]!.counter("today").add(100, { ttl: 1000 });
+  await pool.nodes[0]!.counter("orders").add(7);
+  pool.crash(0);
+  await pool.advance("24h");
+  expect((await pool.restart(0)).counter("orders").value()).toBe(7n);
+});
+
 test.each(["zone", "all"] as const)("writes, deletions and resets survive in the scope %s", async (scope) => {
   const member = { stateFile, tags: { zone: "eu" }, levels: {} };
   await using pool = await createTestPool({ disk: "memory", nodes: [member] });
