@@ -2,7 +2,8 @@
 
 import fc from "fast-check";
 import { expect, test } from "vitest";
-import { generationLine, parseGenerationLine } from "./generation-lines.ts";
+import { CounterTable } from "../../../counters/protocol/table/counter-table.ts";
+import { generationLine, mergeGenerations, parseGenerationLine } from "./generation-lines.ts";
 
 const count = fc.nat(1000);
 const lives = fc
@@ -66,4 +67,15 @@ test("a line with a correct checksum but wrong fields is not read", () => {
       parseGenerationLine(generationLine({ ...good, tallies: [{ ...row, ...change }] }).trimEnd()),
     ).toBeUndefined();
   }
+});
+
+test("a line after one with only void counts is no gap, but a line after a missing one is", () => {
+  const table = new CounterTable({ writer: "a", counterGeneration: 1 });
+  table.isVoid = (name) => name === "ended";
+  const lineOf = (counter: string, to: number) => {
+    const tallies = [{ counter, plus: 7, minus: 0, version: to }];
+    return { id: "0123456789abcdef", writer: "a", from: to - 1, to, tallies };
+  };
+  expect(mergeGenerations(table, [lineOf("ended", 1), lineOf("orders", 2), lineOf("late", 4)])).toBe(1);
+  expect([table.value("orders"), table.value("late")]).toEqual([7n, 0n]);
 });
