@@ -18,6 +18,9 @@ export interface Shop {
   expect(isRight: boolean, text: string): void;
 }
 
+/** A login has ended before the next one begins. */
+const ORDERS_PER_LOGIN = 20;
+
 export interface Sample {
   /** Sets a new server up, before it is ready. */
   onStart?(server: Process): unknown;
@@ -123,13 +126,19 @@ export const samples = {
 
   /** docs/guides/replicated-state.md, "Share a setting" and "React to changes". */
   sessions({ run, anyServer, expect }) {
+    /** The deletion of an absent key spares a later write, whichever clock is ahead. A server remembers such keys, so the name is reused. */
+    async function logInAfterLogout(): Promise<void> {
+      await anyServer().api.shared.delete("login");
+      await run.sleep(1000);
+      await anyServer().api.shared.set("login", true);
+      await run.sleep(SPREAD_MS);
+      const reader = anyServer();
+      expect(await reader.api.shared.delete("login"), `${reader.name} lacks the login`);
+    }
     return {
       onTick: ({ api }) => api.shared.set("feature/search", { enabled: true }),
       async onOrder({ api }, order) {
         const key = `order/${order}/status`;
-        // The deletion of an absent key spares a later write, whichever clock is ahead.
-        await api.shared.delete(key);
-        await run.sleep(1000);
         const changes = api.shared.watch(`order/${order}/`, { initial: true });
         await anyServer().api.shared.set(key, "paid", { ttl: TTL_MS });
         for await (const { after } of changes) {
@@ -140,6 +149,7 @@ export const samples = {
         const reader = anyServer();
         expect(reader.api.shared.get(key) === "paid", `${reader.name} lacks ${key}`);
         if (order % 2 === 0) await reader.api.shared.delete(key);
+        if (order % ORDERS_PER_LOGIN === 0) await logInAfterLogout();
       },
     };
   },
