@@ -44,8 +44,14 @@ test("each row has the measured bytes", async () => {
   const drain = await added((node) => node.ring({ role: "other" }).drain());
   const stop = await added((node) => node.leave());
 
+  const starting = await pool.add({}, { wait: false });
+  openCache(starting, "first");
+  const whileStarting = bytesOf(starting);
+  await pool.advance("2s");
+  const start = whileStarting - bytesOf(starting);
+
   openCache(pool.nodes[0]!, "first");
   await pool.advance("2s");
   const first = bytesOf(pool.nodes[0]!) - plain - cache;
-  expect([plain, signed, first, cache, job, release, drain, stop]).toEqual(stated);
+  expect([plain, signed, first, cache, job, release, drain, start, stop]).toEqual(stated);
 });
