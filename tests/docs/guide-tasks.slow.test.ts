@@ -115,6 +115,7 @@ test.each([
 test("counters.md", async () => {
   const { pool, task, alice, bob, carol } = await start("counters");
   expect(await task("Count across the pool", alice)).toEqual(['{"done":3}']);
+  expect(await task("Read and reset", alice)).toEqual(["booked: 3"]);
   expect(await task("Count per minute", alice)).toEqual(["requests in the previous minute: 0"]);
   await pool.advance("5s");
   expect(bob.counters()).toEqual([expect.stringMatching(/^requests\/\d+$/)]);
