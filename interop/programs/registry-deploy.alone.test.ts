@@ -97,6 +97,6 @@ test(`no request fails or is repeated in ${ROUNDS} rolling restarts`, { ...needs
   expect(Object.keys(answers).sort()).toEqual(expected.sort());
   for (const server of servers) await stop(server);
   // A server prints a line for each request that it repeats, and for each warning.
-  const printed = terminals.flatMap(({ output }) => output.trim().split("\n"));
-  expect(printed.filter((line) => !line.startsWith("other healthy servers"))).toEqual([]);
+  const hasOtherLines = (output: string) => /^(?!other healthy servers)./m.test(output);
+  expect(terminals.map(({ output }) => output).filter(hasOtherLines)).toEqual([]);
 });

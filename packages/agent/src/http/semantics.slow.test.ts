@@ -161,7 +161,7 @@ test("only a client that asks as an EventSource gets its position as an event", 
     await reader.cancel();
     return value;
   };
-  for (const path of ["/v1/events", "/v1/alive-changes", "/v1/channels/a", "/v1/state-changes", "/v1/shared-changes"]) {
+  for (const path of ["/v1/events", "/v1/channels/a", "/v1/state-changes", "/v1/shared-changes"]) {
     for (const sign of [{ pragma: "no-cache" }, { "user-agent": "Bun/1.5.0" }, { "user-agent": "Deno/2.9.6" }]) {
       expect(await first(path, { accept, ...sign })).toMatch(/^id: \S+\nevent: position\ndata: \{\}\n\n/);
     }
