@@ -5,7 +5,6 @@ import type { Server } from "node:http";
 import type { AddressInfo } from "node:net";
 import os from "node:os";
 import { join } from "node:path";
-import { setTimeout } from "node:timers/promises";
 import express from "express";
 import type { HearsayNode, NodeOptions } from "hearsay/api";
 import { optionsFromEnv, schedule } from "hearsay/app";
