@@ -55,6 +55,7 @@ export const limitedTables: ReadonlyMap<string, number> = new Map([
   ["UnreachedSeeds.#reached", 1024], // MAX_REACHED
   ["StreamPace.#fastestMs", 32], // maxPeers
   ["StreamPace.#roundTripMs", 32],
+  ["StreamPace.#chunks", 32],
 ]);
 
 /**

@@ -227,7 +227,13 @@ describe("two capable members", () => {
 });
 
 function handOver({ scope }: Side, to: Side): ReplicaHandoff {
-  scope.handoff = new ReplicaHandoff(scope.list.data, () => [scope.peers.find(to.name)!], scope.lateness);
+  const heirs = {
+    living: () => [scope.peers.find(to.name)!],
+    areExpected: () => false,
+    roundTripMs: () => undefined,
+    dial() {},
+  };
+  scope.handoff = new ReplicaHandoff(scope.list.data, heirs, scope.lateness);
   scope.handoff.start(30_000);
   return scope.handoff;
 }

@@ -6,8 +6,9 @@ import {
   fits,
   hasBegunStop,
   revisionOf,
+  stopEntry,
   withCapabilities,
-  withStopEntry,
+  withEntry,
 } from "./capabilities.ts";
 
 test("letters have one order on the wire, whichever extension announces them", () => {
@@ -24,8 +25,8 @@ test.each([
   const tagsOf = (length: number, all: string) => withCapabilities({ ...own, t: "x".repeat(length) }, all);
   const longest = Array.from({ length: 512 }, (_, i) => i).findLast((length) => fits(tagsOf(length, letters)))!;
   expect(encodeTags(tagsOf(longest, letters + later))).toHaveLength(512);
-  expect(hasBegunStop(withStopEntry(tagsOf(longest, letters)))).toBe(false);
-  expect(hasBegunStop(withStopEntry(tagsOf(longest - 14, letters)))).toBe(true);
+  expect(hasBegunStop(withEntry(tagsOf(longest, letters), stopEntry))).toBe(false);
+  expect(hasBegunStop(withEntry(tagsOf(longest - 14, letters), stopEntry))).toBe(true);
 });
 
 test.each([
