@@ -17,14 +17,14 @@ async function agedPool(scope: CounterScope) {
   return {
     ...counting,
     entries: (member: number) => metricOf(pool.nodes[member]!, "hearsay_counters_entries"),
-    /** Deletes "orders" and then all old counters, and lets twelve minutes pass. */
+    /** Deletes "orders" and then all old counters, and lets thirteen minutes pass. */
     async deleteAll(member: number) {
       await pool.until(counter(member, "orders").delete());
       await pool.advance(10);
       await pool.until(Promise.all(Array.from({ length: 1000 }, (_, i) => counter(member, oldCounter(i)).delete())));
       await pool.advance("5s");
-      await skipMinutes(13);
-      await pool.advance("5s");
+      await skipMinutes(12);
+      await pool.advance("65s");
     },
   };
 }

@@ -35,11 +35,17 @@ class Book {
 export async function resetHistory(seed: number): Promise<string[]> {
   const rng = new Rng(seed);
   const scope = seed % 5 === 0 ? "all" : "zone";
+  const isSigned = seed % 5 === 3;
+  /**
+   * A restart loses the signatures, so a peer's older signed counts can replace a member's saved ones until their writer is reachable
+   * (SECURITY.md, "Signed counts").
+   */
+  const mayFallBack = new Set<number>();
   const optionsOf = (member: number): TestNodeOptions => ({
     logger,
     stateFile: "/state",
     ...(scope === "all" && { tags: { zone: `zone-${member % 2}` }, levels: {} }),
-    ...(seed % 5 === 3 && { signedClaims: "enforce", identityFile: "/identity" }),
+    ...(isSigned && { signedClaims: "enforce", identityFile: "/identity" }),
   });
   await using pool = await createTestPool({ seed, disk: "memory", nodes: members.map(optionsOf) });
   const books = [new Book("up", 1n), new Book("down", -1n), new Book("expiring", 1n, 900 * day)];
@@ -58,6 +64,7 @@ export async function resetHistory(seed: number): Promise<string[]> {
         const fault = (what: string) => faults.push(`step ${step}: ${book.name} on member ${member} ${what}`);
         const vanished = book.shown[member]! & ~shown;
         if (shown < 0n || (shown & ~book.added) !== 0n) fault(`is ${shown}, which no additions explain`);
+        if (mayFallBack.has(member)) continue;
         if ((vanished & ~book.removed) !== 0n) fault("has lost an addition that no deletion has seen");
         if ((shown & book.vanished[member]!) !== 0n) fault("has a deleted addition again");
         book.shown[member] = shown;
@@ -94,6 +101,7 @@ export async function resetHistory(seed: number): Promise<string[]> {
     else if (choice < 66) {
       if (choice === 62) await pool.until(pool.nodes[member]!.leave(), "2m");
       else pool.crash(member);
+      if (isSigned) mayFallBack.add(member);
       await pool.restart(member, { wait: false });
     } else if (choice === 66) setClocks((days += 8) * day);
     else await pool.advance(rng.below(choice === 67 ? 20_000 : 600));
