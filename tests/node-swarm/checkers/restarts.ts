@@ -1,4 +1,5 @@
 /** Each node learns the `processId` of each running member, and emits `member-restart` once for each new one (docs/guides/members.md#events-of-a-node). */
+import { isStarting } from "@hearsay/mesh/peers/capabilities";
 import { type Checker, type Context, type Process, type Violation, zoneOf } from "../checker.ts";
 
 export class RestartChecker implements Checker {
@@ -25,8 +26,9 @@ export class RestartChecker implements Checker {
   check(): void {
     for (const process of this.#run.nodes) {
       const seen = this.#seen.get(process)!;
-      for (const { name, processId } of process.api.alive())
-        if (processId && !seen.has(name)) seen.set(name, [processId]);
+      // The event of a starting member follows when its start has ended.
+      for (const { name, processId, reservedTags } of process.api.alive())
+        if (processId && !seen.has(name) && !isStarting(reservedTags)) seen.set(name, [processId]);
     }
   }
 

@@ -302,8 +302,8 @@ test("open streams leave connections for health checks", () => {
   const withStream = ROUTES.filter(({ stream }) => stream !== undefined);
   const streams = new Map(withStream.map(({ path, maxStreams = 128 }) => [path, maxStreams]));
   expect(streams.get("/v1/events")).toBe(768);
-  // Of 1,536 connections.
-  expect([...streams.values()].reduce((sum, count) => sum + count)).toBeLessThanOrEqual(1280);
+  // Of 1,664 connections.
+  expect([...streams.values()].reduce((sum, count) => sum + count)).toBeLessThanOrEqual(1408);
 });
 
 test("clients that hold all connections do not keep out health checks, nor end open streams", async () => {

@@ -28,7 +28,7 @@ interface HttpServerOptions extends Tokens {
   readonly port: number;
   /** A connection on which nothing moves for this time is closed: ms. Default a minute. */
   readonly idleTimeoutMs?: number;
-  /** Default 1536. */
+  /** Default 1664. */
   readonly maxConnections?: number;
 }
 
@@ -36,7 +36,7 @@ interface HttpServerOptions extends Tokens {
  * Open connections. Beyond it, idle ones make way for new ones, so that no client keeps out health checks. More than the streams of all
  * routes, which make way for none.
  */
-const MAX_CONNECTIONS = 1536;
+const MAX_CONNECTIONS = 1664;
 /** Further connections, for those that come faster than idle ones are closed. Beyond it, new ones are closed. */
 const SPARE_CONNECTIONS = 128;
 /** Answers that clients have not read yet: bytes. A long member list has megabytes. */

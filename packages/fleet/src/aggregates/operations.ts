@@ -52,7 +52,8 @@ const aggregate = {
 };
 export type AggregateRecord = s.ReadOf<typeof aggregate>;
 
-const unknownAggregate = (message: string) => new Refusal(404, "UNKNOWN_AGGREGATE", message, NO_SUCH_AGGREGATE);
+const unknownAggregate = (name: string) =>
+  new Refusal(404, "UNKNOWN_AGGREGATE", `this agent has no aggregate named "${name}"`, NO_SUCH_AGGREGATE);
 
 export const AGGREGATE_OPERATIONS = {
   statuses: { TOO_MANY_AGGREGATES: 507 },
@@ -71,7 +72,7 @@ export const AGGREGATE_OPERATIONS = {
       http: { route: "GET /v1/aggregates/{name}", summary: "One aggregate, also if this agent has no value in it." },
       run({ service }, { name, scope }) {
         const view = service(AgentAggregates).get(name, scope);
-        if (view === undefined) throw unknownAggregate(`this agent has heard of no aggregate named "${name}"`);
+        if (view === undefined) throw unknownAggregate(name);
         return view;
       },
     }),
@@ -97,8 +98,7 @@ export const AGGREGATE_OPERATIONS = {
       rpc: { command: "aggregate-unset" },
       http: { route: "DELETE /v1/aggregates/{name}", summary: "Removes this agent's value from an aggregate." },
       run({ service }, { name }) {
-        if (!service(AgentAggregates).unset(name))
-          throw unknownAggregate(`this agent does not contribute to an aggregate named "${name}"`);
+        if (!service(AgentAggregates).unset(name)) throw unknownAggregate(name);
       },
     }),
   },

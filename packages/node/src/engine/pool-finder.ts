@@ -278,6 +278,7 @@ export class PoolFinder {
         break;
       case "member-join":
         this.#onMember(event.member);
+        this.#wait.onMemberJoined();
         this.#rejoiner?.onMembersChanged();
         this.#seeds.update();
         break;

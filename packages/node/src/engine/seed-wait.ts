@@ -29,9 +29,8 @@ export class SeedWait {
     this.#alarm = new Alarm(time);
   }
 
-  /** What looked like an alias may be a member that had to prove its identity first, so any member ends that wait. */
   get isRunning(): boolean {
-    return this.#alarm.isSet && (this.#foundBy === "address" || this.#swim.aliveCount <= 1);
+    return this.#alarm.isSet;
   }
 
   /** Whether the member at this address has to wait with this node. Another seed has a wait of its own. */
@@ -48,6 +47,11 @@ export class SeedWait {
   /** Called when the first seed has answered. If this node is still alone, it has reached itself, as through a NAT. */
   onAnswered(round: JoinTargets): void {
     if (this.#swim.aliveCount <= 1) this.#begin(round, "alias");
+  }
+
+  /** What looked like an alias may be a member that had to prove its identity first, so any member ends that wait. */
+  onMemberJoined(): void {
+    if (this.#foundBy === "alias" && this.#swim.aliveCount > 1) this.stop();
   }
 
   stop(): void {
