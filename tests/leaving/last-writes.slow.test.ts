@@ -1,4 +1,5 @@
 /** The last keys and counts of a node that closes or leaves reach the members that stay. */
+import { randomBytes } from "node:crypto";
 import type { HearsayNode } from "hearsay";
 import { createTestPool, type TestNodeOptions, type TestPool } from "hearsay/testing";
 import { describe, expect, onTestFinished, test } from "vitest";
@@ -75,6 +76,37 @@ describe("close()", () => {
     for (let i = 0; i < 300; i++) await pool.nodes[0]!.shared.set(`row/${i}`, `${Math.sin(i)}`.repeat(100));
     await pool.nodes[0]!.close();
     expect([pool.nodes[1]!.shared.count(), losses]).toEqual([300, []]);
+  });
+
+  test("hands over the rest of an import that is still on its way after six seconds", async () => {
+    const { pool, losses } = await start(2);
+    pool.setLink(0, { bytesPerSecond: 200_000 });
+    for (let i = 0; i < 200; i++) await pool.nodes[0]!.shared.set(`row/${i}`, new Uint8Array(randomBytes(10_000)));
+    await pool.advance("6s");
+    expect(pool.nodes[1]!.shared.count()).toBeLessThan(200);
+    await pool.nodes[0]!.close();
+    expect([pool.nodes[1]!.shared.count(), losses]).toEqual([200, []]);
+  });
+
+  describe.each(["zone", "all"] as const)("six seconds after a change in the scope %s", (scope) => {
+    test.each(["set", "add"])("hands it over if it has reached no member: %s", async (call) => {
+      const { pool, losses } = await start(zones("eu", "eu", "eu"));
+      const [script, server] = pool.nodes as [HearsayNode, HearsayNode];
+      pool.partition([0]);
+      await (call === "set" ? script.shared.set("runs", 1, { scope }) : script.counter("runs", { scope }).add());
+      await pool.advance("6s");
+      pool.heal();
+      await script.close();
+      const runs = server.shared.get("runs", { scope }) ?? Number(server.counter("runs", { scope }).value());
+      expect([runs, losses]).toEqual([1, []]);
+    });
+
+    test("takes no time if the change has arrived", async () => {
+      const { pool } = await start(zones("eu", "eu", "eu"));
+      await write(pool.nodes[0]!, scope);
+      await pool.advance("6s");
+      expect(await msOf(pool, pool.nodes[0]!.close())).toBe(0);
+    });
   });
 
   test("takes no time without recent writes, also beside members without power", async () => {

@@ -439,8 +439,8 @@ export interface BaseNode<Events extends Record<keyof Events, unknown[]> = BaseE
   /** Reverts `unref`. `leave` calls it. */
   ref(): this;
   /**
-   * Stops the node without leaving the pool: the other members will declare it failed. Within 5 s of a write, it first hands its
-   * keys and counters over. Resolves when sockets and timers are closed. Can be called twice. During a `leave` it waits for the
+   * Stops the node without leaving the pool: the other members will declare it failed. If a write is recent or unconfirmed, it first
+   * hands its keys and counters over. Resolves when sockets and timers are closed. Can be called twice. During a `leave` it waits for the
    * leave to end. To stop at once, abort the `signal` of `createNode`.
    * `await using` calls `close` at the end of the scope: call `leave` before that to leave gracefully.
    */

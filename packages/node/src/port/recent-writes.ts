@@ -5,10 +5,14 @@ import type { CloseOutcome } from "@hearsay/mesh/transfers/closing-handoff";
 import type { Scope } from "../api/serf-api.ts";
 import type { Platform } from "../platform/platform.ts";
 import { pause } from "../time/pause.ts";
+import type { Service } from "./feature.ts";
 import type { PoolMachine } from "./serf-machine.ts";
 import type { Services } from "./services.ts";
 
-/** A write counts as recent for this time: ms. Anti-entropy needs a round and three round trips to spread it. */
+/**
+ * A write counts as recent for at least this time: ms. Anti-entropy needs a round and three round trips to spread it. A blocked event loop
+ * or a thin link can delay it further, so it also counts as recent until another member has it.
+ */
 const RECENT_MS = 5000;
 /** Interval between two checks of the handover: ms. */
 const POLL_MS = 2;
@@ -25,7 +29,9 @@ export function scopesWithRecentWrites({ services, platform }: ClosingNode): Sco
   if (platform.virtualTime?.isOver()) return [];
   const since = platform.scheduler.time.now() - RECENT_MS;
   const scopes = Object.keys(services.inScope) as Scope[];
-  return scopes.filter((scope) => services.inScope[scope].some(({ writtenAt = since }) => writtenAt > since));
+  const hasRecent = ({ writtenAt = since, hasUnconfirmedWrites = false }: Service) =>
+    writtenAt > since || hasUnconfirmedWrites;
+  return scopes.filter((scope) => services.inScope[scope].some(hasRecent));
 }
 
 /** Hands over the data of these scopes, until the signal fires. Resolves to whether a member that may stay has left them unconfirmed. */
