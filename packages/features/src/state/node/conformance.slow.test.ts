@@ -258,6 +258,21 @@ describe.each(variants)("$where", (variant) => {
     }
   });
 
+  here("a node takes its state file back when the later node has closed", async () => {
+    const stateFile = freshPath();
+    const log = () => {};
+    const logger = { trace: log, debug: log, info: log, warn: log, error: log };
+    const first = await start("first", { stateFile, logger });
+    const second = await start("second", { stateFile });
+    await second.shared.set("second", 1);
+    await expect(first.shared.set("refused", 1)).rejects.toMatchObject({ code: "STATE_FILE" });
+    await second.close();
+    await first.shared.set("later", 1);
+    await first.close();
+    const again = await start("again", { stateFile });
+    expect(again.shared.entries().map(({ key }) => key)).toEqual(["later", "refused", "second"]);
+  });
+
   here("intact parts of damaged files are read, with a warning; files of other programs are refused", async () => {
     const stateFile = freshPath();
     const lines: string[] = [];
