@@ -64,6 +64,13 @@ describe("createNode", () => {
     expect(pool.nodes[1]!.ring().owner("key")!.name).toBe("node-1");
   });
 
+  test("resolves if its time limit falls between two floating-point numbers", async () => {
+    await using pool = await createTestPool(1);
+    pool.crash(0, { powerCut: true });
+    await pool.advance(1400.4);
+    expect((await durationOf(pool, () => pool.add())) / 1000).toBeCloseTo(3, 1);
+  });
+
   test("rejects if the process ends during the wait", async () => {
     await using pool = await slowPool([web]);
     const started = pool.add().catch(({ code }) => code);
