@@ -12,12 +12,12 @@ type Ending = "leave" | "crash" | "power cut";
 const ALIAS = "10.9.0.1";
 const messages = (node: HearsayNode) => node.health().reasons.map(({ message }) => message);
 
-/** Gives the following nodes these seeds. The test pool refuses the option, and would name several running members. */
-function useSeeds(seeds: string[]) {
+/** Gives the following nodes these seeds, and other settings. The test pool refuses the option, and would name several running members. */
+function useSeeds(seeds: string[], others: { name?: string } = {}) {
   vi.restoreAllMocks();
   const { open } = LocalPort;
   vi.spyOn(LocalPort, "open").mockImplementation((features, settings, ...rest) =>
-    open(features, Object.assign(settings, { seeds }), ...rest),
+    open(features, Object.assign(settings, { seeds, ...others }), ...rest),
   );
   onTestFinished(() => void vi.restoreAllMocks());
 }
@@ -64,6 +64,17 @@ test.each<[number, Ending, number]>([
   await pool.advance("3s");
   expect(pool.nodes.map((node) => node.alive().length)).toEqual(Array(size).fill(size - 1));
 });
+
+test.each([2, 3, 10, 40])(
+  "the seed of %i members returns under a new name before its loss is detected",
+  async (size) => {
+    const pool = await poolWithSeed(size);
+    await stopSeed(pool, "power cut");
+    await pool.advance("1s");
+    useSeeds([pool.nodes[0]!.address], { name: "new-container" });
+    expect(await pool.until(modeWhenReady(await pool.restart(0)))).toBe("maintenance");
+  },
+);
 
 test("the answer of a seed that is still leaving does not end the search for it", async () => {
   const pool = await poolWithSeed(2);

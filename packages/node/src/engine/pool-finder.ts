@@ -122,6 +122,10 @@ export class PoolFinder {
       isClosed: () => engine.closed,
       ownAddresses: () => this.#ownAddresses(),
       livingPeers: () => this.#living(swim.name),
+      unsuspectedPeers: () =>
+        swim
+          .members()
+          .flatMap(({ name, state, endpoint }) => (state === "alive" && name !== swim.name ? endpoint : [])),
       isOtherHost: (address) => this.address.isOtherHost(address),
       join: (targets, isMerge, wanted) => {
         const replays = isMerge || this.#isReturning;
@@ -267,7 +271,11 @@ export class PoolFinder {
         break;
       case "evidence": {
         const { name, evidence } = event;
-        const isOwn = name === this.#options.swim.name && evidence.type === "refuted";
+        const { swim } = this.#options;
+        const isSuspicion = evidence.type === "suspected" || evidence.type === "confirmed";
+        const suspect = isSuspicion && evidence.from === swim.name ? swim.member(name) : undefined;
+        if (suspect) this.#seeds.onProbeFailed(suspect.endpoint);
+        const isOwn = name === swim.name && evidence.type === "refuted";
         // Not counted: claims about an earlier process, which name no suspector, and member lists in which this node is
         // suspect, which name the node itself.
         if (isOwn && evidence.from !== "" && evidence.from !== name) this.address.onSuspected();
