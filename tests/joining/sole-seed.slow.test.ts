@@ -76,6 +76,23 @@ test.each([2, 3, 10, 40])(
   },
 );
 
+test.each([
+  ["one seed", 1],
+  ["only seeds", 5],
+])("members that start together agree on the owners when they are ready (%s)", async (_, count) => {
+  await using pool = await createTestPool(5);
+  useSeeds(pool.nodes.slice(0, count).map(({ address }) => address));
+  for (const index of pool.nodes.keys()) pool.crash(index);
+  for (const index of pool.nodes.keys()) pool.setLink(index, { delayMs: 5 });
+  const owners: Promise<number>[] = [];
+  for (const index of pool.nodes.keys()) {
+    const node = await pool.restart(index, { wait: false });
+    owners.push(node.ready().then(() => node.owners("key", 5).length));
+    await pool.advance("70ms");
+  }
+  expect(await pool.until(Promise.all(owners))).toEqual([5, 5, 5, 5, 5]);
+});
+
 test("the answer of a seed that is still leaving does not end the search for it", async () => {
   const pool = await poolWithSeed(2);
   for (const downMs of [40_000, 45_000, 50_000]) {
