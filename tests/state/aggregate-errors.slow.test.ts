@@ -45,12 +45,41 @@ test.each(["restarts", "reopens the aggregate"])("a member that %s early in an e
   expect(await exactReadings(pool, 1)).toHaveLength(5);
 });
 
-test("the result of one side states an error as soon as the other side has returned", async () => {
+test("neither half of a divided pool states its part as exact", async () => {
   await using pool = await createTestPool(4);
   await untilSecondEpoch(pool);
   pool.partition([0, 1], [2, 3]);
+  expect((await exactReadings(pool, 200)).filter(isWrong)).toEqual([]);
+  expect(readAll(pool)).toMatchObject(Array(4).fill({ count: expect.closeTo(2), countError: 1, meanError: 1 }));
+  pool.heal();
+  await pool.advance("3m");
+  expect((await exactReadings(pool, 1)).map(isWrong)).toEqual(Array(4).fill(false));
+});
+
+test.each(["is replaced", "is removed by forceLeave", "has left"])(
+  "half of a pool that %s adds no error",
+  async (end) => {
+    await using pool = await createTestPool(4);
+    const [open] = await untilSecondEpoch(pool);
+    const gone = pool.nodes.slice(2);
+    for (const i of [2, 3]) await (end === "has left" ? pool.until(pool.nodes[i]!.leave()) : pool.crash(i));
+    await pool.advance("1m");
+    for (const { name } of gone) {
+      if (end === "is replaced") await pool.add();
+      if (end === "is removed by forceLeave") await pool.until(pool.nodes[0]!.forceLeave(name));
+    }
+    await pool.advance("2m");
+    expect(open!.read()).toMatchObject({ count: expect.closeTo(2), countError: expect.closeTo(0) });
+  },
+);
+
+test("the result of the larger side states an error as soon as the other side has returned", async () => {
+  await using pool = await createTestPool(4);
+  await untilSecondEpoch(pool);
+  pool.partition([0, 1, 2], [3]);
   await pool.advance("145s");
-  expect(readAll(pool)[0]).toMatchObject({ count: expect.closeTo(2), countError: expect.closeTo(0) });
+  expect(readAll(pool)[0]).toMatchObject({ count: expect.closeTo(3), countError: expect.closeTo(0) });
+  expect(readAll(pool)[3]).toMatchObject({ count: 1, countError: 1 });
   pool.heal();
   await pool.until(() => pool.nodes.every((node) => node.alive().length === 3), "2m");
   expect((await exactReadings(pool, 60)).filter(isWrong)).toEqual([]);

@@ -1,0 +1,40 @@
+/**
+ * The failed members that nobody has replaced. A node cannot tell a crash from a partition. While they are at least half of the pool, it
+ * assumes a partition, so at most one side states an exact result.
+ */
+export class LostMembers {
+  /** The earliest loss first. */
+  readonly #names = new Set<string>();
+  readonly #isFailed: (name: string) => boolean;
+
+  constructor(isFailed: (name: string) => boolean) {
+    this.#isFailed = isFailed;
+  }
+
+  /** A living member has failed or left. */
+  onGone(name: string): void {
+    if (this.#isFailed(name)) this.#names.add(name);
+  }
+
+  /** A member has returned, or a new one takes the place of the earliest loss. */
+  onLiving(name: string): void {
+    if (this.#names.delete(name)) return;
+    this.#prune();
+    const [earliest] = this.#names;
+    if (earliest !== undefined) this.#names.delete(earliest);
+  }
+
+  /**
+   * The number of members that are assumed to run behind a partition.
+   * @param living number of living members, this node included
+   */
+  hidden(living: number): number {
+    if (this.#names.size >= living) this.#prune();
+    return this.#names.size >= living ? this.#names.size : 0;
+  }
+
+  /** No event reports that `forceLeave` has removed a failed member. */
+  #prune(): void {
+    for (const name of this.#names) if (!this.#isFailed(name)) this.#names.delete(name);
+  }
+}
