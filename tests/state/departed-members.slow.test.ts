@@ -1,9 +1,9 @@
 /** Departed members cause no daily work, and their keys give way to those of live members. */
 import { NameTable } from "@hearsay/core";
-import { NodeMaps } from "@hearsay/features/state/protocol/maps/node-maps";
 import { OwnerMap } from "@hearsay/features/state/protocol/maps/owner-map";
 import { createTestPool, type TestPool } from "hearsay/testing";
 import { expect, onTestFinished, test, vi } from "vitest";
+import { replicaOf } from "./replica.ts";
 
 async function visit(pool: TestPool, value = "") {
   const visitor = await pool.add();
@@ -31,10 +31,9 @@ test("the work for a visit does not grow with the number of earlier visitors", a
   const early = await workAfter(86);
   const late = await workAfter(200);
   for (const [i, calls] of late.entries()) expect(calls).toBeLessThan(1.3 * early[i]!);
-  const owners = vi.spyOn(NodeMaps.prototype, "owners");
   expect(node.state.members()).toEqual([]);
   // The replica still has the map of each visitor, and its own.
-  expect([...(owners.mock.contexts[0] as NodeMaps).owners()]).toHaveLength(307);
+  expect([...replicaOf(node).owners()]).toHaveLength(307);
 }, 120_000);
 
 test("a member that has missed more leaves than one state exchange lists learns of all", async () => {
@@ -61,9 +60,7 @@ test("at the memory limit, the keys of the earliest departed members give way", 
   const [node, other] = [pool.nodes[0]!, pool.nodes[1]!];
   const value = "x".repeat(1000);
   const names = [await visit(pool, value), await visit(pool, value), await visit(pool, value)];
-  using owners = vi.spyOn(NodeMaps.prototype, "owners");
-  node.state.members();
-  const replica = owners.mock.contexts[0] as NodeMaps;
+  const replica = replicaOf(node);
   const kept = () => names.filter((name) => replica.find(name));
   expect(kept()).toEqual(names);
   for (const key of ["a", "b"]) await other.state.set(key, value);

@@ -36,11 +36,11 @@ test.each([
   ["state", 125_000, 200],
   ["shared", 32_000, 60],
 ] as const)("a leave without a deadline passes node.%s over a distant link of %i B/s", async (map, rate, keys) => {
-  const { pool, writer, write, countAt, warnings } = await keyPool(2);
+  const { pool, writer, write, inheritedAt, warnings } = await keyPool(2);
   pool.setLink(0, { ...satellite, bytesPerSecond: rate });
   await write(map, keys, 5000);
   await pool.until(writer.leave(), "2m");
-  expect([countAt(pool.nodes[1]!, map), lossesIn(warnings)]).toEqual([keys, []]);
+  expect([inheritedAt(pool.nodes[1]!, map), lossesIn(warnings)]).toEqual([keys, []]);
 });
 
 test.each([

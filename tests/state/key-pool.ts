@@ -3,6 +3,7 @@ import { Rng } from "@hearsay/core";
 import type { HearsayNode, NodeOptions } from "hearsay";
 import { createTestPool } from "hearsay/testing";
 import { onTestFinished } from "vitest";
+import { heldKeys } from "./replica.ts";
 
 export const maps = ["state", "shared"] as const;
 export type MapName = (typeof maps)[number];
@@ -31,6 +32,9 @@ export async function keyPool(size: number, options: Record<number, NodeOptions>
     },
     /** The number of the first node's own keys, or of shared keys, that a node holds. */
     countAt: (node: HearsayNode, map: MapName) => (map === "state" ? node.state.of(writer.name) : node.shared).count(),
+    /** The same number after the first node's leave, which hides its own keys. */
+    inheritedAt: (node: HearsayNode, map: MapName) =>
+      map === "state" ? heldKeys(node, writer.name) : node.shared.count(),
     /** Returns a function that gives the traffic since this call, of these nodes together. */
     meter(measured: readonly HearsayNode[] = pool.nodes) {
       const before = measured.map(trafficOf);

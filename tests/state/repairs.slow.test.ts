@@ -97,22 +97,25 @@ describe.each(maps)("node.%s", (map) => {
   });
 
   test("a batch before a leave crosses the leaver's thin link about once", async () => {
-    const { pool, writer, write, countAt, warnings } = await keyPool(4);
+    const { pool, writer, write, inheritedAt, warnings } = await keyPool(4);
     pool.setLink(0, megabit);
     await write(map, 150, 5000);
     await pool.until(writer.leave({ timeoutMs: 9000 }));
     await pool.advance("5s");
-    expect([pool.nodes.slice(1).map((node) => countAt(node, map)), lossesIn(warnings)]).toEqual([[150, 150, 150], []]);
+    expect([pool.nodes.slice(1).map((node) => inheritedAt(node, map)), lossesIn(warnings)]).toEqual([
+      [150, 150, 150],
+      [],
+    ]);
   });
 
   test.each([1, 2, 3])("a leave does not depend on the thin link of peer %i", async (thin) => {
-    const { pool, writer, write, countAt, warnings } = await keyPool(4);
+    const { pool, writer, write, inheritedAt, warnings } = await keyPool(4);
     pool.setLink(thin, { bytesPerSecond: 30_000 });
     await write(map, 150, 5000);
     await pool.until(writer.leave({ timeoutMs: 5000 }));
     pool.crash(thin);
     await pool.advance("5s");
-    expect([countAt(pool.nodes[(thin % 3) + 1]!, map), lossesIn(warnings)]).toEqual([150, []]);
+    expect([inheritedAt(pool.nodes[(thin % 3) + 1]!, map), lossesIn(warnings)]).toEqual([150, []]);
   });
 
   test.each([1, 2])("a leaver on a thin link does not stay with the thinner link of peer %i", async (thin) => {
@@ -128,11 +131,11 @@ describe.each(maps)("node.%s", (map) => {
     [100, 5000],
     [300, undefined],
   ])("a batch before a leave arrives over %i ms of latency, with the deadline %s", async (ms, timeoutMs) => {
-    const { pool, writer, write, countAt } = await keyPool(2);
+    const { pool, writer, write, inheritedAt } = await keyPool(2);
     (pool as MemoryPool).world.network.set({ latency: { kind: "constant", ms } });
     await write(map, 300, 5000);
     await pool.until(writer.leave(timeoutMs ? { timeoutMs } : {}));
-    expect(countAt(pool.nodes[1]!, map)).toBe(300);
+    expect(inheritedAt(pool.nodes[1]!, map)).toBe(300);
   });
 
   test("a newcomer changes from a thin source to a fast one", async () => {
@@ -211,7 +214,7 @@ test.each([10, 5000])("no leave of a deploy waits for departed members' values o
 });
 
 test("a leave passes a departed member's keys to a slow peer that has met that member", async () => {
-  const { pool, writer, write, countAt } = await keyPool(3);
+  const { pool, writer, write, inheritedAt } = await keyPool(3);
   await write("shared", 1, 1);
   await pool.advance("1s");
   pool.setLink(2, megabit);
@@ -219,7 +222,7 @@ test("a leave passes a departed member's keys to a slow peer that has met that m
   await write("state", 100, 5000);
   await pool.until(writer.leave());
   await pool.until(pool.nodes[1]!.leave());
-  expect(countAt(pool.nodes[2]!, "state")).toBe(100);
+  expect(inheritedAt(pool.nodes[2]!, "state")).toBe(100);
 });
 
 test("keys that a member has deleted behind a cut go when the member returns", async () => {

@@ -1,6 +1,7 @@
 /** A signed map travels in one message. It crosses a thin link, even if that takes several time limits of a stream. */
 import { createTestPool, type TestPool } from "hearsay/testing";
 import { expect, test } from "vitest";
+import { heldKeys } from "./replica.ts";
 
 const KEYS = 100;
 const VALUE_BYTES = 5000;
@@ -63,6 +64,7 @@ test("a leave waits until the heir has the map", async () => {
   await using pool = await start();
   pool.setLink(REMOTE, thin);
   await fill(pool, REMOTE);
-  await pool.until(pool.nodes[REMOTE]!.leave());
-  expect([0, 1, 2].map((reader) => held(pool, reader, REMOTE))).toContain(KEYS);
+  const leaver = pool.nodes[REMOTE]!;
+  await pool.until(leaver.leave());
+  expect(pool.nodes.slice(0, REMOTE).map((heir) => heldKeys(heir, leaver.name))).toContain(KEYS);
 });

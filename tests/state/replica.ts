@@ -1,0 +1,16 @@
+/** Reads a node's replica, which keeps the own keys that the public API hides after their member's leave. */
+import { NodeMaps } from "@hearsay/features/state/protocol/maps/node-maps";
+import type { HearsayNode } from "hearsay";
+import { vi } from "vitest";
+
+export function replicaOf(node: HearsayNode): NodeMaps {
+  using owners = vi.spyOn(NodeMaps.prototype, "owners");
+  node.state.members();
+  return owners.mock.contexts[0] as NodeMaps;
+}
+
+/** The number of a member's own keys that a node holds, whether it shows them or not. */
+export function heldKeys(node: HearsayNode, owner: string): number {
+  const map = replicaOf(node).find(owner);
+  return map?.readable().filter(({ key }) => map.get(key) !== null).length ?? 0;
+}
