@@ -18,6 +18,7 @@ const intended: readonly RegExp[] = [
   /\.maxEvents is missing$/,
   /\.(subscribe|watch) has lost a signature$/,
   /\.send\(\) was Result and is Promise<boolean>$/,
+  /^client: .*[aA]ggregates?\.value was number and is number \| undefined$/,
   // The adapter needs fewer methods of its node.
   /^socket\.io: createAdapter\(node\)\.member is missing$/,
 ];

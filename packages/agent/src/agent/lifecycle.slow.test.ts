@@ -49,7 +49,7 @@ async function start(layer: ConfigLayer = {}): Promise<Agent> {
   return agent;
 }
 
-test("closing the agent ends its calls of the node, then the node", async () => {
+test("closing the agent ends its calls of the node, and lets the node hand its writes over", async () => {
   const signals: (AbortSignal | undefined)[] = [];
   const note = (options: unknown) => void signals.push((options as CallOptions | undefined)?.signal);
   vi.spyOn(node, "join").mockImplementation(async (_, ...rest: unknown[]) => {
@@ -66,7 +66,7 @@ test("closing the agent ends its calls of the node, then the node", async () => 
   const close = vi.spyOn(node, "close").mockImplementation(async () => note(given));
   await started.close();
   expect(close).toHaveBeenCalledOnce();
-  expect(signals.map((signal) => signal?.aborted)).toEqual([true, true, true, true]);
+  expect(signals.map((signal) => signal?.aborted)).toEqual([true, true, true, false]);
 });
 
 test("many commands at the same time cause no warning about a leak", async () => {
