@@ -15,6 +15,8 @@ it.skipIf(!hasSerf)("Serf agents log no complaint, and no member refutes a claim
   const { name, address } = pool.place("witness");
   await using witness = await createNode({ name, bind: `${address}:7946`, seeds, profile: "wan", insecure: true });
   await waitFor(() => agents.every((agent) => witness.member(agent.name)));
+  // The end of its start raises the witness's incarnation.
+  await waitFor(() => witness.local().reservedTags["hs-drain"] === undefined);
   const incarnations = () => [witness, ...agents].map((one) => witness.member(one.name)!.incarnation);
   const before = incarnations();
 

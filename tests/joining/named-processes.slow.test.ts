@@ -114,19 +114,24 @@ test("a node does not refute the echo of its claim that has lost the id", async 
 });
 
 describe("in a large pool", () => {
-  test.each<[string, string, (pool: MemoryPool) => Promise<unknown>]>([
-    ["at once", "restart", async () => {}],
-    ["after a leave", "leave join restart", (pool) => pool.until(pool.nodes[0]!.leave())],
-    ["with 20 % loss", "restart", async (pool) => pool.setLink(0, { loss: 0.2 })],
+  // A member learns of the new process before, during or after the time in which it is starting.
+  const quickRestart = ["restart update update join", "update update join restart", "restart"];
+
+  test.each<[string, string[], (pool: MemoryPool) => Promise<unknown>]>([
+    ["at once", quickRestart, async () => {}],
+    ["after a leave", ["leave join restart"], (pool) => pool.until(pool.nodes[0]!.leave())],
+    ["with 20 % loss", quickRestart, async (pool) => pool.setLink(0, { loss: 0.2 })],
   ])("all members see a restart %s, and the leave of the new process", async (_, events, end) => {
     await using pool = await poolOf(12);
     const seen = watch(pool);
     await end(pool);
     const next = await pool.restart(0);
     await pool.advance("8s");
-    expect([seen(), shownIds(pool)]).toEqual([[events], [ownId(pool)]]);
+    const before = seen();
+    expect(events).toEqual(expect.arrayContaining(before));
+    expect(shownIds(pool)).toEqual([ownId(pool)]);
     await pool.until(next.leave());
-    expect(seen()).toEqual([`${events} leave`]);
+    expect(seen()).toEqual(before.map((line) => `${line} leave`));
   });
 
   test("a few members and the connected ones confirm a leave, and no request fails", async () => {
