@@ -47,13 +47,18 @@ export class PoolContact {
   /** To be called after a peer was declared dead. */
   onLost(endpoint: Endpoint, wallMs: number, now: number): void {
     const heardMs = this.#heardMs.get(addressOf(endpoint)) ?? wallMs - verdictsMs;
-    this.#heardMs.delete(addressOf(endpoint));
+    this.forget(endpoint);
     if (this.#partition) return;
     this.#lost = [...this.#lost.filter((lost) => lost.now > now - verdictsMs), { now, heardMs }];
     if (this.#lost.length < this.#members) return;
     const sinceMs = Math.min(...this.#lost.map((lost) => lost.heardMs)) - spreadMs;
     this.#partition = { sinceMs, members: this.#members + this.#lost.length };
     this.#lost = [];
+  }
+
+  /** To be called when a peer gives up its address. Its last messages may have arrived after `onLost`. */
+  forget(endpoint: Endpoint): void {
+    this.#heardMs.delete(addressOf(endpoint));
   }
 
   /** To be called after a peer has joined or returned. */
