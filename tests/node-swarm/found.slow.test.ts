@@ -388,6 +388,24 @@ test("the tombstones of guests count as a limited table", () =>
     ],
   }));
 
+test("the time of a guest's last message is forgotten with the guest", () => expectNoViolation(drawHistory(160)));
+
+test("a starting member is the last resort of a ring whose other members have drained", () =>
+  expectNoViolation({
+    seed: 89,
+    signedClaims: "enforce",
+    nodes: [{ name: "n0" }, { name: "n1" }, { name: "n2" }],
+    devices: [],
+    steps: [
+      { do: "stop", on: "n0", by: "crash" },
+      { do: "stop", on: "n2", by: "crash" },
+      { do: "drain", on: "n1" },
+      { do: "wait", ms: 1000 },
+      { do: "start", on: "n0" },
+      { do: "wait", ms: 30 },
+    ],
+  }));
+
 // `Starts.onArchived` estimates the start from the log of n2, and its message is delivered before an inquiry can ask the witness n1.
 test("known fault: the handover of a later subscriber makes a resumed subscription skip retained messages", () =>
   expectKnownFault("channels: skipped", {

@@ -21,6 +21,13 @@ const ownerAmong = (names: readonly string[], key: string) => rendezvous(key, na
 const namesOf = (members: readonly { readonly name: string }[]) => members.map(({ name }) => name).sort();
 const ringOf = ({ api }: Process) => namesOf(api.ring().owners("", 100));
 
+function isStarting({ api }: Process, name: string): boolean {
+  const { state, reservedTags } = api.member(name) ?? {};
+  return (
+    (state === "alive" || state === "suspect") && reservedTags?.["hs-drain"]?.split(",").includes("start") === true
+  );
+}
+
 export class RingChecker implements Checker {
   readonly #run: Context;
   readonly #isUsed: boolean;
@@ -121,7 +128,10 @@ export class RingChecker implements Checker {
     const drained = Array.from(this.#drains.keys(), ({ machine }) => machine.name);
     for (const [{ machine }, drainsAt] of this.#leaves) if (run.pool.now() >= drainsAt) drained.push(machine.name);
     const isMissing = (name: string) => !names.includes(name) && !drained.includes(name);
-    if (candidates.some(isMissing) || names.some((name) => !candidates.includes(name)))
+    // Starting members are the last resort of a ring whose other members have drained. `node.owners` ignores drains.
+    const isDrained = candidates.every((name) => drained.includes(name) && !names.includes(name));
+    const isSurplus = (name: string) => !candidates.includes(name) && !(isDrained && isStarting(process, name));
+    if (candidates.some(isMissing) || names.some(isSurplus))
       run.report("rings: members", `${text}, and the candidates are [${candidates}]`);
     for (const [{ name, machine, ending }, confirmers] of this.#drains)
       if (!ending && confirmers.includes(process) && names.includes(machine.name))
