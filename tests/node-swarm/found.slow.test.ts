@@ -406,6 +406,38 @@ test("a starting member is the last resort of a ring whose other members have dr
     ],
   }));
 
+test("a subscription counts no messages of the processes before one that a witness knows to be older", () =>
+  expectNoViolation({
+    seed: 295,
+    nodes: [{ name: "n0" }, { name: "n1", subscribes: true }, { name: "n2" }, { name: "n3" }],
+    devices: [],
+    steps: [
+      { do: "partition", side: ["n3"] },
+      { do: "wait", ms: 4000 },
+      { do: "heal" },
+      { do: "publish", on: "n2", scope: "zone", count: 12, bytes: 200 },
+      { do: "wait", ms: 300 },
+      { do: "stop", on: "n2", by: "crash" },
+      { do: "wait", ms: 3000 },
+      { do: "start", on: "n2" },
+      { do: "wait", ms: 1000 },
+      { do: "publish", on: "n2", scope: "zone", count: 6, bytes: 5000 },
+      { do: "subscribe", on: "n3", scope: "zone" },
+      { do: "partition", side: ["n0"] },
+      { do: "subscribe", on: "n1", scope: "zone" },
+      { do: "wait", ms: 4000 },
+      { do: "wait", ms: 300 },
+      { do: "subscribe", on: "n1", scope: "zone", resumes: true },
+      { do: "stop", on: "n2", by: "power-cut" },
+      { do: "wait", ms: 1000 },
+      { do: "publish", on: "n2", scope: "zone", count: 12, bytes: 200 },
+      { do: "wait", ms: 300 },
+      { do: "partition", side: ["n3"] },
+      { do: "subscribe", on: "n3", scope: "zone" },
+      { do: "wait", ms: 4000 },
+    ],
+  }));
+
 // `Starts.onArchived` estimates the start from the log of n2, and its message is delivered before an inquiry can ask the witness n1.
 test("known fault: the handover of a later subscriber makes a resumed subscription skip retained messages", () =>
   expectKnownFault("channels: skipped", {
