@@ -226,7 +226,7 @@ esac
       await rows("Counters").toEqual([["visits", "1,234", "0"]]);
       expect((await command("counter list"))[0]).toEqual(["visits", "1234", "own 0"]);
       await rows("Aggregates").toEqual([["cpu", "0.125", "0.125", "0.125", "0.125", "1", expect.any(String)]]);
-      expect((await command("aggregate list"))[0]).toEqual(["cpu", "own 0.125", "mean 0.125 of 1"]);
+      expect((await command("aggregate list"))[0]).toEqual(["cpu", "own 0.125", "mean 0.125 of 1 ± 100 %"]);
       await rows("Devices").toEqual([["firmware", "1", "1", "1"]]);
       expect(await command("devices")).toContainEqual(["firmware", "1", "1", "1"]);
 

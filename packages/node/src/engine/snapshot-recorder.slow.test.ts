@@ -192,15 +192,17 @@ test("no member in the file answers: one warning, and the node runs", async () =
   expect(lines.filter((line) => line.startsWith("error"))).toEqual([]);
 });
 
-test("closing while members in the file are contacted leaves nothing open", async () => {
+test("a start that is aborted while members in the file are contacted logs no warning", async () => {
   const mute = createServer((socket) => socket.on("error", () => {})).listen(0, "127.0.0.1");
   silent.push(mute);
   await until(() => mute.listening);
   const path = freshPath();
   writeFileSync(path, `alive: mute 127.0.0.1:${(mute.address() as { port: number }).port}\n`);
   const { lines, logger } = keeper();
-  const me = await nodes.start("me", { snapshotPath: path, logger });
-  await me.close();
+  const start = new AbortController();
+  mute.once("connection", () => start.abort());
+  const started = nodes.start("me", { snapshotPath: path, logger, signal: start.signal });
+  await expect(started).rejects.toMatchObject({ code: "ABORTED" });
   expect(lines.filter((line) => /^(warn|error)/.test(line))).toEqual([]);
 });
 

@@ -159,6 +159,7 @@ test("the thread ends after a leave, and after an internal error, which it repor
 test("the records of a query are sent one by one, until the main thread needs no more", async () => {
   const { port, received, call, batches } = begin();
   await call("start");
+  await call("open");
   port.read();
   const request = checkQuery("load", undefined, { timeout: 100_000 });
   expect(await call("query", 7, request)).toMatchObject({ value: { deadline: expect.any(Date) } });
