@@ -406,7 +406,7 @@ test("a starting member is the last resort of a ring whose other members have dr
     ],
   }));
 
-test("a subscription counts no messages of the processes before one that a witness knows to be older", () =>
+test("a subscription counts no messages of an earlier process whose end it learns late", () =>
   expectNoViolation({
     seed: 295,
     nodes: [{ name: "n0" }, { name: "n1", subscribes: true }, { name: "n2" }, { name: "n3" }],
