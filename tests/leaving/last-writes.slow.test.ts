@@ -88,6 +88,20 @@ describe("close()", () => {
     expect([pool.nodes[1]!.shared.count(), losses]).toEqual([200, []]);
   });
 
+  test("hands over an old deletion of a key that is still behind a partition", async () => {
+    const { pool } = await start(3);
+    const [writer, deleter, heir] = pool.nodes as [HearsayNode, HearsayNode, HearsayNode];
+    pool.partition([0]);
+    await writer.shared.set("session", 1);
+    await pool.advance("2s");
+    await deleter.shared.delete("session");
+    await pool.advance("6s");
+    await deleter.close();
+    pool.heal();
+    await pool.advance("90s");
+    expect([writer.shared.get("session"), heir.shared.get("session")]).toEqual([undefined, undefined]);
+  });
+
   describe.each(["zone", "all"] as const)("six seconds after a change in the scope %s", (scope) => {
     test.each(["set", "add"])("hands it over if it has reached no member: %s", async (call) => {
       const { pool, losses } = await start(zones("eu", "eu", "eu"));

@@ -56,6 +56,17 @@ test("neither half of a divided pool states its part as exact", async () => {
   expect((await exactReadings(pool, 1)).map(isWrong)).toEqual(Array(4).fill(false));
 });
 
+test("a restart within one half does not count as a replacement of the other half", async () => {
+  await using pool = await createTestPool(4);
+  const [open] = await untilSecondEpoch(pool);
+  pool.partition([0, 1], [2, 3]);
+  await pool.advance("1m");
+  await pool.until(pool.nodes[1]!.leave());
+  (await pool.restart(1)).aggregate("load", () => 40);
+  await pool.advance("3m");
+  expect(open!.read()).toMatchObject({ count: expect.closeTo(2), countError: 1 });
+});
+
 test.each(["is replaced", "is removed by forceLeave", "has left"])(
   "half of a pool that %s adds no error",
   async (end) => {

@@ -1,10 +1,12 @@
 /**
  * The failed members that nobody has replaced. A node cannot tell a crash from a partition. While they are at least half of the pool, it
- * assumes a partition, so at most one side states an exact result.
+ * assumes a partition. A process that has started during the partition knows no failed member, so it cannot assume one.
  */
 export class LostMembers {
   /** The earliest loss first. */
   readonly #names = new Set<string>();
+  /** Number of members that have left during a loss. Their successors replace no failed member. */
+  #vacancies = 0;
   readonly #isFailed: (name: string) => boolean;
 
   constructor(isFailed: (name: string) => boolean) {
@@ -14,6 +16,7 @@ export class LostMembers {
   /** A living member has failed or left. */
   onGone(name: string): void {
     if (this.#isFailed(name)) this.#names.add(name);
+    else if (this.#vacancies < this.#names.size) this.#vacancies++;
   }
 
   /** A member has returned, or a new one takes the place of the earliest loss. */
@@ -21,7 +24,9 @@ export class LostMembers {
     if (this.#names.delete(name)) return;
     this.#prune();
     const [earliest] = this.#names;
-    if (earliest !== undefined) this.#names.delete(earliest);
+    if (earliest === undefined) this.#vacancies = 0;
+    else if (this.#vacancies > 0) this.#vacancies--;
+    else this.#names.delete(earliest);
   }
 
   /**
