@@ -20,7 +20,9 @@ async function join(pool: MemoryPool, meanwhile?: () => Promise<void>) {
   await meanwhile?.();
   await pool.until(() => node.health().ready);
   expect(node.shared.get("key")).toBe(1);
-  return { ms: pool.now() - began, listed: node.alive().length };
+  // `alive()` would omit the members that are starting.
+  const others = node.members().filter(({ name, status }) => name !== node.name && status === "alive");
+  return { ms: pool.now() - began, listed: others.length };
 }
 
 describe.each([
