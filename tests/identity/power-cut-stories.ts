@@ -27,7 +27,7 @@ export async function expectCountsWithoutProofs(): Promise<void> {
   await add(8);
   pool.crash(writer, { powerCut: true });
   await pool.advance("7m");
-  await pool.restart(writer);
+  await pool.restart(writer, { wait: false });
   expect(totals()).toEqual([24, 16, 24]);
   for (let starts = 0; starts < 2; starts++) {
     const node = pool.nodes[writer]!;

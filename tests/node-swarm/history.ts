@@ -97,7 +97,8 @@ export type Ending = "crash" | "power-cut" | "close" | "leave";
 /** A fault of a node or device, or the end of one. */
 export type Fault = { readonly on: string } & ( // With `isFinal` the machine is retired: it never starts again.
   | { readonly do: "stop"; readonly by: Ending; readonly timeoutMs?: number; readonly isFinal?: boolean }
-  | { readonly do: "start" }
+  /** `wait: false`: the program gets its node before the data, as after a fetch that outlasts the wait of `createNode`. */
+  | { readonly do: "start"; readonly wait?: false }
   | { readonly do: "pause"; readonly ms: number }
   | { readonly do: "clock"; readonly offsetMs: number }
   | { readonly do: "disk"; readonly isFull: boolean }

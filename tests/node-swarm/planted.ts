@@ -37,6 +37,10 @@ export const restart = (on: string): Step[] => [
   { do: "stop", on, by: "crash" },
   { do: "start", on },
 ];
+const restartEarly = (on: string): Step[] => [
+  { do: "stop", on, by: "crash" },
+  { do: "start", on, wait: false },
+];
 const publish = { do: "publish", on: "n0", scope: "zone", count: 12, bytes: 0 } satisfies Step;
 const file: Step[] = [{ do: "publish-file", on: "n0", file: "f0", scope: "zone", bytes: 100 }, wait(1000)];
 const rollOut: Step = { do: "roll-out", on: "n0", version: "v1", hasFile: false };
@@ -123,7 +127,7 @@ const put: Step[] = [{ do: "put", on: "n0", key: "k0" }, wait(1000)];
 const users: Step[] = [{ do: "users", on: "n0", staying: 3, visiting: 3 }, wait(1000)];
 const slowJoin: Step[] = [
   ...["n0", "n1"].map((on): Step => ({ do: "link", on, bytesPerSecond: 16_000 })),
-  { do: "start", on: "g0" },
+  { do: "start", on: "g0", wait: false },
   { do: "await", on: "g0" },
 ];
 
@@ -147,7 +151,7 @@ export const cases: Case[] = [
   [
     "starts: lacks a ready member's data",
     (node) => patch(node, "ready", () => async () => {}),
-    historyOf([{ do: "fill", on: "n0", map: "shared", count: 20, bytes: 2000 }, wait(3000), ...restart("n1")], {
+    historyOf([{ do: "fill", on: "n0", map: "shared", count: 20, bytes: 2000 }, wait(3000), ...restartEarly("n1")], {
       starts: { fetchMs: 100 },
     }),
   ],
@@ -382,7 +386,7 @@ export const cases: Case[] = [
   [
     "ready: data",
     (node) => patch(node, "ready", () => async () => {}),
-    historyOf([set("n0"), wait(2000), ...restart("n1")]),
+    historyOf([set("n0"), wait(2000), ...restartEarly("n1")]),
   ],
   [
     "channels: uncounted",

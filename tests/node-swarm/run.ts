@@ -405,7 +405,7 @@ class Run implements Context {
     const { pool } = this;
     const { place } = machine;
     if (fault.do === "stop" && fault.isFinal) machine.isRetired = true;
-    if (fault.do === "start") this.#start(machine);
+    if (fault.do === "start") this.#start(machine, fault.wait);
     else if (place === undefined) return;
     else if (fault.do === "stop") this.#stop(machine, place, fault.by, fault.timeoutMs);
     else if (fault.do === "clock") {
@@ -459,7 +459,7 @@ class Run implements Context {
   }
 
   /** Does not wait for the start, so that the next steps can disturb it. */
-  #start(machine: Machine): void {
+  #start(machine: Machine, wait = true): void {
     if (machine.isRetired) return;
     this.#busy.get(machine)?.();
     if (this.#busy.has(machine) || this.#processOn(machine)) return;
@@ -476,7 +476,8 @@ class Run implements Context {
         this.devices.push(process);
         for (const checker of this.#checkers) checker.onDeviceStart?.(process);
       } else {
-        const booting = typeof place === "number" ? pool.restart(place) : pool.add(this.#optionsOf(machine));
+        const booting =
+          typeof place === "number" ? pool.restart(place, { wait }) : pool.add(this.#optionsOf(machine), { wait });
         if (place === undefined) this.#setClock(this.#nextPlace++, machine);
         this.#onStart(machine, await booting, startedAt);
       }
