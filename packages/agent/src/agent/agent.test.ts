@@ -68,6 +68,8 @@ test("an encrypted pool, and an agent without a key", async () => {
 test("a closing agent receives no events that its handlers would not get", async () => {
   const [agent] = await start({});
   const closed = agent.close();
+  // No packet or timer can come before a microtask.
+  await Promise.resolve();
   await expect(agent.node.userEvent("late")).rejects.toMatchObject({ code: "CLOSED" });
   await closed;
 });

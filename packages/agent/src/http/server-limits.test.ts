@@ -22,7 +22,7 @@ test("HTTP", async () => {
   expect(options).toMatchObject({ maxHeaderSize: 65_536, headersTimeout: 10_000, requestTimeout: 30_000 });
   // Node.js applies both time limits only in this interval.
   expect(options).toMatchObject({ connectionsCheckingInterval: 1000 });
-  expect(create.mock.results[0]!.value).toMatchObject({ timeout: 60_000, maxConnections: 1536 + 128 });
+  expect(create.mock.results[0]!.value).toMatchObject({ timeout: 60_000, maxConnections: 1664 + 128 });
 });
 
 test("RPC", async () => {

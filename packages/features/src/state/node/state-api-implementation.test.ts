@@ -51,6 +51,7 @@ function setUp(places: readonly Scope[] = scopes) {
     settings: { place: all && { zone: "eu-1", region: region && "eu" } },
     node: { scheduler: { budget: virtualBudget }, member: () => ({ status: "alive" }) },
     hasListener: () => false,
+    isFirstTurn: () => false,
   };
   const { members, end } = stateApi(host as never, (scope) => ({ zone: port, region, all })[scope]);
   const report = (scope: Scope, tell: (listener: StateListener) => void) => listeners[scope].forEach(tell);
