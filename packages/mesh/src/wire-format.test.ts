@@ -92,7 +92,11 @@ test.each<[string, Uint8Array, string]>([
     encodeClaimMessage({ type: "revocation-request", from: 1, until: 2, known: [3] }),
     "ed 05 00000001 00000002 00000003",
   ],
-  ["the summary of a zone", encodeSummary({ members: 5, failures: [], aggregates: [], regional: [] }), "94 05 90 90 90"],
+  [
+    "the summary of a zone",
+    encodeSummary({ members: 5, failures: [], aggregates: [], regional: [] }),
+    "94 05 90 90 90",
+  ],
   [
     "a notice",
     encodeNotice(notice, 999),

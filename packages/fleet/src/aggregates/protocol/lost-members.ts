@@ -1,5 +1,5 @@
 /**
- * The failed members that nobody has replaced. A node cannot tell a crash from a partition. While they are at least half of the pool, it
+ * The failed members that no new member has replaced. A node cannot tell a crash from a partition. While they are at least half of the pool, it
  * assumes a partition. A process that has started during the partition knows no failed member, so it cannot assume one.
  */
 export class LostMembers {
