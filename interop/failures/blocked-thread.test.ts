@@ -1,7 +1,18 @@
 /** A program with a Hearsay node whose main thread is blocked for 30 s. */
 import { fileURLToPath } from "node:url";
 import { describe, expect, it } from "vitest";
-import { type Agent, all, hasSerf, type LoggedEvent, mendedMs, Pool, sleep, untilAllSee, waitFor } from "../harness.ts";
+import {
+  type Agent,
+  all,
+  hasSerf,
+  type LoggedEvent,
+  mendedMs,
+  Pool,
+  serfMembers,
+  sleep,
+  untilAllSee,
+  waitFor,
+} from "../harness.ts";
 
 const program = fileURLToPath(new URL("embedded.mjs", import.meta.url));
 const blockMs = 30_000;
@@ -49,6 +60,10 @@ async function poolWith(pool: Pool, isolate: boolean) {
   const embedded = new Embedded(pool, agents, isolate);
   await embedded.until("ready");
   await untilAllSee(agents, { ...all(agents), [embedded.name]: "alive" });
+  // Beside Serf, the program's tags change once more when its start ends.
+  const showsStart = async (agent: Agent) =>
+    (await serfMembers(agent)).some(({ tags }) => tags["hs-drain"] !== undefined);
+  for (const agent of agents) await waitFor(async () => !(await showsStart(agent)));
   await sleep(3000); // until the events of the joins are over
   return { agents, embedded };
 }
