@@ -101,7 +101,8 @@ test("five agents, one statistic", async () => {
     expect(found.mean).toBeCloseTo(1, 0);
     expect([found.min, found.max]).toEqual([-1, 3]);
   }
-  expect(await ok("aggregate", "list", at(agents[4]!))).toMatch(/^load {2}own 3 {2}mean [\d.]+ of [\d.]+\n$/);
+  // The list states an error above 1 %, which any single epoch can have.
+  await expect.poll(() => ok("aggregate", "list", at(agents[4]!))).toMatch(/^load {2}own 3 {2}mean [\d.]+ of 5\n$/);
   await ok("aggregate", "unset", "load", at(agents[4]!));
   expect(await ok("aggregate", "list", at(agents[4]!))).toBe("");
 });
