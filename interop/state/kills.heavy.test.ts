@@ -22,7 +22,7 @@ interface Item {
   readonly name: string;
   readonly scope: Call["scope"];
   readonly isCounter: boolean;
-  /** The result of the last resolved call, and that of the running one. */
+  /** The result of the last resolved call, and the result of the running call. */
   allowed: readonly Value[];
 }
 

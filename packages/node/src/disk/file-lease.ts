@@ -51,7 +51,7 @@ export class FileLease {
     for (const path of [...(await this.#otherLocks()), this.#questionPath]) await this.#disk.rm(path, { force: true });
   }
 
-  /** Never rejects: a lock that remains is that of a silent holder. */
+  /** Never rejects: other processes treat a remaining lock like the lock of a silent holder. */
   async release(): Promise<void> {
     if (this.#lockPath !== undefined) await this.#disk.rm(this.#lockPath, { force: true }).catch(() => {});
   }

@@ -1,5 +1,5 @@
 /**
- * The key log, `stateFile` with `.keys` appended: the changes of shared keys since the last save, those of other members included.
+ * The key log, `stateFile` with `.keys` appended: the changes of shared keys since the last save, including the changes by other members.
  * A line has a checksum, the wall-clock time, and a snapshot of some keys (`ReplicatedState.saveKeys`) in Base64:
  *
  *     1c291ca3 1798761600000 4JsEAADAwMDAwMCRlqFrzwAAAaLO…

@@ -270,7 +270,7 @@ export class StateStore {
   }
 
   /**
-   * Makes the files those of this process, unless another process has the lease.
+   * Takes the files for this process, unless another process has the lease.
    * @throws NodeError STATE_FILE
    */
   #takeFiles(): Promise<void> {
