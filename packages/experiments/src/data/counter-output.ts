@@ -24,7 +24,7 @@ export interface Outcome extends Verdict {
   readonly restBytes: number;
   readonly lives: number;
   readonly folded: number;
-  readonly savedBytes: number;
+  readonly tableBytes: number;
 }
 
 export class CounterOutput {
@@ -67,7 +67,7 @@ export class CounterOutput {
       restBytes: outcome.restBytes,
       lives: outcome.lives,
       folded: outcome.folded,
-      savedBytes: outcome.savedBytes,
+      tableBytes: outcome.tableBytes,
     });
   }
 
@@ -100,5 +100,5 @@ const columns: Column[] = [
   { key: "restBytes", title: "bytes/s at rest" },
   { key: "lives", title: "process records" },
   { key: "folded", title: "compacted" },
-  { key: "savedBytes", title: "file, bytes" },
+  { key: "tableBytes", title: "table, bytes" },
 ];

@@ -4,6 +4,8 @@
  */
 import { Rng } from "@hearsay/core";
 import { CounterSync, type CounterSyncSettings } from "@hearsay/features/counters/protocol/counter-sync";
+import { encodeCounterMessage } from "@hearsay/features/counters/protocol/table/counter-codec";
+import type { GenerationDelta } from "@hearsay/features/counters/protocol/table/counter-generation";
 import { CounterTable } from "@hearsay/features/counters/protocol/table/counter-table";
 import type { SimNode } from "@hearsay/sim/world/sim-node";
 import { World } from "@hearsay/sim/world/world";
@@ -25,7 +27,7 @@ interface CounterPoolOptions {
 
 interface Member {
   readonly node: SimNode<CounterMachine, never>;
-  stored: Uint8Array | undefined;
+  stored: readonly GenerationDelta[];
 }
 
 interface Add {
@@ -81,7 +83,7 @@ export class CounterPool {
     // Mostly positive amounts.
     const amount = this.#rng.below(1_000) - 200 || 1;
     table.add(counterName(counter), amount);
-    if (this.#options.disk) member.stored = table.save("own");
+    if (this.#options.disk) member.stored = [...table.deltas()].filter(({ writer }) => writer === table.writer);
     this.#adds.push({
       counterGeneration: table.ownId,
       version: table.versionOf(table.ownId),
@@ -105,7 +107,7 @@ export class CounterPool {
   restart(index: number): void {
     const { node, stored } = this.#members[index]!;
     const machine = this.#machine(index);
-    if (stored) machine.machine.table.restore(stored);
+    for (const delta of stored) machine.machine.table.merge(delta);
     this.world.restart(node, machine);
     if (!this.#memberList.present.includes(index)) this.#memberList.put(index);
     this.#notifyPeers();
@@ -171,9 +173,11 @@ export class CounterPool {
     return { kept: most((table) => table.generations), compacted: most((table) => table.compactedGenerations) };
   }
 
-  /** Largest size of a member's saved counters: bytes. */
-  savedBytes(): number {
-    return this.#tables().reduce((most, table) => Math.max(most, table.save().length), 0);
+  /** Largest size of a member's counters, encoded as in messages: bytes. */
+  tableBytes(): number {
+    const bytesOf = (table: CounterTable) =>
+      encodeCounterMessage({ type: "delta", generations: [...table.deltas()] }).length;
+    return this.#tables().reduce((most, table) => Math.max(most, bytesOf(table)), 0);
   }
 
   /** Bytes sent by all members so far. */
@@ -183,7 +187,7 @@ export class CounterPool {
 
   #join(index: number): void {
     const node = this.world.add(this.#machine(index), this.#memberList.endpoints[index]!);
-    this.#members.push({ node, stored: undefined });
+    this.#members.push({ node, stored: [] });
   }
 
   #machine(index: number): CounterMachine {

@@ -154,7 +154,7 @@ function* measure(
     restBytes: (pool.bytes - before) / pool.living.length / (restMs / 1000),
     lives: kept,
     folded: compacted,
-    savedBytes: pool.savedBytes(),
+    tableBytes: pool.tableBytes(),
   };
 }
 

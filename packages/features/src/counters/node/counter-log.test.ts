@@ -68,7 +68,7 @@ test("received changes stay in the log until the state file has them, and a larg
   const path = join(folder, `${++files}`);
   const table = new CounterTable({ writer: "a", counterGeneration: 1 });
   const peer = new CounterTable({ writer: "b", counterGeneration: 1 });
-  let [savedChanges, saved] = [0, table.save()];
+  let [savedChanges, saved] = [0, [...table.deltas()]];
   const log = new CounterLog(path, table, { ...owner, savedChanges: () => savedChanges });
   async function receive(name: string) {
     peer.add(name, 1);
@@ -76,7 +76,7 @@ test("received changes stay in the log until the state file has them, and a larg
     await log.commit();
   }
   await receive("early");
-  [savedChanges, saved] = [table.changes, table.save()];
+  [savedChanges, saved] = [table.changes, [...table.deltas()]];
   await receive("late");
   table.add("forgotten", 1);
   await log.commit();
@@ -84,7 +84,7 @@ test("received changes stay in the log until the state file has them, and a larg
   await receive("last");
   expect(readFileSync(path, "utf8")).not.toMatch(/early|forgotten/);
   const next = new CounterTable({ writer: "a", counterGeneration: 2 });
-  next.restore(saved);
+  for (const delta of saved) next.merge(delta);
   for (const line of (await readCounterLog(path, realDisk)).generations) next.merge(line);
   expect(next.names()).toEqual(["early", "late", "last"]);
 

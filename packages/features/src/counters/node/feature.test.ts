@@ -73,7 +73,6 @@ test.each<[CounterErrorCode, string]>([
   ["counter-amount", "BAD_OPTION"],
   ["counter-overflow", "COUNTER_OVERFLOW"],
   ["counters-full", "TOO_MANY_COUNTERS"],
-  ["counter-snapshot", "STATE_FILE"],
 ])("a program gets the code of %s", async (reason, code) => {
   const cause = new CounterError(reason, "why");
   const add = () => {

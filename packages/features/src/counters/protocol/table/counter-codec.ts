@@ -218,7 +218,7 @@ export function writeGeneration(writer: Writer, { id, writer: name, from, to, ta
 }
 
 /** Errors are reported by the reader: see `ok`. */
-export function readGeneration(reader: Reader): GenerationDelta {
+function readGeneration(reader: Reader): GenerationDelta {
   if (reader.array() !== 5) reader.fail("msgpack-invalid");
   const id = readId(reader);
   const writer = readShort(reader, 0, maxWriterBytes);

@@ -13,9 +13,7 @@ export type CounterErrorCode =
   /** The table has reached one of its `CounterLimits`. */
   | "counters-full"
   /** The writer's name or generation is invalid. */
-  | "counter-writer"
-  /** The saved bytes are not a snapshot of counters, or are damaged. */
-  | "counter-snapshot";
+  | "counter-writer";
 
 export class CounterError extends Error {
   readonly code: CounterErrorCode;

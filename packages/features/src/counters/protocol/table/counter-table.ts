@@ -19,14 +19,11 @@ import { maxCounterNameBytes, maxWriterBytes } from "./counter-limits.ts";
 import { instanceIdOf, markName, parseInstance, parseMark } from "./counter-names.ts";
 import { CounterNumbers } from "./counter-numbers.ts";
 import { CounterRemainders, type Instance, type InstanceKey } from "./counter-remainders.ts";
-import { decodeGenerations, encodeGenerations } from "./counter-snapshot.ts";
 import { type Counts, noCounts, type Tally } from "./counter-tallies.ts";
 import { GenerationBuckets } from "./generation-buckets.ts";
 import { keepLatest, separateVersions } from "./tally-versions.ts";
 
 const none: Tally = { ...noCounts, version: 0 };
-/** Maximum number of tallies in one piece of a saved file. */
-const savedAtOnce = 4_096;
 const tooManyNames = "too many counters were created or deleted recently; try again in a few minutes";
 
 /**
@@ -388,45 +385,11 @@ export class CounterTable {
     present.replacements = former.replacements + 1;
   }
 
-  /**
-   * All generations as deltas, to be merged one by one.
-   * @param most maximum number of tallies in each
-   */
-  *deltas(most = Number.POSITIVE_INFINITY): Generator<GenerationDelta> {
-    for (const { id } of this.#generations.all()) yield* this.#pieces(id, most);
-  }
-
-  /**
-   * Encodes the table for a file.
-   * @param scope "own": only generations written under this node's name, by this process and earlier ones, unless they
-   * are compacted. A process must save these before it acknowledges an addition that has to survive a crash. The others
-   * can be fetched from peers again.
-   */
-  save(scope: "all" | "own" = "all"): Uint8Array {
-    const generations = [...this.#generations.all()].filter(({ writer }) => scope === "all" || writer === this.writer);
-    return encodeGenerations(generations.flatMap(({ id }) => [...this.#pieces(id, savedAtOnce)]));
-  }
-
-  /**
-   * Merges a saved table. This process must use a new generation, since the saved ones belong to earlier processes.
-   * Returns the number of pieces refused because the table is full. Throws CounterError "counter-snapshot", without
-   * effect, if the bytes are not a result of `save`.
-   */
-  restore(bytes: Uint8Array): { readonly refused: number } {
-    let refused = 0;
-    for (const delta of decodeGenerations(bytes)) {
-      const outcome = this.merge(delta);
-      if (outcome === "full" || outcome === "gap") refused++;
-    }
-    return { refused };
-  }
-
-  *#pieces(id: string, most: number): Generator<GenerationDelta> {
-    for (let from = 0; ; ) {
-      const delta = this.deltaOf(id, from, most);
-      if (!delta) return;
-      yield delta;
-      from = delta.to;
+  /** All generations as deltas, to be merged one by one. */
+  *deltas(): Generator<GenerationDelta> {
+    for (const { id } of this.#generations.all()) {
+      const delta = this.deltaOf(id, 0);
+      if (delta) yield delta;
     }
   }
 

@@ -2,6 +2,7 @@
 import { Rng } from "@hearsay/core";
 import type { Attestor } from "@hearsay/mesh/model/attestor";
 import { CounterSync, type CounterSyncSettings, type CounterSyncStats } from "../counter-sync.ts";
+import type { GenerationDelta } from "../table/counter-generation.ts";
 import { type CounterOptions, CounterTable } from "../table/counter-table.ts";
 
 export interface CounterNetOptions {
@@ -57,9 +58,9 @@ export class CounterNet {
   }
 
   /** @param saved a saved table that the new process loads */
-  restart(at: number, saved?: Uint8Array): void {
+  restart(at: number, saved: readonly GenerationDelta[] = []): void {
     this.#syncs[at] = this.#start(at, this.#syncs.length);
-    if (saved) this.table(at).restore(saved);
+    for (const delta of saved) this.table(at).merge(delta);
   }
 
   run(rounds: number): void {
