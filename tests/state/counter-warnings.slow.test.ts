@@ -40,8 +40,3 @@ test.each(["a start", "a removal"])("a split total is reported, and %s of its wr
   await pool.advance("15s");
   expect([totals("billed").slice(1), others.flatMap(messages)]).toEqual([[20, 20, 20], []]);
 });
-
-test("the error for a bigint, which value() returns, says how to convert it", async () => {
-  const { counter } = await counterPool(2);
-  await expect(counter(0, "jobs").add(1n as never)).rejects.toThrow("; convert it with Number()");
-});

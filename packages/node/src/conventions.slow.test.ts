@@ -60,28 +60,12 @@ describe.each(variants)("$where", (variant) => {
     expect(JSON.parse(JSON.stringify(node))).toEqual({ name: "a", address, port });
   });
 
-  here("an unknown option of a call is one warning, and the call is carried out", async () => {
+  here("a call with an unknown option has no effect, except for leave", async () => {
     const node = await nodes.start("a");
-    const options = { tiemout: 5 } as object;
-    // Each warning is emitted once in a process, so the two kinds of node use different names.
-    const odd = variant.isolate ? { prefx: 1 } : options;
-    for (let i = 0; i < 2; i++) {
-      await node.setTags({ i: String(i) }, odd);
-      await node.userEvent("x", "", odd);
-      await node.state.set("k", i, odd);
-    }
-    expect(node.state.get("k")).toBe(1);
-    expect((await warned()).map((line) => /^(\w+) (\S+)/.exec(line)?.slice(1))).toEqual([
-      ["HEARSAY_UNKNOWN_OPTION", "setTags()"],
-      ["HEARSAY_UNKNOWN_OPTION", "userEvent()"],
-      ["HEARSAY_UNKNOWN_OPTION", "state.set()"],
-    ]);
-  });
-
-  here("calls that pass something other than options run as ever", async () => {
-    const node = await nodes.start("a");
-    await node.userEvent("x", "", "SIGTERM" as unknown as object);
-    expect(await outcome(() => node.state.set("k", 1, 5000 as unknown as object))).toBe("BAD_OPTION");
+    const odd = { tiemout: 5 } as object;
+    expect(await outcome(() => node.setTags({ role: "web" }, odd))).toBe("BAD_OPTION");
+    expect(await outcome(() => node.state.set("k", 1, odd))).toBe("BAD_OPTION");
+    expect([node.local().tags, node.state.get("k")]).toEqual([{}, undefined]);
     const leave = node.leave.bind(node) as (signal: string, number: number) => Promise<void>;
     await leave("SIGTERM", 15);
     expect(await warned()).toEqual([]);
@@ -162,10 +146,7 @@ test("a raw pool's member is an EventEmitter, too", async () => {
   const joined = once(a, "member-join");
   await using b = await start({ name: "b", seeds: [`127.0.0.1:${a.port}`] });
   expect((await joined)[0]).toMatchObject({ name: "b" });
-  b.send("a", new Uint8Array(1), { relaible: true } as object);
-  expect(await warned()).toEqual([
-    "HEARSAY_UNKNOWN_OPTION send() ignores the unknown option relaible; did you mean reliable?",
-  ]);
+  expect(() => b.send("a", new Uint8Array(1), { relaible: true } as object)).toThrow("did you mean reliable?");
 });
 
 async function emitterWorks(node: HearsayNode | Memberlist): Promise<void> {

@@ -1,7 +1,7 @@
 /** Mistakes that come from the habits of other Node.js libraries get a message that names the remedy. */
 import { bindError } from "@hearsay/node/api/errors";
 import { onFreePort } from "@hearsay/node/options/port-range";
-import { afterAll, afterEach, beforeAll, expect, test, vi } from "vitest";
+import { afterAll, beforeAll, expect, test } from "vitest";
 import { run, schedule } from "../app.ts";
 import { createCache } from "../cache.ts";
 import { createClient } from "../client.ts";
@@ -16,7 +16,6 @@ beforeAll(async () => {
   node = pool.nodes[0]!;
 });
 afterAll(() => pool.close());
-afterEach(() => vi.restoreAllMocks());
 
 /** Calls a function as a JavaScript program can. */
 const call = <T extends object>(target: T, method: keyof T, ...args: unknown[]): unknown =>
@@ -31,45 +30,23 @@ test.each<[string, () => unknown]>([
   ["shared.watch(key, listener)", () => call(node.shared, "watch", "k", listener)],
   ["state.watch(listener)", () => call(node.state, "watch", listener)],
   ["state.watch(key, listener)", () => call(node.state, "watch", "k", listener)],
-  [
-    "query(name, listener)",
-    () =>
-      node
-        .query("q", listener as never)
-        [Symbol.asyncIterator]()
-        .next(),
-  ],
-  [
-    "query(name, payload, listener)",
-    () =>
-      node
-        .query("q", "", listener as never)
-        [Symbol.asyncIterator]()
-        .next(),
-  ],
+  ["query(name, listener)", () => call(node, "query", "q", listener)],
+  ["query(name, payload, listener)", () => call(node, "query", "q", "", listener)],
+  ["query(name, payload, options, listener)", () => call(node, "query", "q", "", {}, listener)],
+  ["events(listener)", () => call(node, "events", listener)],
+  ["subscribe(options, listener)", () => call(node.channel("c"), "subscribe", {}, listener)],
+  ["shared.watch(key, options, listener)", () => call(node.shared, "watch", "k", {}, listener)],
+  ["state.watch(key, options, listener)", () => call(node.state, "watch", "k", {}, listener)],
 ])("%s is refused", async (_, mistake) => {
-  await expect(async () => mistake()).rejects.toMatchObject(badOption(`received a function${FOR_AWAIT}`));
+  await expect(async () => mistake()).rejects.toMatchObject(badOption(`takes no listener${FOR_AWAIT}`));
 });
 
-test.each<[string, () => unknown]>([
-  ["events", () => call(node, "events", listener)],
-  ["channel.subscribe", () => call(node.channel("c"), "subscribe", {}, listener)],
-  ["shared.watch", () => call(node.shared, "watch", "k", {}, listener)],
-  ["state.watch", () => call(node.state, "watch", "k", {}, listener)],
-  ["query", () => call(node, "query", "q", "", {}, listener)],
-])("%s() warns of a listener that it ignores", (method, mistake) => {
-  const warned = vi.spyOn(process, "emitWarning").mockImplementation(() => {});
-  expect(Symbol.asyncIterator in Object(mistake())).toBe(true);
-  expect(warned.mock.calls).toMatchObject([
-    [`${method}() never calls the function that it received${FOR_AWAIT}`, { code: "HEARSAY_UNKNOWN_OPTION" }],
-  ]);
-});
-
-test("the HTTP client warns of a listener that it ignores", () => {
-  const warned = vi.spyOn(console, "warn").mockImplementation(() => {});
-  // A stream connects only when it is read.
-  call(createClient("http://127.0.0.1:0"), "stream", "GET /v1/events", listener);
-  expect(warned.mock.calls).toEqual([[expect.stringContaining(FOR_AWAIT)]]);
+test("the HTTP client refuses a listener and unknown options", async () => {
+  // No call gets as far as a connection.
+  const client = createClient("http://127.0.0.1:0");
+  expect(() => call(client, "stream", "GET /v1/events", listener)).toThrow(FOR_AWAIT);
+  await expect(call(client, "request", "PUT /v1/tags", { tags: {} })).rejects.toThrow("unknown option tags");
+  expect(() => createClient("http://127.0.0.1:0", { auth: "x" } as never)).toThrow("unknown option auth");
 });
 
 const job = (options: unknown) => () => schedule(node, "j", options as never, listener);
@@ -123,6 +100,8 @@ test.each<[() => unknown, string, string]>([
   [() => call(node, "handle", listener), "BAD_KEY_NAME", "use node.handle(name, "],
   [() => call(node.ring({}), "request", "greet", {}), "BAD_KEY_NAME", "use ring.request(key, "],
   [() => call(node.shared, "set", "k", 1, "EX", 60), "BAD_OPTION", "use node.shared.set(key, value, { ttl })"],
+  [() => call(node.channel("c"), "publish", "event", { id: 42 }), "BAD_OPTION", "node.channel(name).publish(value)"],
+  [() => call(node.shared, "set", "k", 1, { EX: 60 }), "BAD_OPTION", "did you mean ttl, in milliseconds?"],
   [() => call(node.shared, "set", "k", 1, { ttl: "1h" }), "BAD_OPTION", MILLISECONDS],
   [() => call(node.counter("n"), "add", "k", 1), "BAD_OPTION", "use node.counter(name).add(amount, { ttl })"],
   [() => call(cache(), "fetch", "k", {}, listener), "BAD_OPTION", "use cache.fetch(key, "],
@@ -135,15 +114,6 @@ test.each<[() => unknown, string, string]>([
 ])("wrong arguments %#", async (mistake, code, hint) => {
   const error = await pool.until((async () => mistake())().catch((thrown) => thrown));
   expect(error).toMatchObject({ code, message: expect.stringContaining(hint) });
-});
-
-test.each<[() => unknown, string]>([
-  [() => call(node.channel("c"), "publish", "event", { id: 42 }), "use node.channel(name).publish(value)"],
-  [() => call(node.shared, "set", "k", 1, { EX: 60 }), "did you mean ttl, in milliseconds?"],
-])("ignored options %#", async (mistake, hint) => {
-  const warned = vi.spyOn(process, "emitWarning").mockImplementation(() => {});
-  await pool.until(Promise.resolve(mistake()));
-  expect(warned.mock.calls).toMatchObject([[expect.stringContaining(hint), { code: "HEARSAY_UNKNOWN_OPTION" }]]);
 });
 
 test("a URL in place of options is not shown, because it may contain a password", async () => {

@@ -6,6 +6,8 @@ import { createDeviceOn } from "@hearsay/fleet/rollouts/node/devices/create-devi
 import { badOption, NodeError, optionError } from "@hearsay/node/api/errors";
 import { withCopiedKeys } from "@hearsay/node/keys/encryption-key";
 import type { Binding } from "@hearsay/node/network/binding";
+import { checkFlag } from "@hearsay/node/options/call-checks";
+import { callOptions } from "@hearsay/node/options/call-options";
 import { checkNames, checkSetting } from "@hearsay/node/options/option-checks";
 import { servesAtOnceKey, skipsDataWaitKey } from "@hearsay/node/options/options";
 import { type Platform, seededPlatform } from "@hearsay/node/platform/platform";
@@ -75,7 +77,11 @@ export async function createTestPool(options: number | TestPoolOptions): Promise
     advanceTimers,
     disk = "real",
     [smallPoolKey]: maxSmallPool,
-  }: TestPoolOptions & { [smallPoolKey]?: number } = typeof options === "object" ? options : { nodes: options };
+  }: TestPoolOptions & { [smallPoolKey]?: number } = callOptions(
+    "createTestPool",
+    typeof options === "object" ? options : { nodes: options },
+    ["nodes", "seed", "advanceTimers", "disk"],
+  );
   const isCount = typeof nodes === "number" && Number.isInteger(nodes) && nodes > 0;
   if (!isCount && !Array.isArray(nodes)) throw badOption("nodes", "must be a node count or an array of node options");
   if (disk !== "real" && disk !== "memory") throw optionError("disk", disk, 'must be "real" or "memory"');
@@ -235,21 +241,25 @@ export class MemoryPool implements TestPool {
     throw new NodeError("UNSUPPORTED", 'this pool uses the real disk; pass disk: "memory" to createTestPool');
   }
 
-  crash(node: number | Device, { powerCut = false } = {}): void {
+  crash(node: number | Device, options?: { readonly powerCut?: boolean }): void {
+    const { powerCut = false } = callOptions("crash", options, ["powerCut"]);
+    checkFlag("powerCut", powerCut);
     const host = this.#hostOf(node);
     for (const place of this.#placesOf(host)) this.world.crash(place, { host: powerCut });
     host.kill();
     if (powerCut) host.disk?.cutPower();
   }
 
-  async restart(node: number, { wait }: TestStart = {}): Promise<HearsayNode> {
+  async restart(node: number, start?: TestStart): Promise<HearsayNode> {
+    const wait = waitOf("restart", start);
     this.crash(node);
     // The new process must begin later than the old one, by whole milliseconds.
     await this.#time.advance(1);
     return this.until(this.#boot(node, { wait }));
   }
 
-  async add(options: TestNodeOptions = {}, { wait }: TestStart = {}): Promise<HearsayNode> {
+  async add(options: TestNodeOptions = {}, start?: TestStart): Promise<HearsayNode> {
+    const wait = waitOf("add", start);
     return this.until(this.#boot(this.#enter(options), { wait }));
   }
 
@@ -396,6 +406,12 @@ export class MemoryPool implements TestPool {
     const { address } = endpointOf(index);
     return this.world.nodes.filter(({ endpoint }) => endpoint.address === address);
   }
+}
+
+function waitOf(method: string, start: TestStart | undefined): boolean {
+  const { wait = true } = callOptions(method, start, ["wait"]);
+  checkFlag("wait", wait);
+  return wait;
 }
 
 function targetOf(index: number): string {

@@ -409,8 +409,9 @@ export interface BaseNode<Events extends Record<keyof Events, unknown[]> = BaseE
    */
   userEvent(name: string, payload?: Uint8Array | string, options?: EventOptions): Promise<void>;
   /**
-   * Sends a query to all members, or to those that the filters select. Returns at once and never throws: errors are in
-   * `QueryCall.started`. The query is sent even if the program does not read the answers.
+   * Sends a query to all members, or to those that the filters select. Returns at once. The query is sent even if the program does
+   * not read the answers.
+   * @throws NodeError BAD_OPTION (an unknown option, a wrong `signal`, a listener). All other errors are in `QueryCall.started`
    * @example
    * for await (const { from, payload } of node.query("load")) console.log(`${from}: ${Buffer.from(payload)}`);
    */

@@ -122,8 +122,13 @@ function durationHint(option: string, value: unknown, rule: string): string | un
 
 /** The BAD_OPTION error for options that are no object. It omits a string, which may be a token or a URL with a password. */
 export function optionsError(options: unknown, hint: string): NodeError {
-  const received = typeof options === "string" ? "a string" : show(options);
-  return badOption("options", `must be an object, received ${received}; ${hint}`);
+  return badOption("options", `must be an object, received ${kindOf(options)}; ${hint}`);
+}
+
+function kindOf(options: unknown): string {
+  if (typeof options === "string") return "a string";
+  if (typeof options !== "object" || options === null) return show(options);
+  return `an instance of ${Object.prototype.toString.call(options).slice("[object ".length, -1)}`;
 }
 
 /** A BAD_OPTION error without the value: for values that may be secret, and for rules that hold for any value. */
@@ -146,6 +151,11 @@ export function show(value: unknown): string {
       text = typeof value;
     }
   }
+  return shortened(text);
+}
+
+/** The start of a text that an error message quotes. */
+export function shortened(text: string): string {
   return text.length > 60 ? `${text.slice(0, 57)}…` : text;
 }
 

@@ -4,7 +4,7 @@ import type { KeyOperation, KeyOperationResult } from "@hearsay/serf";
 import type { KeyOptions, KeyResult, PoolKeys } from "../api/serf-api.ts";
 import { keyBytes } from "../keys/encryption-key.ts";
 import { checkZoneOrAll } from "../options/call-checks.ts";
-import { callOptions, lenient } from "../options/call-options.ts";
+import { callOptions } from "../options/call-options.ts";
 
 type AskForKeys = (
   operation: KeyOperation,
@@ -16,7 +16,7 @@ type AskForKeys = (
 export function poolKeys(ask: AskForKeys): PoolKeys {
   const change =
     (operation: Exclude<KeyOperation, "list">) => async (key: Uint8Array | string, options?: KeyOptions) => {
-      const { scope, signal } = callOptions(`keys.${operation}`, lenient(options), ["scope", "signal"]);
+      const { scope, signal } = callOptions(`keys.${operation}`, options, ["scope", "signal"]);
       return ask(operation, keyBytes("key", key), checkZoneOrAll(scope), signal);
     };
   return {
@@ -24,7 +24,7 @@ export function poolKeys(ask: AskForKeys): PoolKeys {
     use: change("use"),
     remove: change("remove"),
     list: async (options?: KeyOptions) => {
-      const { scope, signal } = callOptions("keys.list", lenient(options), ["scope", "signal"]);
+      const { scope, signal } = callOptions("keys.list", options, ["scope", "signal"]);
       return ask("list", undefined, checkZoneOrAll(scope), signal);
     },
   };

@@ -2,7 +2,7 @@
 
 import { type InspectOptions, inspect } from "node:util";
 import type { CallOptions } from "../api/api.ts";
-import { callOptions, lenient, warnOfListener } from "../options/call-options.ts";
+import { callOptions, refuseListener } from "../options/call-options.ts";
 import { EventStreams } from "./event-stream.ts";
 import { SafeEmitter } from "./safe-emitter.ts";
 
@@ -19,8 +19,8 @@ export abstract class Observable<
   readonly #streams = new EventStreams<Streamed>();
 
   events(options?: CallOptions, ...ignored: unknown[]): AsyncIterable<Streamed & { readonly dropped: number }> {
-    warnOfListener("events", options, ...ignored);
-    return this.#streams.open(callOptions("events", lenient(options)).signal);
+    refuseListener("events", options, ...ignored);
+    return this.#streams.open(callOptions("events", options).signal);
   }
 
   abstract members(): readonly unknown[];

@@ -15,7 +15,6 @@ import {
   checkTargets,
   checkWantedTags,
   checkZoneOrAll,
-  querySignal,
 } from "./call-checks.ts";
 
 const halfPair = "a\ud800";
@@ -53,9 +52,6 @@ const checks: Readonly<Record<string, readonly [call: (...args: never[]) => unkn
       ["a", null, { acks: 1 }],
       ["a", null, { endEarly: 1 }],
       ["a", null, { uncheckedPatterns: 1 }],
-      ["a", null, { signal: {} }],
-      ["a", null, null],
-      ["a", null, 5],
       ["a", 5, {}],
       [5, null, {}],
     ],
@@ -124,12 +120,4 @@ test("a payload is copied", () => {
   const copy = checkPayload(payload);
   payload.fill(0);
   expect(copy).toEqual(Uint8Array.of(1, 2));
-});
-
-test("the signal of a query is read before its options are checked", () => {
-  expect([querySignal({ signal }), querySignal({}), querySignal({ signal: 5 } as never)]).toEqual([
-    signal,
-    undefined,
-    undefined,
-  ]);
 });

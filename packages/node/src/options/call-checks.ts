@@ -5,7 +5,6 @@ import type { WideScope } from "@hearsay/mesh/peers/scope-names";
 import type { QueryRequest } from "@hearsay/serf";
 import { badOption, NodeError, optionError } from "../api/errors.ts";
 import type { QueryOptions, Scope } from "../api/serf-api.ts";
-import { callOptions, checkSignal, refuseListener } from "./call-options.ts";
 
 /** Longest timeout of a query: ms. */
 const MAX_QUERY_TIMEOUT_MS = 24 * 3600 * 1000;
@@ -41,25 +40,21 @@ export interface QueryToSend extends QueryRequest {
   readonly scope?: Scope;
 }
 
-export function checkQuery(name: unknown, payload: unknown, options: QueryOptions): QueryToSend {
-  refuseListener("payload", payload, "must be a string or a Uint8Array");
-  refuseListener("options", options);
-  const { filterNodes, filterTags, acks, relayFactor, endEarly, uncheckedPatterns, ...rest } = callOptions(
-    "query",
-    options,
-    [
-      "filterNodes",
-      "filterTags",
-      "uncheckedPatterns",
-      "acks",
-      "relayFactor",
-      "timeout",
-      "timeoutMs",
-      "endEarly",
-      "scope",
-      "signal",
-    ],
-  );
+export const queryOptions = [
+  "filterNodes",
+  "filterTags",
+  "uncheckedPatterns",
+  "acks",
+  "relayFactor",
+  "timeout",
+  "timeoutMs",
+  "endEarly",
+  "scope",
+  "signal",
+];
+
+export function checkQuery(name: unknown, payload: unknown, options: QueryOptions = {}): QueryToSend {
+  const { filterNodes, filterTags, acks, relayFactor, endEarly, uncheckedPatterns, ...rest } = options;
   const scope = checkScope(rest.scope);
   if (scope !== "zone" && filterNodes !== undefined)
     throw badOption("filterNodes", `cannot be combined with the scope "${scope}"; use filterTags`);
@@ -100,13 +95,10 @@ export function checkZoneOrAll(scope: unknown): "zone" | "all" {
   throw optionError("scope", scope, 'must be "zone" or "all" in this call');
 }
 
-/** The signal in a query's options. `checkQuery` reports a wrong value. */
-export function querySignal(options: QueryOptions): AbortSignal | undefined {
-  try {
-    return checkSignal(options?.signal);
-  } catch {
-    return undefined;
-  }
+/** Checks the name of a member to look up. Programs often pass the member itself. @throws NodeError BAD_OPTION */
+export function checkMemberName(name: unknown): string {
+  if (typeof name === "string") return name;
+  throw optionError("member", name, "must be a string such as member.name");
 }
 
 function checkText(option: string, text: unknown, rule = "must be a string"): string {

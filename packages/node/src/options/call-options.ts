@@ -1,16 +1,23 @@
-/**
- * Reads the options argument of a node's methods. An unknown option is ignored with a process warning, because refusing it
- * would break programs that have worked so far. `createNode` and `createMemberlist` refuse unknown options.
- */
+/** Reads the options argument of a node's methods, and refuses options and arguments that a method would ignore. */
 
 import type { CallOptions } from "../api/api.ts";
-import { optionError, optionsError } from "../api/errors.ts";
+import { NodeError, optionError, optionsError, shortened } from "../api/errors.ts";
 import { warnOnce } from "../log/process-warning.ts";
+import { MAX_DELAY_MS } from "../time/scheduler.ts";
 import { nearest } from "./nearest.ts";
+import { checkSetting } from "./option-checks.ts";
 import { ownNameOf, suggestion } from "./unknown-option.ts";
 
-/** Most unknown options of one call that get a warning each. An argument with more is another kind of object, such as a server. */
-const MAX_NAMED = 5;
+/**
+ * The contexts that a node passes to a program's functions. Programs pass them on as options for their `signal`, also spread into an
+ * object with further options. An object with the `marks` of a context may have its other fields, too.
+ */
+const contexts: readonly { readonly marks: readonly string[]; readonly others: readonly string[] }[] = [
+  { marks: ["from", "signal"], others: ["headers"] },
+  { marks: ["time", "signal"], others: [] },
+  { marks: ["isReleased", "reason", "signal"], others: [] },
+  { marks: ["before", "timeoutMs", "signal"], others: ["file"] },
+];
 
 /**
  * The options as an object with a checked `signal`.
@@ -27,49 +34,74 @@ export function callOptions<T extends object>(
   if (options === undefined) return {} as T & CallOptions;
   if (typeof options === "function")
     throw optionsError(options, `${method}() takes no callback${usage ? `; ${usage}` : ""}`);
-  if (typeof options !== "object" || options === null)
+  if (!isRecord(options))
     throw optionsError(options, usage ?? `the last argument of ${method}() is { ${known.join(", ")} }`);
-  const unknown: string[] = [];
   for (const [name, value] of Object.entries(options)) {
-    if (value !== undefined && !known.includes(name)) unknown.push(name);
+    if (value === undefined || known.includes(name) || isContextField(name, options)) continue;
+    const meant = ownNameOf(name, known) ?? nearest(name, known);
+    const hint = suggestion(meant, known) + (usage && meant === undefined ? `; ${usage}` : "");
+    throw new NodeError("BAD_OPTION", `unknown option ${shortened(name)} of ${method}()${hint}`, { option: name });
   }
-  warnOfUnknown(method, unknown, known, usage);
   checkSignal((options as CallOptions).signal);
   return options;
 }
 
-function warnOfUnknown(method: string, unknown: readonly string[], known: readonly string[], usage?: string): void {
-  if (unknown.length > MAX_NAMED) {
-    const problem = `${method}() ignores ${unknown.length} unknown options, such as ${unknown[0]}`;
-    warnOnce("HEARSAY_UNKNOWN_OPTION", problem + (usage ? `; ${usage}` : suggestion(undefined, known)));
-    return;
-  }
-  for (const name of unknown) {
-    const meant = ownNameOf(name, known) ?? nearest(name, known);
-    const hint = suggestion(meant, known) + (usage && meant === undefined ? `; ${usage}` : "");
-    warnOnce("HEARSAY_UNKNOWN_OPTION", `${method}() ignores the unknown option ${name}${hint}`);
-  }
+/** False also for objects whose content is not in their properties, such as a `Date`, a `Map` or an `AbortSignal`. */
+function isRecord(value: unknown): value is object {
+  return Object.prototype.toString.call(value) === "[object Object]";
 }
 
-const READ_STREAM = "read the result with for await";
+function isContextField(name: string, options: object): boolean {
+  // The smallest context has nothing but its signal.
+  if (name === "signal" && Object.keys(options).length === 1) return true;
+  return contexts.some(
+    ({ marks, others }) => (marks.includes(name) || others.includes(name)) && marks.every((mark) => mark in options),
+  );
+}
 
 /**
- * Refuses a listener in place of an argument of a method that returns a stream.
+ * The usable options of `leave`, which no argument may prevent. A wrong option gets a warning. An argument that is no object gets none,
+ * because programs pass `leave` as a listener.
+ */
+export function leaveOptions(options: unknown, known: readonly string[]): CallOptions & { timeoutMs?: number } {
+  const usable = <T>(read: () => T): T | undefined => {
+    try {
+      return read();
+    } catch (error) {
+      warnOnce("HEARSAY_UNKNOWN_OPTION", `leave() ignores a wrong option: ${(error as Error).message}`);
+      return undefined;
+    }
+  };
+  if (!isRecord(options)) return {};
+  const given: { readonly signal?: unknown; readonly timeoutMs?: unknown } = options;
+  usable(() => callOptions("leave", given, known));
+  const signal = usable(() => checkSignal(given.signal));
+  const timeoutMs = usable(() =>
+    given.timeoutMs === undefined ? undefined : Number(checkSetting("timeoutMs", given.timeoutMs, [0, MAX_DELAY_MS])),
+  );
+  return { ...(signal && { signal }), ...(timeoutMs !== undefined && { timeoutMs }) };
+}
+
+/**
+ * Refuses a listener among the arguments of a method that returns a stream.
  * @throws NodeError BAD_OPTION
  */
-export function refuseListener(option: string, value: unknown, rule = "must be an object"): void {
-  if (typeof value === "function") throw optionError(option, value, rule, { hint: READ_STREAM });
+export function refuseListener(method: string, ...args: readonly unknown[]): void {
+  if (args.some((value) => typeof value === "function"))
+    throw new NodeError("BAD_OPTION", `${method}() takes no listener; read the result with for await`);
 }
 
-/** Warns of a listener among arguments that a method with a stream ignores. An error would stop programs that start. */
-export function warnOfListener(method: string, ...ignored: readonly unknown[]): void {
-  if (ignored.some((value) => typeof value === "function"))
-    warnOnce("HEARSAY_UNKNOWN_OPTION", `${method}() never calls the function that it received; ${READ_STREAM}`);
+/**
+ * Refuses an argument of a method without parameters, where the caller expects it to act as a filter.
+ * @throws NodeError BAD_OPTION
+ */
+export function refuseFilter(method: string, filter: unknown, hint: string): void {
+  if (filter !== undefined) throw optionError(`${method}()`, filter, "takes no argument", { hint });
 }
 
-/** For methods that ignore an options argument that is no object, such as the index that `forEach` passes. */
-export function lenient<T extends object>(options: T | undefined): T | undefined {
-  return typeof options === "object" && options !== null ? options : undefined;
+/** For methods that programs pass to `map`, which passes an index in place of the options. */
+export function unlessIndex<T extends object>(options: T | undefined): T | undefined {
+  return typeof options === "number" ? undefined : options;
 }
 
 /**

@@ -1,6 +1,6 @@
 /** Refuses unknown options, and suggests the intended one: a similar name, or the same name at another level. */
 
-import { NodeError } from "../api/errors.ts";
+import { NodeError, shortened } from "../api/errors.ts";
 import { nearest } from "./nearest.ts";
 
 /** The names of the settings in each option that is an object. */
@@ -35,7 +35,7 @@ export function ownNameOf(name: string, known: readonly string[]): string | unde
 
 /** The message omits the value, which may be a secret under a misspelt name. */
 export function unknownOption(option: string, meant: string | undefined, known?: readonly string[]): NodeError {
-  return new NodeError("BAD_OPTION", `unknown option ${option}${suggestion(meant, known)}`, { option });
+  return new NodeError("BAD_OPTION", `unknown option ${shortened(option)}${suggestion(meant, known)}`, { option });
 }
 
 /** The end of a message about an unknown option: the intended one, or else all known ones. */

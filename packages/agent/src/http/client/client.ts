@@ -46,8 +46,19 @@ interface AnyInput {
   readonly signal?: AbortSignal;
 }
 
+const inputNames = ["params", "query", "body", "signal"];
+
+/** The client also runs in browsers, so it cannot use the checks of a node. No message quotes a value, which may be the token. */
+function refuseUnknown(method: string, options: object, known: readonly string[]): void {
+  const form = `the last argument of ${method}() is { ${known.join(", ")} }`;
+  if (typeof options !== "object" || options === null) throw new TypeError(`options must be an object; ${form}`);
+  const [name] = Object.entries(options).find(([name, value]) => value !== undefined && !known.includes(name)) ?? [];
+  if (name !== undefined) throw new TypeError(`unknown option ${name}; ${form}`);
+}
+
 /** @param url of the agent, such as `http://127.0.0.1:7374` */
 export function createClient(url: string, options: ClientOptions = {}): UntypedClient {
+  refuseUnknown("createClient", options, ["token"]);
   let { token } = options;
   const send = (route: string, input: AnyInput, headers: Record<string, string> = {}) => {
     // The agent may create the account's secret after this client.
@@ -56,6 +67,7 @@ export function createClient(url: string, options: ClientOptions = {}): UntypedC
   };
   return {
     async request(route, input = {}) {
+      refuseUnknown("request", input, inputNames);
       const response = await send(route, input);
       if (response.status === 204) return undefined;
       const type = response.headers.get("content-type") ?? "";
@@ -63,9 +75,9 @@ export function createClient(url: string, options: ClientOptions = {}): UntypedC
       return type.includes("json") ? response.json() : response.text();
     },
     stream(route, input = {}, ...ignored: unknown[]) {
-      // The client also runs in browsers, which have no process warnings.
       if ([input, ...ignored].some((value) => typeof value === "function"))
-        console.warn("hearsay: stream() never calls the function that it received; read the result with for await");
+        throw new TypeError("stream() takes no listener; read the result with for await");
+      refuseUnknown("stream", input, inputNames);
       return streamEvents(send, route, input);
     },
   };

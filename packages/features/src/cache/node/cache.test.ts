@@ -79,7 +79,7 @@ test.each(["delete", "clear", "set"] as const)("%s voids a running load", async 
   const { load, ends } = slowLoad();
   const first = caches[0].fetch("k", load);
   await pool.until(() => ends.length > 0);
-  await pool.until<unknown>(caches[1][verb]("k", "new"));
+  await pool.until<unknown>(verb === "clear" ? caches[1].clear() : caches[1][verb]("k", "new"));
   expect(await pool.until(caches[0].fetch("k", () => "new"))).toBe("new");
   ends[0]!("old");
   expect([await pool.until(first), await read(2, ["k"])]).toEqual(["old", ["new"]]);

@@ -3,7 +3,7 @@
 import { createCache, keyvStore } from "hearsay/cache";
 import { createTestPool } from "hearsay/testing";
 import { expect, test } from "vitest";
-import { codeOf, keys, keysOf, setUp } from "./testing/caches.ts";
+import { codeOf, drops, keys, keysOf, setUp } from "./testing/caches.ts";
 
 const causes = ["stall", "pause", "lost machine", "cut", "cut and restart", "leave", "join"];
 
@@ -39,7 +39,7 @@ test.each(["delete", "clear"] as const)("a newcomer's set undoes no %s at the ea
   pool.pause(3, 800);
   const early = keys.map((key) => open(node).set(key, "old"));
   await pool.advance(300);
-  await all(keys.map((key) => caches[1][verb](key)));
+  await all(keys.map((key) => drops[verb](caches[1], key)));
   await all(early);
   expect(await read(1)).toEqual([undefined]);
 });
@@ -73,7 +73,7 @@ test.each(["delete", "clear"] as const)("a leave waits for a %s that is under wa
   const key = keyAt(2);
   await write(0, 1, [key]);
   pool.pause(2, "2s");
-  await all([caches[0][verb](key), pool.nodes[0]!.leave({ timeoutMs: 8000 })]);
+  await all([drops[verb](caches[0], key), pool.nodes[0]!.leave({ timeoutMs: 8000 })]);
   await pool.advance("3s");
   expect(await read(1, [key])).toEqual([undefined]);
 });

@@ -5,7 +5,7 @@ import type { HealthReason } from "@hearsay/node/api/api";
 import { abortable, NodeError, optionError, show } from "@hearsay/node/api/errors";
 import { warnOnce } from "@hearsay/node/log/process-warning";
 import { checkOwnedKey } from "@hearsay/node/options/call-checks";
-import { callOptions } from "@hearsay/node/options/call-options";
+import { callOptions, refuseFilter } from "@hearsay/node/options/call-options";
 import { LRUCache } from "lru-cache";
 import type { RingHost } from "../../ring/node/node-ring.ts";
 import type { Cache, CacheFetchOptions, CacheLoad, CacheOptions, CacheSetOptions } from "./cache-api.ts";
@@ -26,6 +26,8 @@ const BRIEF_MS = 400;
 /** For how long, and for how many bytes of keys, unanswered reads are remembered. */
 const UNANSWERED_MS = 60_000;
 const UNANSWERED_BYTES = 4 * 1024 * 1024;
+
+const SET_USAGE = "use cache.set(key, value, { ttl }), with ttl in milliseconds";
 
 function checkKey(key: string): string {
   if (checkOwnedKey(key).length <= MAX_KEY_LENGTH) return key;
@@ -101,7 +103,7 @@ export class NodeCache implements Cache {
   }
 
   async set(key: string, value: unknown, options?: CacheSetOptions): Promise<void> {
-    const ttl = ttlOf(callOptions("cache.set", options, ["ttl", "ttlMs"]));
+    const ttl = ttlOf(callOptions("cache.set", options, ["ttl", "ttlMs"], SET_USAGE));
     await this.#writes.add(this.#setOf(key, value, ttl));
   }
 
@@ -118,7 +120,8 @@ export class NodeCache implements Cache {
     return (await this.#writes.add({ verb: "delete", key: checkKey(key) })).hadValue;
   }
 
-  clear(): Promise<void> {
+  async clear(prefix?: unknown): Promise<void> {
+    refuseFilter("cache.clear", prefix, "it drops all entries; for one key, use cache.delete(key)");
     return this.clearPrefix("");
   }
 

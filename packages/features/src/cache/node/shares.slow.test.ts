@@ -4,7 +4,7 @@ import type { HearsayNode } from "hearsay";
 import { createCache } from "hearsay/cache";
 import { createTestPool } from "hearsay/testing";
 import { expect, test } from "vitest";
-import { codeOf, keys, metric, setUp } from "./testing/caches.ts";
+import { codeOf, drops, keys, metric, setUp } from "./testing/caches.ts";
 
 const openEmpty = (node: HearsayNode) => createCache(node, { name: "test", maxBytes: 0 });
 const absences = ["pause", "partition"].flatMap((fault) => [2, 4].map((nodes) => [fault, nodes] as const));
@@ -68,7 +68,7 @@ test.each(["delete", "clear"] as const)("the %s of a member that was cut off hol
   pool.partition([2]);
   await pool.advance("20s");
   await pool.until(() => pool.nodes[2]!.alive().length === 0, "5m");
-  await all(keys.map((key) => caches[2][verb](key)));
+  await all(keys.map((key) => drops[verb](caches[2], key)));
   pool.heal();
   await pool.until(() => pool.nodes.every((node) => node.alive().length === 2), "5m");
   await pool.advance("3s");

@@ -19,7 +19,7 @@ export interface Counter {
    * @throws NodeError BAD_OPTION (amount, ttl), COUNTER_OVERFLOW (the additions of this process would exceed 2^53 - 1),
    * TOO_MANY_COUNTERS, STATE_FILE (the addition counts but could not be written), UNSUPPORTED, LEFT, CLOSED, ABORTED
    */
-  add(amount?: number, options?: SetOptions): Promise<void>;
+  add(amount?: number | bigint, options?: SetOptions): Promise<void>;
   /**
    * Removes, on all members, exactly the additions that `value` shows here. Additions that have not arrived yet remain. Resolves to
    * whether the counter existed here; with `stateFile`, when the deletion is written there.

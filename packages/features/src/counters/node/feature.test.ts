@@ -64,7 +64,7 @@ test("a name has a longest length, and an amount is any safe whole number", asyn
   const counter = api.counter("x".repeat(maxCounterNameBytes));
   for (const name of ["", `${counter.name}x`]) expect(() => api.counter(name)).toThrow("the counter name");
   for (const amount of [Number.MIN_SAFE_INTEGER, Number.MAX_SAFE_INTEGER]) await counter.add(amount);
-  for (const amount of [2 ** 53, -(2 ** 53), 0.5, "1", 1n])
+  for (const amount of [2 ** 53, -(2 ** 53), 0.5, "1", 2n ** 53n])
     await expect(counter.add(amount as never)).rejects.toMatchObject({ code: "BAD_OPTION" });
 });
 

@@ -1,8 +1,8 @@
 /** Replicated counters in a node. With a state file, an addition or deletion is written to its log before the call resolves. */
 
 import { optionError } from "@hearsay/node/api/errors";
-import { requireScope } from "@hearsay/node/options/call-checks";
-import { callOptions } from "@hearsay/node/options/call-options";
+import { checkMemberName, requireScope } from "@hearsay/node/options/call-checks";
+import { callOptions, unlessIndex } from "@hearsay/node/options/call-options";
 import type { ApiPart, Feature } from "@hearsay/node/port/feature";
 import { stateFeature } from "../../state/node/feature.ts";
 import type { ScopeOptions } from "../../state/node/state-api.ts";
@@ -46,7 +46,7 @@ export const countersFeature: Feature<CounterCalls | undefined, CounterPort | un
     };
     return {
       members: {
-        counter: (name, options) => counterFor(portFor("counter", options), name),
+        counter: (name, options) => counterFor(portFor("counter", unlessIndex(options)), name),
         counters: (options) => [...portFor("counters", options).counters.names()].sort(),
       },
     };
@@ -62,18 +62,14 @@ function counterFor(port: CounterPort, name: string): Counter {
     },
     delete: async (options) => port.delete(name, undefined, callOptions("counter.delete", options).signal),
     value: () => port.counters.value(name),
-    contribution: (member = port.name) => port.counters.contribution(member, name),
+    contribution: (member = port.name) => port.counters.contribution(checkMemberName(member), name),
   };
 }
 
 /** @throws NodeError BAD_OPTION */
 function checkAmount(amount: unknown): number {
-  if (Number.isSafeInteger(amount)) return amount as number;
-  throw optionError("amount", amount, "must be a safe integer", { hint: amountHint(amount) });
-}
-
-function amountHint(amount: unknown): string | undefined {
-  if (typeof amount === "number") return undefined;
-  // `value()` returns a bigint.
-  return typeof amount === "bigint" ? "convert it with Number()" : "use node.counter(name).add(1, { ttl })";
+  const number = typeof amount === "bigint" ? Number(amount) : amount;
+  if (Number.isSafeInteger(number)) return number as number;
+  const hint = typeof number === "number" ? undefined : "use node.counter(name).add(1, { ttl })";
+  throw optionError("amount", number, "must be a safe integer", { hint });
 }

@@ -53,18 +53,24 @@ interface Run extends Queued {
 class Job implements RequestContext {
   readonly from: string;
   readonly headers: Headers;
+  declare readonly signal: AbortSignal;
   #controller: AbortController | undefined;
   #reason: unknown;
+
+  /** An own property, so that `{ ...context }` keeps the signal. */
+  static readonly #signal = {
+    enumerable: true,
+    get(this: Job): AbortSignal {
+      this.#controller ??= new AbortController();
+      if (this.#reason) this.#controller.abort(this.#reason);
+      return this.#controller.signal;
+    },
+  };
 
   constructor(from: string, headers: string) {
     this.from = from;
     this.headers = decodeHeaders(headers);
-  }
-
-  get signal(): AbortSignal {
-    this.#controller ??= new AbortController();
-    if (this.#reason) this.#controller.abort(this.#reason);
-    return this.#controller.signal;
+    Object.defineProperty(this, "signal", Job.#signal);
   }
 
   static stop(run: Run | undefined, reason: unknown): void {

@@ -484,7 +484,7 @@ describe.each(variants)("$where", (variant) => {
     expect(await outcome(() => a.counter("n").add(1, noSignal))).toBe("BAD_OPTION");
     expect(await outcome(async () => a.state.entries(/k/ as unknown as string))).toBe("BAD_OPTION");
     expect([a.state.get("k"), a.shared.entries()]).toEqual([new Uint8Array(99), []]);
-    expect(a.state.of(undefined as unknown as string).entries()).toEqual([]);
+    expect(await outcome(async () => a.state.of(undefined as unknown as string))).toBe("BAD_OPTION");
     expect(await outcome(() => a.counter("n").add(0.5))).toBe("BAD_OPTION");
     expect(await outcome(() => a.counter("n").add(2 ** 53))).toBe("BAD_OPTION");
     expect(await outcome(() => a.counter("n").add(1, aborted))).toBe("ABORTED");

@@ -6,7 +6,7 @@
 import { NodeError, optionError, show } from "@hearsay/node/api/errors";
 import type { Scope } from "@hearsay/node/api/serf-api";
 import { checkScope } from "@hearsay/node/options/call-checks";
-import { callOptions, lenient, refuseListener, warnOfListener } from "@hearsay/node/options/call-options";
+import { callOptions, refuseListener } from "@hearsay/node/options/call-options";
 import { reservedPrefixOf } from "./reserved-keys.ts";
 import type { ScopeOptions, SetOptions, WatchOptions } from "./state-api.ts";
 
@@ -18,11 +18,16 @@ export function checkKeyName(key: unknown): string {
   return checkName("the key", key, MAX_KEY_BYTES);
 }
 
+/** A string that no write accepts is only a key without a value. @throws NodeError BAD_KEY_NAME */
+export function checkReadKey(key: unknown): string {
+  return typeof key === "string" ? key : checkKeyName(key);
+}
+
 /** @throws NodeError BAD_OPTION */
 export function checkWrite(method: string, options: SetOptions | undefined): SetOptions {
   const known = ["ttl", "ttlMs", ...scopeOf(method), "signal"];
   const form = method === "counter.add" ? "counter(name).add(amount" : `${method}(key, value`;
-  const usage = typeof options === "object" ? undefined : `use node.${form}, { ttl }), with ttl in milliseconds`;
+  const usage = `use node.${form}, { ttl }), with ttl in milliseconds`;
   const { signal, ttlMs, ttl = ttlMs } = callOptions(method, options, known, usage);
   if (ttl !== undefined && !(Number.isInteger(ttl) && ttl >= 1 && ttl <= MAX_TTL_MS)) {
     const problem = `must be an integer from 1 to ${MAX_TTL_MS} (milliseconds)`;
@@ -46,7 +51,7 @@ const scopeOf = (method: string) => (method.startsWith("shared.") ? ["scope"] : 
 
 /** The scope in the options of a call that reads shared keys or counters. @throws NodeError BAD_OPTION */
 export function scopeIn(method: string, options: ScopeOptions | undefined): Scope {
-  return checkScope(callOptions(method, lenient(options), ["scope"]).scope);
+  return checkScope(callOptions(method, options, ["scope"]).scope);
 }
 
 /** @throws NodeError BAD_OPTION */
@@ -62,12 +67,10 @@ export function checkWatch(
   options: WatchOptions | undefined,
   ignored: readonly unknown[],
 ): WatchOptions & { readonly prefix: string } {
-  refuseListener("prefix", prefix, "must be a string");
+  refuseListener(method, prefix, options, ...ignored);
   const checked = checkPrefix(prefix);
-  refuseListener("options", options);
   const { initial = false, signal } = callOptions(method, options, ["initial", ...scopeOf(method), "signal"]);
   if (typeof initial !== "boolean") throw optionError("initial", initial, "must be a boolean");
-  warnOfListener(method, ...ignored);
   return { prefix: checked, initial, ...(signal ? { signal } : {}) };
 }
 

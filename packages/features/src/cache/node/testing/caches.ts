@@ -10,6 +10,12 @@ export const codeOf = (call: Promise<unknown>) => call.catch((error: NodeError) 
 export const metric = (node: HearsayNode, name: string): number =>
   node.metrics().find((one) => one.name === `hearsay_cache_${name}`)!.samples[0]!.value;
 
+/** The two ways to drop a key. */
+export const drops = {
+  delete: (cache: Cache, key: string) => cache.delete(key),
+  clear: (cache: Cache) => cache.clear(),
+};
+
 /** A load that ends when the test says so. */
 export function slowLoad() {
   const ends: ((value: unknown) => void)[] = [];
