@@ -231,7 +231,7 @@ export class Parser {
     const code = this.#next();
     const control = "abfnrtv".indexOf(String.fromCodePoint(code));
     if (control >= 0 && code !== 0x62) return [7, 8, 12, 10, 13, 9, 11][control]!;
-    if (code < 0x80 && !isWord(code)) return code;
+    if (code === 0x5f || (code < 0x80 && !isWord(code))) return code;
     throw new PatternFault("escape");
   }
 

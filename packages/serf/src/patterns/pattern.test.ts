@@ -2,7 +2,7 @@ import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { Pattern } from "./pattern.ts";
 
-const maxPatternLength = 256;
+const maxPatternLength = 1024;
 const matches = (pattern: string, text: string) => Pattern.compile(pattern)?.test(text);
 
 describe("Pattern", () => {
@@ -129,7 +129,19 @@ describe("Pattern", () => {
     expect(Pattern.compile("a".repeat(maxPatternLength + 1))).toBeUndefined();
     expect(Pattern.compile("((a{100}){100}){100}")).toBeUndefined();
     expect(Pattern.compile("((){1000}){1000}")).toBeUndefined();
-    expect(Pattern.compile(`${"(".repeat(127)}a${")".repeat(127)}`)?.test("a")).toBe(true);
+    expect(Pattern.compile(`${"(".repeat(511)}a${")".repeat(511)}`)?.test("a")).toBe(true);
+    expect(Pattern.compile("(".repeat(maxPatternLength))).toBeUndefined();
+  });
+
+  it("matches a list of hosts that fills a query", () => {
+    const hosts = Array.from({ length: 55 }, (_, i) => `web-${10 + i}.eu-west-1`);
+    const pattern = `^(${hosts.join("|")})$`;
+    expect(hosts.filter((host) => matches(pattern, host))).toEqual(hosts);
+    expect(matches(pattern, "web-99.eu-west-1")).toBe(false);
+  });
+
+  it("takes an escaped underscore, as Go does", () => {
+    expect([matches("^a\\_b$", "a_b"), matches("^[\\_]$", "_")]).toEqual([true, true]);
   });
 
   // A step takes about fifty nanoseconds at most.

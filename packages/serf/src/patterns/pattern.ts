@@ -11,8 +11,8 @@
 import { Parser, PatternFault, type StepMeter } from "./pattern-parser.ts";
 import { compile, type Program, run } from "./pattern-program.ts";
 
-/** Longest accepted pattern: UTF-16 units. Longer ones count as invalid. */
-export const maxPatternLength = 256;
+/** Longest accepted pattern: UTF-16 units, the default size of a whole query. Longer ones count as invalid. */
+export const maxPatternLength = 1024;
 
 /** Limit of steps for one match: some milliseconds. No ordinary pattern comes near it. */
 const maxSteps = 250_000;

@@ -25,9 +25,10 @@ export function encodeFilters(request: QueryRequest): Uint8Array[] | null {
   }
   for (const [tag, expression] of Object.entries(request.filterTags ?? {})) {
     if (!request.uncheckedPatterns && !Pattern.compile(expression)) {
+      const quoted = expression.length > 60 ? `${expression.slice(0, 57)}…` : expression;
       throw new SerfError(
         "query-filter",
-        `the filter for tag "${tag}" is not a valid RE2 pattern or is too long: "${expression}"`,
+        `the filter for tag "${tag}" is not a valid RE2 pattern or is too long: "${quoted}"`,
       );
     }
     const writer = new Writer().byte(FilterType.tag).map(2);
