@@ -102,16 +102,16 @@ describe.skipIf(folder === undefined)("rate limiters", () => {
   test.each([6, 7, 8])("express-rate-limit %i", async (version) => {
     const { rateLimit } = version < 8 ? fromCache(`express-rate-limit-${version}`) : fromProject("express-rate-limit");
     const serve = (node?: HearsayNode) => {
-      const limiter = (prefix: string) =>
+      const limiter = () =>
         rateLimit({
           windowMs: timeWindow,
           max: 3,
           standardHeaders: true,
-          ...(node && { store: expressStore(node, { prefix, ...patient }) }),
+          ...(node && { store: expressStore(node, patient) }),
         });
-      const login = limiter("login");
+      const login = limiter();
       const app = express()
-        .get("/search", limiter("search"), (_, response) => response.end())
+        .get("/search", limiter(), (_, response) => response.end())
         .get("/login", login, (_, response) => response.end())
         .get("/reset", async (request, response) => response.end(await login.resetKey(request.ip)));
       return clientOf(createServer(app));

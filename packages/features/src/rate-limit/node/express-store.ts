@@ -1,9 +1,8 @@
 /** The store for express-rate-limit 6 to 8. */
 
 import type { NodeWithRings } from "../../ring/node/ring-api.ts";
-import { Limiter } from "./limiter.ts";
+import { Limiter, numberOf } from "./limiter.ts";
 import type { ExpressStore, RateLimitOptions } from "./rate-limit-api.ts";
-import { watchSharedCount } from "./shared-count.ts";
 import { RESET } from "./windows.ts";
 
 /**
@@ -15,18 +14,16 @@ import { RESET } from "./windows.ts";
 export function expressStore(node: NodeWithRings, options?: RateLimitOptions): ExpressStore {
   const limiter = new Limiter(node, options);
   let windowMs = 60_000;
-  let onKey: ((key: string) => void) | undefined;
   const count = async (key: string, amount: number) => {
-    if (amount === 1) onKey?.(key);
-    const [totalHits, ms] = await limiter.count([store.prefix + key, windowMs, amount]);
+    // Version 8 only logs an error of `init`, so each call checks the window again.
+    const [totalHits, ms] = await limiter.count([store.prefix + key, numberOf("windowMs", windowMs), amount]);
     return { totalHits, resetTime: new Date(limiter.host.node.date().getTime() + ms) };
   };
   const store: ExpressStore = {
     prefix: limiter.prefix,
     init(settings) {
       windowMs = settings.windowMs;
-      store.prefix = `${limiter.prefix} ${windowMs} `;
-      if (limiter.prefix === "") onKey = watchSharedCount(node.ring(options?.tags), settings);
+      store.prefix = `${limiter.prefix} ${limiter.newName(`${numberOf("windowMs", windowMs)}`)} `;
     },
     get: (key) => count(key, 0).then((result) => (result.totalHits > 0 ? result : undefined)),
     increment: (key) => count(key, 1),

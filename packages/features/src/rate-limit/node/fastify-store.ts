@@ -1,7 +1,7 @@
 /** The store for @fastify/rate-limit 8 to 11. */
 
 import type { NodeWithRings } from "../../ring/node/ring-api.ts";
-import { Limiter } from "./limiter.ts";
+import { Limiter, numberOf } from "./limiter.ts";
 import type { FastifyCall, FastifyStore, RateLimitOptions } from "./rate-limit-api.ts";
 
 /** The settings of @fastify/rate-limit that concern a store. A function computes its setting for each request. */
@@ -28,10 +28,13 @@ function addVariant(all: Variants, name: string, variant: string): string[] {
 }
 
 /** The part of the keys that is particular to a limiter. It is read for each hit, because a later route may have the same path. */
-function namerOf(settings: Settings, all: Variants): () => string {
+function namerOf(settings: Settings, all: Variants, limiter: Limiter): () => string {
   const { timeWindow, max, ban, groupId = "", routeInfo } = settings;
   const window = typeof timeWindow === "number" ? `${timeWindow}` : "";
-  if (!routeInfo) return () => window;
+  if (!routeInfo) {
+    const name = limiter.newName(window);
+    return () => name;
+  }
   if (routeInfo.url === undefined) {
     const name = `${window}#${numberText(max)},${numberText(ban)},${penaltyOf(settings)},${groupId}`;
     const numbered = `${name},${addVariant(all, name, "").length}`;
@@ -68,13 +71,14 @@ export function fastifyStore(node: NodeWithRings, options?: RateLimitOptions): n
     readonly #variants: Variants;
 
     constructor(settings: Settings, variants: Variants = new Map()) {
-      const name = namerOf(settings, variants);
+      const name = namerOf(settings, variants, limiter);
       const callOf =
         (amount: number, penalty: 0 | 1 | 2 = 0): FastifyCall =>
         (key, callback, first, second) => {
           const [windowMs, max] = limitsOf(settings, first, second);
+          const limit = penalty ? numberOf("max", max) : 0;
           void limiter
-            .count([`${limiter.prefix} ${name()} ${key}`, windowMs, amount, max, penalty])
+            .count([`${limiter.prefix} ${name()} ${key}`, numberOf("timeWindow", windowMs), amount, limit, penalty])
             .then(([current, ttl]) => callback(null, { current, ttl: current > 0 ? ttl : 0 }));
         };
       this.incr = callOf(1, penaltyOf(settings));

@@ -2,6 +2,7 @@
 
 import crypto from "node:crypto";
 import { toUSVString } from "node:util";
+import { optionError } from "@hearsay/node/api/errors";
 import { checkNames, checkSetting } from "@hearsay/node/options/option-checks";
 import { MAX_DELAY_MS } from "@hearsay/node/time/scheduler";
 import { NodeRing, type RingHost } from "../../ring/node/node-ring.ts";
@@ -17,7 +18,17 @@ const DEFAULT_TIMEOUT_MS = 250;
 /** The counts are kept at the node, so that the stores of two copies of the library share them. */
 type CountingHost = RingHost & { rateLimitCounts?: NodeCounts };
 
-const finite = (value: number | undefined) => (Number.isFinite(value) ? value! : Number.MAX_SAFE_INTEGER);
+/**
+ * A window or a limit of a framework, which passes a text from `process.env` on unchanged.
+ * @throws NodeError BAD_OPTION
+ */
+export function numberOf(option: string, value: unknown): number {
+  const number = typeof value === "string" && value.trim() !== "" ? Number(value) : value;
+  if (typeof number === "number" && number >= 0) return number;
+  throw optionError(option, value, "must be a number of at least 0");
+}
+
+const finite = (value = Number.POSITIVE_INFINITY) => Math.min(value, Number.MAX_SAFE_INTEGER);
 
 /** A client may choose the key, and the ring refuses a lone surrogate. JSON has no infinite numbers. */
 function sendable([name, windowMs, amount, max, penalty, blockMs]: Hit): Hit {
@@ -38,6 +49,7 @@ export class Limiter {
     checkNames("options", options, ["tags", "prefix", "timeoutMs"]);
     this.#timeoutMs = Number(checkSetting("timeoutMs", options.timeoutMs ?? DEFAULT_TIMEOUT_MS, [1, MAX_DELAY_MS]));
     this.prefix = options.prefix ?? "";
+    if (typeof this.prefix !== "string") throw optionError("prefix", this.prefix, "must be a string");
     if (typeof node?.ring !== "function") throw new TypeError("node must be the result of await createNode()");
     const ring = node.ring(options.tags) as NodeRing;
     this.host = NodeRing.hostOf(ring);
@@ -46,6 +58,18 @@ export class Limiter {
     this.#counts = this.#all.of(ring);
     const { owners } = this.#counts;
     owners.timeoutMs = Math.max(owners.timeoutMs, this.#timeoutMs);
+  }
+
+  /**
+   * The part of the keys that is particular to a new limiter with this window. Without a prefix, the further limiters of a window
+   * are numbered. The limit is no part of the name, so that a deploy can change it.
+   */
+  newName(window: string): string {
+    if (this.prefix !== "") return window;
+    const { limiters } = this.#counts;
+    const number = (limiters.get(window) ?? 0) + 1;
+    limiters.set(window, number);
+    return number === 1 ? window : `${window}#${number}`;
   }
 
   /** Never rejects. */

@@ -1,7 +1,7 @@
 /** The storage for @nestjs/throttler 5 and 6. */
 
 import type { NodeWithRings } from "../../ring/node/ring-api.ts";
-import { Limiter } from "./limiter.ts";
+import { Limiter, numberOf } from "./limiter.ts";
 import type { NestStorage, RateLimitOptions } from "./rate-limit-api.ts";
 import { BLOCKED } from "./windows.ts";
 
@@ -15,9 +15,12 @@ export function nestStorage(node: NodeWithRings, options?: RateLimitOptions): Ne
   const limiter = new Limiter(node, options);
   return {
     // Version 5 passes only `key` and `ttl`.
-    async increment(key, ttl, limit = Number.POSITIVE_INFINITY, blockMs = 0, throttler = "") {
+    async increment(key, givenTtl, givenLimit = Number.POSITIVE_INFINITY, blockDuration = 0, throttler = "") {
+      const ttl = numberOf("ttl", givenTtl);
+      const limit = numberOf("limit", givenLimit);
+      const blockMs = Number(blockDuration) < 0 ? 0 : numberOf("blockDuration", blockDuration);
       const name = `${limiter.prefix} ${ttl}@${throttler} ${key}`;
-      const [hits, remainingMs] = await limiter.count([name, ttl, 1, limit, 0, Math.max(0, blockMs)]);
+      const [hits, remainingMs] = await limiter.count([name, ttl, 1, limit, 0, blockMs]);
       const isBlocked = hits > limit || hits >= BLOCKED;
       // Without a `blockMs`, the key is blocked until the end of its window.
       const seconds = Math.ceil((hits >= BLOCKED ? remainingMs - ttl : remainingMs) / 1000);

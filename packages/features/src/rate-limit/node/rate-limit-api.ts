@@ -4,7 +4,7 @@
 export interface RateLimitOptions {
   /** Selects the members that count, among those with a store. Default: all of them. */
   readonly tags?: Readonly<Record<string, string>>;
-  /** Separates the counts of limits that have equal keys and windows. Default: none. */
+  /** Names a limiter in the pool. Default: its order among the limiters of this server that have the same window and no prefix. */
   readonly prefix?: string;
   /** Time after which a hit is counted locally if its owner has not answered: ms. Default 250. Higher: more exact, with longer waits. */
   readonly timeoutMs?: number;

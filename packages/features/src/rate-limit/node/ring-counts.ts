@@ -61,6 +61,8 @@ export class RingCounts {
   readonly owned = new Windows(MAX_OWNED);
   /** The last counts that this node saw of other members' keys. */
   readonly seen = new Windows(MAX_SEEN);
+  /** Number of this node's limiters without a prefix, by window. */
+  readonly limiters = new Map<string, number>();
   readonly #mover: Mover;
   readonly #measures: Measures;
   /** The calls of this turn of the event loop: by owner, separately if they are forwarded, and those that need the former owners. */

@@ -1,5 +1,7 @@
 /** The stores in the test pool, and the table of windows. */
-import { expressStore, fastifyStore, nestStorage } from "hearsay/rate-limit";
+import { rateLimit } from "express-rate-limit";
+import type { HearsayNode } from "hearsay";
+import { expressStore, fastifyStore, nestStorage, type RateLimitOptions } from "hearsay/rate-limit";
 import { createTestPool } from "hearsay/testing";
 import { expect, onTestFinished, test } from "vitest";
 import { countsHandler } from "./messages.ts";
@@ -34,6 +36,59 @@ test("all members share each count until its window ends, with one request for e
     expect(await hit(other)).toEqual(keys.map(() => 1));
   await pool.advance("61s");
   expect(await hit()).toEqual(keys.map(() => 1));
+});
+
+/** Creates a limiter of a framework, and returns a function that counts one hit. */
+type Open = (node: HearsayNode, window: unknown, options?: RateLimitOptions) => () => Promise<number>;
+const frameworks = {
+  Express(node, windowMs, options) {
+    const store = expressStore(node, options);
+    const logger = { error() {}, warn() {} };
+    rateLimit({ windowMs: windowMs as number, store, validate: false, logger });
+    return async () => (await store.increment("client")).totalHits;
+  },
+  Fastify(node, window, options) {
+    const store = new (fastifyStore(node, options))({ timeWindow: () => window });
+    return () => new Promise((end) => store.incr("client", (_, { current }) => end(current), window as number, 9));
+  },
+  NestJS(node, ttl, options) {
+    const storage = nestStorage(node, options);
+    return async () => (await storage.increment("client", ttl as number, "9" as never, ttl as number)).totalHits;
+  },
+} satisfies Record<string, Open>;
+
+test.each(["Express", "Fastify"] as const)("limiters of %s count apart, unless they have one prefix", async (name) => {
+  await using pool = await createTestPool(2);
+  const all = [undefined, undefined, undefined, { prefix: "p" }, { prefix: "p" }];
+  const hits = pool.nodes.flatMap((node) => all.map((options) => frameworks[name](node, 60_000, options)));
+  const counts: number[] = [];
+  for (const hit of hits) counts.push(await pool.until(hit()));
+  expect(counts).toEqual([1, 1, 1, 1, 2, 2, 2, 2, 3, 4]);
+});
+
+test("the first limiter of each window has the name that 0.13.0 gives it", async () => {
+  await using pool = await createTestPool(1);
+  const prefixes = [60_000, 1000, 60_000].map((windowMs) => storeOf(pool.nodes[0]!, windowMs).prefix);
+  expect(prefixes).toEqual([" 60000 ", " 1000 ", " 60000#2 "]);
+});
+
+test.each(Object.entries<Open>(frameworks))("a window of %s may be a text, and must be usable", async (_, open) => {
+  await using pool = await createTestPool(2);
+  const [first, second] = [open(pool.nodes[0]!, "10000"), open(pool.nodes[1]!, 10_000)];
+  expect([await pool.until(first()), await pool.until(second())]).toEqual([1, 2]);
+  await pool.advance("11s");
+  expect(await pool.until(first())).toBe(1);
+  for (const window of [Number.NaN, "", "1m", null, -1])
+    await expect(async () => open(pool.nodes[0]!, window)()).rejects.toMatchObject({ code: "BAD_OPTION" });
+});
+
+test("a hit ends the endless window that 0.13.0 has made of a text, and no intended one", () => {
+  const endless = Number.MAX_SAFE_INTEGER;
+  const windows = new Windows(10);
+  for (const key of ["text", "window", "block"]) windows.merge(key, [7, endless, 0], 0);
+  expect(windows.count(["text", 1000, 1], 5).slice(0, 2)).toEqual([1, 1000]);
+  expect(windows.count(["window", endless, 1], 5)[0]).toBe(8);
+  expect(windows.count(["block", 1000, 1, 9, 0, endless], 5)[0]).toBe(8);
 });
 
 test("long keys stay distinct", async () => {
@@ -130,7 +185,7 @@ test("a member with state: false owns no keys, so the counts outlast its join an
 
 test("wrong options and malformed hits are refused", async () => {
   const { pool, first } = await setUp();
-  for (const options of [{ timeout: 1 }, { timeoutMs: 0 }, { tags: "web" }])
+  for (const options of [{ timeout: 1 }, { timeoutMs: 0 }, { tags: "web" }, { prefix: {} }])
     expect(() => expressStore(first, options as never)).toThrow(expect.objectContaining({ code: "BAD_OPTION" }));
   const hits = [1, [["key"]], [["key", "1", 1]], [["x".repeat(129), 1, 1]]].map((items) => ["hits", items]);
   const counts = [
