@@ -32,6 +32,10 @@ const program = `
   await first.clear();
   assert.deepEqual([await second.get("a"), await other.get("a")], [undefined, Buffer.of(1)]);
 
+  const store = keyvStore(createCache(a, { name: "keyv", maxBytes: 1e6 }));
+  new Keyv({ store, namespace: "users" });
+  assert.throws(() => new Keyv({ store, namespace: "orders" }), { code: "BAD_OPTION" });
+
   await Promise.all([a.close(), b.close()]);
   await assert.rejects(first.delete("a"));
   first.on("error", () => {});

@@ -6,6 +6,8 @@ import type { Cache } from "./cache-api.ts";
 import type { NodeCache } from "./node-cache.ts";
 
 const argumentCodes = ["BAD_OPTION", "BAD_VALUE", "VALUE_TOO_LARGE"];
+const SECOND_KEYV =
+  "store already belongs to an instance of Keyv; call keyvStore(cache) for each instance, and add error listeners to Keyv";
 
 /** The option `store` of one instance of Keyv 5 or 6. */
 export interface KeyvStore {
@@ -13,7 +15,10 @@ export interface KeyvStore {
   namespace?: string | undefined;
   /** Empty. Keyv 5 requires it. */
   readonly opts: object;
-  /** Called by Keyv. The store emits nothing, and reports errors by rejecting. */
+  /**
+   * Called by Keyv when it takes the store. The store emits nothing, and reports errors by rejecting.
+   * @throws NodeError BAD_OPTION if another instance of Keyv has taken the store
+   */
   on(): KeyvStore;
   /** As `Cache.get`. */
   get<V>(key: string): Promise<V | undefined>;
@@ -33,6 +38,13 @@ export interface KeyvStore {
   deleteMany(keys: readonly string[]): Promise<boolean>;
   /** Drops the keys of the namespace. Without a namespace, drops all keys. */
   clear(): Promise<void>;
+}
+
+/** Keyv's 0 is no expiry. Any value that is no number stays as it is, so that the cache refuses it. */
+function ttlOf(given: unknown): unknown {
+  const isNumeral = typeof given === "string" && given.trim() !== "" && !Number.isNaN(Number(given));
+  const ttl = isNumeral ? Number(given) : given;
+  return ttl === 0 || ttl === null ? undefined : ttl;
 }
 
 /**
@@ -56,24 +68,27 @@ export function keyvStore(cache: Cache): KeyvStore {
     }
     throw error;
   };
-  /** Keyv 5 passes on the result of `setMany`, and specifies a list for it. */
   let isInKeyv = false;
   // Keyv 6 leaves namespaces to a store only if the store has all of these methods.
   const store: KeyvStore = {
     namespace: undefined,
     opts: {},
     on(event?: string) {
-      isInKeyv ||= event === "error";
+      if (event !== "error") return store;
+      // Keyv passes no namespace with its calls, so the store could not tell two instances apart.
+      if (isInKeyv) throw new NodeError("BAD_OPTION", SECOND_KEYV, { option: "store" });
+      isInKeyv = true;
       return store;
     },
     get: <V>(key: string) => cache.get(prefixed(key)).catch(warnAndThrow) as Promise<V | undefined>,
     async set(key, value, given) {
-      const ttl = typeof given === "string" && !Number.isNaN(Number(given)) ? Number(given) : given;
-      if (ttl && Number(ttl) < 1) await store.delete(key);
-      else await own.setAfterRead(prefixed(key), value, ttl || undefined).catch(warnAndThrow);
+      const ttl = ttlOf(given);
+      if (typeof ttl === "number" && ttl < 1) await store.delete(key);
+      else await own.setAfterRead(prefixed(key), value, ttl).catch(warnAndThrow);
     },
     async setMany(entries) {
       await Promise.all(entries.map(({ key, value, ttl }) => store.set(key, value, ttl)));
+      // Keyv 5 passes on the result, and specifies a list for it.
       return isInKeyv ? (entries.map(() => true) as never) : undefined;
     },
     has: async (key) => (await store.get(key)) !== undefined,

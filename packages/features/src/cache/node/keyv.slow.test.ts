@@ -46,10 +46,9 @@ test("the samples of the manual run", async () => {
 });
 
 test("Keyv 5 hides a rejected write, unless it has throwOnErrors", async () => {
-  const store = storeAt(a);
-  vi.spyOn(store, "delete").mockRejectedValue(new Error("no owner"));
-  expect(await new Keyv({ store }).delete("k")).toBe(false);
-  await expect(new Keyv({ store, throwOnErrors: true }).delete("k")).rejects.toThrow("no owner");
+  const failing = () => Object.assign(storeAt(a), { delete: () => Promise.reject(new Error("no owner")) });
+  expect(await new Keyv({ store: failing() }).delete("k")).toBe(false);
+  await expect(new Keyv({ store: failing(), throwOnErrors: true }).delete("k")).rejects.toThrow("no owner");
 });
 
 test("bulk calls have Keyv's results through Keyv, and their own without it", async () => {
@@ -66,4 +65,19 @@ test("wrap answers within 1.5 s of virtual time while an owner is frozen", async
   expect(await pool.until(Promise.all(keysOf(30).map((key) => manager.wrap(key, () => key))), 1500)).toEqual(
     keysOf(30),
   );
+});
+
+test("a store refuses a second Keyv, and follows a change of its own Keyv's namespace", async () => {
+  const store = storeAt(a);
+  const users = new Keyv({ store, namespace: "users", useKeyPrefix: false });
+  await users.set("42", "Ann");
+  expect(() => new Keyv({ store, namespace: "orders", useKeyPrefix: false })).toThrow("call keyvStore(cache) for each");
+  expect(await users.get("42")).toBe("Ann");
+  users.namespace = "admins";
+  expect(await users.get("42")).toBeUndefined();
+});
+
+test.each([Number.NaN, "", false])("the ttl %o is refused, and is no entry for ever", async (ttl) => {
+  using _ = vi.spyOn(process, "emitWarning").mockImplementation(() => {});
+  await expect(storeAt(a).set("token", 1, ttl as never)).rejects.toMatchObject({ code: "BAD_OPTION" });
 });
