@@ -6,7 +6,7 @@ import { Refusal } from "@hearsay/agent/operations/refusal";
 import * as s from "@hearsay/agent/operations/shape";
 import type { NodeError } from "@hearsay/node/api/errors";
 import { FETCH_LIMIT_MS, firstFetch } from "../state/fetch-wait.ts";
-import { scope, stateErrors } from "../state/operations.ts";
+import { scope, stateErrors, ttlOption } from "../state/operations.ts";
 import type { Counter, CounterApi } from "./node/counter-api.ts";
 
 /** Longest time of work before other tasks get a turn: ms. */
@@ -59,7 +59,11 @@ export const COUNTER_OPERATIONS = {
       input: {
         name: s.text(),
         amount: s.withDefault(s.signed("A whole number, which may be negative."), 1),
-        ttlMs: s.optional(s.positive("Time until the counter ends on all members, if this addition creates it.")),
+        ttl: {
+          ...s.optional(s.positive("Time until the counter ends on all members, if this addition creates it: ms.")),
+          only: "http",
+        },
+        ttlMs: s.optional(s.positive("The same as `ttl`.")),
         scope,
       },
       output: s.struct({
@@ -73,13 +77,13 @@ export const COUNTER_OPERATIONS = {
       // An addition that was not saved is an error in the RPC. In HTTP, an error status would make clients repeat it.
       rpc: { command: "counter-add", field: "Counter", refuse: ({ unsaved }) => unsaved },
       http: { route: "POST /v1/counters/{name}", summary: "Adds to a counter." },
-      async run({ node, signal }: Context<CounterApi>, { name, amount, ttlMs, scope }) {
+      async run({ node, signal }: Context<CounterApi>, { name, amount, scope, ...input }) {
         if (!Number.isSafeInteger(amount)) {
           throw new Refusal(400, "BAD_REQUEST", "The amount must be an integer from -(2^53 - 1) to 2^53 - 1");
         }
         const added = node.counter(name, { scope });
         try {
-          await added.add(amount, { signal, ...(ttlMs ? { ttl: ttlMs } : {}) });
+          await added.add(amount, { signal, ...ttlOption(input) });
           return recordOf(added);
         } catch (error) {
           if ((error as NodeError).code !== "STATE_FILE") throw error;
