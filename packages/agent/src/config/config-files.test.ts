@@ -345,3 +345,35 @@ describe("refused, with one line that names the position", () => {
     await expect(load("-config-file", put("a.json", "{"))).rejects.toThrow("a.json:1:2: unexpected end of file");
   });
 });
+
+describe("wrong files", () => {
+  const errorOf = (content: unknown) =>
+    load(`-config-file=${put("wrong.json", content)}`).then(
+      () => "",
+      (error: Error) => error.message.replace(directory, ""),
+    );
+
+  test("a file may have 1 MiB", async () => {
+    expect(await errorOf("{}".padEnd(1 << 20))).toBe("");
+    expect(await errorOf("{}".padEnd((1 << 20) + 1))).toMatch(/wrong.json.* larger than 1 MiB/);
+  });
+
+  test.each([
+    '{"event_handlers": ["a"], "event_handlers": ["b"]}',
+    '{"event_handlers": ["a"], "Event_Handlers": ["b"]}',
+    '{"mdns": {"interface": "a", "INTERFACE": "b"}}',
+    '{"tags": {"role": "a", "role": "b"}}',
+  ])("%s repeats a key", async (content) => {
+    expect(await errorOf(content)).toMatch(/wrong.json:1:\d+: .*write each key once$/);
+  });
+
+  test("no error quotes a long text whole", async () => {
+    const long = "x".repeat(2000);
+    const values = [long, [`${long}=${long}`], [long, 1], { [long]: [long] }];
+    const keys = new Set([long, ...settingEntries.map(([, { key }]) => key.split(".")[0]!)]);
+    // An error names the whole path of a file that it could not read.
+    keys.delete("keyring_file");
+    for (const key of keys)
+      for (const value of values) expect((await errorOf({ [key]: value })).length, key).toBeLessThan(400);
+  });
+});

@@ -1,7 +1,9 @@
 /** Loads the agent's configuration from files and flags, like Serf's agent (`config.go ReadConfigPaths`). */
-import { readdirSync, readFileSync, statSync } from "node:fs";
+import { readdirSync, statSync } from "node:fs";
 import { join } from "node:path";
+import { shortened, show } from "@hearsay/node/api/errors";
 import { JsonFile } from "@hearsay/node/disk/json-file";
+import { readSmallFile } from "@hearsay/node/disk/text-file";
 import { readKeyringFile } from "@hearsay/node/keys/keyring-file";
 import { suggestion } from "../cli/argv.ts";
 import { enumeration, fileProblem } from "../cli/output.ts";
@@ -13,12 +15,15 @@ import { objectOf, readValue } from "./setting-values.ts";
 import { type AgentSetting, isRepeatable } from "./settings.ts";
 import { checkVariableKey, type Environment, variableKeys, variableLayer } from "./variables.ts";
 
+/** A file with more wrong keys is no configuration. */
+const MAX_PROBLEMS = 20;
+
 /** The name of a setting, its value (undefined if the file says nothing about it), and the keys that lead to it. */
 type NamedValue = readonly [name: string, value: unknown, path: readonly string[]];
 
 export interface ConfigFile {
   readonly layer: ConfigLayer;
-  /** The errors of all keys, in the order of the file. */
+  /** The errors of the keys, in the order of the file. */
   readonly problems: readonly ConfigError[];
   /** `FILE:LINE:COLUMN` of a setting; undefined if the file does not have it. */
   place(name: string): string | undefined;
@@ -82,8 +87,15 @@ export function readConfigFile(file: string, table: SettingTable): ConfigFile {
   const values: NamedValue[] = [];
   const problems: ConfigError[] = [];
   for (const [written, value] of Object.entries(content)) {
+    if (problems.length === MAX_PROBLEMS) {
+      problems.push(new ConfigError(`${json.place([written])}: stopped after ${MAX_PROBLEMS} errors`));
+      break;
+    }
     try {
-      values.push(...readKey(written, value, table));
+      for (const named of readKey(written, value, table)) {
+        refuseRepetition(named, values);
+        values.push(named);
+      }
     } catch (error) {
       if (!(error instanceof ConfigError)) throw error;
       problems.push(new ConfigError(`${json.place([written, ...error.path])}: ${error.message}`));
@@ -94,16 +106,24 @@ export function readConfigFile(file: string, table: SettingTable): ConfigFile {
     layer: Object.fromEntries(present),
     problems,
     place(name) {
-      const path = present.findLast(([one]) => one === name)?.[2];
+      const path = present.find(([one]) => one === name)?.[2];
       return path && json.place(path);
     },
   };
 }
 
+/** Keys ignore case, as in Go, so two different keys can name one setting. @throws ConfigError */
+function refuseRepetition([name, , path]: NamedValue, earlier: readonly NamedValue[]): void {
+  const first = earlier.find(([other]) => other === name)?.[2];
+  if (first === undefined) return;
+  const problem = `the key "${path.join(".")}" repeats "${first.join(".")}"; write each key once`;
+  throw new ConfigError(problem, { path: path.slice(1) });
+}
+
 /** @throws ConfigError */
 function readJson(file: string): JsonFile {
   try {
-    return JsonFile.parse(readFileSync(file), file);
+    return JsonFile.parse(readSmallFile(file), file);
   } catch (error) {
     const isContent = (error as Error).name === "TextFileError";
     throw new ConfigError(`cannot read ${isContent ? (error as Error).message : `${file}: ${systemWords(error)}`}`);
@@ -113,11 +133,11 @@ function readJson(file: string): JsonFile {
 /** Reads a key of a file: a setting, or an object of settings such as `mdns`. */
 function readKey(written: string, value: unknown, table: SettingTable): readonly NamedValue[] {
   const key = written.toLowerCase();
-  const where = `"${written}"`;
+  const where = show(written);
   const settings = table.entries.filter(([, setting]) => setting.key.split(".")[0] === key);
   if (settings.length === 0) {
     const known = new Set(table.entries.map(([, setting]) => setting.key.split(".")[0]!));
-    throw new ConfigError(`unknown key ${where}${suggestion(key, [...known])}`);
+    throw new ConfigError(`unknown key ${where}${suggestion(shortened(key), [...known])}`);
   }
   // Go treats null as a missing value.
   if (value === null) return [];
@@ -128,7 +148,7 @@ function readKey(written: string, value: unknown, table: SettingTable): readonly
     const found = settings.find(([, setting]) => setting.key === `${key}.${part.toLowerCase()}`);
     if (found !== undefined) return [found[0], readValue(found[1], `${where}: "${part}"`, content), [written, part]];
     const known = settings.map(([, setting]) => setting.key.slice(key.length + 1));
-    throw new ConfigError(`${where}: unknown key "${part}"; valid keys are ${enumeration(known, "and")}`);
+    throw new ConfigError(`${where}: unknown key ${show(part)}; valid keys are ${enumeration(known, "and")}`);
   });
 }
 

@@ -8,6 +8,7 @@
  * Brackets inside a pattern must be balanced or escaped. Serf rejects this syntax, so it cannot change the meaning of a Serf
  * configuration.
  */
+import { shortened } from "@hearsay/node/api/errors";
 import { Pattern } from "@hearsay/serf";
 import { type AgentEvent, MEMBER_KINDS } from "../agent-event.ts";
 import { tagOf, wireTags } from "../wire-tags.ts";
@@ -64,7 +65,7 @@ function split(text: string): { readonly parts: readonly string[]; readonly comm
     }
   }
   throw new HandlerSpecError(
-    `Invalid event script: '${text}' has an unclosed tag filter or no command; expected EVENT[TAG=PATTERN]=COMMAND`,
+    `Invalid event script: '${shortened(text)}' has an unclosed tag filter or no command; expected EVENT[TAG=PATTERN]=COMMAND`,
   );
 }
 
@@ -88,7 +89,7 @@ function parsePart(text: string, command: string): EventFilterPart {
   }
   const kind = MEMBER_KINDS.find((known) => text === known || text.startsWith(`${known}[`));
   if (kind !== undefined) return { text, kind, name: "", tags: parseTagFilters(text, kind.length) };
-  throw new HandlerSpecError(`Invalid event script: Event '${text}' invoking '${command}'`);
+  throw new HandlerSpecError(`Invalid event script: Event '${shortened(text)}' invoking '${shortened(command)}'`);
 }
 
 function parseTagFilters(text: string, from: number): TagFilter[] {
@@ -97,7 +98,7 @@ function parseTagFilters(text: string, from: number): TagFilter[] {
     const end = text[at] === "[" ? closingBracket(text, at) : -1;
     if (end < 0)
       throw new HandlerSpecError(
-        `Invalid event script: unexpected '${text.slice(at)}' after a tag filter in '${text}'`,
+        `Invalid event script: unexpected '${shortened(text.slice(at))}' after a tag filter in '${shortened(text)}'`,
       );
     tags.push(parseTagFilter(text.slice(at + 1, end), text));
     at = end + 1;
@@ -109,14 +110,16 @@ function parseTagFilter(text: string, part: string): TagFilter {
   const at = text.indexOf("=");
   if (at < 1) {
     throw new HandlerSpecError(
-      `Invalid event script: '[${text}]' in '${part}' is not a valid tag filter; expected [TAG=PATTERN]`,
+      `Invalid event script: '[${shortened(text)}]' in '${shortened(part)}' is not a valid tag filter; expected [TAG=PATTERN]`,
     );
   }
   const source = text.slice(at + 1);
   // Compile the pattern alone first: some invalid patterns, such as `a)(b`, become valid inside the added parentheses.
   const pattern = Pattern.compile(source) && Pattern.compile(`^(?:${source})$`);
   if (pattern === undefined) {
-    throw new HandlerSpecError(`Invalid event script: '${source}' in '${part}' is not a valid RE2 regular expression`);
+    throw new HandlerSpecError(
+      `Invalid event script: '${shortened(source)}' in '${shortened(part)}' is not a valid RE2 regular expression`,
+    );
   }
   return { tag: text.slice(0, at), pattern };
 }

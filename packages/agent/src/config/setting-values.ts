@@ -1,4 +1,5 @@
 /** Validates the values of settings. Files and flags use the same functions, so that a wrong value gives the same error in both. */
+import { shortened, show } from "@hearsay/node/api/errors";
 import { keyBytes } from "@hearsay/node/keys/encryption-key";
 import { enumeration } from "../cli/output.ts";
 import { parseDuration } from "../duration.ts";
@@ -13,32 +14,32 @@ type Read<T> = (where: string, value: unknown, setting: AgentSetting) => T;
 
 const text = (where: string, value: unknown, path: readonly string[] = []): string => {
   if (typeof value === "string") return value;
-  throw new ConfigError(`${where} must be a string, received ${JSON.stringify(value)}`, { path });
+  throw new ConfigError(`${where} must be a string, received ${show(value)}`, { path });
 };
 
 const onOff: Read<boolean> = (where, value) => {
   if (typeof value === "boolean") return value;
-  throw new ConfigError(`${where} must be true or false, received ${JSON.stringify(value)}`);
+  throw new ConfigError(`${where} must be true or false, received ${show(value)}`);
 };
 
 const list: Read<readonly string[]> = (where, value, { word }) => {
   if (word !== undefined && value === word) return [word];
   const wrong = Array.isArray(value) ? value.findIndex((item) => typeof item !== "string") : 0;
   if (Array.isArray(value) && wrong < 0) return value;
-  throw new ConfigError(`${where} must be an array of strings, received ${JSON.stringify(value)}`, { path: [wrong] });
+  throw new ConfigError(`${where} must be an array of strings, received ${show(value)}`, { path: [wrong] });
 };
 
 const duration: Read<number> = (where, value) => {
   const ms = typeof value === "string" ? parseDuration(value) : undefined;
   if (ms !== undefined) return ms;
-  throw new ConfigError(`${where} must be a duration such as "30s" or "1h30m", received ${JSON.stringify(value)}`);
+  throw new ConfigError(`${where} must be a duration such as "30s" or "1h30m", received ${show(value)}`);
 };
 
 /** Accepts text as well, because flag values are text. */
 function integer(where: string, value: unknown): number {
   const number = typeof value === "string" && /^-?\d+$/.test(value) ? Number(value) : value;
   if (typeof number === "number" && Number.isInteger(number)) return number;
-  throw new ConfigError(`${where} must be an integer, received ${JSON.stringify(value)}`);
+  throw new ConfigError(`${where} must be an integer, received ${show(value)}`);
 }
 
 const count: Read<number> = (where, value) => {
@@ -51,13 +52,15 @@ const choice: Read<string> = (where, value, { key, choices = [] }) => {
   const word = text(where, value);
   if (choices.includes(word.toLowerCase())) return word.toLowerCase();
   const what = key.replace("_", " ");
-  throw new ConfigError(`${where}: Unknown ${what}: ${word}. It must be ${enumeration(choices, "or")}`);
+  throw new ConfigError(`${where}: Unknown ${what}: ${shortened(word)}. It must be ${enumeration(choices, "or")}`);
 };
 
 const level: Read<SettingValues["level"]> = (where, value) => {
   const logLevel = parseLogLevel(text(where, value));
   if (logLevel !== undefined) return logLevel;
-  throw new ConfigError(`${where}: Invalid log level: ${value}. Valid log levels are: [${LOG_LEVELS.join(" ")}]`);
+  throw new ConfigError(
+    `${where}: Invalid log level: ${shortened(String(value))}. Valid log levels are: [${LOG_LEVELS.join(" ")}]`,
+  );
 };
 
 const protocol: Read<number | undefined> = (where, value) => {
@@ -71,14 +74,14 @@ const protocol: Read<number | undefined> = (where, value) => {
 };
 
 const tags: Read<SettingValues["tags"]> = (where, value) => {
-  const read = ([key, tag]: [string, unknown]) => [key, text(`${where}: "${key}"`, tag ?? "", [key])];
+  const read = ([key, tag]: [string, unknown]) => [key, text(`${where}: ${show(key)}`, tag ?? "", [key])];
   return Object.fromEntries(Object.entries(objectOf(where, value, "an object of strings")).map(read));
 };
 
 /** @throws ConfigError */
 export function objectOf(where: string, value: unknown, what = "an object"): object {
   if (typeof value === "object" && value !== null && !Array.isArray(value)) return value;
-  throw new ConfigError(`${where} must be ${what}, received ${JSON.stringify(value)}`);
+  throw new ConfigError(`${where} must be ${what}, received ${show(value)}`);
 }
 
 const handlers: Read<SettingValues["handlers"]> = (where, value, setting) => {

@@ -83,3 +83,12 @@ test("errors of reading and writing", async () => {
   await expect(readTagsFile(directory)).rejects.toThrow(/^Failed to read tags file: /);
   await expect(writeTagsFile(join(directory, "none", "tags.json"), {})).rejects.toThrow(/^Failed to write tags file: /);
 });
+
+test.each([
+  ["{}".padEnd((1 << 20) + 1), "larger than 1 MiB"],
+  ["[".repeat(100_000), "at most 32 levels"],
+  ['{"role": "a", "role": "b"}', "write each key once"],
+])("wrong file %#", async (content, problem) => {
+  writeFileSync(path, content);
+  await expect(readTagsFile(path)).rejects.toThrow(problem);
+});

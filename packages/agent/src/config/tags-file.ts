@@ -2,10 +2,10 @@
  * The tags file, which keeps an agent's tags over restarts: a JSON object in the format of Serf's agent (`agent.go
  * writeTagsFile`). Either program can read the other's file.
  */
-import { readFile } from "node:fs/promises";
 import type { Logger } from "@hearsay/node/api/api";
 import { JsonFile } from "@hearsay/node/disk/json-file";
 import { replaceFile } from "@hearsay/node/disk/replace-file";
+import { readSmallFile } from "@hearsay/node/disk/text-file";
 import { json, sorted } from "../cli/output.ts";
 import { type AgentConfig, ConfigError } from "./config.ts";
 
@@ -22,7 +22,7 @@ const REMEDY = '; repair the file, or delete it and set the tags again with "hea
 export async function readTagsFile(path: string): Promise<Tags | undefined> {
   let bytes: Uint8Array;
   try {
-    bytes = await readFile(path);
+    bytes = readSmallFile(path);
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code === "ENOENT") return undefined;
     throw new ConfigError(`Failed to read tags file: ${(error as Error).message}`, { cause: error });
@@ -58,13 +58,21 @@ export async function tagsAtStart({ tags, tagsFile }: AgentConfig, log: Logger):
  * @throws ConfigError
  */
 export async function readTagsAtStart(path: string, log: Logger): Promise<Tags> {
-  const bytes = await readFile(path).catch(() => undefined);
-  if (!bytes?.every((byte) => byte === 0)) return (await readTagsFile(path)) ?? {};
+  if (!isBlank(path)) return (await readTagsFile(path)) ?? {};
   log.warn(
     { file: path },
     `tags file ${path} is empty, possibly after a power failure; restore the tags with "hearsay tags -set"`,
   );
   return {};
+}
+
+function isBlank(path: string): boolean {
+  try {
+    return readSmallFile(path).every((byte) => byte === 0);
+  } catch {
+    // `readTagsFile` reports the error.
+    return false;
+  }
 }
 
 /** Resolves when the tags are on disk. If it rejects, with a one-line message, the file is unchanged. */

@@ -111,6 +111,9 @@ test.each([
     "HEARSAY_ENCRYPT_KEY[0] must be 16, 24 or 32 bytes long, received 4 bytes after decoding base64; generate a key with: hearsay keygen",
   ],
   [{ HEARSAY_SEEDS: "web # the service" }, 'HEARSAY_SEEDS[1] must be an IP address or a host name, received "#"'],
+  ...['["10.0.0.1:7946", "10.0.0.2:7946"]', "[web]", "[db:7946]", "[[::1]:7946]", "(a b)"].map(
+    (HEARSAY_SEEDS): [Record<string, string>, string] => [{ HEARSAY_SEEDS }, "separate the addresses by commas"],
+  ),
   [{ HEARSAY_NAME: `web HEARSAY_ENCRYPT_KEY=${key}` }, "HEARSAY_NAME contains another variable"],
   [{ HEARSAY_BIND: "127.0.0.1:7949-7946" }, "HEARSAY_BIND must"],
   [{ HEARSAY_ADVERTISE: "0.0.0.0" }, "HEARSAY_ADVERTISE must"],

@@ -1,7 +1,7 @@
 /** Reads the options that differ between the deployments of an application from environment variables. */
 
 import { existsSync } from "node:fs";
-import { badOption, NodeError } from "@hearsay/node/api/errors";
+import { badOption, NodeError, optionError } from "@hearsay/node/api/errors";
 import { checkKeys } from "@hearsay/node/keys/encryption-key";
 import { warnOnce } from "@hearsay/node/log/process-warning";
 import { checkAdvertise, checkBindRange, checkSeeds } from "@hearsay/node/options/address-options";
@@ -65,8 +65,17 @@ function checkVariables(env: Variables): Variables {
   return Object.fromEntries(entries);
 }
 
+function seedsOf(text: string): string[] {
+  // Of the valid addresses, only those of IPv6 begin with a bracket.
+  if (/^[[({]/.test(text) && !/^\[[\da-f]*:[\da-f]*:[^\s,\]]*\]/i.test(text))
+    throw optionError("HEARSAY_SEEDS", text, "must be a list without brackets", {
+      hint: "separate the addresses by commas, as in 10.0.0.1:7946,10.0.0.2:7946",
+    });
+  return checkSeeds("HEARSAY_SEEDS", listOf(text));
+}
+
 function addressesOf(env: Variables): EnvOptions {
-  const seeds = checkSeeds("HEARSAY_SEEDS", listOf(env.HEARSAY_SEEDS));
+  const seeds = seedsOf(textOf(env.HEARSAY_SEEDS));
   const bind = textOf(env.HEARSAY_BIND);
   const advertise = textOf(env.HEARSAY_ADVERTISE);
   const wanted = `set it to the addresses or DNS name of the application's hosts, or to 127.0.0.1 for a single host; ${KEEP_APART}`;

@@ -1,4 +1,5 @@
 /** Tests which JSON files users may write, and where the message for a mistake points. */
+import fc from "fast-check";
 import { expect, test } from "vitest";
 import { JsonFile } from "./json-file.ts";
 import { decodeText, placeIn } from "./text-file.ts";
@@ -142,7 +143,7 @@ test("keeps a U+FFFD that the file really contains", async () => {
 });
 
 test("the place of a value", () => {
-  const text = '{\n  "a": [1, {"b": 2}],\r\n  "a": [3,\r {"b": 4, "c": 5}]\n}';
+  const text = '{\n  "z": [1, {"b": 2}],\r\n  "a": [3,\r {"b": 4, "c": 5}]\n}';
   const json = JsonFile.parse(new TextEncoder().encode(text), "F");
   const places = [[], ["a"], ["a", 0], ["a", 1, "c"], ["a", 1, "d"], ["a", 7], ["x"], ["a", 0, "b"]];
   expect(places.map((path) => json.place(path))).toEqual([
@@ -156,4 +157,29 @@ test("the place of a value", () => {
     "F:3:9",
   ]);
   expect([placeIn("F", "a\r\nb\rc\nd", 0), placeIn("F", "a\r\nb\rc\nd", 7)]).toEqual(["F:1:1", "F:4:1"]);
+});
+
+test("plain JSON has the value that JSON.parse gives it", () => {
+  const bytesOf = (text: string) => new TextEncoder().encode(text);
+  fc.assert(
+    fc.property(fc.json({ maxDepth: 5, stringUnit: "binary" }), (text) => {
+      expect(JsonFile.parse(bytesOf(text), "F").value).toEqual(JSON.parse(text));
+    }),
+  );
+});
+
+test("a key may occur once in each object", async () => {
+  expect(await read('{"a": {"a": 1}, "b": [{"a": 2}, {"a": 3}]}')).toBe('{"a":{"a":1},"b":[{"a":2},{"a":3}]}');
+  expect(await read('[{"a": 1,\n"\\u0061": 2}]')).toBe('F:2:1: the key "a" is already in line 1; write each key once');
+});
+
+test("brackets may be nested 32 levels deep, and do not count in strings and comments", async () => {
+  const nested = (depth: number, inner = "") => "[".repeat(depth) + inner + "]".repeat(depth);
+  expect(await read(nested(32, '"[[" /* [[ */'))).toBe(nested(32, '"[["'));
+  for (const text of [nested(33), "[".repeat(100_000)])
+    expect(await read(text)).toBe("F:1:33: objects and arrays may be nested at most 32 levels deep");
+});
+
+test.each(['\\"', "/* "])("a large file of %s is refused in linear time", async (part) => {
+  expect(await read(part.repeat(300_000))).toMatch(/^F:1:\d+: /);
 });

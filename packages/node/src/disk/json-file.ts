@@ -1,58 +1,72 @@
 /**
  * Reads JSON files that users write. Comments, trailing commas and unusual white space are accepted, because their meaning is
- * clear. Other mistakes are errors with file, line and column. No message quotes the content, which may be a key or a token.
+ * clear. Other mistakes are errors with file, line and column. No message quotes a value, which may be a key or a token.
  */
 
 import { type DocumentNode, evaluate, parse, type ValueNode } from "@humanwhocodes/momoa";
+import { show } from "../api/errors.ts";
 import { decodeText, placeIn, TextFileError } from "./text-file.ts";
+
+/** Most levels of objects and arrays. The parser is recursive, and no file needs more than a few levels. */
+const MAX_DEPTH = 32;
 
 export class JsonFile {
   readonly value: unknown;
   readonly #file: string;
   readonly #text: string;
+  readonly #root: ValueNode;
 
-  private constructor(file: string, text: string, value: unknown) {
+  private constructor(file: string, text: string) {
     this.#file = file;
     this.#text = text;
-    this.value = value;
+    this.#root = parseTree(text, file).body;
+    this.#refuseRepeatedKeys(this.#root);
+    this.value = evaluate(this.#root);
   }
 
   /** @throws TextFileError */
   static parse(bytes: Uint8Array, file: string): JsonFile {
-    const text = decodeText(bytes, file);
-    return new JsonFile(file, text, parseValue(text, file));
+    return new JsonFile(file, decodeText(bytes, file));
   }
 
   /** `FILE:LINE:COLUMN` of the value with this path of keys and indexes, or of the last part of the path that exists. */
   place(path: readonly (string | number)[]): string {
-    let node: ValueNode = parseTree(this.#text, this.#file).body;
+    let node = this.#root;
     for (const step of path) {
-      const parts: readonly ValueNode[] =
+      const part =
         node.type === "Object"
-          ? node.members.filter(({ name }) => name.type === "String" && name.value === step).map(({ value }) => value)
+          ? node.members.find(({ name }) => evaluate(name) === step)
           : node.type === "Array"
-            ? node.elements.slice(Number(step)).map(({ value }) => value)
-            : [];
-      // Of duplicate keys the last one counts. Of the array only the elements from the index on are left.
-      const part = node.type === "Object" ? parts.at(-1) : parts[0];
+            ? node.elements[Number(step)]
+            : undefined;
       if (part === undefined) break;
-      node = part;
+      node = part.value;
     }
     return placeIn(this.#file, this.#text, node.loc.start.offset);
   }
-}
 
-function parseValue(text: string, file: string): unknown {
-  try {
-    return JSON.parse(text);
-  } catch {
-    return evaluate(parseTree(text, file));
+  /** Of a repeated key, only the last value would count. */
+  #refuseRepeatedKeys(node: ValueNode): void {
+    if (node.type === "Array") for (const { value } of node.elements) this.#refuseRepeatedKeys(value);
+    if (node.type !== "Object") return;
+    const lines = new Map<unknown, number>();
+    for (const { name, value } of node.members) {
+      const key = evaluate(name);
+      if (lines.has(key)) {
+        const problem = `the key ${show(key)} is already in line ${lines.get(key)}; write each key once`;
+        throw new TextFileError(this.#file, this.#text, name.loc.start.offset, problem);
+      }
+      lines.set(key, name.loc.start.line);
+      this.#refuseRepeatedKeys(value);
+    }
   }
 }
 
 function parseTree(text: string, file: string): DocumentNode {
   try {
-    return parse(withPlainSpaces(text, file), { mode: "jsonc", allowTrailingCommas: true });
+    const plain = withPlainSpaces(text, file);
+    checkDepth(plain, file);
+    return parse(plain, { mode: "jsonc", allowTrailingCommas: true });
   } catch (error) {
     if (error instanceof TextFileError) throw error;
     const { offset = 0 } = error as { offset?: number };
@@ -62,8 +76,28 @@ function parseTree(text: string, file: string): DocumentNode {
   }
 }
 
-/** Matches strings and comments, which are kept, and white space that JSON does not allow, such as the no-break space. */
-const oddSpaces = /"(?:[^"\\]|\\.)*"|\/\/[^\n\r]*|\/\*.*?\*\/|[^\S\t\n\r ]|[\u0085\u200b-\u200d\u2060]/gs;
+/** Matches strings and comments, also without their end: a failed match would be tried again from each later quote. */
+const textParts = /"(?:[^"\\]|\\.)*"?|\/\/[^\n\r]*|\/\*.*?(?:\*\/|$)/gs;
+/** Matches `textParts`, which are kept, and white space that JSON does not allow, such as the no-break space. */
+const oddSpaces = new RegExp(`${textParts.source}|${/[^\S\t\n\r ]|[\u0085\u200b-\u200d\u2060]/.source}`, "gs");
+const brackets = new RegExp(`${textParts.source}|${/[[\]{}]/.source}`, "gs");
+
+/** The number of open brackets after each bracket, with the bracket's offset. */
+function* depthsIn(text: string): Generator<readonly [depth: number, offset: number]> {
+  let depth = 0;
+  for (const { 0: part, index } of text.matchAll(brackets)) {
+    if (part === "[" || part === "{") yield [++depth, index];
+    else if (part === "]" || part === "}") yield [--depth, index];
+  }
+}
+
+/** @throws TextFileError */
+function checkDepth(text: string, file: string): void {
+  for (const [depth, offset] of depthsIn(text)) {
+    if (depth > MAX_DEPTH)
+      throw new TextFileError(file, text, offset, `objects and arrays may be nested at most ${MAX_DEPTH} levels deep`);
+  }
+}
 
 /**
  * Replaces unusual white space by spaces.
@@ -82,8 +116,8 @@ function withPlainSpaces(text: string, file: string): string {
 /** Whether the file is truncated: `offset` is at the last token and a bracket is still open. */
 function isCutOff(text: string, offset: number): boolean {
   if (!/^\s*("[^"]*"|\S)?\s*$/.test(text.slice(offset))) return false;
-  const brackets = text.replace(oddSpaces, "").replace(/[^[\]{}]/g, "");
-  return 2 * brackets.replace(/[\]}]/g, "").length > brackets.length;
+  const [depth = 0] = [...depthsIn(text)].at(-1) ?? [];
+  return depth > 0;
 }
 
 /** Messages for common mistakes, by the text at the position of the error. */

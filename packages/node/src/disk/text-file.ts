@@ -3,6 +3,7 @@
  * UTF-16. Other encodings are refused, because single-byte code pages cannot be distinguished.
  */
 
+import { closeSync, openSync, readSync } from "node:fs";
 import { getBOMEncoding } from "@exodus/bytes/encoding-lite.js";
 
 /** An error in the content of a file. The message begins with `FILE:LINE:COLUMN: `. */
@@ -12,6 +13,28 @@ export class TextFileError extends Error {
   constructor(file: string, text: string, offset: number, problem: string) {
     super(`${placeIn(file, text, offset)}: ${problem}`);
   }
+}
+
+/** Much more than any configuration or tags need. */
+const MAX_FILE_BYTES = 1024 * 1024;
+
+/**
+ * Reads a file of at most 1 MiB. The file may be a pipe, whose size is unknown.
+ * @throws TextFileError, or the system's error
+ */
+export function readSmallFile(file: string): Uint8Array {
+  const buffer = Buffer.alloc(MAX_FILE_BYTES + 1);
+  const descriptor = openSync(file, "r");
+  try {
+    for (let length = 0; length < buffer.length; ) {
+      const added = readSync(descriptor, buffer, length, buffer.length - length, null);
+      if (added === 0) return buffer.subarray(0, length);
+      length += added;
+    }
+  } finally {
+    closeSync(descriptor);
+  }
+  throw new TextFileError(file, "", 0, "the file is larger than 1 MiB; check that it is the right file");
 }
 
 /**

@@ -19,7 +19,6 @@ import {
 
 const halfPair = "a\ud800";
 const day = 86_400_000;
-const { signal } = new AbortController();
 
 const checks: Readonly<Record<string, readonly [call: (...args: never[]) => unknown, ...args: readonly unknown[][]]>> =
   {
