@@ -30,3 +30,25 @@ test.each(["the switch", "one cable"] as const)("five members are whole after %s
 test.each([1700, 3000])("20 members are whole 5 s after the switch stops for %i ms", async (outageMs) => {
   expect(await incompleteAfter("the switch", 20, outageMs, 5000)).toEqual([]);
 });
+
+test.each([
+  { nodes: 4, side: [2, 3] },
+  { nodes: 5, side: [3, 4] },
+])("a split of $nodes members that heals just after the first verdict fails no neighbour", async ({ nodes, side }) => {
+  for (let seed = 1; seed <= 6; seed++) {
+    await using pool = await createTestPool({ nodes, seed });
+    const names = side.map((index) => pool.nodes[index]!.name);
+    const wrong: string[] = [];
+    for (const node of pool.nodes)
+      node.on("member-failed", ({ name }) => {
+        if (names.includes(name) === names.includes(node.name)) wrong.push(`${node.name} fails ${name}`);
+      });
+    await pool.advance("3s");
+    pool.partition(side);
+    await pool.until(() => pool.nodes.some((node) => node.stats().failed > 0));
+    await pool.advance(50);
+    pool.heal();
+    await pool.advance("3s");
+    expect(wrong, `seed ${seed}`).toEqual([]);
+  }
+});

@@ -3,10 +3,10 @@ import { describe, expect, it } from "vitest";
 import { MemberState, MessageType, type PushPull, type SwimOptions } from "../../packages/core/src/index.ts";
 import { aliveOf, Solo } from "../solo.ts";
 
-/** A node that knows n2 … n31. */
-function node(options: Partial<SwimOptions> = {}) {
+/** A node that knows the members from n2 on. */
+function node(options: Partial<SwimOptions> = {}, peers = 30) {
   const solo = new Solo({ settleIntervalMs: 1000 }, options);
-  for (let n = 2; n < 32; n++) solo.meet(n);
+  for (let n = 2; n < 2 + peers; n++) solo.meet(n);
   return solo;
 }
 
@@ -114,10 +114,11 @@ describe("a member that is dead in a peer's list", () => {
 });
 
 it.each([
-  { suspects: 2, path: undefined, states: ["dead", "dead"] },
-  { suspects: 3, path: undefined, states: ["suspect", "dead"] },
-  { suspects: 3, path: "udp", states: ["suspect", "suspect"] },
-  { suspects: 3, path: "tcp", states: ["suspect", "suspect"] },
+  { suspects: 1, path: undefined, states: ["dead", "dead"] },
+  { suspects: 2, path: undefined, states: ["suspect", "dead"] },
+  { suspects: 2, path: "udp", states: ["suspect", "suspect"] },
+  { suspects: 2, path: "tcp", states: ["suspect", "suspect"] },
+  { suspects: 10, path: "udp", states: ["suspect", "suspect"] },
 ] as const)("a dead message after $suspects suspicions, with answers by $path: $states", (given) => {
   const solo = node();
   for (let n = 0; n < given.suspects; n++) accuse(solo, MessageType.suspect, `n${10 + n}`);
@@ -125,6 +126,43 @@ it.each([
   const first = stateOf(solo);
   run(solo, 1050, given.path);
   expect([first, stateOf(solo)]).toEqual(given.states);
+});
+
+it.each([
+  { suspects: ["n4"], ms: 2500, state: "suspect" },
+  { suspects: ["n4", "n3"], ms: 2500, state: "suspect" },
+  { suspects: ["n3"], ms: 500, state: "suspect" },
+  { suspects: ["n3"], ms: 2500, state: "dead" },
+])("in a pool of five, a dead message about n3, $ms ms after suspicions of $suspects: $state", (given) => {
+  const solo = node({}, 4);
+  for (const name of given.suspects) accuse(solo, MessageType.suspect, name);
+  run(solo, given.ms);
+  accuse(solo, MessageType.dead, "n3");
+  expect(stateOf(solo)).toBe(given.state);
+});
+
+describe("among many suspects", () => {
+  const suspectMany = (solo: Solo) => {
+    for (let n = 10; n < 25; n++) accuse(solo, MessageType.suspect, `n${n}`);
+  };
+
+  it("a node verifies deaths without connections", () => {
+    const solo = node();
+    suspectMany(solo);
+    for (const name of ["n3", "n4", "n5"]) accuse(solo, MessageType.dead, name);
+    run(solo, 1050);
+    expect([stateOf(solo), solo.streams.filter(({ kind }) => kind === "ping")]).toEqual(["dead", []]);
+  });
+
+  it("a member that is known to answer only over TCP survives a dead message", () => {
+    const solo = node();
+    // One round of probes.
+    run(solo, 35_000, "tcp");
+    suspectMany(solo);
+    accuse(solo, MessageType.dead, "n3");
+    run(solo, 1050, "tcp");
+    expect(stateOf(solo)).toBe("suspect");
+  });
 });
 
 describe("a node exchanges lists", () => {

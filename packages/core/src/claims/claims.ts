@@ -64,7 +64,7 @@ interface ClaimListener {
   wasSilent(): boolean;
   /** `SecondHandDeaths` explains the next three methods. */
   onSuspicion(name: string, suspicion: Suspicion, isOwn: boolean): void;
-  doubtsDeaths(): boolean;
+  doubtsDeath(name: string): boolean;
   onDoubtedDeath(name: string, incarnation: number, suspector: string): void;
 }
 
@@ -129,7 +129,7 @@ export class Claims {
 
     const isSecondHand = origin.kind !== "local";
     if (isSecondHand && s.isProtected(member.name)) return this.applySuspect(claim, origin);
-    if (isSecondHand && this.#listener.doubtsDeaths()) return this.#doubtDeath(claim, origin);
+    if (isSecondHand && this.#listener.doubtsDeath(member.name)) return this.#doubtDeath(claim, origin);
     return this.#declareGone(claim, member);
   }
 
