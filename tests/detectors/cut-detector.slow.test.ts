@@ -26,3 +26,18 @@ it("does not fail the new process of a member that returns just before the verdi
   expect(seen).toContain("member-restart");
   expect(seen).not.toContain("member-restart,member-failed");
 });
+
+it.each([500, 2000])("keeps a machine out that runs for %i ms between its reboots", async (upMs) => {
+  await using pool = await createTestPool({ nodes: Array(6).fill({ detector: "cut" }) });
+  await pool.advance("5s");
+  const statuses: unknown[] = [];
+  for (let round = 0; round < 8; round++) {
+    pool.crash(3, { powerCut: true });
+    await pool.advance(4500);
+    statuses.push(pool.nodes[0]!.member("node-3")?.status);
+    await pool.restart(3);
+    await pool.advance(upMs);
+  }
+  expect(statuses.slice(5)).toEqual(["failed", "failed", "failed"]);
+  await pool.until(() => pool.nodes[0]!.alive().length === 5, "2m");
+});

@@ -223,9 +223,20 @@ describe("a restart", () => {
     for (let i = 0; i < 3; i++) {
       powerOff(ms);
       restart();
-      expect(removals(1000)).toEqual([]);
+      expect(removals(4500)).toEqual([]);
     }
     expect(cluster.run(60_000)).toEqual([]);
+  });
+
+  test("every 4 s does not save a machine that answers for a second each time", () => {
+    powerOff(3000);
+    restart();
+    cluster.run(1000);
+    powerOff(3000);
+    restart();
+    cluster.run(1000);
+    cluster.isLost = cutOff(subject);
+    expect(removals(4000).length).toBeGreaterThanOrEqual(10);
   });
 
   test("ends the reports that were still on their way", () => {
