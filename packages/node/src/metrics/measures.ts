@@ -48,6 +48,7 @@ const measureNames = [
   "recentlyLeft",
   /** See `ReplacedMembers`. */
   "replaced",
+  "crashed",
   /** Time since the last successful push/pull, or since the start: ms. */
   "exchangeAgeMs",
   /** See `Lateness.ms`; and 1 if the lateness lasts, else 0. */
@@ -117,6 +118,7 @@ interface MeasuredParts {
   readonly traffic: StreamTraffic;
   readonly events: EventCounts;
   readonly replaced: number;
+  readonly crashed: number;
   readonly beacons: Pick<Beacons, "receivers" | "delay">;
   readonly loopDelay: HistogramValues;
 }
@@ -145,7 +147,7 @@ export function poolMeasuresOf(
 }
 
 export function measuresOf(
-  { machine, traffic, events, replaced, beacons, loopDelay }: MeasuredParts,
+  { machine, traffic, events, replaced, crashed, beacons, loopDelay }: MeasuredParts,
   now: number,
 ): NodeMeasures {
   const { serf, swim } = machine;
@@ -165,6 +167,7 @@ export function measuresOf(
     recentlyDead: swim.memberCount - swim.aliveCount - recentlyLeft,
     recentlyLeft,
     replaced,
+    crashed,
     flaps: serf.stats().flaps,
     intentQueueAgeMs: ages.intentQueue,
     eventQueueAgeMs: ages.eventQueue,

@@ -5,7 +5,13 @@ import { ReplacedMembers } from "./replaced-members.ts";
 
 function callsForTenFailures(size: number): number {
   const ask = vi.fn(() => false);
-  const replaced = new ReplacedMembers({ now: () => 0, isSelf: ask, hasNeverAnswered: ask, onChange() {} });
+  const replaced = new ReplacedMembers({
+    now: () => 0,
+    isSelf: ask,
+    hasNeverAnswered: ask,
+    hasCrashed: ask,
+    onChange() {},
+  });
   const report = (type: MeshEvent["type"], i: number) =>
     replaced.onEvent({ type, member: { name: `member ${i}`, tags: {} } } as unknown as MeshEvent);
   for (let i = 0; i < size; i++) report("member-join", i);
