@@ -2,7 +2,7 @@
 
 import { optionError } from "@hearsay/node/api/errors";
 import { checkMemberName, requireScope } from "@hearsay/node/options/call-checks";
-import { callOptions, unlessIndex } from "@hearsay/node/options/call-options";
+import { callOptions, refuseFilter, unlessIndex } from "@hearsay/node/options/call-options";
 import type { ApiPart, Feature } from "@hearsay/node/port/feature";
 import { stateFeature } from "../../state/node/feature.ts";
 import type { ScopeOptions } from "../../state/node/state-api.ts";
@@ -61,7 +61,10 @@ function counterFor(port: CounterPort, name: string): Counter {
       await port.add(name, checkAmount(amount), ttl, signal);
     },
     delete: async (options) => port.delete(name, undefined, callOptions("counter.delete", options).signal),
-    value: () => port.counters.value(name),
+    value(member?: unknown) {
+      refuseFilter("counter.value", member, "for the share of one member, use contribution(member)");
+      return port.counters.value(name);
+    },
     contribution: (member = port.name) => port.counters.contribution(checkMemberName(member), name),
   };
 }

@@ -3,6 +3,7 @@
 import { Capability } from "@hearsay/mesh/peers/capabilities";
 import type { Member } from "@hearsay/node/api/api";
 import type { NodeSettings } from "@hearsay/node/api/settings";
+import { checkMemberName } from "@hearsay/node/options/call-checks";
 import type { ApiHost, ApiPart, Feature } from "@hearsay/node/port/feature";
 import type { StateUser } from "../../state/node/feature.ts";
 import { withState } from "../../state/node/state-errors.ts";
@@ -33,7 +34,7 @@ function phiApi({ settings }: ApiHost, port: PhiPort): ApiPart<PhiApi> {
     withState(settings.isExtended);
     if (!usesPhi) port.usePhi();
     usesPhi = true;
-    return known(member);
+    return known(checkMemberName(member));
   };
   // With a getter of its own, each member would become a slow dictionary object.
   const lazyPhi = {

@@ -2,7 +2,7 @@
 
 import { withState } from "@hearsay/features/state/node/state-errors";
 import { checkScope, requireScope } from "@hearsay/node/options/call-checks";
-import { callOptions } from "@hearsay/node/options/call-options";
+import { callOptions, refuseFilter } from "@hearsay/node/options/call-options";
 import type { ApiPart, Feature } from "@hearsay/node/port/feature";
 import { aggregatesExtension } from "../protocol/extension.ts";
 import type { AggregateApi } from "./aggregate-api.ts";
@@ -30,7 +30,10 @@ export const aggregatesFeature: Feature<AggregateCalls | undefined, AggregatePor
           requireScope(scope, settings.place);
           return withState(port).poolReading(checkAggregateName(name), scope);
         },
-        aggregates: () => withState(aggregates).names(),
+        aggregates(filter?: unknown) {
+          refuseFilter("aggregates", filter, "use aggregates().filter(…)");
+          return withState(aggregates).names();
+        },
       },
       end: () => aggregates?.end(),
     };
