@@ -10,12 +10,6 @@ fixedSeeds();
 
 const expectNoViolation = async (history: History) => expect((await runHistory(history)).violations).toEqual([]);
 
-/** Records an open fault that a drawn seed shows only with a certain timing. */
-async function expectKnownFault(kind: string, history: History): Promise<void> {
-  const kinds = (await runHistory(history)).violations.map((one) => one.kind);
-  expect(kinds, "if the fault is fixed, use expectNoViolation").toContain(kind);
-}
-
 test.each([8000, 16_000])("a gateway whose last device returns to another one after %i ms withdraws its count", (ms) =>
   expectNoViolation({
     seed: 112,
@@ -67,7 +61,7 @@ test("a subscription that begins behind a cut gets the earlier process of a send
     ],
   }));
 
-test("a new subscription of all zones may get an old message of a sender whose clock was set back", () =>
+test("a new subscription of all zones gets no old message of a sender whose clock was set back", () =>
   expectNoViolation({
     seed: 118367,
     nodes: [
@@ -438,9 +432,9 @@ test("a subscription counts no messages of an earlier process whose end it learn
     ],
   }));
 
-// `Starts.onArchived` estimates the start from the log of n2, and its message is delivered before an inquiry can ask the witness n1.
-test("known fault: the handover of a later subscriber makes a resumed subscription skip retained messages", () =>
-  expectKnownFault("channels: skipped", {
+// The log of n2 begins with the third message, and only n1 has the first two.
+test("a resumed subscription gets the retained messages before the handover of a later subscriber", () =>
+  expectNoViolation({
     seed: 1,
     nodes: [{ name: "n0" }, { name: "n1", subscribes: true }, { name: "n2" }, { name: "n3", subscribes: true }],
     devices: [],
@@ -465,8 +459,28 @@ test("known fault: the handover of a later subscriber makes a resumed subscripti
     ],
   }));
 
-test("known fault: onMissed counts too many messages after a step of the clock", () =>
-  expectKnownFault("channels: false missed", { ...drawHistory(70_035), seed: 1 }));
+test("onMissed does not count the messages of a process that has yet to raise its generation", () =>
+  expectNoViolation({ ...drawHistory(70_035), seed: 1 }));
+
+test("a subscriber that becomes a bridge gets no old message of a restarted sender", () =>
+  expectNoViolation(drawHistory(128)));
+
+test("a subscription that begins during its bridge's pause gets no message from before", () =>
+  expectNoViolation({
+    seed: 128,
+    nodes: ["us", "eu", "us", "eu"].map((zone, i) => ({ name: `n${i + 1}`, zone, subscribes: true })),
+    devices: [],
+    steps: [
+      { do: "wait", ms: 30 },
+      { do: "publish", on: "n2", scope: "all", count: 1, bytes: 1200 },
+      { do: "wait", ms: 1 },
+      { do: "stop", on: "n3", by: "leave" },
+      { do: "stop", on: "n2", by: "leave" },
+      { do: "pause", on: "n1", ms: 12000 },
+      { do: "wait", ms: 1000 },
+      { do: "start", on: "n3" },
+    ],
+  }));
 
 // The later processes are otherwise offered to the bridge in each round, and refused.
 test("a new bridge takes the messages of all earlier processes of a sender", () => expectNoViolation(drawHistory(95)));

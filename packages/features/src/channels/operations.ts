@@ -42,6 +42,7 @@ const record = s.struct({
   generation: s.whole(),
   index: s.whole(),
   forgotten: s.optional(s.list(s.text(), "The senders that the position has lost since the previous record.")),
+  starts: s.optional(s.text("The first record of a new subscription has its position, as JSON.")),
 });
 export type ChannelRecord = s.ReadOf<typeof record>;
 const event = s.struct({
@@ -93,13 +94,16 @@ export const CHANNEL_OPERATIONS = {
         const subscription = node.channel(name, { scope }).subscribe({ signal, ...start });
         await subscription.ready;
         let known = Object.keys(start.position ?? {});
+        let isFirst = start.position === undefined;
         return (async function* () {
           for await (const message of service(ChannelUses).counted(name, scope, subscription)) {
             const { position } = subscription;
             const [generation, index] = position[message.from]!;
             const forgotten = known.filter((sender) => !Object.hasOwn(position, sender));
             known = Object.keys(position);
-            yield { ...message, generation, index, forgotten: forgotten.length > 0 ? forgotten : undefined };
+            const starts = isFirst ? JSON.stringify(position) : undefined;
+            isFirst = false;
+            yield { ...message, generation, index, forgotten: forgotten.length > 0 ? forgotten : undefined, starts };
           }
         })();
       },

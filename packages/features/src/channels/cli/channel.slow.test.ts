@@ -211,6 +211,21 @@ describe("listen", () => {
     );
   });
 
+  test("-position: a new file excludes the messages from before the subscription", async () => {
+    const path = join(folder, "starts");
+    await using stand = await CliStand.open([{ name: "n1" }, { name: "n2" }]);
+    const [near, far] = stand.pool.world.nodes.map((node) => node.channel("x"));
+    await stand.pool.world.until(far!.publish("before"));
+    await stand.pool.world.advance("2s");
+    const running = stand.run(["channel", "listen", "x", `-position=${path}`]);
+    await expect.poll(() => stand.pool.subscribed.length).toBe(1);
+    await stand.pool.world.advance("1s");
+    await stand.pool.world.until(near!.publish("after"));
+    await expect.poll(() => Object.keys(JSON.parse(readFileSync(path, "utf8")))).toEqual(["", "n2", "n1"]);
+    process.emit("SIGINT");
+    await running;
+  });
+
   test("the agent ends", async () => {
     const running = stand.run(["channel", "listen", "x"]);
     await subscribed();

@@ -23,17 +23,18 @@ export async function run(call: Call): Promise<number> {
     using interruption = new Interruption();
     const { signal } = interruption;
     let started = false;
-    await file?.begin();
+    const isNew = await file?.begin();
     const members = async () => (await client.members()).map((member) => member.name);
     const removed = await file?.shorten(MAX_SENT_VALUE_BYTES, members);
     if (removed) io.err(`${path} has too many senders: dropped the ${removed} least recently active\n`);
     try {
-      const position = file?.position && JSON.stringify(file.position);
+      const position = file && !isNew ? JSON.stringify(file.position) : undefined;
       const messages = await client.of(CHANNEL_OPERATIONS).listen({ name, position, scope }, { signal });
       started = true;
       for await (const message of messages) {
         if (format === "json") io.out(jsonLine(jsonMessage(message)));
         else show(io, message);
+        if (message.starts) file?.add(JSON.parse(message.starts));
         await file?.save(message.from, [message.generation, message.index, message.seq], message.forgotten);
       }
     } catch (error) {

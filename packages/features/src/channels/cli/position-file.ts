@@ -34,9 +34,16 @@ export class PositionFile {
     return Object.fromEntries(this.#senders);
   }
 
-  /** Notes in a new file when the subscription begins. A later one then receives everything since. */
-  async begin(): Promise<void> {
-    if (this.#senders.size === 0) await this.save(BEGIN, [Date.now(), 0, 0]);
+  /** Notes in a new file when the subscription begins. A later one then receives everything since. Resolves to whether it is new. */
+  async begin(): Promise<boolean> {
+    const isNew = this.#senders.size === 0;
+    if (isNew) await this.save(BEGIN, [Date.now(), 0, 0]);
+    return isNew;
+  }
+
+  /** Takes the entries of a position. The next `save` stores them. */
+  add(position: SavedPosition): void {
+    for (const [sender, entry] of Object.entries(position)) this.#senders.set(sender, entry);
   }
 
   /**

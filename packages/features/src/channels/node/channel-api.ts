@@ -44,7 +44,8 @@ export interface SubscribeOptions {
   readonly self?: boolean;
   /**
    * Called as soon as this subscription is known to have lost messages of a sender, also if no further message arrives. The field
-   * `missed` of that sender's next message counts the same messages.
+   * `missed` of that sender's next message counts the same messages. Also called when a member or zone returns after more than
+   * `channels.maxAgeMs`: `missed` is 1 if the count is unknown.
    */
   readonly onMissed?: (loss: { readonly from: string; readonly missed: number }) => void;
   /** Ends the subscription. */

@@ -159,7 +159,7 @@ test("a subscription is ready when the machine says so, and continues where it e
     ["c", 0, new Map([["a", { generation: 7, index: 8, seq: 9 }]]), 501],
     ["d", 0, new Map(), 0],
   ]);
-  calls.onEvent({ type: "channel-ready", channel: "c" });
+  calls.onEvent({ type: "channel-ready", channel: "c", starts: new Map() });
   await subscribed[0];
   await calls.unsubscribe("d");
   await expect(subscribed[1]).rejects.toMatchObject({ code: "ABORTED" });
@@ -181,7 +181,7 @@ test("what the bridges of the zone refuse rejects, and messages that wait for sp
   calls.drained();
   await refused;
   expect([settled, machine.sent.length]).toEqual([[`c1 ${channelRefusal}`], 3]);
-  calls.onEvent({ type: "channel-ready", channel: "d" });
+  calls.onEvent({ type: "channel-ready", channel: "d", starts: new Map() });
   await ready;
 });
 

@@ -8,7 +8,13 @@ import { tracingChannel } from "node:diagnostics_channel";
 import { onAbort, type StopListening } from "@hearsay/node/api/on-abort";
 import type { TurnBudget } from "@hearsay/node/time/turn-budget";
 import { decodeValue } from "../../state/node/value-codec.ts";
-import type { ChannelNotice, MissedMessages, ReceivedMessage } from "../protocol/model/types.ts";
+import {
+  anySenderOf,
+  type ChannelNotice,
+  type ChannelPosition,
+  type MissedMessages,
+  type ReceivedMessage,
+} from "../protocol/model/types.ts";
 import { isSameProcess } from "../protocol/peers/messages.ts";
 import type { BacklogEntry } from "../protocol/resume/backlog.ts";
 import {
@@ -34,15 +40,19 @@ const EXEMPT_SHARE = 1 / 2;
 /** A place among the messages of one sender. It is updated in place, and holds no reference to a message and its value. */
 interface Place {
   generation: number;
+  index: number;
   /** See `ReceivedMessage.ordinal`. Undefined for a saved position, whose numbers belong to another run. */
   ordinal: number | undefined;
   seq: number;
 }
 
+type Numbered = Pick<Place, "generation" | "seq">;
+
 function moveTo(places: Map<string, Place>, from: string, place: Place | undefined, to: Readonly<Place>): void {
-  if (!place) places.set(from, { generation: to.generation, ordinal: to.ordinal, seq: to.seq });
+  if (!place) places.set(from, { generation: to.generation, index: to.index, ordinal: to.ordinal, seq: to.seq });
   else {
     place.generation = to.generation;
+    place.index = to.index;
     place.ordinal = to.ordinal;
     place.seq = to.seq;
   }
@@ -87,6 +97,8 @@ export class ChannelLog {
   #hasBackpressure = false;
   /** By sender: the latest message. */
   readonly #latest = new Map<string, Place>();
+  /** By sender: the last message before the node's subscription. */
+  #starts: Map<string, Omit<Place, "ordinal">> | undefined;
   readonly #readers = new Set<LogReader>();
   readonly #onUnused: () => void;
 
@@ -146,14 +158,19 @@ export class ChannelLog {
   }
 
   onNotice(notice: ChannelNotice): void {
+    if (notice.type === "channel-ready") this.#starts = new Map(notice.starts);
     for (const reader of this.#readers)
       if (notice.type === "channel-missed") reader.onLoss(notice);
+      else if (notice.type === "channel-presumed") reader.onPresumedLoss(notice.from);
+      else if (notice.type === "channel-ready") reader.beginAfter(notice.starts);
       else void reader.fetchBacklog();
   }
 
   push(message: LogEntry): void {
-    if (message.type === "channel-forgotten") this.#latest.delete(message.from);
-    else moveTo(this.#latest, message.from, this.#latest.get(message.from), message);
+    if (message.type === "channel-forgotten") {
+      this.#latest.delete(message.from);
+      this.#starts?.delete(message.from);
+    } else moveTo(this.#latest, message.from, this.#latest.get(message.from), message);
     // A burst that no subscription reads must not push out the messages of other senders.
     let isRead = this.#readers.size === 0;
     for (const { ignored } of this.#readers) isRead ||= ignored !== message.from;
@@ -209,6 +226,8 @@ export class ChannelLog {
       if (this.#readers.size === 0) this.#onUnused();
     });
     if (from.saved) reader.unreadBytes = this.#bytes;
+    reader.beginAfter(this.#latest);
+    if (this.#starts) reader.beginAfter(this.#starts);
     this.usesPositions ||= from.saved !== undefined;
     this.#readers.add(reader);
     this.#readUpTo = Math.min(this.#readUpTo, reader.place);
@@ -243,6 +262,9 @@ class LogReader implements ChannelSubscription {
   readonly #places: Map<string, Place>;
   /** By sender: messages that were reported as lost, and that the next `missed` includes. */
   #reported: Map<string, number> | undefined;
+  /** By sender with a presumed loss: the place in the log from which its next message reports that loss. */
+  #presumed: Map<string, number> | undefined;
+  readonly #isResumed: boolean;
   /** Messages that are read before the log, the next one last. */
   #backlog: ReceivedMessage[] = [];
   #collect: ((start: SavedPosition) => Promise<BacklogEntry[]>) | undefined;
@@ -275,10 +297,11 @@ class LogReader implements ChannelSubscription {
     this.#traced = traced;
     this.#onMissed = onMissed;
     this.#position = new Map(Object.entries({ [BEGIN]: [begin, 0, 0], ...saved }));
+    this.#isResumed = saved !== undefined;
     this.#place = saved ? log.start : log.end;
     this.#waitedAt = this.#place;
-    const places = Object.entries(saved ?? {}).map(([from, [generation, , seq]]) => {
-      return [from, { generation, ordinal: undefined, seq }] as const;
+    const places = Object.entries(saved ?? {}).map(([from, [generation, index, seq]]) => {
+      return [from, { generation, index, ordinal: undefined, seq }] as const;
     });
     this.#places = new Map<string, Place>(
       saved ? places : [...log.latest].map(([from, place]) => [from, { ...place }]),
@@ -295,6 +318,13 @@ class LogReader implements ChannelSubscription {
   get position(): SavedPosition {
     this.#log.usesPositions = true;
     return Object.fromEntries(this.#position);
+  }
+
+  /** Enters the messages before a new subscription into its position, so that a resumed one does not receive them. */
+  beginAfter(starts: ChannelPosition): void {
+    if (this.#isResumed) return;
+    for (const [from, { generation, index, seq }] of starts)
+      if (!this.#position.has(from)) this.#position.set(from, [generation, index, seq]);
   }
 
   readonly close = (): void => this.end();
@@ -368,6 +398,31 @@ class LogReader implements ChannelSubscription {
     this.#reportAhead(from, Math.min(missed, unreported), "not-kept");
   }
 
+  onPresumedLoss(from: string): void {
+    this.#presumed = (this.#presumed ?? new Map()).set(from, this.#log.end);
+    this.#reportAhead(from, 1, "not-kept");
+  }
+
+  /** The least `missed` of the message that is being read: after a presumed loss, all that `onMissed` has reported of its sender or zone. */
+  #takePresumed(from: string): number {
+    const reported = this.#reported!;
+    const names = [anySenderOf(from), from].filter((name) => this.#place > (this.#presumed!.get(name) ?? this.#place));
+    if (names.length === 0) return 0;
+    for (const name of names) {
+      this.#presumed!.delete(name);
+      if (name === from) continue;
+      reported.set(from, (reported.get(from) ?? 0) + reported.get(name)!);
+      reported.delete(name);
+    }
+    if (this.#presumed!.size === 0) this.#presumed = undefined;
+    return reported.get(from) ?? 0;
+  }
+
+  /** A sender is long gone. A presumed loss stays, because the sender may be a member that has not published yet. */
+  #forgetReported(from: string): void {
+    if (!this.#presumed?.has(from)) this.#reported?.delete(from);
+  }
+
   /** Reports lost messages before the reader comes to the gap. */
   #reportAhead(from: string, missed: number, cause: Cause): void {
     if (missed <= 0) return;
@@ -423,7 +478,7 @@ class LogReader implements ChannelSubscription {
   lose(entry: LogEntry): void {
     const { from } = entry;
     this.unreadBytes -= bytesOf(entry);
-    if (entry.type === "channel-forgotten") this.#reported?.delete(from);
+    if (entry.type === "channel-forgotten") this.#forgetReported(from);
     else if (from !== this.ignored && !isKnown(entry, this.#places.get(from))) {
       this.#reportAhead(from, entry.missed - (entry.told ?? 0), "not-kept");
       this.#reportAhead(from, 1, "slow-reader");
@@ -472,7 +527,7 @@ class LogReader implements ChannelSubscription {
       if (message.type === "channel-forgotten") {
         this.#places.delete(message.from);
         this.#position.delete(message.from);
-        this.#reported?.delete(message.from);
+        this.#forgetReported(message.from);
         this.#lostBefore?.delete(message.from);
         continue;
       }
@@ -496,6 +551,7 @@ class LogReader implements ChannelSubscription {
         else if (this.#hasJoined) missed = notKept = Math.max(message.missed, last ? seq - 1 : 0, lost);
         else missed += lost;
       }
+      if (this.#presumed) missed = Math.max(missed, this.#takePresumed(from));
       if (missed > 0) this.#reportGap(from, missed, notKept);
       return this.#deliver(message, missed, last);
     }
@@ -528,7 +584,7 @@ class LogReader implements ChannelSubscription {
 }
 
 /** Whether a subscription at the place `last` has passed the message. */
-function isKnown({ generation, seq }: Omit<Place, "ordinal">, last: Omit<Place, "ordinal"> | undefined): boolean {
+function isKnown({ generation, seq }: Numbered, last: Numbered | undefined): boolean {
   if (last === undefined) return false;
   return isSameProcess(last.generation, generation) ? seq <= last.seq : generation < last.generation;
 }

@@ -155,7 +155,8 @@ test.each(["stays", "leaves", "crashes"].flatMap((fate) => [[], [1]].map((read) 
     pool.heal();
     await pool.until(() => node(2).alive().length === (fate === "stays" ? 2 : 1), "5m");
     await pool.advance("10s");
-    expect([near.told, far.told, far.seen, missedOn(node(2))]).toEqual([[], [2], read, 2]);
+    // The near subscriber cannot know what has expired on the other side.
+    expect([near.told, far.told, far.seen, missedOn(node(2))]).toEqual([[1], [2], read, 2]);
     expect(node(2).health().reasons).toContainEqual(expect.objectContaining({ code: "messages-lost" }));
     if (fate !== "stays") return;
     await publish(0, 4);

@@ -97,6 +97,35 @@ test("a new message does not wait for an earlier process whose messages have exp
   expect(value).toMatchObject({ value: "new", missed: 1 });
 });
 
+test.each([
+  { cutMs: 1000, downMs: 100 },
+  { cutMs: 11_000, downMs: 3000 },
+])("a cut of $cutMs ms ends while a bridge restarts: its first process is not skipped", async ({ cutMs, downMs }) => {
+  const nodes = ["eu", "us", "eu", "us"].map((zone) => ({ tags: { zone }, levels: {} }));
+  await using pool = await createTestPool({ nodes });
+  const channel = (i: number) => pool.nodes[i]!.channel("news", { scope: "all" });
+  await pool.advance("12s");
+  const seen: unknown[] = [];
+  const messages = channel(1).subscribe({ onMissed: () => seen.push("missed") });
+  void (async () => {
+    for await (const { value } of messages) seen.push(value);
+  })();
+  await pool.advance("3s");
+  pool.partition([0, 2], [1, 3]);
+  // The crash can reject this call.
+  channel(0)
+    .publish("first")
+    .catch(() => {});
+  await pool.advance(cutMs);
+  pool.crash(0);
+  await pool.advance(downMs);
+  pool.heal();
+  await pool.until((await pool.restart(0)).ready());
+  await pool.until(channel(0).publish("second"));
+  await pool.advance("20s");
+  expect(["first,second", "second,missed"]).toContain(seen.join());
+});
+
 describe.each(variants)("$where", (variant) => {
   const here = test.skipIf(variant.missing);
   const nodes = new Nodes(variant);

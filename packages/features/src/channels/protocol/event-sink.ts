@@ -11,7 +11,7 @@ export function eventSink(events: Fifo<ChannelEvent>, stats: { full: number }): 
     onPublished: (id) => events.push({ type: "channel-published", id }),
     onTimeout: (channel, id, holders, needed) => events.push({ type: "channel-timeout", channel, id, holders, needed }),
     onSpace: (channel) => events.push({ type: "channel-space", channel }),
-    onReady: (channel) => events.push({ type: "channel-ready", channel }),
+    onReady: (channel, starts) => events.push({ type: "channel-ready", channel, starts }),
     onForgotten: (channel, from) => events.push({ type: "channel-forgotten", channel, from }),
     onRefused: (channel, ids) => {
       stats.full += Math.max(1, ids.length);

@@ -85,7 +85,7 @@ export class ZoneLink implements Zones {
     const now = this.#context.others!.now();
     const positions = report.positions.map((position) => {
       const log = this.#senders.find(position.sender, position.generation);
-      return { ...position, droppedMs: log ? droppedMs(log, now) : 0 };
+      return { droppedMs: log ? droppedMs(log, now) : 0, ...position };
     });
     const log = this.#senders.get(to)?.latest;
     const passed = { generation: log?.generation ?? 0, index: log ? this.passed(log, now) : 0 };
