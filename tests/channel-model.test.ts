@@ -10,12 +10,18 @@ interface Case {
   readonly held?: string;
   readonly received: string;
   readonly spansZones?: boolean;
-  /** The processes after whose start the sender's clock was set back. */
-  readonly setBack?: string;
+  readonly beginsAtRetained?: boolean;
 }
 
 /** The values of `missed` that the model accepts for the last received message. */
-function acceptedCounts({ old, owed, held = "", received, spansZones = false, setBack = "" }: Case): number[] {
+function acceptedCounts({
+  old,
+  owed,
+  held = "",
+  received,
+  spansZones = false,
+  beginsAtRetained = false,
+}: Case): number[] {
   const publish = (names: string | undefined, from: number): Publication[] =>
     (names?.split(" ") ?? []).map((name, i) => {
       return { name, process: name[0]!, calledAt: from + i, settledAt: from + i, isResolved: true };
@@ -33,8 +39,7 @@ function acceptedCounts({ old, owed, held = "", received, spansZones = false, se
     const hasHolder = ({ name }: Publication) => held.includes(name);
     const times = { begunAt: 10_000, readyAt: 10_000 };
     const stream = { ...times, isOpen: false, spansZones, retained: 1, publications, deliveries, hasHolder };
-    const precedesClockStep = ({ process }: Publication) => setBack.includes(process);
-    return [...breachesOf({ ...stream, precedesClockStep })].length === 0;
+    return [...breachesOf({ ...stream, beginsAtRetained })].length === 0;
   });
 }
 
@@ -52,6 +57,11 @@ test.each<[string, Case, number[]]>([
     { old: "a1 a2", owed: "a3 a4", received: "a4", spansZones: true },
     [0, 1, 2, 3],
   ],
+  [
+    "a known loss counts at least once between zones",
+    { owed: "a1 a2 a3 b1", held: "a3", received: "a1 b1", spansZones: true },
+    [1, 2],
+  ],
   ["old messages alone are no loss between zones", { old: "a1 a2", owed: "a3", received: "a3", spansZones: true }, [0]],
   [
     "old messages do not add to a later loss between zones",
@@ -61,9 +71,9 @@ test.each<[string, Case, number[]]>([
 ])("%s", (_, history, counts) => expect(acceptedCounts(history)).toEqual(counts));
 
 test.each<[string, Partial<Case>, number[]]>([
-  ["between zones, after its sender's clock was set back", { spansZones: true, setBack: "a" }, [0]],
-  ["not with a right clock", { spansZones: true }, []],
-  ["not in one zone", { setBack: "a" }, []],
+  ["after a position that lacks its sender", { beginsAtRetained: true }, [0]],
+  ["not otherwise", {}, []],
+  ["not between zones either", { spansZones: true }, []],
 ])("an old message may arrive: %s", (_, circumstances, counts) => {
   expect(acceptedCounts({ old: "a1", owed: "b1", received: "a1", ...circumstances })).toEqual(counts);
 });

@@ -25,6 +25,8 @@ export interface Delivery {
   readonly seq: number;
   readonly missed: number;
   readonly restarted: boolean;
+  /** The losses that were presumed so far, each after an absence that outlasts the retention. */
+  readonly presumed?: number;
 }
 
 /** One subscription and one sender. A subscription that resumes from a saved position continues the earlier one. */
@@ -34,15 +36,17 @@ export interface Stream<D extends Delivery = Delivery> {
   readonly readyAt: number;
   /** Whether the subscription is open at the end of the history, when all faults have been over for long enough. */
   readonly isOpen: boolean;
-  /** Between zones, only the losses after a message of the same process have to be counted. */
+  /** Between zones, only the losses after a message of the same process have an exact count. */
   readonly spansZones: boolean;
+  /** Whether `onMissed` has named the sender or its zone. Between zones, that can follow the message after the loss. */
+  readonly isTold?: boolean;
+  /** Whether it has resumed from a position that lacks the sender, and so begins at the first retained message. */
+  readonly beginsAtRetained?: boolean;
   /** The number of the sender's latest messages that members retain. */
   readonly retained: number;
   /** The calls of all processes of the sender, in order. */
   readonly publications: readonly Publication[];
   readonly deliveries: readonly D[];
-  /** Whether the message's process has ended, and the sender's clock was set back since that process started. */
-  precedesClockStep?(message: Publication): boolean;
   /**
    * Whether the message's own process, or a reachable subscriber that has received it, runs at this delivery or else at the end.
    * @param mustReach the message's own process counts only if it is reachable, too
@@ -67,9 +71,7 @@ export interface Breach {
 
 export function* breachesOf<D extends Delivery>(stream: Stream<D>): Iterable<Breach> {
   const { publications, hasHolder } = stream;
-  // Between zones, only the sender's clock orders its processes, so an ended process can pass for a later one.
-  const mayPassForNew = (message: Publication) => stream.spansZones && stream.precedesClockStep?.(message) === true;
-  const isAllowed = (message: Publication) => message.settledAt >= stream.begunAt - EARLY_MS || mayPassForNew(message);
+  const isAllowed = (message: Publication) => message.settledAt >= stream.begunAt - EARLY_MS || stream.beginsAtRetained;
   const isOwed = (message: Publication) => message.isResolved && message.calledAt > stream.readyAt;
   const isRetained = (message: Publication, at: number) =>
     (publications[publications.indexOf(message) + stream.retained]?.calledAt ?? Number.POSITIVE_INFINITY) > at;
@@ -79,7 +81,7 @@ export function* breachesOf<D extends Delivery>(stream: Stream<D>): Iterable<Bre
   let unreported = 0;
 
   for (const delivery of stream.deliveries) {
-    const { of: message, at, seq, missed, restarted } = delivery;
+    const { of: message, at, seq, missed, restarted, presumed = 0 } = delivery;
     const what = `${message?.name ?? "an unknown value"} (seq ${seq}, missed ${missed}) after ${last?.message.name ?? "none"}`;
     const breach = (promise: Breach["promise"], why: string) => ({ promise, at, text: `receives ${what}: ${why}` });
 
@@ -106,11 +108,12 @@ export function* breachesOf<D extends Delivery>(stream: Stream<D>): Iterable<Bre
       one.process === message.process || one.calledAt <= (lastHeld.get(one.process) ?? Number.NEGATIVE_INFINITY);
     const known = lost.slice(last ? 0 : firstKnown ? lost.indexOf(firstKnown) : lost.length).filter(exists);
     const gap = isSameProcess ? seq - last!.seq - 1 : undefined;
-    const least = Math.max(gap ?? 0, isSameProcess || !stream.spansZones ? known.length : 0);
+    const untold = stream.isTold ? 0 : Math.min(1, known.length);
+    const least = Math.max(gap ?? 0, isSameProcess || !stream.spansZones ? known.length : untold);
     const allowed = passed.filter(isAllowed);
     // Between zones, a first count cannot tell where the subscription began among the dropped messages. It needs one real loss.
     const countable = stream.spansZones && !last && allowed.length > 0 ? passed.length : allowed.length;
-    const most = Math.min(gap ?? countable, countable) + unreported;
+    const most = Math.min(gap ?? countable, countable) + unreported + presumed;
     if (missed < least) yield breach("uncounted", `at least ${least} are lost`);
     if (missed > most) yield breach("false missed", `at most ${most} are lost`);
     // A later message can report the losses of an earlier process, when their holder has returned.

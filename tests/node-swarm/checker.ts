@@ -32,8 +32,6 @@ export interface Machine {
   turnMs: number;
   slowUntil: number;
   clockOffsetMs: number;
-  /** The latest time at which its clock was set back. */
-  clockSetBackAt?: number;
   /** The latest time at which the disk was full: infinite while it is. */
   fullUntil: number;
   isRetired?: boolean;

@@ -409,7 +409,6 @@ class Run implements Context {
     else if (place === undefined) return;
     else if (fault.do === "stop") this.#stop(machine, place, fault.by, fault.timeoutMs);
     else if (fault.do === "clock") {
-      if (fault.offsetMs < machine.clockOffsetMs) machine.clockSetBackAt = pool.now();
       this.#setClock(place, machine, fault.offsetMs);
       machine.clockOffsetMs = fault.offsetMs;
     } else if (fault.do === "link") {

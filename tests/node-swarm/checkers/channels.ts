@@ -13,6 +13,7 @@ import {
 } from "../checker.ts";
 import { type Call, has, type Scope } from "../history.ts";
 import { brokenInvariants, channelsOf } from "./channel-states.ts";
+import { SHORT_RETENTION_MS } from "./memory.ts";
 
 const NEVER = Number.POSITIVE_INFINITY;
 /** After a fault of this length, the members may not meet again within the time limit of `publish`. */
@@ -43,8 +44,8 @@ interface Subscription {
   readonly machine: Machine;
   readonly scope: Scope;
   readonly begunAt: number;
-  /** The error of the machine's clock at `begunAt`. */
-  readonly clockOffsetMs: number;
+  /** The senders that a position has lacked when the subscription resumed from it. */
+  readonly lacked: Set<Machine>;
   readonly readings: Reading[];
   readyAt: number;
   position?: ChannelSubscription["position"];
@@ -55,8 +56,9 @@ interface Reader {
   readonly process: Process;
   readonly subscription: Subscription;
   readonly stop: AbortController;
-  /** By sender: the sum of the counts of `onMissed`. */
+  /** By sender: the sum of the counts of `onMissed`, and the part of it that may be presumed. */
   readonly told: Map<string, number>;
+  readonly presumed: Map<string, number>;
 }
 
 export class ChannelChecker implements Checker {
@@ -68,6 +70,8 @@ export class ChannelChecker implements Checker {
   readonly #endedAt = new Map<Process, number>();
   readonly #insides = new WeakMap<Process, ReturnType<typeof channelsOf>>();
   #lastStamp = 0;
+  /** When the history last had no fault. */
+  #orderlyAt = 0;
 
   constructor(run: Context) {
     this.#run = run;
@@ -95,6 +99,7 @@ export class ChannelChecker implements Checker {
   }
 
   check(): void {
+    if (this.#run.isOrderly) this.#orderlyAt = this.#run.pool.now();
     for (const process of this.#scopes.includes("zone") ? this.#run.nodes : []) {
       const channels = this.#insides.get(process) ?? channelsOf(process.api);
       this.#insides.set(process, channels);
@@ -122,25 +127,30 @@ export class ChannelChecker implements Checker {
           if (promise === "never delivered") waiting.push(violation);
           else this.#run.report(violation.kind, violation.text);
         }
-    for (const reader of this.#readers) if (reader.subscription.scope === "zone") this.#checkTold(reader);
+    for (const reader of this.#readers) this.#checkTold(reader);
     return waiting;
   }
 
-  /** Whether the history so far has no fault, and retains all its messages. The model tolerates inexact counts between zones. */
+  /** Whether the history so far has no fault, and retains all its messages. */
   get #isLossless(): boolean {
     const { isOrderly, history } = this.#run;
     return isOrderly && history.keptMessages === undefined && !has(history, "measure") && !has(history, "clock");
   }
 
-  /** `onMissed` counts no message twice, no old one, and none that has arrived. */
+  /** Whether a member can have been absent for the retention, after which a subscription presumes a loss. */
+  get #mayPresume(): boolean {
+    const maxAgeMs = has(this.#run.history, "measure") ? SHORT_RETENTION_MS : 600_000;
+    return !this.#run.isOrderly && this.#run.pool.now() - this.#orderlyAt > maxAgeMs / 2;
+  }
+
+  /** `onMissed` counts no message twice, no old one, and none that has arrived. Between zones, it needs a loss, but no exact count. */
   #checkTold(reader: Reader): void {
-    const { scope, begunAt } = reader.subscription;
-    const lost = this.#messages.filter(
-      (one) => one.scope === scope && one.settledAt >= begunAt - EARLY_MS && !one.receivers.has(reader),
-    );
+    const { scope, begunAt, lacked } = reader.subscription;
+    const isAllowed = ({ settledAt, sender }: Message) => settledAt >= begunAt - EARLY_MS || lacked.has(sender.machine);
+    const lost = this.#messages.filter((one) => one.scope === scope && isAllowed(one) && !one.receivers.has(reader));
     for (const [from, told] of reader.told) {
-      const most = lost.filter(({ sender }) => sender.machine.name === from).length;
-      if (told > most)
+      const most = lost.filter(({ sender }) => senderName(sender.machine, scope) === from).length;
+      if (told - (reader.presumed.get(from) ?? 0) > most && (scope === "zone" || most === 0))
         this.#run.report(
           "channels: false missed",
           `${reader.process.name} is told of ${told} messages of ${from}, but lacks ${most}`,
@@ -152,6 +162,7 @@ export class ChannelChecker implements Checker {
     const { history } = this.#run;
     const { machine, scope, begunAt, readyAt, readings } = subscription;
     const isHeard = scope === "all" || sender.spec.zone === machine.spec.zone;
+    const names = [senderName(sender, scope), `*.${sender.spec.zone}`];
     const isForgetful = has(history, "measure");
     const open = this.#readers.filter(isOpen);
     const hasHolder = (publication: Publication, reading?: Reading, mustReach = false) => {
@@ -167,15 +178,15 @@ export class ChannelChecker implements Checker {
       readyAt,
       isOpen: open.some((reader) => reader.subscription === subscription),
       spansZones: scope === "all",
+      isTold: this.#readers.some(
+        (reader) => reader.subscription === subscription && names.some((one) => reader.told.has(one)),
+      ),
+      beginsAtRetained: subscription.lacked.has(sender),
       // A history that measures memory retains messages for seconds only. The messages of `onHealed` are still due.
       retained: isForgetful ? 1 : (history.keptMessages ?? 1024),
       publications: this.#messages.filter((one) => isHeard && one.sender.machine === sender && one.scope === scope),
       deliveries: readings.filter(({ from }) => from === senderName(sender, scope)),
       hasHolder,
-      precedesClockStep: (publication) => {
-        const { ending, startedAt } = (publication as Message).sender;
-        return ending !== undefined && startedAt <= (sender.clockSetBackAt ?? Number.NEGATIVE_INFINITY);
-      },
     };
   }
 
@@ -187,19 +198,20 @@ export class ChannelChecker implements Checker {
 
   #subscribe(process: Process, scope: Scope, resumes: boolean): void {
     const { api, machine, name } = process;
-    const { clockOffsetMs } = machine;
     const earlier = this.#latestReader(machine, scope)?.subscription;
-    // A position holds its begin as a time of the wall clock, so a step of that clock moves the begin.
     const subscription: Subscription =
-      resumes && earlier?.clockOffsetMs === clockOffsetMs
+      resumes && earlier
         ? earlier
-        : { machine, scope, begunAt: this.#stamp(), clockOffsetMs, readings: [], readyAt: NEVER };
-    const reader: Reader = { process, subscription, stop: new AbortController(), told: new Map() };
+        : { machine, scope, begunAt: this.#stamp(), lacked: new Set(), readings: [], readyAt: NEVER };
+    const reader: Reader = { process, subscription, stop: new AbortController(), told: new Map(), presumed: new Map() };
     const { position } = subscription;
+    for (const { machine: sender } of position ? this.#run.started : [])
+      if (!(senderName(sender, scope) in position!)) subscription.lacked.add(sender);
     const messages = api.channel("news", { scope }).subscribe({
       signal: reader.stop.signal,
       onMissed: ({ from, missed }) => {
         reader.told.set(from, (reader.told.get(from) ?? 0) + missed);
+        if (missed === 1 && this.#mayPresume) reader.presumed.set(from, (reader.presumed.get(from) ?? 0) + 1);
         if (scope === "all" && !position && this.#isLossless)
           this.#run.report("channels: loss without a fault", `${name} is told of ${missed} messages of ${from}`);
       },
@@ -211,6 +223,7 @@ export class ChannelChecker implements Checker {
     const ready = messages.ready.then(
       () => {
         subscription.readyAt = Math.min(subscription.readyAt, this.#stamp());
+        if (isOpen(reader)) subscription.position = messages.position;
       },
       (error) => (reader.stop.signal.aborted ? undefined : Promise.reject(error)),
     );
@@ -285,7 +298,8 @@ export class ChannelChecker implements Checker {
     const at = this.#stamp();
     const reachable = this.#readers.filter((other) => isOpen(other) && this.#run.reaches(process, other.process));
     const cutOff = this.#run.started.filter((other) => !this.#run.reaches(process, other));
-    subscription.readings.push({ of: message, from, at, seq, missed, restarted, reachable, cutOff });
+    const presumed = (reader.presumed.get(from) ?? 0) + (reader.presumed.get(`*.${from.split(".")[1]}`) ?? 0);
+    subscription.readings.push({ of: message, from, at, seq, missed, restarted, presumed, reachable, cutOff });
     message?.receivers.set(reader, at);
   }
 

@@ -4,13 +4,15 @@ import { exceededLimits, limitedTables, tableSizes } from "../../table-sizes.ts"
 import type { Checker, Context, Process } from "../checker.ts";
 
 const KEEP_MS = 40_000;
+/** The channels' `maxAgeMs` in such a history. */
+export const SHORT_RETENTION_MS = KEEP_MS / 8;
 /** Settings with which a pool forgets its guests within `FORGET_MS` instead of a day. */
 export const forgetful = {
   config: { reconnectTimeoutMs: KEEP_MS },
   tombstoneTimeoutMs: KEEP_MS,
   state: { tombstoneGraceMs: KEEP_MS, deadListedMs: KEEP_MS / 2, deadKeptMs: KEEP_MS },
   // A sender is forgotten four times this long after its removal from the member list.
-  channels: { maxAgeMs: KEEP_MS / 8 },
+  channels: { maxAgeMs: SHORT_RETENTION_MS },
 } satisfies TestNodeOptions;
 export const FORGET_MS = 90_000;
 
