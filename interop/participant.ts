@@ -3,7 +3,7 @@
  * use it to run the same steps with members of every version.
  */
 
-import type { HearsayNode, StateValue } from "hearsay";
+import type { HearsayNode, JsonValue, StateValue } from "hearsay";
 import { connectClient } from "../packages/agent/test/feature-client.ts";
 import { type Agent, mendedMs } from "./harness.ts";
 
@@ -17,7 +17,7 @@ export interface Participant {
   events(): readonly string[];
   /** Names of the members that acknowledged and answered `load`, sorted; each answers with its own name. */
   queryLoad(): Promise<readonly string[]>;
-  set(key: string, value: StateValue, shared: boolean): Promise<void>;
+  set(key: string, value: JsonValue, shared: boolean): Promise<void>;
   /** The value of a shared key, or of `member`'s own key. */
   get(key: string, member?: string): Promise<StateValue | undefined>;
   add(counter: string, amount: number): Promise<void>;

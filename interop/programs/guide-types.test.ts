@@ -18,7 +18,7 @@ const [nestjs, loggers] = [findFramework("nestjs"), findFramework("loggers")];
 const GIVEN = `
   import type { Logger } from "@nestjs/common";
   import { createNode, type HearsayNode, NodeError } from "hearsay";
-  import { createCache, createTypedCache } from "hearsay/cache";
+  import { createCache } from "hearsay/cache";
   import type winston from "winston";
   interface Order { id: number }
   interface Tags { role: string }
@@ -28,8 +28,7 @@ const GIVEN = `
 
 const DATES_IN_CACHES = `
   const options = { name: "users", maxBytes: 0 };
-  const promised: Date | undefined = (await createCache<User>(node, options).get("1"))?.born;
-  const returned: string | undefined = (await createTypedCache<User>(node, options).get("1"))?.born;
+  const born: Date | undefined = (await createCache<User>(node, options).get("1"))?.born;
 `;
 
 const rows = read("docs/guides/typescript.md").matchAll(/^\| `(.*?)` \| (.*?) \| `(.*?)` \|$/gm);

@@ -56,9 +56,8 @@ export const guides: Readonly<Record<string, TypedForm>> = {
     ],
   },
   cache: {
-    printed: [["users = createCache(node, ", "users = createTypedCache<User>(node, "]],
+    printed: [["users = createCache(node, ", "users = createCache<User>(node, "]],
     ordinary: [
-      ["{ createCache }", "{ createCache, createTypedCache }"],
       ["loadUser(id)", "loadUser(id: string)"],
       ["(id, name)", "(id: string, name: string)"],
     ],

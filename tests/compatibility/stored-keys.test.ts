@@ -9,7 +9,7 @@ test("a state file with its key log", async () => {
   await using pool = await createTestPool({ disk: "memory", nodes: [{ stateFile: "/state", disk }] });
   const node = pool.nodes[0]!;
   expect(node.shared.entries().map(({ key, value }) => [key, value])).toEqual([
-    ["bytes", Uint8Array.of(0, 10, 255)],
+    ["bytes", Buffer.of(0, 10, 255)],
     ["logged", { text: "é" }],
     ["saved", 1],
   ]);

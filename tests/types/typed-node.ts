@@ -12,7 +12,7 @@ import {
   type TypedNode,
 } from "hearsay";
 import { run, schedule } from "hearsay/app";
-import { createCache, createTypedCache } from "hearsay/cache";
+import { createCache, createTypedCache, keyvStore } from "hearsay/cache";
 import { createDashboard } from "hearsay/dashboard";
 import { expressStore, fastifyStore, nestStorage } from "hearsay/rate-limit";
 import { createAdapter } from "hearsay/socket.io";
@@ -34,7 +34,7 @@ interface Order {
   at: Date;
   price?: Money;
 }
-type ReceivedOrder = { id: number; at: string; price?: { cents: number } };
+type ReceivedOrder = { id: number; at: Date; price?: { cents: number } };
 type Tree = Date | Tree[] | { [name: string]: Tree };
 type Any = ReturnType<typeof JSON.parse>;
 
@@ -62,29 +62,25 @@ node.channel("orders").publish(order);
 node.channel("room:1", { scope: "all" }).publish("hello");
 node.channel("images").publish(Buffer.of(1));
 typeOf(first(node.channel("orders")).value).is<ReceivedOrder>(true);
-typeOf(first(node.channel("images").subscribe()).value).is<Uint8Array>(true);
+typeOf(first(node.channel("images").subscribe()).value).is<Buffer>(true);
 channelOf<JsonValue>().publish({ a: [1, null] });
 channelOf<Tree>().publish([{ a: new Date() }]);
 channelOf<RegExpMatchArray | null>().publish("a".match(/a/));
 channelOf<unknown>().publish(order);
 channelOf<{ a: Any; b: unknown[]; c?: Set<1> }>().publish({ a: 1, b: [1] });
 channelOf<{ name: string; message: string; stack?: string }>().publish({ name: "a", message: "b" });
+node.channel("tags").publish({ tags: new Set<string>() });
+channelOf<[bigint, { data: Buffer }, (1 | undefined)[]]>().publish([1n, { data: Buffer.of(1) }, [undefined]]);
 // @ts-expect-error no such channel
 node.channel("order");
 // @ts-expect-error a field is missing
 node.channel("orders").publish({ id: 1 });
-// @ts-expect-error a set
-node.channel("tags").publish({ tags: new Set<string>() });
-// @ts-expect-error a map
-channelOf<ReadonlyMap<1, 1>[]>().publish([new Map()]);
-// @ts-expect-error a bigint
-channelOf<[string, bigint]>().publish(["a", 1n]);
-// @ts-expect-error nested bytes
-channelOf<{ data: Buffer }>().publish({ data: Buffer.of(1) });
+// @ts-expect-error a map of errors
+channelOf<ReadonlyMap<1, Error>[]>().publish([new Map([[1, new Error()]])]);
+// @ts-expect-error a weak set
+channelOf<WeakSet<object>>().publish(new WeakSet());
 // @ts-expect-error no value
 channelOf<string | undefined>().publish(undefined);
-// @ts-expect-error undefined in an array
-channelOf<(1 | undefined)[]>().publish([undefined]);
 // @ts-expect-error a function in a plain object
 channelOf<{ id: 1; run(): void }>().publish({ id: 1, run() {} });
 // @ts-expect-error a function as the only field
@@ -93,16 +89,17 @@ channelOf<{ run(): void }>().publish({ run() {} });
 channelOf<{ error: Error }>().publish({ error: new Error() });
 // @ts-expect-error a promise
 channelOf<Promise<void>>().publish(Promise.resolve());
-// @ts-expect-error a set from toJSON
-channelOf<{ toJSON(): Set<1> }>().publish({ toJSON: () => new Set() });
+// @ts-expect-error a promise from toJSON
+channelOf<{ toJSON(): Promise<1> }>().publish({ toJSON: async () => 1 });
 
-arrivesAs<[Date, 1], [string, 1]>(true);
-arrivesAs<readonly (Date | undefined)[], (string | null)[]>(true);
-arrivesAs<Record<string, Date | null>, { [key: string]: string | null }>(true);
-arrivesAs<{ toJSON(): { at: Date } }, { at: string }>(true);
+arrivesAs<[Date, 1n, Uint8Array, Int16Array], [Date, 1n, Buffer, Int16Array]>(true);
+arrivesAs<readonly (URL | undefined)[], (string | undefined)[]>(true);
+arrivesAs<Record<string, URL | null>, { [key: string]: string | null }>(true);
+arrivesAs<ReadonlyMap<URL, Set<Money>>, Map<string, Set<{ cents: number }>>>(true);
+arrivesAs<{ toJSON(): { at: Date } }, { at: Date }>(true);
 arrivesAs<{ a: Any; b: unknown; c?(): void }, { a: Any; b: unknown }>(true);
 arrivesAs<string & { brand: 1 }, string & { brand: 1 }>(true);
-export const tree: Received<Tree> = [{ a: "1970" }];
+export const tree: Received<Tree> = [{ a: new Date() }];
 
 // Handlers and requests
 node.handle("save", async (value, { from }) => {
@@ -123,22 +120,20 @@ node.handle("clear", async () => {});
 node.handle("safe", () => new Date());
 // @ts-expect-error a wrong reply
 node.handle("status", () => "gone");
-// @ts-expect-error the date arrives as a string
+// @ts-expect-error the price arrives without its methods
 node.handle("save", (value: Order) => value.at);
-// @ts-expect-error the reply would arrive empty
 node.handle("index", () => new Map());
 
-typeOf(await node.request("b", "save", order, { timeoutMs: 1 })).is<string>(true);
+typeOf(await node.request("b", "save", order, { timeoutMs: 1 })).is<Date>(true);
 typeOf(await node.request("b", "status")).is<"up" | "down">(true);
-typeOf(await node.ring().request("key", "scale", { data: new Uint8Array() })).is<Buffer>(true);
+typeOf(await node.ring().request("key", "scale", { data: new Uint8Array() })).is<ArrayBuffer>(true);
 node.request("b", "status", undefined, { timeoutMs: 1 });
 node.request("b", "clear");
 // @ts-expect-error no such handler
 node.request("b", "safe", order);
 // @ts-expect-error the value is missing
 node.request("b", "save");
-// @ts-expect-error a bigint
-node.request("b", "big", 1n);
+typeOf(await node.request("b", "big", 1n)).is<bigint>(true);
 // @ts-expect-error no such handler
 node.ring().request("key", "state");
 // @ts-expect-error a wrong value
@@ -158,18 +153,29 @@ typed<unknown, Handlers>(node).channel<number>("any").publish(1);
 createAdapter(node);
 run(node);
 createCache(node, { name: "a", maxBytes: 1 });
-const cached = createTypedCache<Order>(node, { name: "orders", maxBytes: 1 });
+const cached = createCache<Order>(node, { name: "orders", maxBytes: 1 });
 typeOf(await cached.get("1")).is<ReceivedOrder | undefined>(true);
-typeOf(await cached.fetch("1", async () => ({ id: 1, at: new Date() }))).is<ReceivedOrder>(true);
+typeOf(await cached.fetch("1", async () => order)).is<ReceivedOrder>(true);
 typeOf(await cached.fetch("1", (): Order | undefined => undefined)).is<ReceivedOrder | undefined>(true);
-typeOf(await createCache<Order>(node, { name: "orders", maxBytes: 1 }).get("1")).is<Order | undefined>(true);
-// @ts-expect-error a Set returns as {}
-createTypedCache<Set<string>>(node, { name: "tags", maxBytes: 1 }).set("1", new Set(["a"]));
+cached.set("2", await cached.fetch("1", () => order));
+keyvStore(cached);
+typeOf(createTypedCache<Order>(node, { name: "orders", maxBytes: 1 })).is<typeof cached>(true);
+typeOf(await createCache(node, { name: "a", maxBytes: 1 }).fetch("1", () => new Set([new URL("")]))).is<Set<string>>(
+  true,
+);
 createDashboard(node, { guarded: true });
 schedule(node, "a", { everyMs: 1 }, () => {});
 for (const store of [expressStore, fastifyStore, nestStorage]) store(node);
 
 // Keys and subscriptions
+declare const login: {
+  at: Date;
+  handlers: Map<string, Pick<Order, "id" | "at">>;
+  channels: Set<Pick<Channels, "images">>;
+};
+node.shared.set("login", login);
+// @ts-expect-error an instance
+node.shared.set("orders", new Set([new Money()]));
 typeOf(node.state.of("b").entries<number>()[0].value).is<number>(true);
 typeOf(node.shared.entries<number>("a", { scope: "all" })[0].value).is<number>(true);
 typeOf(first(node.state.watch<number>()).after).is<number | undefined>(true);
@@ -184,6 +190,6 @@ export async function once<T>(channel: Channel<T>) {
   using messages = channel.subscribe({ self: false });
   await messages.next();
 }
-for await (const { value } of [channelOf<1>(), channelOf<Date>()][0].subscribe()) typeOf(value).is<1 | string>(true);
+for await (const { value } of [channelOf<1>(), channelOf<Date>()][0].subscribe()) typeOf(value).is<1 | Date>(true);
 // @ts-expect-error no subscription
 export const double: Channel["subscribe"] = () => 1;

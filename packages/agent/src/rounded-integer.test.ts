@@ -8,6 +8,7 @@ test.each([
   // 2^60 is a double, but comes back with other digits.
   ["1152921504606846976", "1152921504606846976 would become 1152921504606847000"],
   ["9".repeat(400), `${"9".repeat(40)}… would become Infinity`],
+  ["[-1e999]", "-1e999 would become -Infinity"],
 ])("%s is refused", (json, words) => {
   expect(roundedInteger(json)).toBe(`the integer ${words}; send it as a string`);
 });

@@ -5,12 +5,14 @@ const TOKENS = /"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.eE+-]*/g;
 
 /**
  * Returns a sentence about the first integer that would come back with other digits, or undefined. A number with a fraction or an
- * exponent counts as a double. Every text that `JSON.stringify` writes passes.
+ * exponent counts as a double, unless it exceeds their range. Every text that `JSON.stringify` writes passes.
  * @param json valid JSON
  */
 export function roundedInteger(json: string): string | undefined {
   for (const [token] of json.matchAll(TOKENS)) {
-    if (!/^-?\d{16,}$/.test(token) || String(Number(token)) === token) continue;
+    if (token[0] === '"') continue;
+    const isRounded = /^-?\d{16,}$/.test(token) && String(Number(token)) !== token;
+    if (!isRounded && Number.isFinite(Number(token))) continue;
     const shown = token.length > 40 ? `${token.slice(0, 40)}…` : token;
     return `the integer ${shown} would become ${Number(token)}; send it as a string`;
   }

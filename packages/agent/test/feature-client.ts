@@ -6,7 +6,7 @@ import { CHANNEL_OPERATIONS } from "../../features/src/channels/operations.ts";
 import { COUNTER_OPERATIONS } from "../../features/src/counters/operations.ts";
 import { allEntries } from "../../features/src/state/cli/list.ts";
 import type { StateChoice } from "../../features/src/state/cli/place.ts";
-import type { StateValue } from "../../features/src/state/node/state-api.ts";
+import type { JsonValue } from "../../features/src/state/node/state-api.ts";
 import { STATE_OPERATIONS } from "../../features/src/state/operations.ts";
 import { AGGREGATE_OPERATIONS } from "../../fleet/src/aggregates/operations.ts";
 import { readContent, sendFile } from "../../fleet/src/files/cli/transfer.ts";
@@ -30,7 +30,7 @@ export async function connectClient(options: RpcClientOptions) {
   return Object.assign(client, {
     state: {
       get: (key: string, choice?: Choice) => state.get({ ...choice, key }),
-      set: (key: string, value: StateValue, given: Choice & { ttl?: number } = {}) =>
+      set: (key: string, value: JsonValue | Uint8Array, given: Choice & { ttl?: number } = {}) =>
         state.set({ ...given, key, value, ttlMs: given.ttl }),
       delete: (key: string, choice?: Choice) => state.delete({ ...choice, key }),
       async *list(choice: Choice = {}) {
@@ -51,7 +51,7 @@ export async function connectClient(options: RpcClientOptions) {
       list: async () => (await aggregates.list()).aggregates,
     },
     channels: {
-      publish: (name: string, value: StateValue, scoped?: Scoped) => channels.publish({ name, value, ...scoped }),
+      publish: (name: string, value: JsonValue | Uint8Array, scoped?: Scoped) => channels.publish({ name, value, ...scoped }),
       listen: (name: string, position?: SavedPosition, scoped?: Scoped) =>
         channels.listen({ name, position: position && JSON.stringify(position), ...scoped }),
     },

@@ -31,7 +31,7 @@ export async function conventions(node: HearsayNode, raw: Memberlist, load: Load
     console.log(from, mine, theirs, result);
 
   // @ts-expect-error a class is not a plain value
-  await node.state.set("when", new Date());
+  await node.state.set("when", new URL("file:///"));
   // @ts-expect-error a function inside a value is not one either
   await node.state.set("load", { cpu: () => 1 });
   // @ts-expect-error no such event

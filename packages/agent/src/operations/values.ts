@@ -1,7 +1,9 @@
 /**
  * The shapes of a value that a user stores or sends: anything that JSON can hold, or bytes. The RPC has the fields `Json`, with the text of
- * a JSON document, and `Bytes`. HTTP has `value` and `valueBase64`.
+ * a JSON document, and `Bytes`. HTTP has `value` and `valueBase64`. A value that a program has written, such as a `Date`, is answered in its
+ * JSON form.
  */
+import { jsonFormOf } from "@hearsay/node/values/encode";
 import { roundedInteger } from "../rounded-integer.ts";
 import { Refusal } from "./refusal.ts";
 import * as s from "./shape.ts";
@@ -36,7 +38,7 @@ function toHttp(value: Value): HttpFields {
 const jsonField = { ...s.text("The value: anything that JSON can hold."), type: { kind: "any" } } as s.Shape<Json>;
 const base64Field: s.Shape<string> = { ...s.text("Instead of `value`: bytes, in base64."), type: { kind: "base64" } };
 
-const http = s.parts({ value: s.optional(jsonField), valueBase64: s.optional(base64Field) }, fromHttp, toHttp);
+const httpFields = { value: s.optional(jsonField), valueBase64: s.optional(base64Field) };
 
 // ---- RPC
 
@@ -90,17 +92,27 @@ function limitedToRpc(value: Value): RpcFields {
 
 // ---- shapes
 
+const answered = (value: unknown) => (value instanceof Uint8Array ? value : (jsonFormOf(value) as Json));
+
+const http = s.parts(httpFields, fromHttp, (value: unknown) => toHttp(answered(value)));
+
 /** A value in an answer. */
-export const value: s.Compound<Value> = { rpc: s.parts(rpcFields, fromRpc, toRpc), http };
+export const value: s.Compound<Value, unknown> = {
+  rpc: s.parts(rpcFields, fromRpc, (value: unknown) => toRpc(answered(value))),
+  http,
+};
 
 /** A value in a request. The client refuses one that no request can hold, and the agent an integer that it would round. */
-export const sentValue: s.Compound<Value> = { rpc: s.parts(rpcFields, exactFromRpc, limitedToRpc), http };
+export const sentValue: s.Compound<Value> = {
+  rpc: s.parts(rpcFields, exactFromRpc, limitedToRpc),
+  http: s.parts(httpFields, fromHttp, toHttp),
+};
 
 /**
  * A value that may be missing.
  * @param prefix Precedes `Json` and `Bytes` in the names of the RPC's fields, so that one message can have two values.
  */
-export function optionalValue(prefix = ""): s.Compound<Value | undefined> {
+export function optionalValue(prefix = ""): s.Compound<Value | undefined, unknown> {
   const jsonName = `${prefix}Json`;
   const bytesName = `${prefix}Bytes`;
   return {
@@ -108,7 +120,7 @@ export function optionalValue(prefix = ""): s.Compound<Value | undefined> {
       fields: { [jsonName]: rpcFields.Json, [bytesName]: rpcFields.Bytes },
       join: (fields) => optionalFromRpc({ Json: fields[jsonName], Bytes: fields[bytesName] } as RpcFields),
       split(value) {
-        const fields = toRpc(value);
+        const fields = toRpc(answered(value));
         return { [jsonName]: fields.Json, [bytesName]: fields.Bytes };
       },
     },

@@ -38,13 +38,13 @@ export type CacheLoad<V> = (key: string, context: { readonly signal: AbortSignal
  */
 export interface Cache<V = unknown> {
   /** A copy of the value. Undefined for a miss, also if the key's owner is silent. */
-  get(key: string): Promise<V | undefined>;
+  get(key: string): Promise<Received<V> | undefined>;
   /**
    * Stores a copy of the value at the key's owner. `undefined` deletes the key. So does a call that had to wait, if the key may have
    * changed meanwhile.
    * @throws NodeError BAD_VALUE, VALUE_TOO_LARGE. TIMED_OUT: the write may have happened, and continues as a `delete`
    */
-  set(key: string, value: V, options?: CacheSetOptions): Promise<void>;
+  set(key: string, value: V | Sendable<V>, options?: CacheSetOptions): Promise<void>;
   /**
    * Resolves to whether the owner had a value.
    * @throws NodeError TIMED_OUT: the value may still be there, and the node keeps trying
@@ -57,21 +57,14 @@ export interface Cache<V = unknown> {
   clear(): Promise<void>;
   /**
    * The cached value, or else a copy of the result of `load`, which is stored. For concurrent misses in the pool, one caller loads.
-   * @throws NodeError ABORTED, BAD_VALUE, and the error of `load`
+   * @throws NodeError ABORTED, BAD_VALUE, VALUE_TOO_LARGE (over 64 MiB), and the error of `load`
    */
-  fetch<T extends V | undefined = V>(key: string, load: CacheLoad<T>, options?: CacheFetchOptions): Promise<T>;
-}
-
-/** A `Cache` with exact types: a `Date` returns as a string, and a value with a `Set` or a `Map` does not compile. */
-export interface TypedCache<V> extends Pick<Cache, "delete" | "clear"> {
-  /** As `Cache.get`. */
-  get(key: string): Promise<Received<V> | undefined>;
-  /** As `Cache.set`. */
-  set(key: string, value: Sendable<V>, options?: CacheSetOptions): Promise<void>;
-  /** As `Cache.fetch`. */
-  fetch<const T extends Sendable<V> | undefined>(
+  fetch<T extends V | Sendable<V> | undefined = V>(
     key: string,
     load: CacheLoad<T>,
     options?: CacheFetchOptions,
-  ): Promise<Received<V> | Extract<T, undefined>>;
+  ): Promise<Received<T>>;
 }
+
+/** @deprecated Use `Cache`. */
+export type TypedCache<V> = Cache<V>;

@@ -120,7 +120,7 @@ test("wrong arguments and calls on a closed node are refused", async () => {
     cache.fetch("k", 1 as never),
   ];
   expect(await all(wrong.map(codeOf))).toEqual(wrong.map(() => "BAD_OPTION"));
-  expect(await codeOf(cache.set("k", 1n))).toBe("BAD_VALUE");
+  expect(await codeOf(cache.set("k", Promise.resolve(1)))).toBe("BAD_VALUE");
   expect(await codeOf(cache.set("k", Buffer.alloc(2 ** 21)))).toBe("VALUE_TOO_LARGE");
   const pending = codeOf(cache.set(keyAt(1), 1));
   pool.crash(0);
@@ -129,21 +129,17 @@ test("wrong arguments and calls on a closed node are refused", async () => {
   expect(await all(late.map(codeOf))).toEqual(late.map(() => "CLOSED"));
 });
 
-test("a ttl can be a text for Keyv, and refused arguments and collections warn once", async () => {
+test("a ttl can be a text for Keyv, and refused arguments warn once", async () => {
   const { pool, caches, all, read } = await setUp({ nodes: 1 });
   const warn = vi.spyOn(process, "emitWarning").mockImplementation(() => {});
   onTestFinished(() => warn.mockRestore());
   const store = keyvStore(caches[0]);
-  await all([store.set("k", 1, "1000"), caches[0].set("plain", { empty: {}, at: new Date() })]);
+  await all([store.set("k", 1, "1000")]);
   expect([await read(0, ["k"]), warn.mock.calls]).toEqual([[1], []]);
   await pool.advance(1000);
   expect(await read(0, ["k"])).toEqual([undefined]);
   expect(await all(["1m", "2m"].map((ttl) => codeOf(store.set("k", 1, ttl))))).toEqual(["BAD_OPTION", "BAD_OPTION"]);
-  await all([caches[0].set("a", [{ roles: new Set([1]) }]), caches[0].fetch("b", () => new Map())]);
-  await all([caches[0].set("c", Promise.resolve(1))]);
   expect(warn.mock.calls.map(([text]) => text)).toEqual([
     expect.stringContaining('ttl must be at least 1 ms, or undefined for no expiry, received "1m"'),
-    expect.stringContaining("a Set or a Map"),
-    expect.stringContaining("await the value"),
   ]);
 });

@@ -5,7 +5,7 @@ import { type MetricSpec, readMetrics } from "@hearsay/node/metrics/metric-table
 import { checkNames } from "@hearsay/node/options/option-checks";
 import { NodeRing, type RingHost } from "../../ring/node/node-ring.ts";
 import type { RingApi } from "../../ring/node/ring-api.ts";
-import type { Cache, CacheOptions, TypedCache } from "./cache-api.ts";
+import type { Cache, CacheOptions } from "./cache-api.ts";
 import { NodeCache } from "./node-cache.ts";
 
 const MAX_NAME_LENGTH = 128;
@@ -67,10 +67,5 @@ export function createCache<V = unknown>(node: RingApi, options: CacheOptions): 
   return cache as Cache as Cache<V>;
 }
 
-/**
- * `createCache` with the types in which values return.
- * @throws NodeError BAD_OPTION, TAGS_TOO_LARGE, UNSUPPORTED, LEFT, CLOSED
- */
-export function createTypedCache<V>(node: RingApi, options: CacheOptions): TypedCache<V> {
-  return createCache(node, options) as TypedCache<V>;
-}
+/** @deprecated Use `createCache`, which has the same types. */
+export const createTypedCache = createCache;

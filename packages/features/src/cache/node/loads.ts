@@ -9,6 +9,7 @@ import { READ_MS } from "./lane.ts";
 import { MAX_VALUE_BYTES, type Operation, valueOfItem, WRITE_MS } from "./messages.ts";
 import type { Router } from "./router.ts";
 import { LEASE_MS } from "./table.ts";
+import { textOf } from "./values.ts";
 
 /** Longest wait for a hand-over. It exceeds the wait of `get`, because a load without a lease is not stored. */
 const CLAIM_MS = 2000;
@@ -18,13 +19,14 @@ const RENEW_MS = 400;
 const MAX_LOAD_MS = 60_000;
 /** Most loads of other callers that a call waits for in vain. */
 const MAX_WAITS = 2;
+/** Largest result of a load. A result that is too large to be stored is still copied for its callers, which blocks the event loop. */
+const MAX_LOADED_BYTES = 64 * 1024 * 1024;
 
 export interface Fetch {
   readonly key: string;
   readonly load: CacheLoad<unknown>;
   readonly ttl: number;
   readonly signal: AbortSignal | undefined;
-  encode(value: unknown): string | undefined;
   /** Called once, with the outcome of the first lookup. */
   count(isHit: boolean): void;
 }
@@ -113,15 +115,12 @@ export class Loads {
     }
   }
 
-  async #load(
-    { key, load, ttl, encode }: Fetch,
-    lease: number | undefined,
-    signal: AbortSignal,
-  ): Promise<string | undefined> {
+  async #load({ key, load, ttl }: Fetch, lease: number | undefined, signal: AbortSignal): Promise<string | undefined> {
     let kept: string | undefined;
     try {
       throwIfAborted(signal, "fetch");
-      const value = encode(await abortable(Promise.resolve(load(key, { signal })), signal, "fetch"));
+      const loaded = await abortable(Promise.resolve(load(key, { signal })), signal, "fetch");
+      const value = textOf(loaded, MAX_LOADED_BYTES);
       if (value !== undefined && value.length <= MAX_VALUE_BYTES) kept = value;
       return value;
     } catch (error) {

@@ -1,9 +1,8 @@
 /** The public calls of a cache: checks their arguments, and encodes values. */
 
-import { types } from "node:util";
 import type { HealthReason } from "@hearsay/node/api/api";
-import { abortable, NodeError, optionError, show } from "@hearsay/node/api/errors";
-import { warnOnce } from "@hearsay/node/log/process-warning";
+import { abortable, NodeError, optionError } from "@hearsay/node/api/errors";
+import type { Received } from "@hearsay/node/api/json-types";
 import { checkOwnedKey } from "@hearsay/node/options/call-checks";
 import { callOptions, refuseFilter } from "@hearsay/node/options/call-options";
 import { LRUCache } from "lru-cache";
@@ -18,7 +17,7 @@ import { RecentReads } from "./recent-reads.ts";
 import { Router } from "./router.ts";
 import { Shard } from "./shard.ts";
 import { sizeOf } from "./table.ts";
-import { hasCollection, textOf, valueIn } from "./values.ts";
+import { textOf, valueIn } from "./values.ts";
 import { Writes } from "./writes.ts";
 
 /** Longest wait of `setAfterRead` for an owner that has not answered the read: ms. */
@@ -130,7 +129,7 @@ export class NodeCache implements Cache {
     return this.#writes.clear(prefix);
   }
 
-  async fetch<T>(key: string, load: CacheLoad<T>, options?: CacheFetchOptions): Promise<T> {
+  async fetch<T>(key: string, load: CacheLoad<T>, options?: CacheFetchOptions): Promise<Received<T>> {
     const usage = "use cache.fetch(key, () => value, { ttl })";
     const given = callOptions("cache.fetch", options, ["ttl", "ttlMs", "signal"], usage);
     const { signal } = given;
@@ -138,8 +137,8 @@ export class NodeCache implements Cache {
       throw new NodeError("BAD_OPTION", `load must be a function, received type ${typeof load}; ${usage}`, {
         option: "load",
       });
-    const call = { key: checkKey(key), load, ttl: ttlOf(given), signal, encode: this.#encode, count: this.#count };
-    return valueIn(await abortable(this.#loads.fetch(call), signal, "fetch")) as T;
+    const call = { key: checkKey(key), load, ttl: ttlOf(given), signal, count: this.#count };
+    return valueIn(await abortable(this.#loads.fetch(call), signal, "fetch")) as Received<T>;
   }
 
   readonly #count = (isHit: boolean): void => {
@@ -148,25 +147,8 @@ export class NodeCache implements Cache {
     this.#recent.add(outcome, this.#host.node.scheduler.time.now());
   };
 
-  readonly #encode = (value: unknown): string | undefined => {
-    const text = textOf(value);
-    if (types.isPromise(value))
-      warnOnce(
-        "HEARSAY_NOT_CACHED",
-        `a value for the cache ${show(this.name)} is a promise, which is read back as {}; await the value before set()`,
-      );
-    if (typeof value === "object" && text?.includes("{}") && hasCollection(value))
-      warnOnce(
-        "HEARSAY_NOT_CACHED",
-        `a value for the cache ${show(this.name)} contains a Set or a Map, which is read back as {}; use an array or a plain object`,
-      );
-    return text;
-  };
-
   #setOf(key: string, value: unknown, ttl: number): Operation {
-    const text = this.#encode(value);
-    if (text && text.length > MAX_VALUE_BYTES)
-      throw new NodeError("VALUE_TOO_LARGE", `the value must be at most 2 MiB, received ${text.length} bytes`);
+    const text = textOf(value, MAX_VALUE_BYTES);
     return { verb: "set", key: checkKey(key), version: 0, ttl, value: text };
   }
 }

@@ -3,24 +3,20 @@
  * string, as Keyv passes it, is its own form. Any other value is a mark and the bytes of `encodeValue`.
  */
 
-import { types } from "node:util";
+import { tooLarge } from "@hearsay/node/values/encode";
 import { decodeValue, encodeValue } from "../../requests/node/value-codec.ts";
 
 const MARK = "\x01";
 
-/** @throws NodeError BAD_VALUE */
-export function textOf(value: unknown): string | undefined {
-  if (typeof value === "string" && value[0] !== MARK && Buffer.byteLength(value) === value.length) return value;
-  const bytes = encodeValue(value);
-  return bytes.length > 0 ? MARK + bytes.toString("latin1") : undefined;
+/** @throws NodeError BAD_VALUE, VALUE_TOO_LARGE */
+export function textOf(value: unknown, maxBytes: number): string | undefined {
+  const isOwnForm = typeof value === "string" && value[0] !== MARK && Buffer.byteLength(value) === value.length;
+  const text = isOwnForm ? value : MARK + encodeValue(value, maxBytes).toString("latin1");
+  if (text.length > maxBytes) throw tooLarge(maxBytes);
+  // `undefined` has no bytes.
+  return text === MARK ? undefined : text;
 }
 
 export function valueIn(text: string | undefined): unknown {
   return text?.[0] === MARK ? decodeValue(Buffer.from(text.slice(1), "latin1")) : text;
-}
-
-/** Whether a value that `textOf` has accepted contains a `Set` or a `Map`, which JSON turns into `{}`. */
-export function hasCollection(value: unknown): boolean {
-  if (typeof value !== "object" || value === null || ArrayBuffer.isView(value) || "toJSON" in value) return false;
-  return types.isSet(value) || types.isMap(value) || Object.values(value).some(hasCollection);
 }

@@ -53,7 +53,7 @@ describe("publish", () => {
     for (const [flags, content, value] of [
       [[], "é\n", "é\n"],
       [[], "\ufeffa", "\ufeffa"],
-      [[], Uint8Array.of(0, 255), Uint8Array.of(0, 255)],
+      [[], Uint8Array.of(0, 255), Buffer.of(0, 255)],
       [["-json"], '{"a": 1}\n', { a: 1 }],
     ] as const) {
       typed(content);

@@ -7,7 +7,7 @@ import { scopeOf } from "@hearsay/agent/cli/scope";
 import { type Call, UsageError } from "@hearsay/agent/cli/spec";
 import { named } from "@hearsay/agent/cli/value-text";
 import type { Scope } from "@hearsay/node/api/serf-api";
-import type { StateValue } from "../../state/node/state-api.ts";
+import type { JsonValue } from "../../state/node/state-api.ts";
 import { CHANNEL_OPERATIONS } from "../operations.ts";
 
 /** What an agent lacks that refuses the commands for channels. */
@@ -28,7 +28,7 @@ export async function run(call: Call): Promise<number> {
 }
 
 /** Standard input, treated like a typed VALUE. */
-async function readInput(isJson: boolean): Promise<StateValue> {
+async function readInput(isJson: boolean): Promise<JsonValue | Uint8Array> {
   const bytes = await readBytes("-", "255 KiB");
   if (isUtf8(bytes)) return typedValue(new TextDecoder("utf-8", { ignoreBOM: true }).decode(bytes), isJson);
   if (isJson) throw new UsageError("VALUE is not valid JSON: invalid UTF-8");

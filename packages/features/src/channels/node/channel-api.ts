@@ -77,7 +77,7 @@ export interface Channel<T = StateValue, Published = T> extends AsyncIterable<Ch
   readonly name: string;
   /**
    * Publishes a message. Resolves when a subscriber on another member has it, or when there is none. In a burst the call waits
-   * until earlier messages have reached the slowest subscriber. The value is bytes or JSON; `toJSON` is called.
+   * until earlier messages have reached the slowest subscriber. The value is copied.
    * @throws NodeError BAD_VALUE, VALUE_TOO_LARGE (over 4 MiB), CHANNEL_FULL, TIMED_OUT (after 30 s; it may still arrive), ABORTED, LEFT, CLOSED
    */
   publish(value: Published, options?: ChannelPublishOptions): Promise<void>;
@@ -109,11 +109,8 @@ export interface ChannelApi {
   channel<T = StateValue>(name: string, options?: ChannelOptions): Channel<T>;
 }
 
-/** A channel for values of the type `T`. Bytes are allowed only as the whole value. */
-export type TypedChannel<T> = Channel<
-  T extends Uint8Array ? Uint8Array : Received<T>,
-  T extends Uint8Array ? T : Exclude<Sendable<T, never>, void>
->;
+/** A channel for values of the type `T`. */
+export type TypedChannel<T> = Channel<Received<T>, Exclude<Sendable<T>, void>>;
 
 /** `HearsayNode.channel` for a map from names to the types of values. */
 export interface TypedChannels<Types> {

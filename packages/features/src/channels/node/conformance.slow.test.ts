@@ -104,7 +104,7 @@ describe.each(variants)("$where", (variant) => {
     expect(() => a.channel("x").subscribe({ position: "x" as never })).toThrow(/position/);
   });
 
-  here("instances arrive as JSON, and `using` ends a subscription", async () => {
+  here("instances arrive as plain objects, and `using` ends a subscription", async () => {
     const [a, b] = await nodes.pool(["a", "b"]);
     class Order {
       at = new Date(0);
@@ -114,9 +114,9 @@ describe.each(variants)("$where", (variant) => {
     {
       using subscription = b.channel("x").subscribe();
       await subscription.ready;
-      await expect(channel.publish([new Set()])).rejects.toMatchObject({ code: "BAD_VALUE" });
+      await expect(channel.publish([new WeakSet()])).rejects.toMatchObject({ code: "BAD_VALUE" });
       await channel.publish(new Order());
-      expect((await read(subscription, 1))[0]!.value).toStrictEqual({ at: "1970-01-01T00:00:00.000Z" });
+      expect((await read(subscription, 1))[0]!.value).toStrictEqual({ at: new Date(0) });
     }
     await expect.poll(() => channel.subscribers(), { timeout: 10_000 }).toEqual([]);
   });

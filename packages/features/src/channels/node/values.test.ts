@@ -49,16 +49,9 @@ test.each(
 
 test.each(
   Object.entries({
-    "a set": new Set([1]),
-    "a map": new Map([[1, 2]]),
-    "a subclass of Map": new (class extends Map {})(),
-    "a set of another realm": runInNewContext("new Set()"),
-    "a set from toJSON": { toJSON: () => new Set() },
+    "an error from toJSON": { toJSON: () => new Error() },
     "an error": new Error("lost"),
     "a promise": Promise.resolve(),
-    "a bigint": 1n,
-    NaN: Number.NaN,
-    "a nested buffer": [Buffer.of(1)],
     "a function in a plain object": { run() {} },
     "an endless toJSON": endless,
     "a toJSON that throws": { toJSON: () => JSON.parse("{") },
@@ -72,9 +65,4 @@ test("a program can give bigints a toJSON", async () => {
   Object.assign(BigInt.prototype, { toJSON: () => "big" });
   onTestFinished(() => void Reflect.deleteProperty(BigInt.prototype, "toJSON"));
   expect(await delivered({ id: 1n })).toEqual({ id: "big" });
-});
-
-test("keys take only plain data", async () => {
-  for (const value of [new Date(0), new Box(1)])
-    await expect(a.shared.set("x", value as never)).rejects.toMatchObject({ code: "BAD_VALUE" });
 });

@@ -196,7 +196,7 @@ export class NodeRequests {
       const { timeoutMs, signal, headers } = requestOptions("request", options);
       if (typeof to !== "string") throw optionError("member", to, "must be a member name", { hint: REQUEST_USAGE });
       checkHandlerName(name, REQUEST_USAGE);
-      const bytes = encodeLimited(value, this.binary.has(name));
+      const bytes = this.#encode(name, value);
       this.requireOpen();
       throwIfAborted(signal, "the request");
       const number = ++this.#lastCall;
@@ -235,8 +235,14 @@ export class NodeRequests {
     return [...this.#jobs.values()].filter((run) => !this.#isOfFeature(run)).length;
   }
 
-  #isOfFeature({ name }: Run): boolean {
+  #isOfFeature({ name }: Pick<Run, "name">): boolean {
     return name.startsWith(RESERVED_PREFIX) && !this.delegates.has(name);
+  }
+
+  /** The messages of features are plain JSON. */
+  #encode(name: string, value: unknown): Uint8Array {
+    if (this.binary.has(name) && Buffer.isBuffer(value)) return encodeLimited(value, "binary");
+    return encodeLimited(value, this.#isOfFeature({ name }) ? "json" : "instances");
   }
 
   end(): void {
@@ -404,7 +410,7 @@ export class NodeRequests {
 
   async #reply(key: string, reply: unknown, run: Run): Promise<void> {
     try {
-      this.#submit(["answer", key, encodeLimited(await reply, this.binary.has(run.name)), "replied"]);
+      this.#submit(["answer", key, this.#encode(run.name, await reply), "replied"]);
     } catch (error) {
       this.#submit(["answer", key, encodeLimited(describeThrown(error)), "threw"]);
     } finally {

@@ -30,7 +30,7 @@ export interface HandlerRegistration extends Disposable {
   close(): void;
 }
 
-/** The functions of a node for requests. Values are JSON with bytes at any depth, up to 4 MiB. They are copied, and their types are not checked. */
+/** The functions of a node for requests. Values have up to 4 MiB. They are copied, and their types are not checked. */
 export interface RequestApi {
   /**
    * Registers the handler for the requests with this name.
@@ -40,7 +40,7 @@ export interface RequestApi {
    */
   handle<T = unknown>(name: string, handler: RequestHandler<T>): HandlerRegistration;
   /**
-   * Runs a handler of a member, or of this node, at most once. Resolves to its reply. Values are JSON with bytes at any depth, up to 4 MiB.
+   * Runs a handler of a member, or of this node, at most once. Resolves to its reply. Values have up to 4 MiB.
    * [Requests](../../../../../docs/guides/requests.md) explains each error.
    * @throws NodeError UNKNOWN_MEMBER, MEMBER_GONE, OLD_MEMBER, UNREACHABLE, NO_HANDLER, OVERLOADED, BAD_KEY_NAME, BAD_VALUE,
    * VALUE_TOO_LARGE, UNSUPPORTED: the handler has not run

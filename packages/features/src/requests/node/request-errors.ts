@@ -1,6 +1,7 @@
 /** The checks of requests, and the errors of their outcomes. */
 
 import { NodeError, type NodeErrorCode, show } from "@hearsay/node/api/errors";
+import { type Rules, tooLarge } from "@hearsay/node/values/encode";
 import type { Outcome } from "../protocol/requests.ts";
 import { encodeValue } from "./value-codec.ts";
 
@@ -57,8 +58,9 @@ export function checkHandlerName(name: unknown, usage: string): void {
 }
 
 /** @throws NodeError BAD_VALUE, VALUE_TOO_LARGE */
-export function encodeLimited(value: unknown, isBinary = false): Uint8Array {
-  const bytes = isBinary && Buffer.isBuffer(value) ? value : encodeValue(value);
-  if (bytes.length <= MAX_VALUE_BYTES + CODEC_BYTES) return bytes;
-  throw new NodeError("VALUE_TOO_LARGE", `the value must be at most 4 MiB, received ${bytes.length} bytes`);
+export function encodeLimited(value: unknown, rules?: Rules | "binary"): Uint8Array {
+  const maxBytes = MAX_VALUE_BYTES + CODEC_BYTES;
+  if (rules !== "binary") return encodeValue(value, maxBytes, rules);
+  if ((value as Uint8Array).length > maxBytes) throw tooLarge(maxBytes);
+  return value as Uint8Array;
 }

@@ -36,7 +36,7 @@ test("each refusal has its code, and comes at once", async () => {
     ["NO_HANDLER", ["b", "constructor"]],
     ["HANDLER_FAILED", ["b", "cycle"]],
     ["HANDLER_FAILED", ["b", "huge"]],
-    ["BAD_VALUE", ["b", "echo", 1n]],
+    ["BAD_VALUE", ["b", "echo", /a/]],
     ["VALUE_TOO_LARGE", ["b", "echo", Buffer.alloc(5 * MiB)]],
     ["BAD_KEY_NAME", ["b", "é".repeat(128)]],
     ["BAD_OPTION", ["b", "echo", 1, { timeoutMs: 0 }]],

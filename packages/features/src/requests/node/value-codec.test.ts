@@ -2,7 +2,9 @@ import fc from "fast-check";
 import { expect, test } from "vitest";
 import { decodeValue, encodeValue } from "./value-codec.ts";
 
-const copy = (value: unknown) => decodeValue(encodeValue(value));
+const encode = (value: unknown) => encodeValue(value, 1e6, "json");
+/** By the rules of JSON, which Socket.IO and the messages of features follow. */
+const copy = (value: unknown) => decodeValue(encode(value));
 const badValue = expect.objectContaining({ code: "BAD_VALUE" });
 const nested = (depth: number, inner: unknown): unknown => (depth === 0 ? inner : [nested(depth - 1, inner)]);
 
@@ -24,9 +26,15 @@ test("values with bytes at any depth, and strings that look like marks, arrive u
 });
 
 test("plain JSON is its text, and other values follow the rules of JSON.stringify", () => {
-  expect(encodeValue({ a: [1, "\0"] }).toString()).toBe('{"a":[1,"\\u0000"]}');
+  expect(encode({ a: [1, "\0"] }).toString()).toBe('{"a":[1,"\\u0000"]}');
   expect(copy(undefined)).toBeUndefined();
-  const odd = { date: new Date(0), none: undefined, list: [undefined, Number.NaN], boxed: Object("\x001") };
+  const odd = {
+    date: new Date(0),
+    none: undefined,
+    list: [undefined, Number.NaN, -0, () => {}, Symbol()],
+    boxed: Object("\x001"),
+    lossy: [new Set([1]), new Map([[1, 2]]), new Error("a"), { run() {}, [Symbol()]: 1 }],
+  };
   const plain = JSON.parse(JSON.stringify(odd));
   expect(copy(odd)).toEqual(plain);
   expect(copy([odd, Buffer.of(1)])).toEqual([plain, Buffer.of(1)]);
@@ -67,7 +75,7 @@ test("toJSON runs once", () => {
 
 test("all kinds of bytes arrive as Buffers that share no memory with the input", () => {
   const source = Uint8Array.of(1, 2, 3, 4);
-  const encoded = encodeValue([source.buffer, new DataView(source.buffer, 1, 2), { toJSON: () => source.subarray(3) }]);
+  const encoded = encode([source.buffer, new DataView(source.buffer, 1, 2), { toJSON: () => source.subarray(3) }]);
   source.fill(0);
   const decoded = decodeValue(new Uint8Array(encoded.buffer, encoded.byteOffset, encoded.length));
   encoded.fill(0);
@@ -83,8 +91,7 @@ test("a key __proto__ stays an own property", () => {
 test("cycles, deep nesting and BigInt are refused", () => {
   const cycle: Record<string, unknown> = {};
   Object.assign(cycle, { a: cycle, b: cycle });
-  for (const value of [cycle, [Buffer.of(1), cycle], nested(501, 1), 1n])
-    expect(() => encodeValue(value)).toThrow(badValue);
+  for (const value of [cycle, [Buffer.of(1), cycle], nested(501, 1), 1n]) expect(() => encode(value)).toThrow(badValue);
   expect(copy(nested(499, Buffer.of(1)))).toEqual(nested(499, Buffer.of(1)));
 });
 

@@ -151,17 +151,11 @@ const shapes: Record<Control["is"], Record<string, string>> = {
 
 /**
  * Encodes a value as a string with one character for each byte. Such strings are kept for minutes, and a small `Buffer` would keep
- * the whole pool that it is a part of.
+ * the whole pool that it is a part of. The rules are those of Socket.IO's own parser, so clients of all servers get the same value.
  * @throws NodeError BAD_VALUE, VALUE_TOO_LARGE
  */
 export function encode(value: unknown, maxBytes = MAX_VALUE_BYTES): string {
-  const bytes = encodeValue(value);
-  if (bytes.length > maxBytes)
-    throw new NodeError(
-      "VALUE_TOO_LARGE",
-      `the value must be at most ${maxBytes} bytes, received ${bytes.length} bytes`,
-    );
-  return bytes.toString("latin1");
+  return encodeValue(value, maxBytes, "json").toString("latin1");
 }
 
 export function decode(text: string): unknown {

@@ -38,6 +38,14 @@ test("own keys, and those of other members", async () => {
   }
 });
 
+test("a value that JSON lacks is answered in its JSON form", async () => {
+  await using agent = await HttpTest.start();
+  await agent.node.shared.set("row", [new Date(0), new Set([5n]), new Map([[1, Buffer.of(7)]])]);
+  const value = ["1970-01-01T00:00:00.000Z", ["5"], [[1, { type: "Buffer", data: [7] }]]];
+  expect(await agent.ask("GET /v1/shared/row")).toMatchObject({ body: { value } });
+  expect(await agent.ask("GET /v1/shared")).toMatchObject({ body: { entries: [{ value }] } });
+});
+
 test.each(["state", "shared"] as const)("a key in /v1/%s may keep its inner slashes", async (map) => {
   await using agent = await HttpTest.start();
   for (const key of ["a/b/c", "a/", "a//c", "/a"]) {

@@ -58,7 +58,7 @@ describe("set", () => {
 
   test("bytes from a file, as they are", async () => {
     await stand.ok("state", "set", "-file", file("v", Uint8Array.of(0, 255, 10)), "k");
-    expect(stand.node.state.get("k")).toEqual(Uint8Array.of(0, 255, 10));
+    expect(stand.node.state.get("k")).toEqual(Buffer.of(0, 255, 10));
   });
 
   test("with a TTL", async () => {

@@ -40,11 +40,11 @@ describe.each(variants)("$where", (variant) => {
     await a.state.set("load", { cpu: 0.5, jobs: [1, 2] });
     await a.state.set("raw", new Uint8Array([0, 1, 255]));
     expect(a.state.get("load")).toEqual({ cpu: 0.5, jobs: [1, 2] });
-    expect(a.state.of("a").get("raw")).toEqual(new Uint8Array([0, 1, 255]));
+    expect(a.state.of("a").get("raw")).toEqual(Buffer.of(0, 1, 255));
     await until(() => b.state.of("a").entries().length === 2, "the keys");
     expect(b.state.of("a").entries()).toEqual([
       { key: "load", value: { cpu: 0.5, jobs: [1, 2] } },
-      { key: "raw", value: new Uint8Array([0, 1, 255]) },
+      { key: "raw", value: Buffer.of(0, 1, 255) },
     ]);
     expect(
       b.state
@@ -124,7 +124,7 @@ describe.each(variants)("$where", (variant) => {
     bytes[0] = 9;
     (a.state.get("x") as typeof value).list.push(3);
     (a.state.get("y") as Uint8Array)[0] = 7;
-    expect([a.state.get("x"), a.state.get("y")]).toEqual([{ list: [1] }, new Uint8Array([1])]);
+    expect([a.state.get("x"), a.state.get("y")]).toEqual([{ list: [1] }, Buffer.of(1)]);
   });
 
   here("a scan returns the same as the list, and can start after any key", async () => {
@@ -483,7 +483,7 @@ describe.each(variants)("$where", (variant) => {
     expect(await outcome(() => a.state.delete("k", noSignal))).toBe("BAD_OPTION");
     expect(await outcome(() => a.counter("n").add(1, noSignal))).toBe("BAD_OPTION");
     expect(await outcome(async () => a.state.entries(/k/ as unknown as string))).toBe("BAD_OPTION");
-    expect([a.state.get("k"), a.shared.entries()]).toEqual([new Uint8Array(99), []]);
+    expect([a.state.get("k"), a.shared.entries()]).toEqual([Buffer.alloc(99), []]);
     expect(await outcome(async () => a.state.of(undefined as unknown as string))).toBe("BAD_OPTION");
     expect(await outcome(() => a.counter("n").add(0.5))).toBe("BAD_OPTION");
     expect(await outcome(() => a.counter("n").add(2 ** 53))).toBe("BAD_OPTION");

@@ -7,23 +7,39 @@ import type { CallOptions } from "@hearsay/node/api/cancellation";
 import type { Scope } from "@hearsay/node/api/serf-api";
 import type { StateConfig } from "../protocol/config/config.ts";
 
-/** A value that JSON can hold. As in JSON, -0 is read as 0, and properties of an array other than its elements are lost. */
+/** A value that JSON can hold. As in JSON, properties of an array other than its elements are lost. */
 export type JsonValue = null | boolean | number | string | readonly JsonValue[] | { readonly [key: string]: JsonValue };
 
-/** Bytes, or a value that JSON can hold. Bytes are read as bytes. */
-export type StateValue = Uint8Array | JsonValue;
+/** A value that arrives as it was sent. A `Uint8Array` arrives as a `Buffer`. */
+export type StateValue =
+  | null
+  | boolean
+  | number
+  | string
+  | bigint
+  | Date
+  | ArrayBuffer
+  | ArrayBufferView
+  | readonly (StateValue | undefined)[]
+  | ReadonlySet<StateValue>
+  | ReadonlyMap<StateValue, StateValue>
+  | { readonly [key: string]: StateValue };
 
 /**
- * `T` if JSON can hold it, otherwise a type that `T` does not fit. For values typed as an interface: TypeScript does not accept
- * them as `JsonValue`, because interfaces have no index signature.
+ * `T` if a key can hold it, otherwise a type that `T` does not fit. For values typed as an interface: TypeScript does not accept
+ * them as `StateValue`, because interfaces have no index signature.
  */
-export type JsonShape<T> = T extends JsonValue | undefined
+export type JsonShape<T> = T extends StateValue | undefined
   ? T
   : T extends (...args: never[]) => unknown
     ? never
-    : T extends object
-      ? { readonly [K in keyof T]: JsonShape<T[K]> }
-      : never;
+    : T extends ReadonlyMap<infer Key, infer Item>
+      ? ReadonlyMap<JsonShape<Key>, JsonShape<Item>>
+      : T extends ReadonlySet<infer Item>
+        ? ReadonlySet<JsonShape<Item>>
+        : T extends object
+          ? { readonly [K in keyof T]: JsonShape<T[K]> }
+          : never;
 
 /** Options of a write to a key or a counter. */
 export interface SetOptions extends CallOptions {

@@ -1,4 +1,4 @@
-/** Tests that all values that JSON can hold are decoded as they were encoded, and that others are refused. */
+/** Tests the stored form of values, and the refusal of those that a key cannot hold. */
 
 import { runInNewContext } from "node:vm";
 import fc from "fast-check";
@@ -14,7 +14,7 @@ const refusal = (value: unknown): string => {
     const { message } = error as Error;
     expect(message).not.toContain("\n");
     expect(message.length).toBeLessThan(200);
-    return message.split("; only JSON")[0]!;
+    return message.split("; use ")[0]!;
   }
 };
 
@@ -22,7 +22,7 @@ test("JSON values are decoded as they were encoded", () => {
   const values = fc.jsonValue({ maxDepth: 3 });
   fc.assert(
     fc.property(values, (value) => {
-      expect(decodeValue(encodeValue(value))).toEqual(JSON.parse(JSON.stringify(value)));
+      expect(decodeValue(encodeValue(value))).toEqual(value);
     }),
   );
   expect(decodeValue(encodeValue(JSON.parse('{"__proto__":1,"":[]}')))).toEqual(JSON.parse('{"__proto__":1,"":[]}'));
@@ -33,11 +33,12 @@ test("JSON values are decoded as they were encoded", () => {
 test("bytes are decoded as copies of the bytes", () => {
   fc.assert(
     fc.property(fc.uint8Array(), (bytes) => {
-      expect(decodeValue(encodeValue(bytes))).toEqual(bytes);
+      expect(decodeValue(encodeValue(bytes))).toEqual(Buffer.from(bytes));
     }),
   );
   const stored = encodeValue(Buffer.from([1, 2]));
   const read = decodeValue(stored) as Uint8Array;
+  expect(read.buffer.byteLength).toBe(2);
   read[0] = 9;
   expect([...stored]).toEqual([0, 1, 2]);
 });
@@ -46,15 +47,15 @@ test("values of other programs are read as bytes", () => {
   fc.assert(
     fc.property(fc.uint8Array(), (stored) => {
       const value = decodeValue(stored);
-      if (stored[0] === undefined || stored[0] > 1) expect(value).toEqual(stored);
+      if (stored[0] === undefined || stored[0] > 1) expect(value).toEqual(Buffer.from(stored));
     }),
   );
   for (const broken of [[1], [1, 0x7b], [1, 0x22, 0xff, 0x22]]) {
-    expect(decodeValue(Uint8Array.from(broken))).toEqual(Uint8Array.from(broken));
+    expect(decodeValue(Uint8Array.from(broken))).toEqual(Buffer.from(broken));
   }
 });
 
-test("values that JSON cannot hold are refused, with the path of the part", () => {
+test("values that a key cannot hold are refused, with the path of the part", () => {
   const loop: Record<string, unknown> = { a: [] };
   (loop.a as unknown[]).push({ back: loop });
   let deep: unknown = 1;
@@ -62,43 +63,21 @@ test("values that JSON cannot hold are refused, with the path of the part", () =
   class Point {
     x = 1;
   }
-  expect(
-    [
-      undefined,
-      Number.NaN,
-      -Infinity,
-      1n,
-      Symbol("x"),
-      () => 1,
-      new Date(0),
-      new Map(),
-      new Point(),
-      new Float64Array(1),
-    ].map(refusal),
-  ).toEqual([
+  expect([undefined, Symbol("x"), () => 1, new Point(), new Error()].map(refusal)).toEqual([
     "value is undefined",
-    "value is NaN",
-    "value is -Infinity",
-    "value is a bigint",
     "value is a symbol",
     "value is a function",
-    "value is an instance of Date, not a plain object",
-    "value is an instance of Map, not a plain object",
-    "value is an instance of Point, not a plain object",
-    "value is an instance of Float64Array, not a plain object",
+    "value is an instance of Point",
+    "value is an instance of Error",
   ]);
-  expect(refusal({ list: [1, { x: Number.NaN }] })).toBe("value.list[1].x is NaN");
-  const holed = [1];
-  holed[2] = 2;
-  expect(refusal(holed)).toBe("value[1] is undefined");
+  expect(refusal({ first: { a: [1] }, list: [1, { x: /a/ }] })).toBe("value.list[1].x is an instance of RegExp");
   expect(refusal(loop)).toBe("value.a[0].back contains a circular reference");
   expect(refusal(deep)).toMatch(/is nested more than 200 levels deep$/);
   expect(refusal({ [Symbol("s")]: 1 })).toBe("value has a symbol key");
-  expect(refusal({ toJSON: () => 1 })).toBe("value.toJSON is a function");
 });
 
 test("JSON that is nested too deep is read as bytes", () => {
-  const stored = (text: string) => Uint8Array.of(1, ...Buffer.from(text));
+  const stored = (text: string) => Buffer.from(`\x01${text}`);
   const nested = (depth: number, inside = "") => "[".repeat(depth) + inside + "]".repeat(depth);
   // Parsed values would exhaust the stack of a program that converts them to JSON.
   for (const depth of [201, 30_000]) expect(decodeValue(stored(nested(depth)))).toEqual(stored(nested(depth)));
@@ -107,6 +86,14 @@ test("JSON that is nested too deep is read as bytes", () => {
   expect(decodeValue(stored(nested(200)))).toEqual(JSON.parse(nested(200)));
   const flat = `[${"[],".repeat(300)}"\\"]",{}]`;
   expect(decodeValue(stored(flat))).toEqual(JSON.parse(flat));
+});
+
+test("the JSON form of bytes and maps counts towards the depth, so that no accepted value is read as bytes", () => {
+  const nested = (depth: number, inner: unknown): unknown => (depth === 0 ? inner : [nested(depth - 1, inner)]);
+  for (const inner of [Buffer.of(1), new Map([[1, 2]])]) {
+    expect(decodeValue(encodeValue(nested(198, inner)))).toEqual(nested(198, inner));
+    expect(refusal(nested(199, inner))).toMatch(/is nested more than 200 levels deep$/);
+  }
 });
 
 test("properties that are undefined are left out, as in JSON", () => {
@@ -131,9 +118,6 @@ test("each property is read once, so that the stored value is the checked one", 
     },
   };
   expect(decodeValue(encodeValue(value))).toEqual({ once: [1] });
-  const hidden = Object.defineProperty({ a: 1 }, "toJSON", { value: () => "another" });
-  const list = Object.assign([1, 2], { toJSON: () => undefined });
-  expect([hidden, list].map((one) => decodeValue(encodeValue(one)))).toEqual([{ a: 1 }, [1, 2]]);
 });
 
 test("a value whose getter throws is refused in one line, with the cause", () => {
@@ -151,11 +135,11 @@ test("a value whose getter throws is refused in one line, with the cause", () =>
   expect(() => encodeValue(value)).toThrow(expect.objectContaining({ cause }));
   const behind = new Proxy({}, { ownKeys: () => [].at(1)! });
   expect(refusal(behind)).toMatch(/^value cannot be read/);
-  expect(refusal({ "two\nlines": Number.NaN })).toBe("value.two lines is NaN");
+  expect(refusal({ "two\nlines": Symbol() })).toBe("value.two lines is a symbol");
 });
 
 test("bytes of another realm are bytes", () => {
-  expect(decodeValue(encodeValue(runInNewContext("new Uint8Array([1, 2])")))).toEqual(new Uint8Array([1, 2]));
+  expect(decodeValue(encodeValue(runInNewContext("new Uint8Array([1, 2])")))).toEqual(Buffer.of(1, 2));
 });
 
 test("values that are too large are refused without being read completely", () => {

@@ -1,55 +1,67 @@
 /**
- * Encodes and decodes the values of replicated state. The first byte is the type; a value of another program without such a
+ * The stored form of the values of replicated state. The first byte is the type; a value of another program without such a
  * byte is returned as bytes.
  *
  *     0x00   bytes
- *     0x01   JSON in UTF-8
+ *     0x01   the text of `encodeText` in UTF-8
  */
 
 import { types } from "node:util";
-import { type Instances, MAX_DEPTH, plainCopy, tooLarge } from "./plain-copy.ts";
-import type { JsonValue, StateValue } from "./state-api.ts";
+import { NodeError } from "@hearsay/node/api/errors";
+import { decodeText } from "@hearsay/node/values/decode";
+import { encodeText, type Rules, tooLarge } from "@hearsay/node/values/encode";
+import type { StateValue } from "./state-api.ts";
 
-const Kind = { bytes: 0, json: 1 } as const;
+const Type = { bytes: 0, json: 1 } as const;
+/** Deepest nesting of arrays and objects. A deeper one is a mistake, or would exhaust the stack. */
+const MAX_DEPTH = 200;
 
-const encoder = new TextEncoder();
 const decoder = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
 
 /**
  * Encodes a value into new bytes.
- * @param mostBytes largest size as stored
+ * @param maxBytes largest size as stored
  * @param allocate makes the bytes
- * @throws NodeError BAD_VALUE, with the part of the value that JSON cannot hold; VALUE_TOO_LARGE
+ * @throws NodeError BAD_VALUE, VALUE_TOO_LARGE
  */
 export function encodeValue(
   value: unknown,
-  mostBytes = Number.POSITIVE_INFINITY,
+  maxBytes = Number.POSITIVE_INFINITY,
   allocate = (length: number): Uint8Array => new Uint8Array(length),
-  instances: Instances = "refuse",
+  rules: Rules = "data",
 ): Uint8Array {
   // Accepts a Uint8Array of any realm: some test runners have their own class.
   const isBytes = types.isUint8Array(value);
-  const content = isBytes ? value : encoder.encode(JSON.stringify(plainCopy(value, mostBytes, instances)));
-  if (content.length >= mostBytes) throw tooLarge(mostBytes);
+  const content = isBytes ? value : Buffer.from(encodeText(value, { rules, maxBytes, maxDepth: MAX_DEPTH }));
+  if (!isBytes && content.length === 0)
+    throw new NodeError("BAD_VALUE", "value is undefined; use null for an empty value", { option: "value" });
+  if (content.length >= maxBytes) throw tooLarge(maxBytes);
   const stored = allocate(1 + content.length);
-  stored[0] = isBytes ? Kind.bytes : Kind.json;
+  stored[0] = isBytes ? Type.bytes : Type.json;
   stored.set(content, 1);
   return stored;
 }
 
 /** @param stored not changed; the result is a copy */
 export function decodeValue(stored: Uint8Array): StateValue {
-  if (stored[0] === Kind.bytes) return stored.slice(1);
-  if (stored[0] !== Kind.json) return stored.slice();
+  if (stored[0] === Type.bytes) return copyOf(stored.subarray(1));
+  if (stored[0] !== Type.json) return copyOf(stored);
   try {
     const text = decoder.decode(stored.subarray(1));
     // A value that is nested too deep can be parsed, but exhausts the stack when a program converts it to JSON, compares or
     // copies it.
-    if (!isTooDeep(text)) return JSON.parse(text) as JsonValue;
+    if (!isTooDeep(text)) return decodeText(text, MAX_DEPTH) as StateValue;
   } catch {
-    // The first byte matched, but the rest is not JSON.
+    // The first byte matched, but the rest is malformed.
   }
-  return stored.slice();
+  return copyOf(stored);
+}
+
+/** Unlike the result of `Buffer.from`, the copy has an `ArrayBuffer` of its own. */
+function copyOf(bytes: Uint8Array): Buffer {
+  const copy = Buffer.allocUnsafeSlow(bytes.length);
+  copy.set(bytes);
+  return copy;
 }
 
 /** Whether the JSON is nested deeper than `encodeValue` allows. */
