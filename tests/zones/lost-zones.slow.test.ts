@@ -156,15 +156,3 @@ test("a bridge forwards an event that has waited in its sender's zone since befo
   await pool.advance("5s");
   expect([older, newer.flat()]).toEqual([["reboot"], []]);
 });
-
-test("a zone that is renamed member by member does not report its former name as lost", async () => {
-  const levels = { bridges: 0 };
-  const pool = await startZones({ levels });
-  await pool.until(pool.nodes[0]!.leave());
-  const renamed = await pool.add({ tags: { zone: "europe" }, levels });
-  await pool.until(renamed.join([pool.nodes[1]!.address]));
-  await pool.advance("10s");
-  for (const i of [1, 2]) await pool.until(pool.nodes[i]!.leave());
-  await pool.advance("30s");
-  expect(await renamed.zones()).toMatchObject({ zoneCount: 2, lost: [] });
-});

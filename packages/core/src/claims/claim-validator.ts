@@ -34,8 +34,7 @@ export class ClaimValidator {
     if (!hasSaneVersions(message)) return this.#refuse("version-vector", from);
     if (!hasAddress(message)) return this.#refuse("address-length", from);
     if (!this.#allowsIncarnation(message, known, from)) return this.#refuse("incarnation-wrap", from);
-    if (this.refusalOf(message.node, message.meta, known) !== undefined)
-      return this.#refuse("member-unsupported", from);
+    if (this.refusalOf(message.node, message, known) !== undefined) return this.#refuse("member-unsupported", from);
     const claim = message.port === 0 ? { ...message, port: s.options.bindPort ?? s.options.port } : message;
     const isNewAddress = claim.node !== s.name && !(known && isSamePlace(known, claim));
     if (isNewAddress && !s.accepts(addressText(claim.addr), from)) return undefined;
@@ -43,10 +42,12 @@ export class ClaimValidator {
   }
 
   /** See `SwimOptions.refusalOf`. The meta of a listed member has been checked before. */
-  refusalOf(name: string, claimed: Uint8Array | null, known: Member | undefined): string | undefined {
-    const { options, name: self } = this.#s;
-    const meta = claimed ?? emptyBytes;
-    if (name === self || (known && equalBytes(meta, known.meta))) return undefined;
+  refusalOf(name: string, claim: Pick<Alive, "meta" | "addr" | "port">, known: Member | undefined): string | undefined {
+    const { options, self } = this.#s;
+    const meta = claim.meta ?? emptyBytes;
+    if (known && equalBytes(meta, known.meta)) return undefined;
+    // This node must be able to refute the claims of its previous process.
+    if (name === self.name && isSamePlace(self, claim)) return undefined;
     const text = options.refusalOf?.(name, meta);
     if (text !== undefined) this.#latestRefusal = { text, at: this.#s.now };
     return text;

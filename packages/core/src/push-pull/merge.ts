@@ -146,9 +146,10 @@ export class Merger {
     const mismatch = checkVersions(s.members.all(), nodes);
     if (mismatch !== undefined) return { reason: "version-mismatch", text: mismatch };
     if (!join) return undefined;
-    for (const { name, state, meta } of nodes) {
+    for (const node of nodes) {
+      const { name, state } = node;
       if (state === MemberState.dead || state === MemberState.left) continue;
-      const text = this.#claims.validator.refusalOf(name, meta, s.members.get(name));
+      const text = this.#claims.validator.refusalOf(name, node, s.members.get(name));
       if (text !== undefined) return { reason: "member-unsupported", text };
     }
     const text = s.options.acceptMerge?.(nodes);

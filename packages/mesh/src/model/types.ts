@@ -15,6 +15,8 @@ export interface MeshOptions extends Omit<SerfOptions, "extensions"> {
   readonly randomBytes?: (length: number) => Uint8Array;
   /** Whether the node has the entry `start` in its tags until `ExtendedSerf.endStart`. */
   readonly isStarting?: boolean;
+  /** Whether this is the WAN pool of a federation, whose members belong to different zones. */
+  readonly spansZones?: boolean;
 }
 
 /** Reasons for extension messages that were dropped. They are counted together with the other reasons. */

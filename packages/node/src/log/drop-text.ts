@@ -68,7 +68,10 @@ export const dropTexts: Readonly<Record<DropReason | SerfDropReason | ExtensionD
   "incarnation-wrap": { cause: "its incarnation number is close to the maximum; the message may be forged" },
   "member-limit": { cause: "the member list is full; raise the maxMembers setting" },
   "version-mismatch": { cause: "its protocol versions are incompatible with this node's; upgrade the older member" },
-  "member-unsupported": { cause: "it lists a member whose release of Hearsay is too old; upgrade that member" },
+  "member-unsupported": {
+    cause:
+      "it lists a member of another zone, or of a release that is too old; check the seeds, or upgrade that member",
+  },
   "merge-refused": normal("the application refused the exchange"),
   "unknown-ack": normal("it is a late or duplicate ack for a ping"),
   "relay-limit": { cause: "this node received too many indirect ping requests; check the network for packet loss" },

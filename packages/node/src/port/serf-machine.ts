@@ -40,7 +40,7 @@ export interface Parts {
 
 export function makeMachine(
   { settings, features, binding, platform, logger, keyring, recorder, saved }: Parts,
-  ofPool: Pick<MeshOptions, "hasLossyLinks" | "withholdsOldEvents" | "isStarting">,
+  ofPool: Pick<MeshOptions, "hasLossyLinks" | "spansZones" | "withholdsOldEvents" | "isStarting">,
 ): PoolMachine {
   const rng = platform.newRng();
   const { time } = platform.scheduler;

@@ -110,7 +110,15 @@ describe.each(variants)("$where", (variant) => {
     await until(() => a.alive().length === 1 && b.alive().length === 1);
     expect((await a.zones()).isBridge).toBe(false);
     taken.close();
-    await nodes.start("c", { tags: { zone: "us" }, levels: { bind: `${loopback}:0` }, seeds: [at(a)] });
+    await nodes.start("c", { tags: { zone: "us" }, seeds: [at(a)] });
     await until(() => lines.some((line) => line.includes("c from zone us has joined the pool of zone eu")));
+  });
+
+  here("a member of another zone is refused, although the two zones use the same name", async () => {
+    const start = (zone: string) => nodes.start("web", { tags: { zone }, levels: { bind: `${loopback}:0` } });
+    const [eu, us] = [await start("eu"), await start("us")];
+    const refused = new Promise<{ reason: string }>((resolve) => us.once("merge-refused", resolve));
+    await eu.join([at(us)]).catch(() => {});
+    expect((await refused).reason).toContain('"web" of zone eu cannot be in the pool of zone us');
   });
 });

@@ -1,8 +1,11 @@
 /** The SWIM settings of the WAN pool, for real bridges, the simulator and the planner. */
 import { type SwimConfig, wanConfig } from "@hearsay/core";
 
-/** With 5 % loss, a single last ping would fail one in ten bridges that are still suspected after an outage. */
-export const bridgeLinks = { hasLossyLinks: true } as const;
+/**
+ * The options of the WAN pool's machine. With 5 % loss, a single last ping would fail one in ten bridges that are still suspected after
+ * an outage.
+ */
+export const bridgeLinks = { hasLossyLinks: true, spansZones: true } as const;
 
 /**
  * The profile `wan` with quicker verdicts, so that a lost zone is known sooner. `bench/bridge-timing.mjs` compares probe intervals.
