@@ -51,7 +51,7 @@ test("all parts are looked at", () => {
     3,
     expect.toSatisfy((n: number) => n >= 12),
     7,
-    5,
+    6,
   ]);
   expect(channels).toEqual(["channels: malformed", "channels: unsent", "channels: full"]);
 });

@@ -102,6 +102,10 @@ export const levelsTables: FeatureTables = {
     "levels: queue-full": {
       cause: "the bridge's queue of events and queries for other zones is full; reduce the send rate",
     },
+    "levels: query-unconfirmed": {
+      cause:
+        "a query timed out before it reached all zones, so answers may be missing; raise its timeout, or check the bridges",
+    },
     "levels: too-long": {
       cause: "a cross-zone event exceeds the bridge's size limit; set the same userEventSizeLimit on all members",
     },

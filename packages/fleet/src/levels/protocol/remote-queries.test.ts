@@ -1,5 +1,6 @@
 /** Queries that cross zones: how often they are sent, to whom, and what comes back. */
 import { Rng } from "@hearsay/core";
+import { maxOpenQueries } from "@hearsay/serf";
 import { expect, test } from "vitest";
 import { messageKind } from "./messages.ts";
 import { decodeRemoteQuery, encodeRemoteQuery, encodeRemoteResponse } from "./query-messages.ts";
@@ -13,7 +14,7 @@ function nodeOf(name: string, changes: Partial<RemoteQueriesHost> = {}) {
   const sent: { readonly to: string; readonly message: Uint8Array }[] = [];
   const responses: string[] = [];
   const ran: unknown[] = [];
-  const counts = { full: 0 };
+  const counts = { full: 0, unconfirmed: 0 };
   const host: RemoteQueriesHost = {
     bridge: () => name,
     otherZones: (scope) => (scope === "all" ? ["x.us", "x.asia"] : ["x.us"]),
@@ -25,6 +26,7 @@ function nodeOf(name: string, changes: Partial<RemoteQueriesHost> = {}) {
     },
     onResponse: (handle, from, payload) => responses.push(`${handle} ${from} ${new TextDecoder().decode(payload)}`),
     onFull: () => void counts.full++,
+    onUnconfirmed: () => void counts.unconfirmed++,
     ...changes,
   };
   const queries = new RemoteQueries(name, new Rng(1), host);
@@ -57,8 +59,8 @@ test("a query ends in the other zone when it ends in the own one", () => {
   expect(there.sent).toEqual([]);
 });
 
-test("a query is sent four times at most, only to zones that have not confirmed it", () => {
-  const { queries, sent, run } = nodeOf("a");
+test("a query is repeated with backoff, only to zones that have not confirmed it", () => {
+  const { queries, sent, run, counts } = nodeOf("a");
   queries.start(7, request, 5000, "all", 0);
   const { id } = decodeRemoteQuery(sent[0]!.message)!;
   const confirmation = encodeRemoteResponse({ id, from: "", payload: null });
@@ -66,7 +68,8 @@ test("a query is sent four times at most, only to zones that have not confirmed 
   // A message from the other pool confirms nothing.
   queries.onMessage("lower", "x.us", confirmation, 600);
   queries.onMessage("upper", "x.us", confirmation, 600);
-  expect(run(60_000)).toEqual(["1000 upper x.asia", "1500 upper x.asia"]);
+  expect(run(60_000)).toEqual([1000, 1500, 2250, 3375].map((at) => `${at} upper x.asia`));
+  expect(counts.unconfirmed).toBe(1);
   expect(queries.nextDeadline()).toBe(Number.POSITIVE_INFINITY);
   // A late response is no error.
   expect(queries.onMessage("upper", "x.us", confirmation, 60_000)).toBe(true);
@@ -94,34 +97,38 @@ test("an ordinary member asks a bridge, with the scope; the bridge asks the othe
   const former = nodeOf("a", { bridge: () => "b" });
   former.queries.onMessage("lower", "m", member.sent[0]!.message, 0);
   expect(former.sent).toEqual([]);
-  const alone = nodeOf("m", { bridge: () => undefined });
-  alone.queries.start(7, request, 5000, "all", 0);
-  expect([alone.sent, alone.queries.nextDeadline()]).toEqual([[], Number.POSITIVE_INFINITY]);
 });
 
-test("a query that its bridge has not confirmed goes to the one that has taken its place", () => {
-  let bridge: string | undefined = "a";
+test("a query waits for a bridge, and follows its replacements until one confirms", () => {
+  let bridge: string | undefined;
   const { queries, run } = nodeOf("m", { bridge: () => bridge });
-  queries.start(7, request, 5000, "all", 0);
+  queries.start(7, request, 5000, "region", 0);
+  expect(run(500)).toEqual([]);
+  bridge = "a";
+  expect(run(1000)).toEqual(["1000 lower a"]);
   bridge = "b";
-  expect(run(500)).toEqual(["500 lower b"]);
-  for (const other of [undefined, "m"]) {
-    bridge = other;
-    expect(run(queries.nextDeadline())).toEqual([expect.stringContaining("lower b")]);
-  }
+  expect(run(1500)).toEqual(["1500 lower b"]);
+  bridge = "m";
+  expect(run(2250)).toEqual(["2250 upper x.us"]);
 });
 
-test("a query that a bridge of another zone has not confirmed goes to the one that has taken its place", () => {
+test("a query that never finds a bridge is counted", () => {
+  const { queries, run, counts } = nodeOf("m", { bridge: () => undefined });
+  queries.start(7, request, 5000, "all", 0);
+  expect([run(5000), counts.unconfirmed]).toEqual([[], 1]);
+});
+
+test("a query that a bridge of another zone has not confirmed goes to its replacement, and to new zones", () => {
   let others = ["x.us", "x.asia"];
   const { queries, run } = nodeOf("a", { otherZones: () => others });
   queries.start(7, request, 5000, "all", 0);
   others = ["y.us", "x.sa"];
-  expect(run(500)).toEqual(["500 upper y.us", "500 upper x.asia"]);
+  expect(run(500)).toEqual(["500 upper y.us", "500 upper x.sa"]);
 });
 
 test("a bridge with too many open queries confirms no further one, so that it is sent again", () => {
   const { queries, sent } = nodeOf("a");
-  for (let i = 0; i < 64; i++) queries.start(i, request, 1000, "all", 0);
+  for (let i = 0; i < maxOpenQueries; i++) queries.start(i, request, 1000, "all", 0);
   sent.length = 0;
   const query = encodeRemoteQuery({ id: 1, ...request, filterTags: {}, timeoutMs: 3000 });
   queries.onMessage("lower", "m", query, 900);
@@ -148,19 +155,18 @@ test("responses come back with the name of their zone", () => {
   expect(member.queries.onMessage("lower", "a", Uint8Array.of(0xf0, messageKind.query, 0xc1), 0)).toBe(false);
 });
 
-test("64 queries run in each role, with 256 responses of each zone", () => {
+test("each role has as many queries as Serf allows, and passes on all responses", () => {
   const { queries, sent, ran, counts } = nodeOf("a");
-  for (let i = 0; i < 70; i++) queries.start(i, request, 5000, "all", 0);
-  expect([sent.length, counts.full]).toEqual([2 * 64, 6]);
+  const ids = Array.from({ length: maxOpenQueries + 6 }, (_, i) => i + 1);
+  expect(ids.filter((id) => !queries.start(id, request, 5000, "all", 0))).toHaveLength(6);
   const query = (id: number) => encodeRemoteQuery({ id, ...request, filterTags: {}, timeoutMs: 1000 });
   sent.length = 0;
-  for (let i = 1; i <= 70; i++) queries.onMessage("upper", "x.us", query(i), 0);
-  // A repetition takes no place, the same number of another zone does.
-  queries.onMessage("upper", "x.us", query(1), 0);
-  expect([ran.length, sent.length, counts.full]).toEqual([64, 65, 12]);
+  // A repetition takes no place, and is confirmed again.
+  for (const id of [...ids, 1]) queries.onMessage("upper", "x.us", query(id), 0);
+  expect([ran.length, sent.length, counts.full]).toEqual([maxOpenQueries, maxOpenQueries + 1, 6]);
   sent.length = 0;
-  for (let i = 0; i < 260; i++) queries.onResponse(1, `n${i}`, new Uint8Array(0));
-  expect([sent.length, counts.full]).toEqual([256, 16]);
+  for (let i = 0; i < 2000; i++) queries.onResponse(1, `n${i}`, new Uint8Array(0));
+  expect(sent).toHaveLength(2000);
 });
 
 test("a query that its zone refuses is not confirmed", () => {

@@ -5,12 +5,13 @@
  *     member ──query──> bridge ──query──> bridge of another zone ──Serf query──> its members
  *            <─response──      <─response──                      <─response──
  *
- * A query is repeated until it is confirmed. Responses are sent once, like those of Serf.
+ * A query is repeated until it is confirmed or over, and also goes to the zones that a bridge discovers meanwhile. Responses are sent once,
+ * like those of Serf, which also limits them to one for each member.
  */
 import type { Rng } from "@hearsay/core";
 import type { WideScope } from "@hearsay/mesh/peers/scope-names";
 import { upperName, zoneOf } from "@hearsay/mesh/peers/scope-names";
-import type { QueryRequest } from "@hearsay/serf";
+import { maxOpenQueries, type QueryRequest } from "@hearsay/serf";
 import { messageKind } from "./messages.ts";
 import {
   decodeRemoteQuery,
@@ -34,29 +35,27 @@ export interface RemoteQueriesHost {
    */
   run(request: QueryRequest, onStart: (handle: number) => void): boolean;
   onResponse(handle: number, from: string, payload: Uint8Array): void;
-  /** A query or a response was dropped, because a limit was reached. */
+  /** The query of another member was dropped, because too many are open. */
   onFull(): void;
+  /** A query has ended, and may not have reached all zones. */
+  onUnconfirmed(): void;
 }
 
-/** Time until an unconfirmed query is sent again: ms, and how often it is sent. */
+/** Shortest time until an unconfirmed query is sent again: ms. Later, the wait is half the query's age. */
 const retryMs = 500;
-const maxSends = 4;
-/** Limit of queries in each role of a node. */
-const maxQueries = 64;
-/** Limit of responses from one zone. */
-const maxResponses = 256;
 
 /** A query on its way from this node to others. */
 interface Forwarded {
   readonly query: RemoteQuery;
   readonly scope: WideScope;
+  readonly startedAt: number;
   readonly endsAt: number;
-  readonly level: Level;
-  /** Receivers that have not confirmed it. */
-  readonly waiting: Set<string>;
+  /** The pool of its receivers. Undefined while no bridge is known. */
+  level: Level | undefined;
+  /** The zones that have confirmed the query: see `placeOf`. */
+  readonly confirmed: Set<string>;
   /** The member that gets the responses, or the handle of this node's own query. */
   readonly source: string | number;
-  sends: number;
   retryAt: number;
 }
 
@@ -65,7 +64,6 @@ interface Running {
   readonly id: number;
   readonly source: string;
   readonly endsAt: number;
-  responses: number;
 }
 
 export class RemoteQueries {
@@ -85,14 +83,14 @@ export class RemoteQueries {
   }
 
   /**
-   * Sends a query to the other zones. Responses are passed on with its handle.
+   * Sends a query to the other zones. Responses are passed on with its handle. Returns false if too many queries are open.
    * @param handle of the same query in this node's zone
    * @param endsAt when that query ends: ms
    */
-  start(handle: number, request: QueryRequest, endsAt: number, scope: WideScope, now: number): void {
+  start(handle: number, request: QueryRequest, endsAt: number, scope: WideScope, now: number): boolean {
     const { name, payload, filterTags = {} } = request;
     const id = 1 + this.#rng.uint32() * 2 ** 20 + (this.#rng.uint32() >>> 12);
-    this.#forward({ id, name, payload, filterTags, timeoutMs: endsAt - now }, scope, handle, now);
+    return this.#forward({ id, name, payload, filterTags, timeoutMs: endsAt - now }, scope, handle, now);
   }
 
   /** Handles a message of another member. Returns false if it is malformed. */
@@ -107,7 +105,7 @@ export class RemoteQueries {
     if (response === undefined) return false;
     const forwarded = this.#forwarded.get(response.id);
     if (forwarded === undefined || forwarded.level !== level) return true;
-    forwarded.waiting.delete(from);
+    forwarded.confirmed.add(placeOf(level, from));
     if (response.from === "") return true;
     const zone = level === "upper" ? zoneOf(from) : undefined;
     const member = zone === undefined ? response.from : upperName(response.from, zone);
@@ -121,14 +119,15 @@ export class RemoteQueries {
   onResponse(handle: number, from: string, payload: Uint8Array): void {
     const running = this.#running.get(handle);
     if (running === undefined) return;
-    if (++running.responses > maxResponses) this.#host.onFull();
-    else this.#host.send("upper", running.source, encodeRemoteResponse({ id: running.id, from, payload }));
+    this.#host.send("upper", running.source, encodeRemoteResponse({ id: running.id, from, payload }));
   }
 
   handleTimeout(now: number): void {
     for (const [id, forwarded] of this.#forwarded) {
-      if (now >= forwarded.endsAt) this.#forwarded.delete(id);
-      else if (now >= forwarded.retryAt) this.#send(forwarded, now);
+      if (now >= forwarded.endsAt) {
+        this.#forwarded.delete(id);
+        if (forwarded.level === undefined || this.#unconfirmed(forwarded).length > 0) this.#host.onUnconfirmed();
+      } else if (now >= forwarded.retryAt) this.#send(forwarded, now);
     }
     for (const [handle, { endsAt }] of this.#running) if (now >= endsAt) this.#running.delete(handle);
   }
@@ -146,40 +145,34 @@ export class RemoteQueries {
       [...this.#running.values()].some(({ id, source }) => id === query.id && source === from);
     if (level === "lower") {
       if (this.#host.bridge() !== this.#name) return;
-      if (!isKnown && !this.#forward(query, scope, from, now)) return;
+      if (!isKnown && !this.#forward(query, scope, from, now)) {
+        this.#host.onFull();
+        return;
+      }
     } else if (!isKnown) {
-      if (this.#running.size >= maxQueries) {
+      if (this.#running.size >= maxOpenQueries) {
         this.#host.onFull();
         return;
       }
       const { id, name, payload, filterTags, timeoutMs } = query;
-      const running = { id, source: from, endsAt: now + timeoutMs, responses: 0 };
+      const running = { id, source: from, endsAt: now + timeoutMs };
       const onStart = (handle: number) => this.#running.set(handle, running);
       if (!this.#host.run({ name, payload, filterTags, timeoutMs }, onStart)) return;
     }
     this.#host.send(level, from, encodeRemoteResponse({ id: query.id, from: "", payload: null }));
   }
 
-  /**
-   * Sends a query one step further: to a bridge of this zone, or from there to the other zones. Returns false if no bridge is known, or too
-   * many queries are open.
-   */
+  /** Sends a query one step further: to a bridge of this zone, or from there to the other zones. Returns false if too many are open. */
   #forward(query: RemoteQuery, scope: WideScope, source: string | number, now: number): boolean {
-    const bridge = this.#host.bridge();
-    if (bridge === undefined) return false;
-    if (this.#forwarded.size >= maxQueries) {
-      this.#host.onFull();
-      return false;
-    }
-    const isBridge = bridge === this.#name;
+    if (this.#forwarded.size >= maxOpenQueries) return false;
     const forwarded: Forwarded = {
       query,
       scope,
+      startedAt: now,
       endsAt: now + query.timeoutMs,
-      level: isBridge ? "upper" : "lower",
-      waiting: new Set(isBridge ? this.#host.otherZones(scope) : [bridge]),
+      level: undefined,
+      confirmed: new Set(),
       source,
-      sends: 0,
       retryAt: now,
     };
     this.#forwarded.set(query.id, forwarded);
@@ -187,29 +180,31 @@ export class RemoteQueries {
     return true;
   }
 
-  /** Other bridges may have taken the place of those that have not confirmed a query. */
-  #replaceReceivers({ level, scope, waiting }: Forwarded): void {
-    if (level === "lower") {
-      const bridge = this.#host.bridge();
-      if (waiting.size === 0 || bridge === undefined || bridge === this.#name) return;
-      waiting.clear();
-      waiting.add(bridge);
-      return;
-    }
-    const present = new Map(this.#host.otherZones(scope).map((name) => [zoneOf(name), name]));
-    for (const name of [...waiting]) {
-      waiting.delete(name);
-      waiting.add(present.get(zoneOf(name)) ?? name);
-    }
+  /** The bridges that must still get the query. They may have replaced earlier receivers. */
+  #unconfirmed({ level, scope, confirmed }: Forwarded): readonly string[] {
+    const bridge = this.#host.bridge();
+    if (level === undefined) return [];
+    const ofOwnZone = bridge === undefined || bridge === this.#name ? [] : [bridge];
+    const receivers = level === "upper" ? this.#host.otherZones(scope) : ofOwnZone;
+    return receivers.filter((name) => !confirmed.has(placeOf(level, name)));
   }
 
   #send(forwarded: Forwarded, now: number): void {
-    const { query, level, scope, waiting, endsAt } = forwarded;
-    if (forwarded.sends > 0) this.#replaceReceivers(forwarded);
-    forwarded.retryAt = ++forwarded.sends < maxSends && waiting.size > 0 ? now + retryMs : Number.POSITIVE_INFINITY;
+    const { query, scope, startedAt, endsAt, confirmed } = forwarded;
+    forwarded.retryAt = now + Math.max(retryMs, (now - startedAt) / 2);
+    const bridge = this.#host.bridge();
+    if (bridge === undefined) return;
+    // This node can gain or lose the role of a bridge while the query waits.
+    if (confirmed.size === 0) forwarded.level = bridge === this.#name ? "upper" : "lower";
+    const level = forwarded.level!;
     // A bridge of another zone needs no scope: it asks its own zone.
     const isRegional = level === "lower" && scope === "region";
     const message = encodeRemoteQuery({ ...query, timeoutMs: endsAt - now }, isRegional);
-    for (const name of [...waiting]) this.#host.send(level, name, message);
+    for (const name of this.#unconfirmed(forwarded)) this.#host.send(level, name, message);
   }
+}
+
+/** The zone for which a bridge confirms a query. Empty: this node's zone. */
+function placeOf(level: Level, bridge: string): string {
+  return level === "upper" ? (zoneOf(bridge) ?? bridge) : "";
 }
