@@ -1,6 +1,6 @@
 /**
  * Files (docs/fleets/file-distribution.md): a complete file has the published content; a node keeps its files across a restart; `fetchFile` resolves once a
- * running member has the file.
+ * running member has the file, and otherwise rejects on a member.
  */
 import type { Device, HearsayNode, PoolFile } from "hearsay";
 import { type Checker, type Context, type Machine, type Process, type Violation, valueFor } from "../checker.ts";
@@ -41,7 +41,7 @@ export class FileChecker implements Checker {
   readonly #published = new Map<string, Published>();
   /** The names of the files that a call has made complete on each machine. */
   readonly #kept = new Map<Machine, Set<string>>();
-  /** The calls of `fetchFile` that wait. They may wait for ever, so the run does not watch them. */
+  /** The calls of `fetchFile` that wait. A device may wait for ever, so the run does not watch them. */
   readonly #waiting = new Set<{ readonly process: Fetcher; readonly name: string }>();
   /** The files for which a last fetch was begun after all faults. */
   readonly #probed = new Set<string>();
@@ -87,7 +87,12 @@ export class FileChecker implements Checker {
       if (!isPublished) continue;
       const ignorant = reach.find((process) => !fileOn(process));
       if (ignorant) yield { kind: "files: not listed", text: `${ignorant.name} does not list ${name}` };
-      if (!reach.some((process) => fileOn(process)?.state === "complete")) continue;
+      if (!reach.some((process) => fileOn(process)?.state === "complete")) {
+        for (const wait of this.#waiting)
+          if (wait.name === name && nodes.some((node) => node === wait.process))
+            yield { kind: "files: never ended", text: `${wait.process.name} waits for ${name}, which no member has` };
+        continue;
+      }
       const lacking = reach.find((process) => fileOn(process)?.state !== "complete");
       if (lacking && !this.#probed.has(name)) this.#fetch(lacking, name, []);
       this.#probed.add(name);
@@ -97,7 +102,7 @@ export class FileChecker implements Checker {
     }
   }
 
-  #fetch(process: Fetcher, name: string, codes = ["UNKNOWN_FILE"]): void {
+  #fetch(process: Fetcher, name: string, codes = ["UNKNOWN_FILE", "FILE_UNAVAILABLE"]): void {
     const run = this.#run;
     const wait = { process, name };
     const since = run.pool.now();

@@ -34,7 +34,7 @@ const version = s.optional(s.text("Default: the version that was published last.
 const scope = s.scope(["zone", "all"], "Whose members can fetch the file: `zone`, the agent's pool, or `all` zones.");
 
 export const FILE_OPERATIONS = {
-  statuses: { NOT_PUBLISHER: 403, UNKNOWN_FILE: 404, FILE_EXISTS: 409, FILE_STORAGE: 507 },
+  statuses: { NOT_PUBLISHER: 403, UNKNOWN_FILE: 404, FILE_EXISTS: 409, FILE_UNAVAILABLE: 503, FILE_STORAGE: 507 },
   rpcErrors: stateErrors,
   operations: {
     list: operation({

@@ -88,7 +88,8 @@ export interface Device extends TypedEmitter<DeviceEventMap>, AsyncDisposable {
   /**
    * Fetches a file while the device is awake, if need be over several periods. Resolves when it is complete and checked. Continues after a
    * restart.
-   * @throws NodeError UNKNOWN_FILE (a gateway does not know it, or its publisher is not in `files.publishers`), FILE_STORAGE (the disk is
+   * @throws NodeError UNKNOWN_FILE (a gateway does not know it, or its publisher is not in `files.publishers`), FILE_UNAVAILABLE
+   * (the gateway finds no member with the content), FILE_STORAGE (the disk is
    * full), CLOSED, ABORTED
    */
   fetchFile(name: string, options?: FetchOptions): Promise<PoolFile>;

@@ -38,6 +38,7 @@ export const filesFeature: Feature<FileCalls, Calls<FileCalls>> = {
     levels?.bridgeUsers.push({
       types: ["file-request", "file-reply"],
       onOpened: () => calls.reviewBridge(),
+      handOver: () => calls.handOver?.(),
       onEvent: (event: FileStreamEvent, pool) => calls.onBridgeEvent(event, pool),
     });
     return calls;

@@ -89,7 +89,7 @@ export interface RemoveOptions extends CallOptions {
 export interface FileApi {
   /**
    * Copies a file into the folder of this node, and makes it known to all members. Resolves when other members can fetch it. The node
-   * keeps the file until `removeFile`. An earlier version that is published again becomes the latest.
+   * keeps the file until `removeFile`, and hands it over when it leaves. An earlier version that is published again becomes the latest.
    * @throws NodeError FILE_STORAGE (the file cannot be read or changes meanwhile, or the folder cannot be written), FILE_EXISTS (the version
    * has another content), NOT_PUBLISHER (an earlier version, if this node's key is not in its `files.publishers`),
    * UNSUPPORTED (without replicated state), LEFT, CLOSED, ABORTED
@@ -101,7 +101,7 @@ export interface FileApi {
    * Fetches a file from the members that have it. Resolves when it is complete and checked. The node emits `file-progress` meanwhile. An
    * aborted download can be continued by another call. Each call reads the stored copy, and fetches damaged chunks again.
    * @throws NodeError UNKNOWN_FILE (it was not published, or its publisher is not in `files.publishers`), FILE_STORAGE (the disk is full),
-   * UNSUPPORTED, LEFT, CLOSED, ABORTED
+   * FILE_UNAVAILABLE (no reachable member has had the missing chunks for a minute), UNSUPPORTED, LEFT, CLOSED, ABORTED
    * @example
    * const { path } = await node.fetchFile("firmware.bin", { version: "2.1" });
    */

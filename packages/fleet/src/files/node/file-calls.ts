@@ -15,11 +15,14 @@ import type { Platform } from "@hearsay/node/platform/platform";
 import type { Service } from "@hearsay/node/port/feature";
 import { pause } from "@hearsay/node/time/pause";
 import { type FileStreamEvent, FileStreams } from "../protocol/extension.ts";
+import { decodeHeirRequest, encodeHeirReply, type HeirRequest, type HeirStatus } from "../protocol/heir-messages.ts";
+import type { Manifest } from "../protocol/manifest.ts";
 import type { PoolFile } from "./file-api.ts";
 import type { FileNetwork } from "./file-network.ts";
 import type { FileSettings } from "./file-options.ts";
 import { FileService } from "./file-service.ts";
 import type { WithFiles } from "./file-tables.ts";
+import { FileHandOver } from "./hand-over.ts";
 import { isScratch } from "./leftovers.ts";
 import { type FilePool, keyFile, MemberNetwork } from "./member-network.ts";
 
@@ -56,7 +59,9 @@ interface FileCallsOptions {
 export class FileCalls implements Service {
   /** Whether a version must not be deleted. Set by a feature that uses files. */
   isNeeded: FileNetwork["isNeeded"] = () => false;
+  leftBehind: string | undefined;
   #options: FileCallsOptions;
+  #handedOver: Promise<void> | undefined;
   #network: MemberNetwork | undefined;
   #opening: Promise<FileService> | undefined;
   #service: FileService | undefined;
@@ -143,7 +148,9 @@ export class FileCalls implements Service {
 
   onEvent(event: FileStreamEvent): void {
     if (event.type === "file-request") {
-      if (this.#service) this.#service.onRequest(event.id, event.from, event.body);
+      const { machine, commands } = this.#options;
+      if (!this.#answersAsHeir(event, { machine, run: (command) => commands.run(command) }))
+        this.#service?.onRequest(event.id, event.from, event.body);
       return;
     }
     if (event.type === "file-reply") this.#network?.onReply(event);
@@ -152,10 +159,53 @@ export class FileCalls implements Service {
   /** An event of the pool of the bridges. */
   onBridgeEvent(event: FileStreamEvent, pool: FilePool): void {
     if (event.type === "file-reply") this.#network?.onReply(event, pool);
-    else if (this.#service && this.#network) {
+    else if (!this.#answersAsHeir(event, pool) && this.#service && this.#network) {
       const { forZones } = this.#service;
       this.#service.answer(event.from, event.body, forZones, this.#network.answerIn(pool, event.id));
     }
+  }
+
+  /** Answers a member that leaves. Returns false for other requests. */
+  #answersAsHeir({ id, from, body }: Extract<FileStreamEvent, { type: "file-request" }>, pool: FilePool): boolean {
+    const request = decodeHeirRequest(body);
+    if (request === undefined) return false;
+    const { machine } = pool;
+    const answer = (status: HeirStatus) => {
+      const isOpen = machine === this.#options.machine || machine === this.#options.bridges()?.machine;
+      if (isOpen && !this.#options.commands.closed)
+        pool.run((now) => machine.run(now, () => machine.scope.answer(id, encodeHeirReply(status))));
+    };
+    // The node is leaving, or cannot open its folder.
+    void this.#statusAsHeir(request, from).then(answer, () => answer("refused"));
+    return true;
+  }
+
+  async #statusAsHeir({ root, wants }: HeirRequest, from: string): Promise<HeirStatus> {
+    // The machine that has reported the request must have returned.
+    await undefined;
+    if (this.#options.settings.maxUploads === 0) return "refused";
+    let status: HeirStatus = this.#service?.withRoot(root)?.isComplete ? "complete" : "absent";
+    if (wants === "copy") status = await (await this.serve()).inherit(root, from);
+    this.#options.commands.requireOpen();
+    return status;
+  }
+
+  /** Undefined if this node serves no files, so that its leave does not wait. */
+  get handOver(): (() => Promise<void>) | undefined {
+    const service = this.#service;
+    if (service === undefined || this.#options.settings.maxUploads === 0) return undefined;
+    return () => (this.#handedOver ??= this.#handOver(service, this.#network!));
+  }
+
+  async #handOver(service: FileService, network: MemberNetwork): Promise<void> {
+    const { machine, logger } = this.#options;
+    const lost = await new FileHandOver(network, () => machine.serf.leaveLimit.announceAt).run(await service.held());
+    // If the whole pool stops, no member misses the files.
+    if (lost.length === 0 || network.isClosed || network.staying().length === 0) return;
+    const [{ name, version }] = lost as [Manifest];
+    this.leftBehind = `the file ${name} ${version}${lost.length > 1 ? ` and ${lost.length - 1} more` : ""}`;
+    const text = `this node left the pool, and no other member confirmed a copy of ${this.leftBehind}; if fetches fail, publish again`;
+    logger?.warn({ event: "not-handed-off" }, text);
   }
 
   /** A bridge offers the files of all zones, which it fetches when a member or another bridge asks for them. */

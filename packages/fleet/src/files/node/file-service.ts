@@ -2,17 +2,21 @@
 
 import type { Signer } from "@hearsay/features/identity/protocol/signer";
 import { abortable, abortedError, closedError, NodeError, throwIfAborted } from "@hearsay/node/api/errors";
+import { within } from "@hearsay/node/time/pause";
 import { deleteChunk } from "../protocol/chunk-set.ts";
+import type { HeirStatus } from "../protocol/heir-messages.ts";
 import type { Manifest } from "../protocol/manifest.ts";
 import { Pacer } from "../protocol/pacer.ts";
 import type { PoolFile } from "./file-api.ts";
 import type { FileNetwork } from "./file-network.ts";
 import type { FileSettings } from "./file-options.ts";
 import { type Content, FileStore, storageError } from "./file-store.ts";
+import type { HeldFile } from "./hand-over.ts";
 import { KnownPeers } from "./known-peers.ts";
 import { keyOf, Publications } from "./publications.ts";
 import { RunningDownload } from "./running-download.ts";
 import type { StoredFile } from "./stored-file.ts";
+import { unavailableFile } from "./unavailable-file.ts";
 import { type SendReply, SentChunks, type UploadFiles, Uploads } from "./uploads.ts";
 
 /** How long `fetch` waits for the manifest, which may still be spreading: ms. */
@@ -24,6 +28,8 @@ const obtainMs = 60_000;
 const maxDownloads = 3;
 /** Shortest time between two `file-progress` events about one file: ms. */
 const progressMs = 250;
+/** Longest time that an heir delays its reply while it fetches the file: ms. */
+const heirReplyMs = 1000;
 
 interface Active {
   readonly download: RunningDownload;
@@ -173,6 +179,28 @@ export class FileService {
     }
   }
 
+  /** Fetches the file of a member that leaves. */
+  async inherit(root: Uint8Array, from: string): Promise<HeirStatus> {
+    const file = await this.obtain(root);
+    const active = file && this.#active.get(file.id);
+    if (active) {
+      active.download.addHolder(from);
+      await within(this.#network.time, heirReplyMs, active.done, () => {}).catch(() => {});
+    }
+    if (file?.isComplete) return "complete";
+    if (file && this.#active.get(file.id)?.download.isStuck === false) return "fetching";
+    return file || this.#obtainAt.has(hex(root)) ? "refused" : "absent";
+  }
+
+  /** The published files that this node has, with the members that have recently exchanged them. */
+  async held(): Promise<HeldFile[]> {
+    await this.publications.check();
+    return this.publications.list().flatMap((manifest) => {
+      const file = this.withRoot(manifest.root);
+      return file?.isComplete ? { manifest, peers: this.#peersOf(file).others(this.#network.name) } : [];
+    });
+  }
+
   /** The manifests of the files in the folder. */
   stored(): Manifest[] {
     return this.#store.files().map(({ manifest }) => manifest);
@@ -212,6 +240,7 @@ export class FileService {
       return others.filter((other) => !remote.includes(other));
     },
     offer: (file, have) => (file.manifest.publisher === this.#network.name ? this.#sent.offer(file, have) : file.have),
+    isArriving: (file) => this.#active.get(file.id)?.download.isArriving ?? false,
     grant: (file, chunk) => {
       this.#sent.count(file, chunk);
       return true;
@@ -362,6 +391,9 @@ export class FileService {
       onPeer: (peer) => this.#peersOf(file).note(peer, this.#network.time.now()),
       makeSpace: (bytes) => this.#store.makeSpace(bytes),
       isAwaited: () => !isForOthers || active.waiting > 0,
+      onUnavailable: () => {
+        if (active.waiting > 0) download.stop(unavailableFile(manifest));
+      },
     });
     const done = download.done.then(
       () => {

@@ -5,6 +5,7 @@ import { optionError } from "@hearsay/node/api/errors";
 import type { RemoteAddress } from "@hearsay/node/options/loopback-rule";
 import { checkNames } from "@hearsay/node/options/option-checks";
 import type { DeviceDuty, OpenDuty, OrdersContext } from "../../../devices/node/duties.ts";
+import { onceAvailable } from "../../../files/node/unavailable-file.ts";
 import { encodeDeviceReport, isDeviceVersion, maxDeviceVersionBytes } from "../../protocol/device-messages.ts";
 import { Guard } from "../model/guard.ts";
 import { checkOperators, checkProgram, isRolloutName, requireOperators } from "../model/option-checks.ts";
@@ -31,7 +32,7 @@ export function rolloutDuty(rollouts: unknown, rolloutOperators: unknown, remote
       guard,
       awakeMs,
       fetch: async (rollout, version, signal) =>
-        guard.pathOf(await device.fetchFile(rollout, { version, signal }), files.publishers),
+        guard.pathOf(await onceAvailable(() => device.fetchFile(rollout, { version, signal })), files.publishers),
     });
   };
 }
