@@ -130,6 +130,8 @@ describe("names of features", () => {
       /^(device|gateway)/,
       "the public field `KeyResult.devices`, which any member can ask for",
     ],
+    [/^agent\/cli\/specs\/messages\.ts/, /^device/, "the help of `keys -force`"],
+    [/^mesh\/peers\/foreign-zones\.ts/, /^levels/, "a member without the feature must also keep zones apart"],
     [/^features\/channels\//, /^publisher/, "the sending end of publish/subscribe"],
     [/^features\/requests\/node\/tracing\.ts/, /^channel/, "the channels of node:diagnostics_channel"],
     [/^(mesh|node|agent)\//, /^damp/, "the public field `Member.damped`, and the events that set it"],

@@ -59,9 +59,13 @@ test("a lost zone blocks a key change after two deploys, and returns after a rot
       message: expect.stringMatching(/asia: cannot be reached; .* zone by zone/),
     });
 
-  for (const step of ["install", "use", "remove"] as const)
-    for (const { keys } of pool.nodes.slice(2))
-      expect(await pool.until(keys[step](step === "remove" ? oldKey : newKey))).toMatchObject({ ok: true });
+  const zones = pool.nodes.slice(2);
+  for (const step of ["install", "use"] as const)
+    for (const { keys } of zones) expect(await pool.until(keys[step](newKey))).toMatchObject({ ok: true });
+  for (const { keys } of zones) {
+    await expect(pool.until(keys.remove(oldKey))).rejects.toMatchObject({ code: "KEY_IN_USE" });
+    expect(await pool.until(keys.remove(oldKey, { force: true }))).toMatchObject({ ok: true });
+  }
   pool.heal();
   await pool.until(new Promise((resolve) => pool.nodes[1]!.once("zone-returned", resolve)), "3m");
   await pool.advance("10s");

@@ -102,14 +102,14 @@ test("key operations", async () => {
   });
   await keys.install("AAAA", { signal });
   await keys.use(Uint8Array.of(1));
-  await keys.remove("AQ==", { scope: "all" });
+  await keys.remove("AQ==", { scope: "all", force: true });
   await keys.list({ signal });
   await expect(keys.install("no key!")).rejects.toMatchObject({ code: "BAD_KEY", option: "key" });
   expect(asked).toEqual([
-    ["install", new Uint8Array(3), "zone", signal],
-    ["use", Uint8Array.of(1), "zone", undefined],
-    ["remove", Uint8Array.of(1), "all", undefined],
-    ["list", undefined, "zone", signal],
+    ["install", new Uint8Array(3), "zone", false, signal],
+    ["use", Uint8Array.of(1), "zone", false, undefined],
+    ["remove", Uint8Array.of(1), "all", true, undefined],
+    ["list", undefined, "zone", false, signal],
   ]);
   const counts = { nodes: 3, responses: 2, errors: 1, silent: new Set(["c"]), messages: new Map([["b", "odd"]]) };
   const maps = { keys: new Map([["K", 2]]), primaryKeys: new Map([["K", 1]]) };

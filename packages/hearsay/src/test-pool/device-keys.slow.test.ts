@@ -6,6 +6,8 @@ import { createTestPool } from "./test-pool.ts";
 
 const keyOf = (byte: number) => Buffer.alloc(32, byte).toString("base64");
 const [old, fresh] = [keyOf(1), keyOf(2)];
+const force = { force: true };
+const refusal = (text: string) => ({ code: "KEY_IN_USE", message: expect.stringContaining(text) });
 const schedule = { periodMs: 20_000, awakeMs: 5000, power: "battery" } as const;
 
 /** Two gateways, the operator's member, and a device for each list of keys. */
@@ -23,25 +25,27 @@ async function site(...keysOfDevices: string[][]) {
     count: async () => (await pool.until(keys.list())).devices,
     inContact: () => devices.map((device) => pool.now() - Number(device.stats().lastContact) < 30_000),
     warnings: () => lines.map(({ message }) => message).filter((message) => message.includes("locked out")),
-    async step(operation: "install" | "use" | "remove", key: string) {
-      const result = await pool.until(keys[operation](key));
+    async step(operation: "install" | "use" | "remove", key: string, options = {}) {
+      const result = await pool.until(keys[operation](key, options));
       await pool.advance("1m");
       return result;
     },
   };
 }
 
-test("a device checks in while any of its keys is installed, and a removal warns", async () => {
+test("a device checks in while any of its keys is installed, and only a forced removal locks it out", async () => {
   const { count, inContact, step, warnings } = await site([old], [old, fresh], [fresh, old], [fresh]);
   expect(inContact()).toEqual([true, true, true, false]);
   expect(await count()).toEqual({ keys: { [old]: 3 }, incomplete: [] });
-  expect((await step("remove", old)).ok).toBe(false);
+  expect((await step("remove", old, force)).ok).toBe(false);
   for (const operation of ["install", "use"] as const) {
     expect(await step(operation, fresh)).not.toHaveProperty("devices");
     expect(inContact()).toEqual([true, true, true, true]);
     expect(await count()).toEqual({ keys: { [old]: 2, [fresh]: 2 }, incomplete: [] });
   }
-  expect(await step("remove", old)).toMatchObject({ ok: true, devices: { keys: { [old]: 2 } } });
+  await expect(step("remove", old)).rejects.toMatchObject(refusal("2 devices last checked in with this key"));
+  expect(await count()).toEqual({ keys: { [old]: 2, [fresh]: 2 }, incomplete: [] });
+  expect(await step("remove", old, force)).toMatchObject({ ok: true, devices: { keys: { [old]: 2 } } });
   expect(warnings()).toEqual([expect.stringContaining("2 devices last used the removed key.")]);
   expect(inContact()).toEqual([false, true, true, true]);
   expect((await count())?.keys).toEqual({ [fresh]: 3 });
@@ -74,14 +78,15 @@ test("while gateways crash, restart and join, the count is exact or says that it
   }
 });
 
-test("a removal warns while all gateways are down", async () => {
+test("a removal is refused while all gateways are down", async () => {
   const { pool, step, warnings } = await site([old]);
   pool.crash(0);
   pool.crash(1);
   await step("install", fresh);
   await step("use", fresh);
-  expect((await step("remove", old)).ok).toBe(true);
-  expect(warnings()).toEqual([expect.stringContaining("incomplete: no device has checked in with a live gateway")]);
+  await expect(step("remove", old)).rejects.toMatchObject(refusal("no gateway is alive"));
+  expect((await step("remove", old, force)).ok).toBe(true);
+  expect(warnings()).toEqual([expect.stringContaining("incomplete: no gateway is alive")]);
 });
 
 test.each([
@@ -102,7 +107,7 @@ test.each([
 });
 
 test.each([1, 7])("a device that wakes every %i days is awaited after its gateway's restart", async (days) => {
-  const { pool, step, warnings } = await site([fresh, old]);
+  const { pool, step } = await site([fresh, old]);
   await pool.addDevice({ ...schedule, keys: [old], periodMs: days * 86_400_000 });
   await step("install", fresh);
   for (const gateway of [0, 1]) pool.crash(gateway);
@@ -110,6 +115,5 @@ test.each([1, 7])("a device that wakes every %i days is awaited after its gatewa
   await pool.advance("1m");
   await step("install", fresh);
   await step("use", fresh);
-  await step("remove", old);
-  expect(warnings()).toEqual([expect.stringContaining("to discover its devices")]);
+  await expect(step("remove", old)).rejects.toMatchObject(refusal("to discover its devices"));
 });

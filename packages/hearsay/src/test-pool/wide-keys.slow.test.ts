@@ -132,5 +132,9 @@ test("a list and a removal count the devices of other zones", async () => {
   expect((await pool.until(node.keys.list(all))).devices).toEqual({ keys, incomplete });
   await pool.advance("40s");
   for (const operation of ["install", "use"] as const) await pool.until(node.keys[operation](next, all));
-  expect((await pool.until(node.keys.remove(old, all))).devices).toEqual({ keys, incomplete: [] });
+  await expect(pool.until(node.keys.remove(old, all))).rejects.toMatchObject({
+    code: "KEY_IN_USE",
+    message: expect.stringContaining("us: 1 device last checked in with this key"),
+  });
+  expect((await pool.until(node.keys.remove(old, { ...all, force: true }))).devices).toEqual({ keys, incomplete: [] });
 });

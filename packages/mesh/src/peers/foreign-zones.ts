@@ -3,12 +3,16 @@
  * the shared keys of both zones. Members outside a federation may have any zone.
  */
 
-import type { Tags } from "@hearsay/serf";
-import type { ZoneScope } from "../model/extension.ts";
+import type { Serf, Tags } from "@hearsay/serf";
 import { Capability, capabilitiesOf } from "./capabilities.ts";
 
+interface Pool {
+  readonly serf: Pick<Serf, "name" | "member">;
+  readonly peers: { living(letter: string): readonly string[] };
+}
+
 /** Why a member with these tags does not belong in the pool. Undefined if it does. */
-export function foreignZoneRefusal({ serf, peers }: ZoneScope, name: string, tags: Tags): string | undefined {
+export function foreignZoneRefusal({ serf, peers }: Pool, name: string, tags: Tags): string | undefined {
   const zone = federatedZoneOf(tags);
   if (zone === undefined) return undefined;
   // A node outside the federation also refuses, because it would pass data between the zones.

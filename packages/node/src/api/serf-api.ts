@@ -140,6 +140,12 @@ export interface KeyOptions extends CallOptions {
   readonly scope?: "zone" | "all";
 }
 
+/** Options of `PoolKeys.remove`. */
+export interface KeyRemovalOptions extends KeyOptions {
+  /** Removes the key although devices or other zones may need it, for example after a theft. Default false. */
+  readonly force?: boolean;
+}
+
 /**
  * Lists and changes the encryption keys of all members of a running pool: `install` the new key, `use` it, `remove` the old
  * one, and check the result of each step.
@@ -161,8 +167,11 @@ export interface PoolKeys {
    * If a member refuses that, no member switches.
    */
   use(key: Uint8Array | string, options?: KeyOptions): Promise<KeyResult>;
-  /** Removes a key that is not the primary key. Members then refuse messages encrypted with it. */
-  remove(key: Uint8Array | string, options?: KeyOptions): Promise<KeyResult>;
+  /**
+   * Removes a key that is not the primary key. Members then refuse messages encrypted with it.
+   * @throws NodeError KEY_IN_USE (devices or another zone may need the key; nothing was changed)
+   */
+  remove(key: Uint8Array | string, options?: KeyRemovalOptions): Promise<KeyResult>;
   /** Counts the members that have each key. */
   list(options?: KeyOptions): Promise<KeyResult>;
 }

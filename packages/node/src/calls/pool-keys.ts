@@ -1,31 +1,35 @@
 /** Implements `node.keys` for a node in this thread and for the mirror of an isolated node. `ask` carries out the operation. */
 
 import type { KeyOperation, KeyOperationResult } from "@hearsay/serf";
-import type { KeyOptions, KeyResult, PoolKeys } from "../api/serf-api.ts";
+import type { KeyOptions, KeyRemovalOptions, KeyResult, PoolKeys } from "../api/serf-api.ts";
 import { keyBytes } from "../keys/encryption-key.ts";
-import { checkZoneOrAll } from "../options/call-checks.ts";
+import { checkFlag, checkZoneOrAll } from "../options/call-checks.ts";
 import { callOptions } from "../options/call-options.ts";
 
 type AskForKeys = (
   operation: KeyOperation,
   key: Uint8Array | undefined,
   scope: "zone" | "all",
+  isForced: boolean,
   signal: AbortSignal | undefined,
 ) => Promise<KeyResult>;
 
 export function poolKeys(ask: AskForKeys): PoolKeys {
-  const change =
-    (operation: Exclude<KeyOperation, "list">) => async (key: Uint8Array | string, options?: KeyOptions) => {
-      const { scope, signal } = callOptions(`keys.${operation}`, options, ["scope", "signal"]);
-      return ask(operation, keyBytes("key", key), checkZoneOrAll(scope), signal);
-    };
+  const change = (operation: "install" | "use") => async (key: Uint8Array | string, options?: KeyOptions) => {
+    const { scope, signal } = callOptions(`keys.${operation}`, options, ["scope", "signal"]);
+    return ask(operation, keyBytes("key", key), checkZoneOrAll(scope), false, signal);
+  };
   return {
     install: change("install"),
     use: change("use"),
-    remove: change("remove"),
+    remove: async (key: Uint8Array | string, options?: KeyRemovalOptions) => {
+      const { scope, force, signal } = callOptions("keys.remove", options, ["scope", "force", "signal"]);
+      checkFlag("force", force);
+      return ask("remove", keyBytes("key", key), checkZoneOrAll(scope), force === true, signal);
+    },
     list: async (options?: KeyOptions) => {
       const { scope, signal } = callOptions("keys.list", options, ["scope", "signal"]);
-      return ask("list", undefined, checkZoneOrAll(scope), signal);
+      return ask("list", undefined, checkZoneOrAll(scope), false, signal);
     },
   };
 }

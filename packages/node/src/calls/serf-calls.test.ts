@@ -42,7 +42,7 @@ function setUp(verbs: Partial<SerfVerbs> = {}) {
   const calls = new SerfCalls(serf, commands, new WallClock());
   const query = (options: QueryOptions = {}) =>
     calls.query(() => checkQuery("load", undefined, options), options.signal);
-  const keys = poolKeys((operation, key, _scope, signal) => calls.changeKeys(operation, key, signal));
+  const keys = poolKeys((operation, key, _scope, _isForced, signal) => calls.changeKeys(operation, key, signal));
   return { calls, keys, asked, state, query };
 }
 

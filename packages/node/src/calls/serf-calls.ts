@@ -18,7 +18,7 @@ import {
 } from "@hearsay/serf";
 import { abortable } from "../api/errors.ts";
 import type { IncomingQuery, KeyResult, QueryCall, UserEvent } from "../api/serf-api.ts";
-import { countDevices } from "../keys/device-count.ts";
+import { countDevices, isGateway, keyInUse, needOfDevices } from "../keys/device-count.ts";
 import { KeyQueue } from "../keys/key-queue.ts";
 import type { QueryToSend } from "../options/call-checks.ts";
 import { isWide } from "../options/call-checks.ts";
@@ -45,7 +45,14 @@ export interface OtherZones {
   /** Sends a query of this node to other zones, too. */
   query(request: QueryRequest, ticket: QueryTicket, scope: WideScope): void;
   /** Runs a key operation in all zones. */
-  changeKeys(operation: KeyOperation, key: Uint8Array | undefined, signal?: AbortSignal): Promise<KeyResult>;
+  changeKeys(
+    operation: KeyOperation,
+    key: Uint8Array | undefined,
+    isForced: boolean,
+    signal?: AbortSignal,
+  ): Promise<KeyResult>;
+  /** Why other zones may still need a key. Undefined if they do not. */
+  needOfZones(key: Uint8Array): Promise<string | undefined>;
 }
 
 /** Runs commands in the protocol machine. Implemented by `Engine`, and by tests. */
@@ -168,6 +175,25 @@ export class SerfCalls {
       return this.#askForKeys("use", key);
     };
     return this.#inKeyQueue(installAndUse, signal, "the operation to use a key");
+  }
+
+  /**
+   * The operation `remove`, unless devices or other zones may need the key. Members do not prevent a removal, as in Serf.
+   * @throws NodeError as `PoolKeys.remove`
+   */
+  async removeUnusedKey(key: Uint8Array, signal: AbortSignal | undefined): Promise<KeyResult> {
+    const what = "the operation to remove a key";
+    // Outside the queue: another zone may ask this node for its keys at the same time.
+    const ofZones = this.#others && (await abortable(this.#others.needOfZones(key), signal, what));
+    if (ofZones !== undefined) throw keyInUse(ofZones);
+    const listAndRemove = async () => {
+      if (this.#serf.serf.members().some(isGateway)) {
+        const ofDevices = needOfDevices(await this.#askForKeys("list", undefined), key);
+        if (ofDevices !== undefined) throw keyInUse(ofDevices);
+      }
+      return this.#askForKeys("remove", key);
+    };
+    return this.#inKeyQueue(listAndRemove, signal, what);
   }
 
   #inKeyQueue(operation: () => Promise<KeyResult>, signal: AbortSignal | undefined, what: string): Promise<KeyResult> {

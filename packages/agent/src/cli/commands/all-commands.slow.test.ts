@@ -83,7 +83,7 @@ keys -list -format=json
 keys -list -scope=all
 keys -install=AAAAAAAAAAAAAAAAAAAAAA==
 keys -use=AAAAAAAAAAAAAAAAAAAAAA==
-keys -remove=AAAAAAAAAAAAAAAAAAAAAA==
+keys -remove=AAAAAAAAAAAAAAAAAAAAAA== -force
 members
 members -status=alive -name=n. -tag=role=w.b -role=w.+
 members -detailed

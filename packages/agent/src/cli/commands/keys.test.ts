@@ -227,3 +227,20 @@ test("a list and a removal say that the count of devices is incomplete", async (
     err: expect.stringMatching(`^Warning: 0 devices last used the removed key, but the count is incomplete: ${reason}`),
   });
 });
+
+test("a removal is refused while the pool's gateway is gone, unless it is forced", async () => {
+  const keys = [NEW, OLD];
+  await using site = await CliStand.open([
+    { name: "n1", keys },
+    { name: "gateway", keys, devices: true },
+  ]);
+  const { world } = site.pool;
+  await world.until(world.nodes[1]!.leave());
+  expect(await site.run(["keys", `-remove=${OLD}`])).toMatchObject({
+    code: 1,
+    err: expect.stringContaining("no key was removed: devices may still use this key (no gateway is alive)"),
+  });
+  expect((await site.run(["keys", "-list", "-force"])).err).toContain("-force requires -remove");
+  expect((await site.run(["keys", `-remove=${OLD}`, "-force"])).code).toBe(0);
+  expect((await site.node.keys.list()).keys).toEqual({ [NEW]: 1 });
+});

@@ -6,7 +6,7 @@ import {
   type KeyResultOfZone,
   lockOutWarning,
 } from "@hearsay/mesh/model/key-result";
-import type { KeyOptions } from "@hearsay/node/api/serf-api";
+import type { KeyOptions, KeyRemovalOptions } from "@hearsay/node/api/serf-api";
 import type { RpcClient } from "../../rpc/client/client.ts";
 import { withHearsayAgent } from "../client/hearsay-agent.ts";
 import { json, parseFormat, printable, sorted, table } from "../output.ts";
@@ -22,7 +22,7 @@ interface Change {
   readonly begin: string;
   readonly done: string;
   readonly failing: string;
-  readonly ask: (client: RpcClient, key: string, options: { readonly scope: KeyScope }) => Promise<KeyResult>;
+  readonly ask: (client: RpcClient, key: string, options: KeyRemovalOptions) => Promise<KeyResult>;
 }
 
 const CHANGES: Readonly<Record<string, Change>> = {
@@ -57,6 +57,7 @@ export async function run(call: Call): Promise<number> {
   if (count > 1) throw new UsageError("Only one of -install, -use, -remove, or -list allowed");
   if (count === 0) throw new UsageError("One of -install=KEY, -use=KEY, -remove=KEY or -list is required");
   const [name] = wanted;
+  if (flags.on("force") && name !== "remove") throw new UsageError("-force requires -remove");
   if (name === undefined) return list(call, scope, format === "json");
   if (format === "json") throw new UsageError("-format=json requires -list");
   const key = flags.text(name)!;
@@ -72,7 +73,7 @@ async function keyOfInput(flag: string): Promise<string> {
 function change(call: Call, { begin, done, failing, ask }: Change, key: string, scope: KeyScope): Promise<number> {
   return withHearsayAgent(call, failing, lacking, async (client) => {
     call.io.out(`==> ${begin}${placeOf(scope)}...\n`);
-    const answer = await ask(client, key, { scope });
+    const answer = await ask(client, key, { scope, ...(call.flags.on("force") && { force: true }) });
     call.io.out(table(answer.zones?.map(zoneRow) ?? []));
     printMessages(call.io, answer);
     const warning = lockOutWarning(answer);

@@ -43,6 +43,7 @@ input, which keeps the key out of the process list: hearsay keys -install=- < ne
       },
       { name: "use", value: "KEY", isSecret: true, help: "Make an installed key the primary key." },
       { name: "remove", value: "KEY", isSecret: true, help: "Remove a key. The primary key cannot be removed." },
+      { name: "force", help: "With -remove: remove the key although devices or other zones may need it." },
       { name: "list", help: "List the keys and the number of members that have each." },
       scopeFlag(
         "zone (the default): the members of the agent's pool. all: the members of all zones, one zone after another. Nothing is changed unless all zones are ready.",

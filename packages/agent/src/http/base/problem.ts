@@ -43,6 +43,7 @@ const STATUS_OF_CODE: Readonly<Record<string, number>> = {
   TOO_LATE: 410,
   ALREADY_OPEN: 409,
   OLD_MEMBER: 409,
+  KEY_IN_USE: 409,
   TAGS_TOO_LARGE: 413,
   META_TOO_LARGE: 413,
   MESSAGE_TOO_LARGE: 413,

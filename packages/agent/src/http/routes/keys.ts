@@ -9,7 +9,7 @@ import type { BaseNode } from "@hearsay/node/api/api";
 import type { KeyResult } from "@hearsay/node/api/serf-api";
 import { checkKey } from "@hearsay/node/keys/encryption-key";
 import * as v from "valibot";
-import { described, integer, text, whole } from "../base/describe.ts";
+import { described, integer, switchParameter, text, whole } from "../base/describe.ts";
 import { HttpProblem } from "../base/problem.ts";
 import { jsonRoute, type Route } from "../base/route.ts";
 
@@ -149,11 +149,17 @@ export const KEY_ROUTES: readonly Route[] = [
     method: "DELETE",
     path: "/v1/keys/{fingerprint}",
     summary: "Removes a key that is not the primary key from all members.",
-    query: scopeQuery,
+    query: v.object({
+      ...scopeQuery.entries,
+      force: described(
+        "Remove the key although devices or other zones may need it.",
+        v.optional(switchParameter, "false"),
+      ),
+    }),
     answer: keyChangeSchema,
-    async run({ host: { node }, params: { fingerprint: wanted = "" }, query: { scope }, signal }) {
+    async run({ host: { node }, params: { fingerprint: wanted = "" }, query: { scope, force }, signal }) {
       const key = await findKey(node, wanted, scope, signal);
-      const result = await node.keys.remove(key, { scope, signal });
+      const result = await node.keys.remove(key, { scope, force, signal });
       const warning = lockOutWarning(result);
       return { fingerprint: wanted, ...resultJson(result), ...(warning === undefined ? {} : { warning }) };
     },

@@ -1,4 +1,5 @@
 /** Members, tags, joins, coordinates and encryption keys over HTTP. */
+import { keyInUse } from "@hearsay/node/keys/device-count";
 import { expect, test, vi } from "vitest";
 import { HttpTest } from "../../../test/http-server.ts";
 import { showCoordinates } from "../../../test/members.ts";
@@ -144,6 +145,21 @@ test("devices are counted by fingerprint, and a removal warns of them", async ()
   const [{ fingerprint }] = body.keys;
   expect(body.devices).toEqual({ keys: { [fingerprint]: 2 }, incomplete: [] });
   expect((await agent.ask(`DELETE /v1/keys/${fingerprint}`)).body.warning).toContain("2 devices last used");
+});
+
+test("a refused removal has the status 409, and can be forced", async () => {
+  const [old, fresh] = [1, 2].map((byte) => Buffer.alloc(32, byte).toString("base64")) as [string, string];
+  await using agent = await withMembers();
+  const counts = { ok: true, error: "", nodes: 2, responses: 2, errors: 0, messages: {}, silent: [] };
+  const result = { ...counts, keys: { [old]: 2, [fresh]: 2 }, primaryKeys: {} };
+  vi.spyOn(agent.node.keys, "list").mockResolvedValue(result);
+  vi.spyOn(agent.node.keys, "remove").mockImplementation(async (_, options) => {
+    if (!options?.force) throw keyInUse("devices need it");
+    return result;
+  });
+  const path = `/v1/keys/${(await agent.ask("GET /v1/keys")).body.keys[0].fingerprint}`;
+  expect(await agent.ask(`DELETE ${path}`)).toMatchObject({ status: 409, body: { code: "KEY_IN_USE" } });
+  expect(await agent.ask(`DELETE ${path}?force=true`)).toMatchObject({ status: 200, body: { ok: true } });
 });
 
 test("a change of the encryption key, without the keys in any answer", async () => {

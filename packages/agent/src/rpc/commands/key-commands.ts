@@ -5,14 +5,17 @@
 
 import type { KeyOptions, KeyResult, PoolKeys } from "@hearsay/node/api/serf-api";
 import { checkKey } from "@hearsay/node/keys/encryption-key";
+import { field } from "@hearsay/wire";
 import type { Answer } from "../messages/answer.ts";
 import { serfText } from "../messages/errors.ts";
 import { keyBody, NO_KEY_BODY } from "../messages/key-messages.ts";
-import { decodeText } from "../messages/messages.ts";
+import { decoder, decodeText } from "../messages/messages.ts";
 import { decodeBase64 } from "./base64.ts";
 import type { Command } from "./command.ts";
 
 type KeyScope = NonNullable<KeyOptions["scope"]>;
+
+const decodeForce = decoder(field.only("Force", field.bool));
 
 export const KEY_COMMANDS: readonly (readonly [string, Command])[] = [
   ...commandsFor("zone", ""),
@@ -39,7 +42,8 @@ function changing(change: Exclude<keyof PoolKeys, "list">, scope: KeyScope): Com
     async run({ host, gone }, body) {
       const key = readKey(decodeText(body, "Key"));
       if (typeof key === "string") return { error: key, body: NO_KEY_BODY };
-      return outcome(() => host.node.keys[change](key, { scope, signal: gone }), false);
+      const forced = change === "remove" && decodeForce(body) && { force: true };
+      return outcome(() => host.node.keys[change](key, { scope, ...forced, signal: gone }), false);
     },
   };
 }

@@ -9,12 +9,14 @@ import type { LevelsApi } from "./levels-api.ts";
 import { levelsTables } from "./levels-tables.ts";
 import { NodeLevels } from "./node-levels.ts";
 import type { LevelsNodeSettings } from "./upper-pool.ts";
+import { ZoneFile } from "./zone-file.ts";
 
-export const levelsFeature: Feature<NodeLevels | undefined, Calls<NodeLevels>> = {
+export const levelsFeature: Feature<NodeLevels | undefined, Calls<NodeLevels>, ZoneFile | undefined> = {
   ...levelsTables,
   name: "levels",
+  load: (settings: LevelsNodeSettings, platform, logger) => ZoneFile.open(settings, platform, logger),
   extensions: ({ place }, { isEncrypted }) => (place ? [levelsExtension(isEncrypted)] : []),
-  open: (host: Host<LevelsNodeSettings>) => host.settings.place && new NodeLevels(host),
+  open: (host: Host<LevelsNodeSettings>, zoneFile) => host.settings.place && new NodeLevels(host, zoneFile),
   api: ({ settings, node }, port): ApiPart<LevelsApi> => ({
     members: {
       async zones(options) {

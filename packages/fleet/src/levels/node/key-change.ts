@@ -5,6 +5,7 @@
 
 import { NodeError } from "@hearsay/node/api/errors";
 import type { DeviceKeyCount, KeyResult, KeyResultOfZone } from "@hearsay/node/api/serf-api";
+import { keyInUse, needOfDevices } from "@hearsay/node/keys/device-count";
 import type { KeyOperation } from "@hearsay/serf";
 import type { ReachableZone, ZoneKeyReply, ZoneKeyRequest, ZoneKeyResult } from "../protocol/key-messages.ts";
 
@@ -17,6 +18,8 @@ const MAX_NAMED = 10;
 
 /** The problem of a zone without a living bridge, as the bridges of other zones report it. */
 export const UNREACHABLE = "cannot be reached";
+/** The problem of a zone that needs no key. */
+export const UNENCRYPTED = "its bridges do not use encryption";
 const ZONE_BY_ZONE =
   "restore the link, or rotate the key zone by zone: omit the scope, and do each step in every zone before the next step";
 
@@ -54,46 +57,79 @@ interface Outcome {
 
 /**
  * Repeating it does no harm: members that have done the operation already are not affected.
- * @throws NodeError ZONES_NOT_READY (nothing was changed), and the errors of `change`
+ * @param isForced a removal ignores devices and omits unreachable zones
+ * @throws NodeError ZONES_NOT_READY or KEY_IN_USE (nothing was changed), and the errors of `change`
  */
 export async function changeKeysOfAll(
   zones: ZonesToChange,
   operation: KeyOperation,
   key: Uint8Array | undefined,
+  isForced = false,
 ): Promise<KeyResult> {
-  const all = [{ zone: zones.own, problem: "" }, ...(await findOthers(zones))];
-  const listed: Outcome[] = [];
-  while (listed.length < all.length) {
-    const next = all.slice(listed.length, listed.length + LISTED_AT_ONCE);
-    listed.push(...(await Promise.all(next.map((zone) => runIn(zones, zone, "list", undefined)))));
-  }
-  if (operation === "list") return combined(zones.own, listed, devicesOfAll(listed));
+  const others = await findOthers(zones);
+  if (typeof others === "string") throw notReady(others);
+  if (others.length === 0) throw notReady("this zone's bridges have not discovered another zone yet");
+  const all = await listIn(zones, [{ zone: zones.own, problem: "" }, ...others]);
+  if (operation === "list") return combined(zones.own, all, devicesOfAll(all));
 
+  const omitted = isForced ? all.filter(({ problem }) => problem === UNREACHABLE) : [];
+  const listed = all.filter((outcome) => !omitted.includes(outcome));
   const name = Buffer.from(key!).toString("base64");
   const obstacles = listed.flatMap((outcome) => obstacleIn(outcome, operation, name) ?? []);
-  const remedy = all.some(({ problem }) => problem === UNREACHABLE) ? `; ${ZONE_BY_ZONE}` : "";
+  const remedy = listed.some(({ problem }) => problem === UNREACHABLE) ? `; ${ZONE_BY_ZONE}` : "";
   if (obstacles.length > 0) throw notReady(few(obstacles, "; ") + remedy);
+  if (operation === "remove" && !isForced) {
+    const needs = listed.flatMap(({ zone, result }) => {
+      const need = needOfDevices(result!, key!);
+      return need === undefined ? [] : `${zone}: ${need}`;
+    });
+    if (needs.length > 0) throw keyInUse(few(needs, "; "));
+  }
 
   const outcomes: Outcome[] = [];
-  for (const zone of all) {
+  for (const zone of listed) {
     const isStopped = outcomes.some(({ problem }) => problem !== "");
     outcomes.push(isStopped ? { zone: zone.zone, problem: "not begun" } : await runIn(zones, zone, operation, key));
   }
-  return combined(zones.own, outcomes, operation === "remove" ? devicesOfAll(outcomes) : undefined);
+  return combined(zones.own, outcomes, operation === "remove" ? devicesOfAll(outcomes) : undefined, omitted);
 }
 
-async function findOthers({ known, ask }: ZonesToChange): Promise<readonly ReachableZone[]> {
+/** Why this zone must keep a key: other zones encrypt with the key, or cannot be asked. Undefined if they do not need it. */
+export async function needOfOthers(zones: ZonesToChange, key: Uint8Array): Promise<string | undefined> {
+  const others = await findOthers(zones);
+  if (typeof others === "string") return `other zones may still use this key (${others})`;
+  const name = Buffer.from(key).toString("base64");
+  const needs = (await listIn(zones, others)).flatMap(({ zone, result, problem }) => {
+    if (problem === UNENCRYPTED) return [];
+    if (!result) return `zone ${zone} may still use this key (${problem})`;
+    return result.primaryKeys[name] ? `zone ${zone} still encrypts with this key` : [];
+  });
+  return needs.length > 0 ? few(needs, "; ") : undefined;
+}
+
+/** Lists the keys in these zones. Adds the lost zones that only they remember: this zone may have restarted since the loss. */
+async function listIn(zones: ZonesToChange, asked: readonly ReachableZone[]): Promise<Outcome[]> {
+  const listed: Outcome[] = [];
+  while (listed.length < asked.length) {
+    const next = asked.slice(listed.length, listed.length + LISTED_AT_ONCE);
+    listed.push(...(await Promise.all(next.map((zone) => runIn(zones, zone, "list", undefined)))));
+  }
+  const forgotten = new Set(listed.flatMap(({ result }) => result?.lost ?? []));
+  forgotten.delete(zones.own);
+  for (const { zone } of asked) forgotten.delete(zone);
+  return [...listed, ...Array.from(forgotten, (zone) => ({ zone, problem: UNREACHABLE }))];
+}
+
+/** The other zones, or the reason why they are not known. */
+async function findOthers({ known, ask }: ZonesToChange): Promise<readonly ReachableZone[] | string> {
   const reply = await ask(listOf(""));
   if (reply?.type !== "zones") {
     const reason = "no bridge in this zone can change keys: the bridges are being replaced or do not use encryption";
-    throw notReady(reply?.type === "refusal" ? reply.reason : reason);
+    return reply?.type === "refusal" ? reply.reason : reason;
   }
   // A bridge that has lost its links, or has just started, must not pass for a pool of few zones.
-  if (reply.zones.length === 0) throw notReady("this zone's bridges have not discovered another zone yet");
   if (reply.zones.length + 1 < known)
-    throw notReady(
-      `the bridge has discovered only ${reply.zones.length + 1} of ${known} zones; try again in a few seconds`,
-    );
+    return `the bridge has discovered only ${reply.zones.length + 1} of ${known} zones; try again in a few seconds`;
   return reply.zones;
 }
 
@@ -157,13 +193,21 @@ function obstacleIn({ zone, result, problem }: Outcome, operation: KeyOperation,
   return undefined;
 }
 
-/** The sums over all zones, and the result of each. */
-function combined(own: string, outcomes: readonly Outcome[], devices: DeviceKeyCount | undefined): KeyResult {
-  const zones = outcomes.map(({ zone, result, problem }) => {
-    const { devices: ofZone, failed, ...counts } = result ?? nothing;
+/**
+ * The sums over all zones, and the result of each.
+ * @param omitted zones that do not affect `ok`, like failed members
+ */
+function combined(
+  own: string,
+  outcomes: readonly Outcome[],
+  devices: DeviceKeyCount | undefined,
+  omitted: readonly Outcome[] = [],
+): KeyResult {
+  const zones = [...outcomes, ...omitted].map(({ zone, result, problem }) => {
+    const { devices: ofZone, failed, lost: _, ...counts } = result ?? nothing;
     return {
       ...counts,
-      ...(failed && { failed }),
+      ...(failed?.length && { failed }),
       ...(ofZone && { devices: ofZone }),
       zone,
       ok: problem === "",
@@ -185,7 +229,7 @@ function combined(own: string, outcomes: readonly Outcome[], devices: DeviceKeyC
   }
   const sum = (field: "nodes" | "responses" | "errors") => zones.reduce((total, zone) => total + zone[field], 0);
   const counts = { nodes: sum("nodes"), responses: sum("responses"), errors: sum("errors") };
-  const error = errorOf(zones);
+  const error = errorOf(zones.slice(0, outcomes.length));
   return {
     ok: error === "",
     error,

@@ -97,7 +97,7 @@ async function ask(pool: FakePool, body: Uint8Array): Promise<ZoneKeyReply | und
 test("a member asks others until one is a bridge", async () => {
   const lower = new FakePool({ old: undefined, bridge: zones, other: undefined });
   const { keys } = setUp(lower);
-  expect((await keys.change("list", undefined)).error).toContain("not complete in us");
+  expect((await keys.change("list", undefined, false)).error).toContain("not complete in us");
   expect(lower.asked.slice(0, 2)).toEqual(["old", "bridge"]);
 });
 
@@ -108,11 +108,11 @@ test("a bridge asks the next one of another zone, unless the first may still be 
     spare: undefined,
   });
   const { keys } = setUp(new FakePool({}), upper);
-  expect((await keys.change("list", undefined)).ok).toBe(true);
+  expect((await keys.change("list", undefined, false)).ok).toBe(true);
   expect(upper.asked).toEqual(["failed", "works"]);
 
   const slow = new FakePool({ slow: "silent", spare: { type: "result", result: { ...result, devices: null } } });
-  const waiting = setUp(new FakePool({}), slow).keys.change("list", undefined);
+  const waiting = setUp(new FakePool({}), slow).keys.change("list", undefined, false);
   while (slow.asked.length === 0) await undefined;
   slow.now = 25_000;
   slow.event({ type: "levels-reply", id: 1, body: undefined });
@@ -122,7 +122,7 @@ test("a bridge asks the next one of another zone, unless the first may still be 
 
 test("a bridge that has lost its link asks another one of its zone", async () => {
   const lower = new FakePool({ linked: zones });
-  await setUp(lower, new FakePool({ "b.us": undefined }, 1)).keys.change("list", undefined);
+  await setUp(lower, new FakePool({ "b.us": undefined }, 1)).keys.change("list", undefined, false);
   expect(lower.asked[0]).toBe("linked");
 });
 
@@ -133,7 +133,7 @@ test("a change ends when the node closes, or leaves the bridges", async () => {
   };
   const lower = new FakePool({ bridge: "silent" });
   const { keys } = setUp(lower, undefined, { requireOpen });
-  const [running, next] = [keys.change("list", undefined), keys.change("list", undefined)].map((call) =>
+  const [running, next] = [keys.change("list", undefined, false), keys.change("list", undefined, false)].map((call) =>
     call.catch(({ code }) => code),
   );
   while (lower.asked.length === 0) await undefined;
@@ -143,7 +143,7 @@ test("a change ends when the node closes, or leaves the bridges", async () => {
 
   const upper = new FakePool({ "b.us": "silent" });
   const bridge = setUp(new FakePool({}), upper).keys;
-  const change = bridge.change("list", undefined);
+  const change = bridge.change("list", undefined, false);
   while (upper.asked.length === 0) await undefined;
   bridge.onUpperClosed();
   expect((await change).ok).toBe(false);
@@ -178,7 +178,7 @@ test("a node that ceases to be a bridge asks no further bridge above, where no r
   const upper = new FakePool({ "b.us": "silent", "c.us": "silent" });
   let isBridge = true;
   const { keys } = setUp(new FakePool({}), upper, { upper: () => (isBridge ? upper.pool : undefined) });
-  const change = keys.change("list", undefined);
+  const change = keys.change("list", undefined, false);
   while (upper.asked.length === 0) await undefined;
   isBridge = false;
   keys.onUpperClosed();

@@ -25,7 +25,7 @@ import {
 import type { Levels } from "../protocol/levels.ts";
 import { messageKind } from "../protocol/messages.ts";
 import type { PoolEvent } from "../protocol/types.ts";
-import { changeKeysOfAll, UNREACHABLE } from "./key-change.ts";
+import { changeKeysOfAll, needOfOthers, UNENCRYPTED, UNREACHABLE } from "./key-change.ts";
 
 /** Time limit for connecting to a bridge, and again for its reply: ms. A peer keeps a stream open for 30 s. */
 const REPLY_MS = 30_000;
@@ -88,8 +88,13 @@ export class WideKeys {
   }
 
   /** @throws NodeError as `PoolKeys` with the scope "all" */
-  async change(operation: KeyOperation, key: Uint8Array | undefined, signal?: AbortSignal): Promise<KeyResult> {
-    const { levels, isEncrypted, changeKeys, requireOpen } = this.#options;
+  async change(
+    operation: KeyOperation,
+    key: Uint8Array | undefined,
+    isForced: boolean,
+    signal?: AbortSignal,
+  ): Promise<KeyResult> {
+    const { isEncrypted, requireOpen } = this.#options;
     requireOpen();
     if (!isEncrypted) {
       const problem =
@@ -97,12 +102,23 @@ export class WideKeys {
       throw new NodeError("UNSUPPORTED", problem);
     }
     const what = operation === "list" ? "listing the keys" : `the operation to ${operation} a key`;
-    const run = () => {
-      const { zones = 1, lost = [] } = levels.overview() ?? {};
-      const ask = (request: ZoneKeyRequest) => this.#ask(request);
-      return changeKeysOfAll({ own: levels.zone, known: zones + lost.length, change: changeKeys, ask }, operation, key);
-    };
+    const run = () => changeKeysOfAll(this.#zones(), operation, key, isForced);
     return abortable(this.#queue.run(run, signal, what), signal, what);
+  }
+
+  /** See `needOfOthers`. A zone that is not fully encrypted cannot ask the others. */
+  async needOfZones(key: Uint8Array): Promise<string | undefined> {
+    const { levels, isEncrypted } = this.#options;
+    const zones = this.#zones();
+    const isAlone = levels.overview() !== undefined && zones.known === 1;
+    return isEncrypted && !isAlone ? needOfOthers(zones, key) : undefined;
+  }
+
+  #zones() {
+    const { levels, changeKeys } = this.#options;
+    const { zones = 1, lost = [] } = levels.overview() ?? {};
+    const ask = (request: ZoneKeyRequest) => this.#ask(request);
+    return { own: levels.zone, known: zones + lost.length, change: changeKeys, ask };
   }
 
   /** Handles an event of one of the two pools. Returns false if it has nothing to do with keys. */
@@ -151,7 +167,7 @@ export class WideKeys {
     if (request.zone === "") {
       const problemOf = (bridges: readonly string[]) => {
         if (bridges.length === 0) return UNREACHABLE;
-        return bridges.some((name) => able.has(name)) ? "" : "its bridges do not use encryption";
+        return bridges.some((name) => able.has(name)) ? "" : UNENCRYPTED;
       };
       return { type: "zones", zones: zones.map(({ zone, bridges }) => ({ zone, problem: problemOf(bridges) })) };
     }
@@ -182,7 +198,8 @@ export class WideKeys {
     const timer = time.setTimer(() => limit.abort(), REMOTE_REPLY_MS);
     try {
       const result = await changeKeys(operation, operation === "list" ? undefined : key, limit.signal);
-      return { type: "result", result: { devices: null, ...result } };
+      const lost = levels.overview()?.lost ?? [];
+      return { type: "result", result: { devices: null, ...result, ...(lost.length > 0 && { lost }) } };
     } catch (error) {
       return { type: "refusal", reason: error instanceof Error ? error.message : String(error) };
     } finally {

@@ -35,6 +35,8 @@ export interface ZoneKeyResult extends Omit<KeyResult, "ok" | "zones" | "devices
   readonly devices: DeviceKeyCount | null;
   /** Undefined: no member has failed. */
   readonly failed?: readonly string[] | undefined;
+  /** The zones that this zone has lost. Undefined: none. */
+  readonly lost?: readonly string[] | undefined;
 }
 
 export interface ReachableZone {
@@ -84,6 +86,7 @@ const resultTable = field.struct<ZoneKeyResult>({
   primaryKeys: counts,
   devices: field.nullable(field.struct({ keys: counts, incomplete: field.list(text, maxNamed) })),
   failed: { read: field.list(text, maxNamed), missing: undefined },
+  lost: { read: field.list(text, maxNamed), missing: undefined },
 });
 const replyTable = field.struct({
   type: { read: field.oneOf(replyTypes), missing: undefined },
@@ -132,9 +135,9 @@ function start(): Writer {
 }
 
 function writeResult(writer: Writer, result: ZoneKeyResult): void {
-  const { error, nodes, responses, errors, messages, silent, keys, primaryKeys, devices, failed } = result;
+  const { error, nodes, responses, errors, messages, silent, keys, primaryKeys, devices, failed, lost } = result;
   writer
-    .array(failed ? 10 : 9)
+    .array(lost ? 11 : failed ? 10 : 9)
     .text(short(error))
     .uint(nodes)
     .uint(responses)
@@ -147,7 +150,8 @@ function writeResult(writer: Writer, result: ZoneKeyResult): void {
   writeCounts(writer, primaryKeys);
   if (devices) writeDevices(writer, devices);
   else writer.nil();
-  if (failed) writeNames(writer, failed);
+  if (failed || lost) writeNames(writer, failed ?? []);
+  if (lost) writeNames(writer, lost);
 }
 
 function writeNames(writer: Writer, names: readonly string[]): void {

@@ -5,11 +5,12 @@
  * - to a new bridge whose tentative notice omits a zone;
  * - to a newcomer while a zone is lost, because a quick deploy can replace all members before a new bridge sends its first notice.
  */
+import { lanConfig } from "@hearsay/core";
 import { Capability } from "@hearsay/mesh/peers/capabilities";
 import { encodeNotice, type Notice, shifted, zonesIn } from "./messages.ts";
 import { rankOf } from "./ranking.ts";
 import type { RemoteView } from "./remote-view.ts";
-import { type LevelsHost, runIn } from "./types.ts";
+import { type LevelsHost, type RememberedZone, runIn } from "./types.ts";
 
 /** Delay before a new member gets a notice, so that it knows the sender by then: ms. */
 export const newcomerMs = 1000;
@@ -82,5 +83,44 @@ export class NoticeCopies {
 
   #isAmongFirst(count: number): boolean {
     return rankOf(this.#name, this.#host.lower.scope.peers.living(Capability.bridges), 0, count) < count;
+  }
+}
+
+/**
+ * The other zones that a node knew in its previous run. They count as lost until a bridge sees them. The memory matters only if the whole zone
+ * has restarted: otherwise a notice that is not tentative replaces it.
+ */
+export class RememberedZones {
+  #zones: readonly RememberedZone[];
+  readonly #keptMs: number;
+
+  /** @param keptMs how long a lost zone is remembered */
+  constructor(zones: readonly RememberedZone[] = [], keptMs = lanConfig.reconnectTimeoutMs) {
+    this.#zones = zones;
+    this.#keptMs = keptMs;
+  }
+
+  /** The zones that no notice has confirmed or replaced yet. */
+  at(now: number): readonly RememberedZone[] {
+    return this.#zones.filter(({ since }) => now < since + this.#keptMs);
+  }
+
+  /** To be called when this node sends notices itself. Its bridge has taken the zones over. */
+  clear(): void {
+    this.#zones = [];
+  }
+
+  /** A tentative notice with the remembered zones that it omits, as lost ones. Undefined if the notice needs no addition. */
+  complete(notice: Notice, now: number): Notice | undefined {
+    // A shortened notice also omits reachable zones.
+    const isOpen = notice.isTentative && notice.sizes.length === notice.zones;
+    const named = zonesIn(notice);
+    this.#zones = isOpen ? this.at(now).filter(({ zone }) => !named.includes(zone)) : [];
+    if (this.#zones.length === 0) return undefined;
+    return {
+      ...notice,
+      lost: [...notice.lost, ...this.#zones.map(({ zone }) => zone)],
+      lostSince: [...(notice.lostSince ?? []), ...this.#zones.map(({ since }) => since)],
+    };
   }
 }
