@@ -123,10 +123,10 @@ test("in one handler, a user event does not overtake a join", async () => {
   expect(deployed).toEqual(["web", "web-b"]);
 });
 
-test("a stopping agent handles its own leave while another handler is busy", async () => {
+test("a stopping agent handles its own leave while a handler without a filter is busy", async () => {
   const left: string[] = [];
   const { pool, agent } = await start({
-    "member-join": () => sleep(600_000),
+    "*": () => sleep(600_000),
     "member-leave": (name) => left.push(name),
   });
   await pool.until(agent.node.leave());
@@ -182,13 +182,17 @@ test("a list that is rendered from the member table at each event drops a predec
   expect(render).toHaveLastReturnedWith(["agent", "seed", "web-new"]);
 });
 
-test("a slow handler of updates does not delay a removal", async () => {
-  const removed: string[] = [];
-  const update = vi.fn(() => sleep(60_000));
-  const { pool, seed, web } = await start({ "member-update": update, [DEPARTURES]: (name) => removed.push(name) });
-  await pool.until(seed.setTags({ load: "1" }));
-  await pool.until(() => update.mock.calls.length > 0);
-  await pool.until(web.leave());
-  await pool.advance("4s");
-  expect(removed).toEqual(["web"]);
+test("a member that leaves during its slow join script is not listed in the end", async () => {
+  const list = new Set<string>();
+  const warmUp = vi.fn((_: string) => sleep(13_000));
+  const { pool } = await start({
+    "member-join": (name) => name === "web-b" && warmUp(name).then(() => list.add(name)),
+    [DEPARTURES]: (name) => list.delete(name),
+  });
+  const brief = await pool.add({ ...plain, name: "web-b" });
+  await pool.until(() => warmUp.mock.calls.length > 0);
+  await pool.until(brief.leave());
+  await pool.advance("20s");
+  expect(warmUp).toHaveResolved();
+  expect([...list]).toEqual([]);
 });
