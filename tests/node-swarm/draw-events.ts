@@ -41,6 +41,13 @@ export function drawEventHistory(seed: number): History {
     const on = dice.pick(names);
     return [{ do: "partition", side: [on] }, wait(0, 70_000), ...send(on), wait(4000, 5000, 15_000), ...heal()];
   };
+  // The join raises the new process's clock above the Lamport times of the quiet side.
+  const joinOnBusySide = (): Step[] => {
+    const [busy, joiner, quiet] = names as [string, string, string];
+    const burst = [...send(busy), wait(100), ...send(busy), wait(100), ...send(busy)];
+    const join = [stop(joiner), wait(300), start(joiner), wait(12_000)];
+    return [{ do: "partition", side: [quiet] }, ...burst, ...join, ...send(quiet), wait(0, 15_000), ...heal()];
+  };
   const pause = (): Step[] => [{ do: "pause", on: dice.pick(names), ms: dice.pick([500, 4000]) }, ...send()];
   const loss = (): Step[] => {
     const on = dice.pick(names);
@@ -53,6 +60,7 @@ export function drawEventHistory(seed: number): History {
     const [fault] = faults.splice(dice.below(faults.length), 1);
     steps.push(...fault!(), ...send(), wait(0, 2000));
   }
+  if (!isLarger && seed % 2 === 1) steps.push(...joinOnBusySide());
   return {
     seed,
     ...(dice.chance(25) && { signedClaims: "enforce" }),

@@ -48,6 +48,42 @@ describe("two new processes that meet each other before their pool", () => {
   });
 });
 
+test.each(["by itself", "by a call of join"])(
+  "a member that joins during a partition gets the quiet side's later events when it heals %s",
+  async (healing) => {
+    await using pool = await createTestPool(3);
+    const [busy, , quiet] = pool.nodes;
+    pool.partition([2]);
+    await pool.advance("20s");
+    await quiet!.userEvent("before the join");
+    for (const name of ["a", "b", "c", "d"]) await busy!.userEvent(name).then(() => pool.advance("1s"));
+    const joiner = await pool.restart(1);
+    const events = eventsOf(joiner);
+    await quiet!.userEvent("just after the join");
+    await pool.advance("20s");
+    await quiet!.userEvent("later");
+    pool.heal();
+    if (healing !== "by itself") await pool.until(joiner.join([quiet!.local().address]));
+    await pool.advance("2m");
+    expect(events).toEqual(["just after the join", "later"]);
+  },
+);
+
+test("a wall clock that steps forward lets no event from before the start pass", async () => {
+  await using pool = await createTestPool(3);
+  await pool.nodes[0]!.userEvent("old");
+  await pool.advance("10s");
+  pool.partition([0]);
+  for (const i of [1, 2]) pool.crash(i);
+  const events = [eventsOf(await pool.restart(1)), eventsOf(await pool.restart(2))];
+  await pool.advance("15s");
+  pool.setClock(1, "1h");
+  await pool.nodes[0]!.userEvent("new");
+  pool.heal();
+  await pool.advance("1m");
+  expect(events).toEqual([["new"], ["new"]]);
+});
+
 test("the event of a node that has just joined reaches all members without a retransmission", async () => {
   await using pool = await createTestPool(16);
   const events = pool.nodes.map(eventsOf);

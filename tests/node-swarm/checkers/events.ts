@@ -64,14 +64,13 @@ export class EventChecker implements Checker {
     }
   }
 
-  /** Push/pulls repair all losses of events. Only first processes are judged, because a later join also skips low Lamport times. */
+  /** Push/pulls repair all losses of events. */
   *unmet(): Iterable<Violation> {
-    const beganAt = this.#run.started[0]!.startedAt;
     for (const message of this.#messages.values()) {
       const isRemembered = message.kind === "events" && [...message.receivers].some(({ ending }) => !ending);
       if (!isRemembered) continue;
-      for (const { name, startedAt } of lacking(message))
-        if (startedAt === beganAt) yield { kind: "events: never repaired", text: `${name} lacks ${message.name}` };
+      for (const { name } of lacking(message))
+        yield { kind: "events: never repaired", text: `${name} lacks ${message.name}` };
     }
   }
 

@@ -73,6 +73,7 @@ export function makeMachine(
     seen: platform.seen,
     maxSmallPool: platform.maxSmallPool,
     wallNow: () => time.wallNow(),
+    suspendedMs: () => time.suspendedMs?.() ?? 0,
     wallOffsetMs: time.wallNow() - time.now(),
     tags: settings.tags,
     protocol: settings.protocol,

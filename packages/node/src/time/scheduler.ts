@@ -9,6 +9,7 @@
 
 import { withoutContext } from "../api/async-context.ts";
 import { Histogram, histogramLimits } from "./histogram.ts";
+import { measureSuspensions } from "./suspensions.ts";
 import { realTurns, TurnBudget } from "./turn-budget.ts";
 
 /** Source of time: two clocks and a single-shot timer. Tests replace it. */
@@ -17,6 +18,8 @@ export interface TimeSource {
   now(): number;
   /** Whole ms since 1970, by the system's clock. */
   wallNow(): number;
+  /** The total time for which the machine has been suspended, which `now` omits: ms. Default 0. */
+  suspendedMs?(): number;
   /** All members of the pool read this wall clock, as in a test pool, so no call has to compare clocks. */
   readonly isCommon?: boolean;
   /** Work takes no time by this clock, as in a test pool, so the time budget admits all items and schedules nothing. */
@@ -37,6 +40,7 @@ export interface TimeSource {
 export const systemTime: TimeSource = {
   now: () => performance.now(),
   wallNow: () => Date.now(),
+  suspendedMs: measureSuspensions(),
   setTimer(wake, delayMs, keepsProcess = false) {
     const timer = withoutContext(() => setTimeout(wake, delayMs));
     return keepsProcess ? timer : timer.unref();

@@ -10,7 +10,7 @@ import { eventHash } from "./event-hash.ts";
 
 /** When an event was sent, as far as this node knows. */
 export interface EventDate {
-  /** On this node's clock: ms. Too late by the event's time in transit. */
+  /** On this node's monotonic clock plus the time of its suspensions: ms. Too late by the event's time in transit. */
   readonly sentAt: number;
   /** False: the event has passed through a push/pull without an age, and may be much older. */
   readonly isExact: boolean;
@@ -87,11 +87,12 @@ export class EventBuffer {
   /**
    * Checks an event and stores it if it is new. `clockTime` is the event clock after witnessing the event; `event` is kept,
    * not copied.
+   * @param isSinceJoin the event's age exempts it from `minTime`
    */
-  add(lTime: number, event: BufferedEvent, clockTime: number): EventVerdict {
+  add(lTime: number, event: BufferedEvent, clockTime: number, isSinceJoin = false): EventVerdict {
     const { name, payload } = event;
     const size = this.#size;
-    if (lTime < this.minTime) return "past";
+    if (lTime < this.minTime && !isSinceJoin) return "past";
     if (clockTime > size && lTime < clockTime - size) return "too-old";
     const index = lTime % size;
     let slot = this.#slots[index];

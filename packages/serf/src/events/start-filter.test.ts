@@ -56,6 +56,18 @@ test("ages grow at each member, and stay readable however large they were", () =
   expect(state.events.flatMap(({ events }) => events)).toMatchObject(ages);
 });
 
+test("the time of a suspension counts towards the age of the process, and of its buffered events", () => {
+  let suspendedMs = 5000;
+  const solo = new Solo({ withholdsOldEvents: true, suspendedMs: () => suspendedMs });
+  solo.advance(1000);
+  solo.exchange(stateOf("n2", [{ ageMs: 500 }]));
+  suspendedMs += 60_000;
+  const reply = solo.exchange(stateOf("n2", [{ ageMs: 60_500 }, { ageMs: 61_001 }, { ageMs: 60_999 }]));
+  expect(delivered(solo)).toEqual([1, 3]);
+  const { events } = readState(new Reader(reply, 1), { maxNames: 9, maxEvents: 9 });
+  expect(events[0]!.events).toMatchObject([{ ageMs: 60_500 }]);
+});
+
 test("an event that has waited for a peer is gossiped with its age", () => {
   const sender = new Solo();
   sender.act((serf, now) => serf.userEvent("e", null, false, now));

@@ -9,6 +9,7 @@ import type { EventSlot, SlotEvent, UserEvent } from "../model/messages.ts";
 import type { SeenEvents, SerfDropReason, SerfUserEvent } from "../model/types.ts";
 import { type BufferedEvent, EventBuffer, type EventVerdict } from "./event-buffer.ts";
 import { EventTimes } from "./event-times.ts";
+import { JoinFilter } from "./join-filter.ts";
 import { RecentMessages } from "./recent-messages.ts";
 import { StartFilter } from "./start-filter.ts";
 
@@ -18,6 +19,9 @@ interface UserEventListener {
   passOn(message: Uint8Array): void;
   onDrop(reason: SerfDropReason): void;
 }
+
+/** `since-join`: in a push/pull, with an age that shows it to be later than this node's join. */
+type Arrival = "gossip" | "push-pull" | "since-join";
 
 export class UserEvents {
   readonly clock = new LamportClock();
@@ -29,8 +33,13 @@ export class UserEvents {
   readonly #origins = new SeenOrigins();
   /** Undefined: events from before the start are delivered, too. */
   #startFilter: StartFilter | undefined;
+  /** Undefined until the first push/pull with another member. */
+  #joinFilter: JoinFilter | undefined;
+  readonly #suspendedMs: () => number;
 
-  constructor(size: number, maxBytes: number, listener: UserEventListener) {
+  /** @param suspendedMs see `SerfOptions.suspendedMs` */
+  constructor(size: number, maxBytes: number, listener: UserEventListener, suspendedMs = () => 0) {
+    this.#suspendedMs = suspendedMs;
     this.buffer = new EventBuffer(size, maxBytes);
     this.#listener = listener;
   }
@@ -52,7 +61,7 @@ export class UserEvents {
 
   /** Withholds the events that were sent before this time: ms. They are still buffered and rebroadcast. */
   withholdBefore(startedAt: number): void {
-    this.#startFilter = new StartFilter(startedAt);
+    this.#startFilter = new StartFilter(this.#dateOf(startedAt));
   }
 
   /** Delivers the withheld events that are still in the buffer, and withholds no further ones. */
@@ -74,8 +83,14 @@ export class UserEvents {
    */
   originate(event: UserEvent, now: number): Uint8Array {
     const { lTime, name, payload, coalesce, origin, ageMs = 0 } = event;
-    const sentAt = now - ageMs;
-    this.#take(lTime, { name, payload: payload?.slice() ?? null, origin, sentAt, isExact: true }, coalesce, now);
+    const sentAt = this.#dateOf(now) - ageMs;
+    this.#take(
+      lTime,
+      { name, payload: payload?.slice() ?? null, origin, sentAt, isExact: true },
+      coalesce,
+      "gossip",
+      now,
+    );
     const message = encodeUserEvent(event);
     this.#recent.add(message);
     return message;
@@ -91,7 +106,8 @@ export class UserEvents {
       return;
     }
     if (lTime >= this.clock.time) this.times.onNewTime(now);
-    const verdict = this.#take(lTime, { name, payload, origin, sentAt: now - ageMs, isExact: true }, coalesce, now);
+    const sentAt = this.#dateOf(now) - ageMs;
+    const verdict = this.#take(lTime, { name, payload, origin, sentAt, isExact: true }, coalesce, "gossip", now);
     if (verdict === "new") {
       this.#recent.add(message);
       this.#listener.passOn(message);
@@ -100,16 +116,23 @@ export class UserEvents {
 
   /** The buffered events with their ages, for a push/pull. */
   slots(now: number): EventSlot[] {
+    const date = this.#dateOf(now);
     const withAge = ({ name, payload, origin, sentAt, isExact }: BufferedEvent): SlotEvent => {
-      const ageMs = Math.max(0, Math.floor(now - sentAt));
+      const ageMs = Math.max(0, Math.floor(date - sentAt));
       return isExact ? { name, payload, origin, ageMs } : { name, payload, origin, minAgeMs: ageMs };
     };
     return this.buffer.slots().map(({ lTime, events }) => ({ lTime, events: events.map(withAge) }));
   }
 
-  /** See `StartFilter.onExchange`. */
-  onExchange(eventClock: number): void {
+  /**
+   * To be called before the events of another member's state are merged.
+   * @param joinsNewPool this node joins, without replay, a member that does not list it
+   */
+  onExchange(eventClock: number, slots: readonly EventSlot[], joinsNewPool: boolean, now: number): void {
     this.#startFilter?.onExchange(eventClock);
+    if (this.#joinFilter && !joinsNewPool) return;
+    const skipped = slots.filter(({ lTime }) => lTime < this.buffer.minTime);
+    this.#joinFilter = new JoinFilter(this.#dateOf(now), skipped);
   }
 
   /**
@@ -118,11 +141,14 @@ export class UserEvents {
    * are not counted as drops.
    */
   mergeSlots(slots: readonly EventSlot[], now: number): void {
+    const date = this.#dateOf(now);
     // Sorted by time: the slots of a wrapped ring are out of order, and Serf replays them so.
-    for (const slot of [...slots].sort((a, b) => a.lTime - b.lTime)) {
-      for (const { name, payload, origin, ageMs, minAgeMs = 0 } of slot.events) {
-        const sentAt = now - (ageMs ?? minAgeMs);
-        this.#take(slot.lTime, { name, payload, origin, sentAt, isExact: ageMs !== undefined }, false, now);
+    for (const { lTime, events } of [...slots].sort((a, b) => a.lTime - b.lTime)) {
+      for (const event of events) {
+        const { name, payload, origin, ageMs, minAgeMs = 0 } = event;
+        const dated = { name, payload, origin, sentAt: date - (ageMs ?? minAgeMs), isExact: ageMs !== undefined };
+        const isSinceJoin = lTime < this.buffer.minTime && this.#joinFilter?.isSinceJoin(lTime, event, date);
+        this.#take(lTime, dated, false, isSinceJoin ? "since-join" : "push-pull", now);
       }
     }
   }
@@ -132,7 +158,18 @@ export class UserEvents {
     return this.#origins.has(originId);
   }
 
-  #take(lTime: number, event: BufferedEvent, coalesce: boolean, now: number): EventVerdict | "ltime" | "too-long" {
+  /** A time of the machine on the clock of `EventDate.sentAt`. */
+  #dateOf(now: number): number {
+    return now + this.#suspendedMs();
+  }
+
+  #take(
+    lTime: number,
+    event: BufferedEvent,
+    coalesce: boolean,
+    arrival: Arrival,
+    now: number,
+  ): EventVerdict | "ltime" | "too-long" {
     const { name, payload, origin } = event;
     // No configuration of Serf allows an event of this size.
     if (name.length + (payload?.length ?? 0) > maxUserEventBytes) {
@@ -143,7 +180,9 @@ export class UserEvents {
       this.#listener.onDrop("serf-ltime");
       return "ltime";
     }
-    const verdict = this.buffer.add(lTime, event, this.clock.time);
+    const verdict = this.buffer.add(lTime, event, this.clock.time, arrival === "since-join");
+    // Gossip has no reliable age, so a later push/pull decides.
+    if (verdict === "past" && arrival === "gossip") return verdict;
     // Noted for events from before this node joined or restarted, too: a bridge may put them into the pool again.
     const isInPool = verdict !== "too-old" && verdict !== "buffer-full";
     const isFirst = origin === undefined || (isInPool && this.#origins.add(origin.id));
@@ -157,6 +196,6 @@ export class UserEvents {
   #deliver(lTime: number, { name, payload, origin, sentAt }: BufferedEvent, coalesce: boolean): void {
     // The listener gets a copy, since it may change the payload. The buffer and the rebroadcast message use the original.
     const event = { type: "user-event", name, payload: payload?.slice() ?? null, lTime, coalesce } as const;
-    this.#listener.onUserEvent(origin ? { ...event, origin, sentAt } : event);
+    this.#listener.onUserEvent(origin ? { ...event, origin, sentAt: sentAt - this.#suspendedMs() } : event);
   }
 }

@@ -1,0 +1,27 @@
+/** Measures how long the machine has been suspended. The monotonic clock omits that time, and the system's uptime includes it. */
+import os from "node:os";
+
+/** Some systems report their uptime in whole seconds, so a smaller difference is no suspension: ms. */
+const NOISE_MS = 2000;
+
+/** NaN: a sandbox hides the uptime. */
+function uptimeMs(): number {
+  try {
+    return os.uptime() * 1000;
+  } catch {
+    return Number.NaN;
+  }
+}
+
+/** Returns a function that reads the total time of the suspensions since this call: ms. Setting the wall clock adds nothing. */
+export function measureSuspensions(): () => number {
+  // With this order of the reads, here and below, a stall between two reads never counts as a suspension.
+  const startedAt = performance.now();
+  const offsetMs = uptimeMs() - startedAt;
+  let totalMs = 0;
+  return () => {
+    const measuredMs = uptimeMs() - performance.now() - offsetMs;
+    if (measuredMs > totalMs + NOISE_MS) totalMs = measuredMs;
+    return totalMs;
+  };
+}
