@@ -5,6 +5,8 @@ import type { Ending, History, NodeSpec, Step, Use } from "./history.ts";
 
 /** The seeds above this number have these histories. */
 export const OWNER_SEEDS = 2_000_000;
+/** The seeds above this number replace the members of one side of a partition, which has written to the cache. */
+export const LOST_SIDE_SEEDS = 2_100_000;
 /** The seeds above this number add newcomers to a pool whose members are slow or paused. */
 export const NEWCOMER_SEEDS = 3_000_000;
 
@@ -39,6 +41,17 @@ export function drawOwnerHistory(seed: number, onlyParts?: readonly Part[]): His
   }
   const owners = { parts, saveMs: dice.pick([0, 50, 500, 500, 2000]) };
   return { seed, ...(dice.chance(5) && { signedClaims: "enforce" }), owners, nodes, devices: [], steps: script.steps };
+}
+
+export function drawLostSideHistory(seed: number): History {
+  const dice = new Dice(seed);
+  const names = Array.from({ length: 2 + dice.below(4) }, (_, i) => `n${i}`);
+  const nodes: NodeSpec[] = [...names.map((name) => ({ name })), { name: "g0", isGuest: true }];
+  const script = new Script(dice, nodes, ["cache"]);
+  script.traffic(3000);
+  script.loseSide(names.slice(-1 - dice.below(Math.floor(names.length / 2))));
+  script.traffic(4000);
+  return { seed, owners: { parts: ["cache"], saveMs: 0 }, nodes, devices: [], steps: script.steps };
 }
 
 export function drawNewcomerHistory(seed: number): History {
@@ -144,6 +157,24 @@ class Script {
     // With new tags, a member returns without a refutation.
     if (this.steps.length % 2 === 0) for (const on of side) this.#use({ call: "tag" }, on);
     this.steps.push({ do: "heal" });
+  }
+
+  /** The last write of each key is on the side that ends. */
+  loseSide(side: string[]): void {
+    const dice = this.#dice;
+    this.steps.push({ do: "partition", side });
+    this.traffic(dice.pick([3000, 8000, 20_000, 110_000]));
+    this.#running = this.#running.filter((name) => !side.includes(name));
+    this.#use({ call: "fetch" });
+    this.steps.push(wait(1000));
+    this.#use({ call: dice.pick(["set", "delete", "delete", "clear"]) }, dice.pick(side));
+    this.steps.push(wait(dice.pick([100, 11_000])));
+    for (const on of side) this.steps.push({ do: "stop", on, by: dice.pick(["crash", "power-cut"]) });
+    this.steps.push({ do: "heal" }, wait(dice.pick([0, 5000])));
+    this.#start(dice.chance(60) ? side : this.#guests.splice(0));
+    this.steps.push(wait(5000));
+    for (const on of this.#running) this.#use({ call: "get" }, on);
+    this.steps.push(wait(1000));
   }
 
   grey(meanwhile: () => void): void {

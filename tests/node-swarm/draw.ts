@@ -9,7 +9,14 @@ import { DISTANCE_SEEDS, drawDistantHistory } from "./draw-distance.ts";
 import { drawEventHistory, EVENT_SEEDS } from "./draw-events.ts";
 import { drawFirmwareHistory, FIRMWARE_SEEDS } from "./draw-firmware.ts";
 import { drawMajorityHistory, MAJORITY_SEEDS } from "./draw-majority.ts";
-import { drawNewcomerHistory, drawOwnerHistory, NEWCOMER_SEEDS, OWNER_SEEDS } from "./draw-owners.ts";
+import {
+  drawLostSideHistory,
+  drawNewcomerHistory,
+  drawOwnerHistory,
+  LOST_SIDE_SEEDS,
+  NEWCOMER_SEEDS,
+  OWNER_SEEDS,
+} from "./draw-owners.ts";
 import { drawPowerCutHistory, POWER_CUT_SEEDS } from "./draw-power-cuts.ts";
 import { drawRecoveryHistory, RECOVERY_SEEDS } from "./draw-recovery.ts";
 import { drawRepairHistory, REPAIR_SEEDS } from "./draw-repairs.ts";
@@ -50,6 +57,7 @@ export function drawHistory(seed: number): History {
   if (seed > MAJORITY_SEEDS) return drawMajorityHistory(seed);
   if (seed > REUNION_SEEDS) return drawReunionHistory(seed);
   if (seed > NEWCOMER_SEEDS) return drawNewcomerHistory(seed);
+  if (seed > LOST_SIDE_SEEDS) return drawLostSideHistory(seed);
   if (seed > OWNER_SEEDS) return drawOwnerHistory(seed);
   if (seed > SPARE_SEEDS) return drawSpareHistory(seed);
   if (seed > AGED_SEEDS) return drawAgedHistory(seed);

@@ -13,7 +13,7 @@ const USAGE = `npm run swarm -- FROM TO [--step N] [--jobs N]   runs these seeds
 npm run swarm -- SEED [--trace]                  runs one seed, shrinks each violation and prints it as a test; --trace adds its calls and logs
 From 3 in steps of 4, the seeds use only channels. From 6 in steps of 10, they use only rings and rate limits.
 From 500001 on, the pools are large. From 1000001 on, they are aged. From 1100001 on, they forget deletions while a server is off.
-From 2000001 on, they use hand-overs, the cache and scheduled jobs.
+From 2000001 on, they use hand-overs, the cache and scheduled jobs. From 2100001 on, one side of a partition writes to the cache and is replaced.
 From 4000001 on, the sender of a channel returns from a partition. From 5000001 on, the cache has the option majority.
 From 6000001 on, members write keys steadily. From 7000001 on, members send user events and queries.
 From 8000001 on, gateways and publishers restart and are replaced during roll-outs to devices.

@@ -6,7 +6,7 @@ import { DISTANCE_SEEDS } from "./draw-distance.ts";
 import { EVENT_SEEDS } from "./draw-events.ts";
 import { FIRMWARE_SEEDS, LOST_GATEWAYS_SEEDS, NEVER_WAKES_SEEDS } from "./draw-firmware.ts";
 import { MAJORITY_SEEDS } from "./draw-majority.ts";
-import { NEWCOMER_SEEDS, OWNER_SEEDS } from "./draw-owners.ts";
+import { LOST_SIDE_SEEDS, NEWCOMER_SEEDS, OWNER_SEEDS } from "./draw-owners.ts";
 import { POWER_CUT_SEEDS } from "./draw-power-cuts.ts";
 import { RECOVERY_SEEDS } from "./draw-recovery.ts";
 import { REPAIR_SEEDS } from "./draw-repairs.ts";
@@ -36,6 +36,7 @@ const series: readonly Series[] = [
   // In 4, the file has a deleted key, and a key that no other member has had.
   { base: SPARE_SEEDS, last: 12, inCi: [4] },
   { base: OWNER_SEEDS, last: 120, inCi: [1, 2, 3, 4, 5, 6] },
+  { base: LOST_SIDE_SEEDS, last: 60, inCi: [1, 2] },
   { base: NEWCOMER_SEEDS, last: 30, inCi: [1, 2] },
   { base: REUNION_SEEDS, last: 60, inCi: [1, 2] },
   { base: MAJORITY_SEEDS, last: 100, inCi: [1, 2, 3] },

@@ -5,7 +5,9 @@ import {
   AFTERMATH_MS,
   always,
   type Finding,
+  instant,
   inTime,
+  type Life,
   overlaps,
   type Span,
   type Timeline,
@@ -25,6 +27,10 @@ const RETRY_MS = 5;
 const ORDER_MS = 0.001;
 /** The time after a pause in which owners may still miss. */
 const RETURN_MS = 6000;
+/** A minority confirms writes again after this time of a partition. */
+const QUORUM_MS = 90_000;
+/** The time in which the members learn of a new process. */
+const MEETING_MS = 2000;
 const SLACK_MS = 100;
 
 type Write = Span<"set" | "delete" | "clear">;
@@ -46,13 +52,23 @@ export function* checkCache(timeline: Timeline): Iterable<Finding> {
   for (const call of timeline.all("get", "fetch", "set", "delete", "clear")) {
     if (call.life.stoppedAt <= call.to) continue;
     const mayFail =
-      call.is !== "get" && call.is !== "fetch" && !(timeline.isOrderly(call) && timeline.isInhabited(call));
+      call.is !== "get" &&
+      call.is !== "fetch" &&
+      !(timeline.isOrderly(call) && timeline.isInhabited(call) && !mayLackQuorum(timeline, call));
     if (call.outcome !== "ok" && !mayFail) yield inTime("cache: call fails", call);
     // The wait for a silent owner can follow the wait for a hand-over.
     const waits = call.is === "get" && !timeline.isOrderly(call) ? 2 : 1;
     if (call.is !== "fetch" && call.to - call.from > waits * LIMITS_MS[call.is] + SLACK_MS && isAwake(timeline, call))
       yield inTime("cache: slow call", call);
   }
+}
+
+/** Whether more owners have lately crashed than remain. The end of a lost machine has no proof. */
+function mayLackQuorum(timeline: Timeline, call: Span): boolean {
+  const staying = timeline.staying(call);
+  const recent = withPast(call, QUORUM_MS + AFTERMATH_MS);
+  const lost = timeline.lives.filter(({ hasCrashed, to }) => hasCrashed && overlaps(instant(to), recent));
+  return lost.filter(({ member }) => !staying.some((life) => life.member === member)).length > staying.length;
 }
 
 const isAwake = (timeline: Timeline, call: Span) =>
@@ -84,12 +100,28 @@ function* checkValue(timeline: Timeline, read: Span<"get" | "fetch">, writes: re
 function areApart(timeline: Timeline, write: Span, read: Span): boolean {
   // Of the cases in "Two majorities", the histories have only this one.
   if (read.life.hasMajority && !timeline.hasRestartedSide({ from: write.from, to: read.to })) return false;
-  if (write.life !== read.life && timeline.isForgotten(write)) return true;
+  if (write.life !== read.life && timeline.isForgotten(write) && mayBeLost(timeline, write, read)) return true;
   if (!timeline.isSplit(write) || !timeline.isSplit(read)) return false;
   const [first, second] = timeline.splits.filter((split) => overlaps(split, { from: write.from, to: read.to }));
   const { kind, members, to } = first!.cause;
   if (second || kind !== "partition" || members.length === 0 || read.to > to) return true;
   return members.includes(write.life.member) !== members.includes(read.life.member);
+}
+
+/** Whether the guide's limits apply to a write whose side has ended, or no replacement of that side has met the reader yet. */
+function mayBeLost(timeline: Timeline, write: Span, read: Span): boolean {
+  return timeline.splits.some((split) => {
+    if (!overlaps(split, write)) return false;
+    const { kind, members, to: healedAt } = split.cause;
+    if (kind !== "partition" || members.length === 0) return true;
+    const isOnSide = ({ member }: Life) => members.includes(member) === members.includes(write.life.member);
+    if (timeline.lives.some((life) => life.joinedAt > split.from && life.from < healedAt)) return true;
+    const owners = timeline.staying(instant(split.from));
+    const hasHalf = 2 * owners.filter(isOnSide).length >= owners.length;
+    if (!hasHalf && write.to < split.from + QUORUM_MS) return false;
+    const replacements = timeline.lives.filter((life) => life.from > write.to && (hasHalf || isOnSide(life)));
+    return !replacements.some(({ joinedAt }) => Math.max(joinedAt, split.to) + MEETING_MS < read.from);
+  });
 }
 
 /** In calm and in a deploy, the value of a `set` that has met no other write stays. It also outlasts the pause of another owner. */

@@ -47,7 +47,7 @@ export interface Cache<V = unknown> {
   set(key: string, value: V | Sendable<V>, options?: CacheSetOptions): Promise<void>;
   /**
    * Resolves to whether the owner had a value.
-   * @throws NodeError TIMED_OUT: the value may still be there, and the node keeps trying
+   * @throws NodeError TIMED_OUT: the owner is silent, or this node reaches fewer than half of the owners. The value may still be there
    */
   delete(key: string): Promise<boolean>;
   /**

@@ -70,8 +70,8 @@ export class NodeCache implements Cache {
     this.maxBytes = maxBytes;
     this.majority = majority;
     this.#host = host;
-    this.#shard = maxBytes > 0 ? new Shard(host, owners, options) : undefined;
     const late = new LateDeletes(host.node.scheduler.time, owners);
+    this.#shard = maxBytes > 0 ? new Shard(host, owners, late, options) : undefined;
     this.#router = new Router(host, owners, this.#shard, late);
     this.#writes = new Writes(host, owners, this.#router, late);
     this.#loads = new Loads(host, this.#router);

@@ -33,10 +33,11 @@ test.each([
 });
 
 test("a member that has started during a partition serves no old value while it awaits the other side's first answer", async () => {
-  const { pool, caches, open, all, read, meet } = await split();
+  const { pool, caches, open, all, read, write, meet } = await split();
   const newcomer = await pool.add();
   caches[2] = open(newcomer);
   await pool.advance("3s");
+  await write(0, "old");
   await all(keys.map((key) => caches[1].delete(key)));
   const own = keys.filter((key) => newcomer.owner(key)!.name === newcomer.name);
   expect(await read(2, own)).toContain("old");

@@ -62,18 +62,22 @@ test.each(["stays", "crashes", "leaves", "is a newcomer and crashes"])(
   },
 );
 
-test.each(["delete", "clear"] as const)("the %s of a member that was cut off holds after its return", async (verb) => {
-  const { pool, caches, all, read, write } = await setUp();
-  await write(0, "old");
-  pool.partition([2]);
-  await pool.advance("20s");
-  await pool.until(() => pool.nodes[2]!.alive().length === 0, "5m");
-  await all(keys.map((key) => drops[verb](caches[2], key)));
-  pool.heal();
-  await pool.until(() => pool.nodes.every((node) => node.alive().length === 2), "5m");
-  await pool.advance("3s");
-  expect(await read(0)).toEqual([undefined]);
-});
+test.each(["delete", "clear"] as const)(
+  "the rejected %s of a member that was cut off holds after its return",
+  async (verb) => {
+    const { pool, caches, all, read, write } = await setUp();
+    await write(0, "old");
+    pool.partition([2]);
+    await pool.advance("20s");
+    await pool.until(() => pool.nodes[2]!.alive().length === 0, "5m");
+    const codes = await all(keys.map((key) => codeOf(drops[verb](caches[2], key))));
+    expect(new Set(codes)).toEqual(new Set(["TIMED_OUT"]));
+    pool.heal();
+    await pool.until(() => pool.nodes.every((node) => node.alive().length === 2), "5m");
+    await pool.advance("3s");
+    expect(await read(0)).toEqual([undefined]);
+  },
+);
 
 test("a member with maxBytes 0 makes all calls, and takes no entries with it", async () => {
   const { pool, caches, read, write } = await setUp();
