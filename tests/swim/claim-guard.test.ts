@@ -42,11 +42,11 @@ describe("a protected member", () => {
     ["n2", "a leave without proof counts as a suspicion"],
   ])("%s: %s", (from) => {
     const solo = guarded();
+    solo.receive({ type: 5, node: "n4", incarnation: 1, from: "n3" });
+    expect(solo.swim.member("n4")?.state).toBe("dead");
     solo.receive({ type: 5, node: "n2", incarnation: 1, from });
     expect(stateOf(solo)).toBe("suspect");
     expect(solo.swim.why("n2").at(-1)).toMatchObject({ type: "suspected", from: from === "n2" ? "me" : from });
-    solo.receive({ type: 5, node: "n3", incarnation: 1, from: "n4" });
-    expect(solo.swim.member("n3")?.state).toBe("dead");
   });
 
   it("has left if the guard believes that", () => {

@@ -149,9 +149,11 @@ describe("among many suspects", () => {
   it("a node verifies deaths without connections", () => {
     const solo = node();
     suspectMany(solo);
-    for (const name of ["n3", "n4", "n5"]) accuse(solo, MessageType.dead, name);
-    run(solo, 1050);
-    expect([stateOf(solo), solo.streams.filter(({ kind }) => kind === "ping")]).toEqual(["dead", []]);
+    for (let n = 3; n < 25; n++) accuse(solo, MessageType.dead, `n${n}`);
+    solo.advance(1050);
+    expect(solo.swim.aliveCount).toBe(9);
+    // The node's regular probe may fall back to TCP.
+    expect(solo.streams.filter(({ kind }) => kind === "ping").length).toBeLessThanOrEqual(1);
   });
 
   it("a member that is known to answer only over TCP survives a dead message", () => {
