@@ -19,6 +19,10 @@ const intended: readonly RegExp[] = [
   /\.(subscribe|watch) has lost a signature$/,
   /\.send\(\) was Result and is Promise<boolean>$/,
   /^client: .*[aA]ggregates?\.value was number and is number \| undefined$/,
+  // A key can hold more than JSON, and a cached value has the type in which it returns.
+  /\.entries has lost a signature$/,
+  / was StateValue( \| undefined)? and is StateValue/,
+  /^cache: .*\.(get|fetch)\(\) was [TV] and is Received/,
   // The adapter needs fewer methods of its node.
   /^socket\.io: createAdapter\(node\)\.member is missing$/,
 ];

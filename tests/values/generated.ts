@@ -78,6 +78,7 @@ const refusedParts = fc.constantFrom<() => unknown>(
   () => ({ [Symbol()]: 1 }),
   () => 10n ** 4096n,
   () => circular,
+  () => Object.defineProperty({}, "broken", { enumerable: true, get: () => JSON.parse("{") }),
 );
 const holders = fc.constantFrom<(part: unknown, other: unknown) => unknown>(
   (part, other) => [other, part],

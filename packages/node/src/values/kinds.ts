@@ -1,5 +1,7 @@
 /** The kinds of value that JSON lacks. Each travels as a JSON form, from which the receiver restores it. */
 
+import { types } from "node:util";
+
 export interface Kind {
   /** The number in a mark. Stored values contain it, so it never changes. */
   readonly code: number;
@@ -73,7 +75,7 @@ export function bytesAsJson(bytes: Uint8Array): object {
 
 /** A copy of the bytes. A typed array's constructor would take any other form for a size, and allocate that. */
 function bytesIn(form: object): ArrayBuffer {
-  if (form instanceof Uint8Array) return new Uint8Array(form).buffer;
+  if (types.isUint8Array(form)) return new Uint8Array(form).buffer;
   const { data } = form as { data?: unknown };
   const isByte = (item: unknown) => typeof item === "number" && item === (item & 0xff);
   if (!Array.isArray(data) || !data.every(isByte)) throw new TypeError("bytes must be an array of numbers up to 255");

@@ -5,7 +5,12 @@ const MAX_DEPTH = 32;
 
 /** False also if the value certainly exceeds `maxBytes`. */
 export function isPlainJson(value: unknown, maxBytes: number): boolean {
-  return spaceAfter(value, maxBytes, 0) >= 0;
+  try {
+    return spaceAfter(value, maxBytes, 0) >= 0;
+  } catch {
+    // The encoder reports the getter or proxy that throws.
+    return false;
+  }
 }
 
 /** The bytes that remain of `space` at most. Negative if the value is not plain JSON. */

@@ -41,6 +41,13 @@ async function read(records: AsyncIterable<ChannelRecord>, count: number): Promi
   return found;
 }
 
+test("a program's value that JSON lacks arrives in its JSON form", async () => {
+  await using client = await dial();
+  const subscription = await client.channels.listen("x");
+  await node.channel("x").publish({ at: new Date(0), ids: new Set([5n]) });
+  expect(await read(subscription, 1)).toMatchObject([{ value: { at: "1970-01-01T00:00:00.000Z", ids: ["5"] } }]);
+});
+
 test("values arrive unchanged, at all subscriptions of the channel and no other", async () => {
   await using client = await dial();
   await using other = await dial();

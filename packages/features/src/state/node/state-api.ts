@@ -18,6 +18,7 @@ export type StateValue =
   | string
   | bigint
   | Date
+  | Uint8Array
   | ArrayBuffer
   | ArrayBufferView
   | readonly (StateValue | undefined)[]
