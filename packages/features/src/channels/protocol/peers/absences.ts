@@ -25,7 +25,7 @@ export class Absences {
   readonly #maxAgeMs: number;
   /** Set since the last other member has failed. */
   #aloneSince: number | undefined;
-  /** The pauses that have ended before this time were reported. */
+  /** The pauses that have ended before this time were checked. */
   #checkedUntil = Number.NEGATIVE_INFINITY;
 
   constructor(maxAgeMs: number) {
@@ -57,8 +57,8 @@ export class Absences {
   /** When a pause of this process began that was longer than the retention. Each pause is returned once. */
   takePause(lateness: Lateness, now: number): number | undefined {
     const pausedMs = lateness.longestSince(this.#checkedUntil);
-    if (pausedMs <= this.#maxAgeMs) return undefined;
-    this.#checkedUntil = now + 1;
-    return now - pausedMs;
+    const isLong = pausedMs > this.#maxAgeMs;
+    this.#checkedUntil = Math.max(this.#checkedUntil, isLong ? now + 1 : now);
+    return isLong ? now - pausedMs : undefined;
   }
 }

@@ -4,6 +4,7 @@
  */
 
 import type { LogPlace } from "../model/log-start.ts";
+import type { SenderLog } from "../model/sender-log.ts";
 import type { ChannelContext } from "../model/types.ts";
 import { answerMs, greetEveryMs, type Handshakes } from "../peers/handshakes.ts";
 import type { Subscribers } from "../subscribers/subscribers.ts";
@@ -27,6 +28,8 @@ export class Inquiry {
   readonly unanswered = new Set<string>();
   /** By generation: the earliest estimate. */
   readonly estimates = new Map<number, Estimate>();
+  /** Logs that were handed over, and that wait for their start. */
+  readonly archived = new Set<SenderLog>();
   /** The answers cover the processes before this generation. */
   generation = 0;
   /** Until then, messages may arrive that the answers omit: ms. */
