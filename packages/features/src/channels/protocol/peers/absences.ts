@@ -8,10 +8,12 @@ import { evictOldest, type Lateness } from "@hearsay/core";
 const verdictMs = 30_000;
 /** Most failed members that are remembered. They outlast the member list, because a partition can. */
 const maxFailed = 4096;
+/** Shortest time between two readings of the machine's suspensions, which cost a system call: ms. */
+const readEveryMs = 1000;
 
 export interface Absence {
-  /** When it began. */
-  readonly since: number;
+  /** When it began. Undefined: it was a pause of this process that has outlasted the retention. */
+  readonly since: number | undefined;
   /** The member that returns, or `anySenderOf` a zone. */
   readonly name: string;
   /** Whether this node was absent itself, and may lack the messages of every sender. */
@@ -27,9 +29,16 @@ export class Absences {
   #aloneSince: number | undefined;
   /** The pauses that have ended before this time were checked. */
   #checkedUntil = Number.NEGATIVE_INFINITY;
+  readonly #suspendedMs: () => number;
+  /** The latest reading of `#suspendedMs`, and when the next one is due. */
+  #reading: number;
+  #readAt = Number.NEGATIVE_INFINITY;
 
-  constructor(maxAgeMs: number) {
+  /** @param suspendedMs see `Scope.suspendedMs` */
+  constructor(maxAgeMs: number, suspendedMs = () => 0) {
     this.#maxAgeMs = maxAgeMs;
+    this.#suspendedMs = suspendedMs;
+    this.#reading = suspendedMs();
   }
 
   /** The earliest time at which a member or zone may have fallen silent that was declared failed at this time. */
@@ -54,11 +63,18 @@ export class Absences {
     return failed ?? (since === undefined ? undefined : { since, name, isOwn: true, generation: 0 });
   }
 
-  /** When a pause of this process began that was longer than the retention. Each pause is returned once. */
-  takePause(lateness: Lateness, now: number): number | undefined {
-    const pausedMs = lateness.longestSince(this.#checkedUntil);
-    const isLong = pausedMs > this.#maxAgeMs;
+  /** Returns true once after a pause of this process, or a suspension of its machine, that was longer than the retention. */
+  takePause(lateness: Lateness, now: number): boolean {
+    const isLong = Math.max(lateness.longestSince(this.#checkedUntil), this.#takeSuspension(now)) > this.#maxAgeMs;
     this.#checkedUntil = Math.max(this.#checkedUntil, isLong ? now + 1 : now);
-    return isLong ? now - pausedMs : undefined;
+    return isLong;
+  }
+
+  #takeSuspension(now: number): number {
+    if (now < this.#readAt) return 0;
+    const before = this.#reading;
+    this.#reading = this.#suspendedMs();
+    this.#readAt = now + readEveryMs;
+    return this.#reading - before;
   }
 }
