@@ -4,7 +4,7 @@
  * A roll-out with the default stages to played devices, through three real gateways: agents with encryption and state files. This process
  * plays the devices, and is the operator's member. No image is transferred. Needs a build and Linux; all traffic stays on 127.0.0.1.
  *
- *   node bench/device-rollout.mjs [--devices 100000] [--period 300] [--reboot 20] [--for 60]
+ *   node bench/device-rollout.mjs [--devices 100000] [--period 300] [--reboot 20] [--for 1200]
  *
  * Times are in seconds. With the defaults, a run can take an hour.
  */
@@ -59,7 +59,7 @@ function readFlags() {
       devices: { type: "string", default: "100000" },
       period: { type: "string", default: "300" },
       reboot: { type: "string", default: "20" },
-      for: { type: "string", default: "60" },
+      for: { type: "string", default: "1200" },
     },
   });
   for (const [flag, value] of Object.entries(values))

@@ -8,6 +8,6 @@ it("twenty devices install a good version; a bad one is stopped at the two canar
     awake: "10s",
     period: "30s",
     stages: "10%,50%,100%",
-    time: "30s",
+    time: "2m",
     isOneByOne: true,
   }));

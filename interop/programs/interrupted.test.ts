@@ -79,7 +79,7 @@ async function releaseBadImage(options: NodeOptions, HEALTHY_FOR_MS: string) {
 }
 
 test("after Ctrl-C in release.ts, the only gateway rolls the canary back, also with isolate", unix, async () => {
-  const { gateway, release, board } = await releaseBadImage({ isolate: true }, "5000");
+  const { gateway, release, board } = await releaseBadImage({ isolate: true }, "8000");
   await release.leavesOn("SIGINT", 130);
   expect(await waitForRollout(gateway, "firmware")).toMatchObject({ phase: "back", returning: 0 });
   expect(board.booted).toBe("1.0");

@@ -51,7 +51,14 @@ it("a good version is installed on all members, a broken one is rolled back by i
   writeFileSync(join(folder, "bad"), "broken");
   for (const name of ["good", "bad"]) {
     await hearsay(["publish"], "-version=2", join(folder, name));
-    await hearsay(["rollout", "start"], `-stages=${name === "good" ? "" : "10%,"}100%`, "-for=1s", name, "2");
+    await hearsay(
+      ["rollout", "start"],
+      `-stages=${name === "good" ? "" : "10%,"}100%`,
+      "-for=1s",
+      "-require-files=false",
+      name,
+      "2",
+    );
   }
   let status = "";
   const isOver = async () => {

@@ -87,11 +87,11 @@ async function run(pool: Pool, folder: string, options: FleetOptions): Promise<v
   await hearsay(["publish", "-version=2", image]);
   await until(async () => (await hearsay(["devices"])).includes(`devices   ${options.devices},`));
   const time = `-for=${options.time}`;
-  await hearsay(["rollout", "start", `-stages=${options.stages}`, time, "good", "2"]);
+  await hearsay(["rollout", "start", `-stages=${options.stages}`, time, "-require-files=false", "good", "2"]);
   // Reading files costs less than the command.
   const hasGood = () => names.every((name) => read(name, "good") === "2");
   if (options.isOneByOne) await until(async () => hasGood() && (await isOver("good", "complete")));
-  await hearsay(["rollout", "start", "-stages=10%,100%", time, "bad", "2"]);
+  await hearsay(["rollout", "start", "-stages=10%,100%", "-at-least=1", time, "bad", "2"]);
   // A poll can miss the bad version, which is soon rolled back. The log stays.
   await until(() =>
     names.some((name) => existsSync(join(folder, name, "bad.log")) && read(name, "bad.log").endsWith("2 -> 1")),

@@ -3,4 +3,4 @@ import { it } from "vitest";
 import { rollOutToDevices } from "./device-fleet.ts";
 
 it("five devices, awake for one second in two", () =>
-  rollOutToDevices({ devices: 5, awake: "1s", period: "2s", stages: "100%", time: "1s" }));
+  rollOutToDevices({ devices: 5, awake: "1s", period: "2s", stages: "100%", time: "8s" }));

@@ -86,7 +86,7 @@ describe.concurrent("the commands of", () => {
         .replace("/var/lib/hearsay/files", `${folder}/gateway-files`)
         .replaceAll(/\/(?:etc|run|var\/lib|usr\/local\/bin)\/(?=firmware|hearsay)/g, `${folder}/device-`)
         .replaceAll(/10\.0\.0\.\d+/g, address)
-        .replace("-for=1h", "-for=0s");
+        .replace("rollout start", "rollout start -stages=100% -for=8s");
     const [gateway, device, command, rollOut, rollBack] = blocksOf("fleets/sleeping-devices.md").map(local);
     const files = {
       "device-firmware": command!,

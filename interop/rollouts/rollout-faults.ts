@@ -16,7 +16,7 @@ export async function rollOutWithFaults(agentCount: number, deviceCount: number)
   for (let i = 0; i < deviceCount; i++) site.device(`device-${i}`, site.desk);
   await site.untilCounted(agents, deviceCount);
   const start = (version: string, ...flags: string[]) =>
-    site.hearsay("rollout start", ["-stages=100%", "-for=2s", ...flags, "app", version]);
+    site.hearsay("rollout start", ["-stages=100%", "-for=8s", ...flags, "app", version]);
   const end = async (phase: string, version: string): Promise<RolloutStatus> => {
     const status = await site.until((now) => now.phase !== "running" && !now.returning && now.findings?.count === 0);
     const all = site.names.map(() => version);
@@ -47,8 +47,8 @@ export async function rollOutWithFaults(agentCount: number, deviceCount: number)
   expect((await end("back", "2")).causes?.first[0]?.text).toBe("3: exit status 1: broken");
 
   // A mistyped version has no file.
-  await expect(start("2.O", "-require-files")).rejects.toThrow("version 2.O of the file app has not been published");
-  await start("2.O");
+  await expect(start("2.O")).rejects.toThrow("version 2.O of the file app has not been published");
+  await start("2.O", "-require-files=false");
   expect((await end("back", "2")).causes?.first[0]?.text).toMatch(/^2.O: exit status 1: cp: /);
 
   await site.publish("4", "image 4", publisher);

@@ -12,7 +12,7 @@ it("an agent and a device of the last release take part, and continue with their
   site.device("new-device", site.desk, flags);
   await site.untilCounted([old, current], 2);
   await site.publish("2");
-  await site.hearsay("rollout start", ["-require-files", "-stages=100%", "-for=1s", "app", "2"]);
+  await site.hearsay("rollout start", ["-stages=100%", "-for=8s", "app", "2"]);
   expect(reported(await site.until(({ phase }) => phase === "complete"))).toEqual(["2", "2", "2", "2"]);
 
   await Promise.all([old.kill(), stop()]);

@@ -168,7 +168,7 @@ for (const name of "abcde") {
   await fleet.addDevice({ name, periodMs: 60_000, awakeMs: 5000, power: "battery", rollouts: { firmware } });
 }
 await fleet.advance("3m");
-await fleet.until(gateway.rollouts.start("firmware", "2", { stages: [0.4, 1], forMs: 0 }));
+await fleet.until(gateway.rollouts.start("firmware", "2", { stages: [0.4, 1], forMs: 240_000, atLeast: 2 }));
 while (canaries.length < 2) await fleet.advance("1s");
 await fleet.advance("5s");
 await fleet.until(gateway.saveState());

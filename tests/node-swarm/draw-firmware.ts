@@ -3,7 +3,7 @@ import { Dice } from "./dice.ts";
 import type { DeviceSpec, History, NodeSpec, Step } from "./history.ts";
 
 export const FIRMWARE_SEEDS = 8_000_000;
-/** From here on, images pass their check, and three or all four canaries never wake again. */
+/** From here on, images pass their check, and one to all four canaries never wake again. */
 export const NEVER_WAKES_SEEDS = 8_100_000;
 /** From here on, the pool loses so many gateways for good that no member may decide. */
 export const LOST_GATEWAYS_SEEDS = 8_200_000;
@@ -30,7 +30,7 @@ export function drawFirmwareHistory(seed: number): History {
   const history = drawRestarts(seed);
   if (seed > LOST_GATEWAYS_SEEDS) return { ...history, ...drawLostGateways(new Dice(seed)) };
   if (seed <= NEVER_WAKES_SEEDS) return history;
-  return { ...history, firmware: { ...history.firmware!, bricks: 3 + (seed % 2), neverWakes: true } };
+  return { ...history, firmware: { ...history.firmware!, bricks: 1 + (seed % 4), neverWakes: true } };
 }
 
 /** One of two gateways is lost, or two of three. */

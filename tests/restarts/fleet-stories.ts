@@ -92,7 +92,9 @@ const firmware = (victim: number): Story => ({
     await pool.advance("6s");
     await publish(stage, "2", 50_000);
     for (const index of range(3)) pool.setLink(index, { bytesPerSecond: 100_000 });
-    await pool.until(stage.node(0).rollouts.start("app", "2", { stages: [0.01, 1], forMs: 2000 }));
+    await pool.until(
+      stage.node(0).rollouts.start("app", "2", { stages: [0.01, 1], forMs: 20_000, atLeast: 1, requireFiles: false }),
+    );
     await pool.advance(500);
     return {
       lasts: () => machines.every(({ versions }) => versions.length > 1),

@@ -25,7 +25,7 @@ export const defaults: DeviceRolloutOptions = {
   linkBytes: 125_000,
   publisherBytes: 12_500_000,
   stages: [0.01, 1],
-  gateMs: 10 * minute,
+  gateMs: 60 * minute,
   failing: 0,
 };
 
@@ -183,7 +183,9 @@ export async function playDevices(options: DeviceRolloutOptions, seed: number): 
   const atGateway = links.linkAt(gateway.address);
   for (const link of [atGateway, ...fleet.map((one) => one.link)]) Object.assign(link, { sent: 0, received: 0 });
   await pool.advance(periodMs);
-  await pool.until(gateway.rollouts.start("firmware", "2", { stages, healthy: 0.95, forMs: gateMs, atLeast: 20 }));
+  await pool.until(
+    gateway.rollouts.start("firmware", "2", { stages, healthy: 0.95, forMs: gateMs, atLeast: 20, requireFiles: false }),
+  );
   const step = async () => {
     await pool.advance(minute);
     for (const [i, { device, isPowered }] of fleet.entries()) {

@@ -31,7 +31,7 @@ async function publish(pool: TestPool, node: number, version: string, bytes = 10
 }
 
 const start = (pool: TestPool, node: number, options?: RolloutStartOptions) =>
-  pool.until(pool.nodes[node]!.rollouts.start("firmware", "3", { stages: [1], forMs: 40_000, ...options }));
+  pool.until(pool.nodes[node]!.rollouts.start("firmware", "3", { stages: [1], forMs: 80_000, atLeast: 1, ...options }));
 const statusAt = async (pool: TestPool, node: number) => (await pool.nodes[node]!.rollouts.status("firmware"))!;
 const heldBy = async (pool: TestPool, node: number) =>
   (await pool.nodes[node]!.files()).flatMap(({ state, version }) => (state === "complete" ? version : []));
@@ -54,7 +54,7 @@ test.each([
     devices: { healthy: 1, pending: 1 },
     warnings: ["devices unaccounted for since they started installing 3: 1"],
   });
-  await pool.advance("70s");
+  await pool.advance("110s");
   expect(await statusAt(pool, 0)).toMatchObject({ phase: "back", reason: "1 of 2 devices in stage 1 are unhealthy" });
 });
 
@@ -62,10 +62,10 @@ test("each device rolls back to its own version, after the publisher has left an
   await using pool = await createTestPool({ disk: "memory", nodes: [gateway(), {}] });
   for (const version of "0123") await publish(pool, 1, version);
   const versions = await addDevices(pool, [..."122"]);
-  await start(pool, 1, { requireFiles: true });
+  await start(pool, 1);
   await pool.until(() => versions.includes("3"));
   await pool.until(pool.nodes[1]!.leave());
-  await pool.advance("90s");
+  await pool.advance("130s");
   const successor = await pool.add(gateway());
   await pool.advance("25s");
   await pool.until(pool.nodes[0]!.leave());
@@ -73,6 +73,17 @@ test("each device rolls back to its own version, after the publisher has left an
   expect(await statusAt(pool, 2)).toMatchObject({ phase: "complete", warnings: [] });
   await pool.until(successor.rollouts.back("firmware"));
   await pool.until(() => versions.join("") === "122", "2m");
+});
+
+test("a roll-out does not start without the image for its rollback, unless the devices keep their own", async () => {
+  await using pool = await createTestPool({ disk: "memory", nodes: [gateway()] });
+  await publish(pool, 0, "3");
+  const versions = await addDevices(pool, ["1"]);
+  await expect(start(pool, 0)).rejects.toThrow(
+    /version 1 of the file firmware, which is required.*requireFiles: false/,
+  );
+  await start(pool, 0, { requireFiles: false });
+  await pool.until(() => versions.includes("3"));
 });
 
 test("no device installs while the image for its rollback is on its way to the gateway", async () => {
@@ -85,19 +96,21 @@ test("no device installs while the image for its rollback is on its way to the g
   expect(await heldBy(pool, 0)).toContain("1");
 });
 
-test("a lost image delays a roll-out only briefly, and the status names the image until it is published again", async () => {
+test("a lost image for the rollback holds the devices, and the status names the image until it is published again", async () => {
   await using pool = await createTestPool({ disk: "memory", nodes: [gateway(), {}, {}] });
   await publish(pool, 1, "1");
   await publish(pool, 2, "3");
-  await addDevices(pool, ["1"]);
-  await pool.until(pool.nodes[1]!.leave());
+  const versions = await addDevices(pool, ["1"]);
+  pool.crash(1);
   await start(pool, 2);
   await pool.advance("2m");
   const warning = expect.stringContaining("no live gateway holds the file firmware 1, which is required for rollback");
-  expect(await statusAt(pool, 2)).toMatchObject({ phase: "complete", warnings: [warning] });
+  expect(await statusAt(pool, 2)).toMatchObject({ phase: "running", warnings: [warning] });
+  expect(versions).toEqual(["1"]);
   await publish(pool, 2, "1");
   await pool.advance("80s");
-  expect((await statusAt(pool, 2)).warnings).toEqual([]);
+  expect([(await statusAt(pool, 2)).warnings, versions]).toEqual([[], ["3"]]);
+  await pool.advance("2m");
   pool.crash(0);
   await pool.advance("20s");
   expect((await statusAt(pool, 2)).warnings).toEqual([expect.stringContaining("firmware 3:"), warning]);
@@ -133,7 +146,7 @@ test("devices without a period pass their stage with their first healthy report"
   expect(await statusAt(pool, 0)).toMatchObject({ phase: "complete" });
 });
 
-test("a canary without a period may sleep through a gateway's restart, although other devices have periods", async () => {
+test("a stage waits for a canary without a period that sleeps through a gateway's restart", async () => {
   await using pool = await createTestPool({ nodes: [{}, { devices: true }, {}] });
   const outdated = new Set<Device>();
   for (let i = 0; i < 3; i++) {
@@ -142,6 +155,7 @@ test("a canary without a period may sleep through a gateway's restart, although 
     outdated.add(device);
   }
   await pool.addDevice({ periodMs: 10_000, awakeMs: 3000, power: "battery" });
+  const devices = [...outdated];
   const wakeOutdated = async () => {
     for (const device of outdated) await pool.until(device.wake());
     await pool.advance("15s");
@@ -153,6 +167,9 @@ test("a canary without a period may sleep through a gateway's restart, although 
   expect(outdated.size).toBe(2);
   pool.crash(1);
   await pool.restart(1);
-  for (let round = 0; round < 18; round++) await wakeOutdated();
+  for (let round = 0; round < 8; round++) await wakeOutdated();
+  expect(outdated.size).toBe(2);
+  for (const device of devices) await pool.until(device.wake());
+  for (let round = 0; round < 12; round++) await wakeOutdated();
   expect(await statusAt(pool, 0)).toMatchObject({ phase: "complete" });
 });

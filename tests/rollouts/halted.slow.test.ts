@@ -13,7 +13,7 @@ async function addDevices(pool: TestPool): Promise<void> {
 /** Starts a roll-out, and loses the second node during its stage. */
 async function loseSecondNode(pool: TestPool): Promise<void> {
   await pool.advance("15s");
-  await pool.until(pool.nodes[0]!.rollouts.start("app", "2", { stages: [1], healthy: 0.5, forMs: 25_000 }));
+  await pool.until(pool.nodes[0]!.rollouts.start("app", "2", { stages: [1], healthy: 0.5, forMs: 40_000 }));
   await pool.advance("5s");
   expect(haltsOf(pool)).toEqual([]);
   pool.crash(1);
@@ -31,7 +31,7 @@ async function expectHalt(pool: TestPool, remedy: string): Promise<void> {
 
 async function expectCompletion(pool: TestPool): Promise<void> {
   expect(haltsOf(pool)).toEqual([]);
-  await pool.advance("1m");
+  await pool.advance("80s");
   expect(await statusOf(pool)).toMatchObject({ phase: "complete", warnings: [] });
 }
 

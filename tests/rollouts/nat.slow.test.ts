@@ -16,7 +16,7 @@ test("all devices behind NAT have the image within two periods", async () => {
   const rollouts = { firmware: { version: "1", apply: () => void installed++ } };
   for (let i = 0; i < count; i++) await pool.addDevice({ name: `meter-${i * 7919}`, periodMs, rollouts });
   await pool.advance(2 * periodMs);
-  await pool.until(gateway.rollouts.start("firmware", "2", { stages: [1] }));
+  await pool.until(gateway.rollouts.start("firmware", "2", { stages: [1], requireFiles: false }));
   await pool.advance(2 * periodMs);
   expect(installed).toBe(count);
 });

@@ -136,7 +136,7 @@ describe.each(kinds)("%s", (kind) => {
   test("apply no file that another member has published under the signed version", async () => {
     await using fleet = await open();
     await fleet.publish("2", fleet.other);
-    await fleet.start("2");
+    await fleet.start("2", { requireFiles: false });
     const { causes } = await fleet.until(({ phase }) => phase === "back");
     expect(causes?.first[0]?.text).toBe(
       "2: the file was published by other, which is neither an operator nor a listed publisher",

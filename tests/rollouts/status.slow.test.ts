@@ -87,7 +87,7 @@ describe.each(kinds)("%s", (kind) => {
       isHealthy,
       ...(checkTimeoutMs && { checkTimeoutMs }),
     });
-    await fleet.start("2", { forMs: 12_000 });
+    await fleet.start("2", { forMs: 20_000 });
     await fleet.until((now) => now.findings?.first[0]?.text === "checking 2" && reported(now).join() === "2", 15);
     const status = await fleet.until((now) => now.phase !== "running");
     expect([status.phase, status.causes?.first[0]?.text]).toEqual([
@@ -100,16 +100,24 @@ describe.each(kinds)("%s", (kind) => {
     await using fleet = await Fleet.open(kind);
     await fleet.publish("2", fleet.other);
     fleet.pool.crash(1);
-    await fleet.start("2", { applyTimeoutMs: 10_000 });
+    await fleet.start("2", { applyTimeoutMs: 10_000, requireFiles: false });
     const { causes } = await fleet.until(isBack);
     expect(causes?.first[0]?.text).toMatch(/^2: the file did not arrive within 10 s/);
     expect(fleet.machines.flatMap(({ applied }) => applied)).toEqual([]);
   });
 
-  test.each([
-    [false, ["2+file", "1"], "warning", /has applied 1 without its file/],
-    [true, ["2+file"], "unhealthy", /^1: the file did not arrive/],
-  ])("a rollback whose file does not come, with requireFiles %s", async (requireFiles, applied, state, text) => {
+  const withoutFile = {
+    requireFiles: false,
+    applied: ["2+file", "1"],
+    state: "warning",
+    text: /has applied 1 without its file/,
+  };
+  const withFile = { requireFiles: true, applied: ["2+file"], state: "unhealthy", text: /^1: the file did not arrive/ };
+  // A device does not install a version while its gateway lacks a required file for the rollback.
+  const rollbacks = kind === "members" ? [withoutFile, withFile] : [withoutFile];
+
+  test.each(rollbacks)("a rollback whose file does not come, with requireFiles $requireFiles", async (row) => {
+    const { requireFiles, applied, state, text } = row;
     await using fleet = await Fleet.open(kind, { size: 1 });
     await fleet.publish("1", fleet.other);
     await fleet.publish("2");
@@ -124,12 +132,12 @@ describe.each(kinds)("%s", (kind) => {
   test("start names the versions without a file", async () => {
     await using fleet = await Fleet.open(kind);
     await fleet.publish("2");
-    const refusal = fleet.start("2.0", { requireFiles: true });
+    const refusal = fleet.start("2.0");
     await expect(refusal).rejects.toThrow(
       /requires files, but version 2.0 of the file app has not been published, and version 1 of the file app, which is required for rollback, has not been published/,
     );
     expect(await fleet.status()).toBeUndefined();
-    await fleet.start("2", { forMs: 600_000 });
+    await fleet.start("2", { forMs: 600_000, requireFiles: false });
     expect((await fleet.status()).warnings).toEqual([
       "version 1 of the file app, which is required for rollback, has not been published: apply will be called without a file",
     ]);
@@ -216,8 +224,8 @@ test("a device that ends at each sleep keeps the time that it has waited for a f
   await using fleet = await Fleet.open("devices", { size: 1 });
   await fleet.publish("2", fleet.other);
   fleet.pool.crash(1);
-  await fleet.start("2", { applyTimeoutMs: 20_000, forMs: 0 });
-  for (let i = 0; i < 40 && (await fleet.status()).phase === "running"; i++) {
+  await fleet.start("2", { applyTimeoutMs: 20_000, requireFiles: false });
+  for (let i = 0; i < 50 && (await fleet.status()).phase === "running"; i++) {
     await fleet.run(4);
     await fleet.machines[0]!.restart();
   }

@@ -13,7 +13,7 @@ const common = {
   OPERATOR_KEYS: operator.lines.at(-1)!,
   PERIOD_MS: "2000",
   AWAKE_MS: "1500",
-  HEALTHY_FOR_MS: "2000",
+  HEALTHY_FOR_MS: "8000", // the shortest gate: four periods
   CANARIES: "1",
 };
 

@@ -41,19 +41,18 @@ try {
     stages: [0.01, 1], // 1 % of the devices, then all
     atLeast: Number(CANARIES),
     forMs: Number(HEALTHY_FOR_MS), // how long each stage must stay healthy
-    requireFiles: true,
     signal,
   });
   console.log(`${newVersion} has started`);
   warningTimer = setInterval(() => printNewWarnings().catch(console.error), 1000);
 
   // After a rollback, this call also waits until the devices are back.
-  const { phase, reason, returning, findings } = await waitForRollout(node, "firmware", { signal });
+  const { phase, reason, devices, findings } = await waitForRollout(node, "firmware", { signal });
   if (phase === "complete") {
     console.log(`${newVersion} is complete`);
   } else {
     console.log(`${newVersion} is ${phase === "back" ? "rolled back" : "stopped"}: ${reason}`);
-    if (returning) console.warn("warning: not all devices have confirmed the rollback in time");
+    if (devices?.remaining) console.warn(`warning: devices that still have ${newVersion}: ${devices.remaining}`);
     for (const { name, text } of findings?.first ?? []) console.warn(`warning: ${name}: ${text}`);
     process.exitCode = 1;
   }

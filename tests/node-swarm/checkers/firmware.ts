@@ -84,7 +84,7 @@ export class FirmwareChecker implements Checker {
     const run = this.#run;
     for (const one of [OLD, version]) await publish(run, process, NAME, one, imageOf(one), "zone");
     const stages = [CANARIES / run.history.devices.length, 1];
-    const options = { stages, healthy: this.#firmware.healthy, forMs: 16_000, requireFiles: true };
+    const options = { stages, healthy: this.#firmware.healthy, forMs: 32_000 };
     const starting = process.api.rollouts.start(NAME, version, options);
     this.#hasStarted = (await run.call(process, "rollouts.start", starting)) !== undefined;
   }

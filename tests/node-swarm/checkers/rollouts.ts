@@ -162,9 +162,11 @@ export class RolloutChecker implements Checker {
     const run = this.#run;
     if (hasFile && !(await publish(run, process, NAME, version, imageOf(version), "zone"))) return;
     this.#versions.add(version);
-    // Devices need a gate of two periods.
-    const forMs = run.history.devices.length > 0 ? 16_000 : 3000;
-    const starting = process.api.rollouts.start(NAME, version, { stages: [0.3, 1], forMs, applyTimeoutMs: 20_000 });
+    // Devices need a gate of four periods.
+    const forMs = run.history.devices.length > 0 ? 32_000 : 3000;
+    // The programs keep their old versions, so only some versions have a file.
+    const options = { stages: [0.3, 1], forMs, applyTimeoutMs: 20_000, requireFiles: false };
+    const starting = process.api.rollouts.start(NAME, version, options);
     if (await run.call(process, `rollouts.start ${version}`, starting, ["ROLLOUT"]))
       this.#starts.push({ process, version });
   }

@@ -30,7 +30,7 @@ export const rollouts: Feature = {
       const version = String(Number(last?.version ?? 0) + 1);
       writeFileSync(source, imageOf(version));
       await node.publishFile(source, { name: "app", version });
-      await node.rollouts.start("app", version, { stages: [0.5, 1], forMs: 0 });
+      await node.rollouts.start("app", version, { stages: [0.5, 1], forMs: 0, requireFiles: false });
       record("sent", { value: version });
     }
     return {

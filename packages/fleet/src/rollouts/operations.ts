@@ -13,7 +13,11 @@ const name = s.text();
 const healthy = s.number("Share of a stage's members that must be healthy on the new version.");
 const atLeast = s.whole("Fewest members of a stage.");
 const aggregate = s.optional(s.struct({ name, most: s.number() }, "An aggregate whose mean must not exceed `most`."));
-const requireFiles = s.optional(s.flag("The new version and the versions of a rollback must be published files."));
+const requireFiles = s.optional(
+  s.flag(
+    "The new version and the versions of a rollback must be published files. Default: true if the name has files.",
+  ),
+);
 
 const optionFields = {
   stages: s.optional(s.list(s.number(), "Share of the members in each stage, in rising order.")),
@@ -95,7 +99,15 @@ const status = s.struct({
   problems: s.list(s.struct({ member: s.text(), problem: s.text() }), "Unhealthy members; at most 100."),
   devices: s.optional(
     s.struct(
-      { ...stage, away: s.whole(), ...deviceLists, isLearning: s.flag() },
+      {
+        ...stage,
+        away: s.whole(),
+        ...deviceLists,
+        isLearning: s.flag(),
+        remaining: s.optional(
+          s.whole("After a rollback: devices that still have the new version, including silent ones."),
+        ),
+      },
       "The devices in the present stage, and the versions of all devices that take part.",
     ),
   ),

@@ -104,7 +104,7 @@ test("a device keeps its files across a power cut, and a member its roll-out", a
   const device = await pool.addDevice(options("1"));
   const has = (path: string) => image.equals(pool.disk(device).read(path) ?? Buffer.alloc(0));
   await pool.advance("1m");
-  await pool.until(gateway.rollouts.start("app", "2", { stages: [1] }));
+  await pool.until(gateway.rollouts.start("app", "2", { stages: [1], requireFiles: false }));
   await pool.until(() => applied.length > 0, "5m");
   await pool.advance("1m");
   expect(applied).toEqual([true]);

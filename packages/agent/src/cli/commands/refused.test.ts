@@ -94,6 +94,7 @@ test.each([
   ["owner -count=999999999 key", undefined],
   ["query -relay-factor=255 load", { relayFactor: 255 }],
   ["rollout start -stages=0.1%,100% -healthy=100% app 2", { stages: [0.001, 1], healthy: 1 }],
+  ["rollout start -require-files=false app 2", { requireFiles: false }],
   ["rollout start -at-least=1 -most=errors=-0.5 app 2", { atLeast: 1, aggregate: { name: "errors", most: -0.5 } }],
 ])("accepted: %s", async (line, sent) => {
   await stand.node.rollout("app", { version: "1", apply: () => {} });

@@ -9,6 +9,7 @@ import { rolloutAddress } from "../common/route.ts";
 import { Table } from "../common/table.tsx";
 import { ageText, clipped, countText, short, timeText } from "../common/text.ts";
 import {
+  backText,
   type Findings,
   HEALTHS,
   hasTrouble,
@@ -112,7 +113,7 @@ function Details({ rollout }: { readonly rollout: Rollout }): JSX.Element {
             {i === present && phase !== "back" ? (
               <StageBar rollout={rollout} />
             ) : (
-              <span class="muted">{i === present ? "rolled back" : i < present ? "passed" : "not begun"}</span>
+              <span class="muted">{i === present ? backText(rollout) : i < present ? "passed" : "not begun"}</span>
             )}
           </li>
         ))}

@@ -38,7 +38,7 @@ export interface Rollout {
   readonly versions: readonly { readonly version: string; readonly members: number; readonly healthy: number }[];
   /** Unhealthy members; at most 100. */
   readonly problems?: readonly { readonly member: string; readonly problem: string }[];
-  readonly devices?: StageCounts & DeviceLists & { readonly isLearning: boolean };
+  readonly devices?: StageCounts & DeviceLists & { readonly isLearning: boolean; readonly remaining?: number };
   readonly findings?: Findings;
   readonly causes?: Findings;
   readonly warnings?: readonly string[];
@@ -58,11 +58,14 @@ export const STATE_LOOKS: Readonly<Record<Findings["first"][number]["state"] | "
 
 export const shareText = (share: number): string => `${Number((share * 100).toPrecision(3))} %`;
 
+export const backText = ({ devices }: Rollout): string => (devices?.remaining ? "rollback incomplete" : "rolled back");
+
 /** `running, stage 2 of 3 (10 %)` */
-export function phaseText({ phase, stage, stages, reason }: Rollout): string {
+export function phaseText(rollout: Rollout): string {
+  const { phase, stage, stages, reason } = rollout;
   if (phase === "complete") return phase;
   const place = `stage ${Math.max(stage, 1)} of ${stages.length} (${shareText(stages[Math.max(stage, 1) - 1]!)})`;
-  return `${phase === "back" ? "rolled back" : phase}, ${place}${reason === undefined ? "" : `: ${reason}`}`;
+  return `${phase === "back" ? backText(rollout) : phase}, ${place}${reason === undefined ? "" : `: ${reason}`}`;
 }
 
 /** Green only for a complete roll-out in which no member or device needs attention. */
@@ -110,8 +113,10 @@ export function versionCounts({ versions, devices }: Rollout) {
 
 /** `5 healthy, 1 failed`. After a rollback, the members of the stage are not meant to have the version. */
 export function healthText(rollout: Rollout): string {
-  const { phase, version } = rollout;
-  const having = versionCounts(rollout).reduce((sum, row) => sum + (row.version === version ? row.count : 0), 0);
+  const { phase, version, versions, devices } = rollout;
+  const isNew = (row: { readonly version: string }) => row.version === version;
+  const having =
+    (versions.find(isNew)?.members ?? 0) + (devices?.remaining ?? devices?.versions.find(isNew)?.devices ?? 0);
   if (phase === "back") return `${countText(having)} still on ${short(version)}`;
   const counts = stageCounts(rollout);
   const shown = HEALTHS.filter((health) => health === "healthy" || counts[health] > 0);

@@ -57,7 +57,7 @@ test("-once reports, installs a version, and ends", async () => {
   expect(await once()).toContain("[INFO] device: roll-out of firmware: 1.0 is healthy");
   expect(await once()).toMatch(/\[INFO\] device: running as meter\n.*\[INFO\] device: asleep after \d+\.\d s\n$/);
   await expect.poll(() => node.devices()).toMatchObject({ devices: 1, rollouts: [{ name: "firmware" }] });
-  await node.rollouts.start("firmware", "2.0", { stages: [1], forMs: 0 });
+  await node.rollouts.start("firmware", "2.0", { stages: [1], forMs: 4000 });
   const log: string[] = [];
   const wakeUp = async () => {
     log.push(await once());

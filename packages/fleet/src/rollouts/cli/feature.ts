@@ -39,9 +39,9 @@ too many are unhealthy, all members roll back to the version that they had. Memb
         {
           name: "for",
           value: "DURATION",
-          help: "How long they must be healthy before the next stage begins. If too many are unhealthy for as long, all members roll back. Default 5m.",
+          help: "How long they must be healthy before the next stage begins. If too many are unhealthy for as long, all members roll back. Default 5m. With devices: six of their periods, and at least four.",
         },
-        { name: "at-least", value: "N", help: "Fewest members of a stage. Default 1." },
+        { name: "at-least", value: "N", help: "Fewest members of a stage. Default 1, with devices 3." },
         {
           name: "most",
           value: "AGGREGATE=NUMBER",
@@ -54,7 +54,7 @@ too many are unhealthy, all members roll back to the version that they had. Memb
         },
         {
           name: "require-files",
-          help: "Refuse to start unless the new version and the versions of a rollback are published files. No member then applies a version without its file.",
+          help: "Refuse to start unless the new version and the versions of a rollback are published files. No member then applies a version without its file. On by default if the name has published files; use -require-files=false if members and devices keep their old version themselves.",
         },
         ...RPC_FLAGS,
       ],

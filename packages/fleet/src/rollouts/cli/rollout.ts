@@ -112,7 +112,7 @@ function startOptions({ flags }: Call): RolloutStartOptions {
     ...(atLeast === undefined ? {} : { atLeast: Number(atLeast) }),
     ...(most === undefined ? {} : { aggregate: readLimit(most) }),
     ...(applyTimeoutMs === undefined ? {} : { applyTimeoutMs }),
-    ...(flags.on("require-files") ? { requireFiles: true } : {}),
+    ...(flags.text("require-files") === undefined ? {} : { requireFiles: flags.on("require-files") }),
   };
 }
 
@@ -141,10 +141,11 @@ function readLimit(word: string): { name: string; most: number } {
 const shareText = (share: number): string => `${Number((share * 100).toPrecision(3))} %`;
 
 /** `running, stage 2 of 3 (10 %)` */
-function phaseText({ phase, stage, stages, reason }: RolloutStatus): string {
+function phaseText({ phase, stage, stages, reason, devices }: RolloutStatus): string {
   const place = `stage ${Math.max(stage, 1)} of ${stages.length} (${shareText(stages[Math.max(stage, 1) - 1]!)})`;
   if (phase === "complete") return phase;
-  return `${phase === "back" ? "rolled back" : phase}, ${place}${reason === undefined ? "" : `: ${reason}`}`;
+  const back = devices?.remaining ? "rollback incomplete" : "rolled back";
+  return `${phase === "back" ? back : phase}, ${place}${reason === undefined ? "" : `: ${reason}`}`;
 }
 
 /** `99 % healthy for 5m` */
@@ -179,7 +180,7 @@ function termsOf(status: RolloutStatus): string[][] {
 /** Number of members and devices that have the version of the roll-out. */
 function havingVersion({ version, versions, devices }: RolloutStatus): number {
   const isNew = (one: { version: string }) => one.version === version;
-  return (versions.find(isNew)?.members ?? 0) + (devices?.versions.find(isNew)?.devices ?? 0);
+  return (versions.find(isNew)?.members ?? 0) + (devices?.remaining ?? devices?.versions.find(isNew)?.devices ?? 0);
 }
 
 /** `running, stage 2 of 3 (10 %); 4 of 40 have 1.5; 1 unhealthy` */

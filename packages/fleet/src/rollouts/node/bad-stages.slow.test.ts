@@ -20,11 +20,11 @@ async function withSilentCanaries(silent: number, command?: "pause") {
   return { ...stand, run, change, remembered };
 }
 
-test("a gate of twenty periods rolls back, and the gateways then forget the devices", async () => {
+test("a gate of twenty periods rolls back, and the gateways keep the devices that still have the version", async () => {
   const { run, status, remembered } = await withSilentCanaries(3);
   await run(13);
   expect(status()).toMatchObject({ phase: "back", reason: "3 of 12 devices in stage 1 are unhealthy" });
-  expect(remembered()).toBe(0);
+  expect(remembered()).toBe(3);
 });
 
 test("a stage that turns bad during a long pause rolls back afterwards", async () => {
@@ -60,8 +60,11 @@ test("a bad stage passes if its devices return", async () => {
 });
 
 test("the silent devices that a stage tolerates are forgotten", async () => {
-  const { remembered } = await withSilentCanaries(2);
-  expect(remembered()).toBe(0);
+  const { fleet, reached, records } = await rollOut({ devices: 48 }, { stages: [1], forMs: 20 * minute });
+  await fleet.run(4 * minute, 5000);
+  for (const device of reached().slice(0, 2)) device.isBroken = true;
+  await fleet.run(12 * minute, 5000);
+  expect(records.gateways()[0]!.count).toMatchObject({ away: 0, rollouts: { app: { rollout: { silent: 0 } } } });
 });
 
 test("a bad stage ends with its roll-out, also at a gateway that misses the other counts", async () => {

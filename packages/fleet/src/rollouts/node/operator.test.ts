@@ -88,11 +88,11 @@ test("the plan that each option gives, or its error", async () => {
     {"healthy":1.01}
       BAD_OPTION healthy | healthy must be a number from 0.01 to 1, received 1.01
     {"forMs":-1}
-      BAD_OPTION forMs | forMs must be an integer from 0 to 2147483648, received -1
+      BAD_OPTION forMs | forMs must be an integer of at least 0, received -1
     {"forMs":0.5}
-      BAD_OPTION forMs | forMs must be an integer from 0 to 2147483648, received 0.5
+      BAD_OPTION forMs | forMs must be an integer of at least 0, received 0.5
     {"forMs":2147483649}
-      BAD_OPTION forMs | forMs must be an integer from 0 to 2147483648, received 2147483649
+      {"version":"2","stages":[0.01,0.1,1],"gate":{"healthy":0.99,"forMs":2147483649,"atLeast":1},"from":"1","revoked":[],"applyTimeoutMs":1800000}
     {"atLeast":0}
       BAD_OPTION atLeast | atLeast must be an integer from 1 to 1000000, received 0
     {"atLeast":1000001}

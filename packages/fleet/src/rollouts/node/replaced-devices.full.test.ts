@@ -11,10 +11,13 @@ test.each(cases)(
   { timeout: 600_000 },
   async ({ minutes, restarts }) => {
     const rng = new Rng(1);
-    const { fleet, status } = await rollOut({ devices: 500, periodMs: minutes * minute }, { forMs: 5 * minute });
+    const { fleet, status } = await rollOut(
+      { devices: 500, periodMs: minutes * minute },
+      { forMs: 6 * minutes * minute, atLeast: 3 },
+    );
     let stage = 0;
     let restartAt = 0;
-    for (let passed = 0; passed < 20 * minutes && status().phase === "running"; passed++) {
+    for (let passed = 0; passed < 40 * minutes && status().phase === "running"; passed++) {
       if (status().stage > stage) restartAt = passed + minutes;
       stage = status().stage;
       if (restarts && passed === restartAt) {

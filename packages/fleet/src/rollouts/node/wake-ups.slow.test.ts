@@ -36,8 +36,8 @@ const images = [
   { canaries: 1, dead: 1, phase: "back" },
   { canaries: 2, dead: 2, phase: "back" },
   { canaries: 6, dead: 3, phase: "back" },
-  { canaries: 6, dead: 2, phase: "complete" },
-  { canaries: 3, dead: 2, phase: "complete" },
+  { canaries: 6, dead: 1, phase: "back" },
+  { canaries: 3, dead: 0, phase: "complete" },
 ];
 
 test.each(Object.keys(changes).flatMap((change) => images.map((image) => ({ ...image, change }))))(
@@ -96,23 +96,20 @@ test("a reboot just after the installation is no wake-up, even at a restarted ga
   expect([status().phase, reached().length]).toEqual(["back", 1]);
 });
 
-test("a sole canary that has woken again may be replaced: the stage widens", async () => {
+test("a sole canary that has woken again and then falls silent is not replaced", async () => {
   const { fleet, reached, status, untilEnd } = await rollOut({}, { stages: [0.1, 1], forMs: 5 * minute });
   await fleet.until(() => reached().length === 1);
   await fleet.run(minute + 5000);
   reached()[0]!.isBroken = true;
   replaceGateway(fleet, "a");
   await untilEnd();
-  expect(status().phase).toBe("complete");
+  expect([status().phase, reached().length]).toEqual(["back", 1]);
 });
 
-test.each([
-  [8, "complete"],
-  [20, "back"],
-])(
-  "an outage of all devices halts a roll-out before its canary has woken again, for %i periods: %s",
-  async (periods, phase) => {
-    const { fleet, reached, status, untilEnd } = await rollOut({}, { stages: [0.1, 1], forMs });
+test.each([8, 20])(
+  "an outage of all devices for %i periods halts a roll-out before its canary has woken again",
+  async (periods) => {
+    const { fleet, reached, status, untilEnd } = await rollOut({}, { stages: [0.1, 1], forMs: 2 * minute });
     await fleet.until(() => reached().length === 1);
     for (const device of fleet.devices) device.isBroken = true;
     await fleet.run(5 * minute, 5000);
@@ -120,7 +117,7 @@ test.each([
     await fleet.run((periods - 5) * minute, 5000);
     for (const device of fleet.devices) device.isBroken = false;
     await untilEnd();
-    expect(status().phase).toBe(phase);
+    expect(status().phase).toBe("complete");
   },
 );
 

@@ -1,6 +1,6 @@
 /** What gateways know about their devices, and the stages that follow from it. */
 import { expect, test } from "vitest";
-import { countDevices, type DeviceCount, maxPositions, type RolloutCount, readGatewayCount } from "./device-count.ts";
+import { type DeviceCount, maxPositions, type RolloutCount, readGatewayCount } from "./device-count.ts";
 import {
   decodeDeviceReport,
   encodeDeviceReport,
@@ -9,6 +9,7 @@ import {
   maxDeviceVersionBytes,
 } from "./device-messages.ts";
 import { DeviceReports } from "./device-reports.ts";
+import { countDevices } from "./device-stage.ts";
 import type { Report } from "./member.ts";
 import { shareOf } from "./share.ts";
 import { cutoffOver } from "./stage.ts";
@@ -85,7 +86,7 @@ test("devices that fall silent after the new version count as lost, if others do
     const one = { devices: 0, away: 0, versions: [], problems: [], positions: [], rollout };
     return countDevices(plan, marks, [one])!.lost;
   };
-  expect([count(2, 0), count(3, 0), count(3, 5), count(10, 5)]).toEqual([0, 3, 0, 10]);
+  expect([count(0, 0), count(1, 0), count(3, 5), count(10, 5)]).toEqual([0, 1, 0, 10]);
 });
 
 test("the longest report fits its packet", () => {

@@ -1,7 +1,8 @@
 /** What a gateway counts about its devices and publishes, and what others read of it. */
 import { expect, test } from "vitest";
-import { addCounts, countDevices, type DeviceCount, readGatewayCount } from "./device-count.ts";
+import { addCounts, type DeviceCount, readGatewayCount } from "./device-count.ts";
 import { DeviceReports, type KnownRollout } from "./device-reports.ts";
+import { countDevices } from "./device-stage.ts";
 import type { Report } from "./member.ts";
 import { shareOf } from "./share.ts";
 import { emptyLog, emptyRecords } from "./testing/empty-records.ts";
@@ -49,6 +50,7 @@ test("versions, problems, positions and the stage of one roll-out", () => {
       app: {
         devices: 6,
         away: 0,
+        periodMs: minute,
         positions: positions.sort(),
         versions: [
           { version: "1", devices: 3, healthy: 2 },
@@ -67,6 +69,11 @@ test("versions, problems, positions and the stage of one roll-out", () => {
           id: "x",
           cutoff: 0.5,
           silent: 0,
+          overdue: 0,
+          othersOverdue: 0,
+          othersAbsent: 0,
+          othersUnheard: 0,
+          remaining: 3,
           unaccounted: emptyRecords.unaccounted,
           unwoken: { ...emptyRecords.unwoken, awaited: 1 },
           stage: { healthy: 1, unhealthy: 2, pending: 2, lost: 0, away: 0, others: 1, othersAway: 0 },
@@ -94,7 +101,8 @@ test("devices that fell silent: healthy ones are no loss yet, and those that ins
   expect(stageAt(10 * minute)).toEqual([0, 4, 1, 1, 2]);
   expect(stageAt(10 * minute + 1)).toEqual([0, 1, 0, 1, 0]);
   expect(stageAt(day, { isPaused: true })).toEqual([0, 1, 0, 1, 0]);
-  expect(stageAt(day, { takenBack: "" })).toEqual([0, 0, undefined, undefined, undefined]);
+  expect(stageAt(day, { takenBack: "" })).toEqual([0, 1, 0, 1, 0]);
+  expect(stageAt(day, { stopped: "" })).toEqual([0, 0, undefined, undefined, undefined]);
   expect(reports.size).toBe(0);
 });
 
@@ -184,10 +192,10 @@ test("the devices of a stage are those of all gateways, once all have counted it
     rollout: { id, cutoff, stage, silent: 0, ...emptyRecords },
   });
   const sum = { healthy: 2, unhealthy: 4, pending: 6, lost: 8, away: 10, others: 12, othersAway: 14 };
-  expect([addCounts([stage, stage]), countDevices(plan, marks, [count(), count()])]).toEqual([sum, sum]);
+  expect([addCounts([stage, stage]), countDevices(plan, marks, [count(), count()])]).toMatchObject([sum, sum]);
   for (const other of [count(0.4), count(0.5, "y")])
     expect(countDevices(plan, marks, [count(), other])).toBeUndefined();
-  expect(countDevices(plan, marks, [])).toEqual(addCounts([]));
+  expect(countDevices(plan, marks, [])).toMatchObject(addCounts([]));
 });
 
 test("more devices must fall silent in the stage than outside it until the version is the cause", () => {
@@ -200,7 +208,7 @@ test("more devices must fall silent in the stage than outside it until the versi
     expect(sum.away + sum.lost).toBe(silent + 4 + (stage.lost ?? 0));
     return sum.lost - stage.lost;
   };
-  // Of 200 devices in the stage and 100 others, of which 5 are away: 2 + 2 * 200 * 5 / 100 may be silent.
+  // Of 200 devices in the stage and 100 others, of which 5 are away: of the 160 with the version, 8 are expected to be silent, and 16 may be.
   const counts = (silent: number) => ({
     healthy: 100 - silent,
     unhealthy: 50,
@@ -209,9 +217,9 @@ test("more devices must fall silent in the stage than outside it until the versi
     others: 95,
     othersAway: 5,
   });
-  expect([lostOf(20, counts(20)), lostOf(22, counts(22)), lostOf(23, counts(23))]).toEqual([0, 0, 23]);
-  // Without others there is nothing to compare with.
-  expect(lostOf(50, { healthy: 1 })).toBe(0);
+  expect([lostOf(16, counts(16)), lostOf(17, counts(17))]).toEqual([0, 17]);
+  // Without others there is nothing to compare with, and a tenth may be silent.
+  expect([lostOf(5, { healthy: 45 }), lostOf(6, { healthy: 44 })]).toEqual([0, 6]);
 });
 
 test("the lists of another gateway are shortened, and their wrong entries left out", () => {

@@ -4,7 +4,7 @@
  *
  * Each gateway has one record in a shared key. Together the records are an observed-remove set: each announcement gets a new id, and a
  * gateway that hears from the device closes the ids that it has seen. So a late or repeated report cannot close a later attempt.
- * The sample of canaries that have not woken again has records of the same form, under other keys.
+ * The sample of canaries has records of the same form, under other keys.
  */
 
 import { isCount } from "./device-count.ts";

@@ -15,8 +15,8 @@ interface Installation {
   /** The gateway whose record has the installation. */
   readonly gateway: string;
   readonly periodMs: number;
-  /** The device's last report to this process, or when this process learnt of the installation. */
-  readonly heardAt: number;
+  /** The device's last report to this process, or when this process began to answer for the installation. */
+  heardAt: number;
   readonly isUnhealthy?: boolean;
   /** The device's name, if its last report to this process shows the installation. */
   readonly device?: string | undefined;
@@ -157,6 +157,8 @@ export class Ledger {
     const gateways = new Set([this.#self]);
     const count = { pending: 0, lost: 0 };
     for (const installations of this.#open.values()) {
+      // Only the gateway that answers for a device hears it, so its successor has to wait anew.
+      for (const one of installations.values()) if (!answersFor(one.gateway)) one.heardAt = now;
       const counted = [...installations.values()].filter(({ gateway }) => answersFor(gateway));
       for (const { gateway } of counted) gateways.add(gateway);
       if (counted.length === 0 || counted.some(({ device }) => device !== undefined && isRemembered(device))) continue;

@@ -3,9 +3,12 @@
  * check and still break the sleep timer or the next boot, and the last report of such a device says that it is healthy.
  */
 
-import { type RolloutCount, usuallySilent } from "./device-count.ts";
+import type { RolloutCount } from "./device-count.ts";
 import { isNetworkFault, judge, type StageCount } from "./gate.ts";
 import type { Gate } from "./plan.ts";
+
+/** Silent devices beyond this number end the wait for a first wake-up. */
+const usuallySilent = 2;
 
 /**
  * - `woken`: the wake-ups allow the stage to pass.
@@ -41,12 +44,10 @@ export function judgeWakeUps(
     const mayStillWake = awaited + latecomers + pending > 0 && missed <= usuallySilent;
     return mayStillWake || isNetworkFault(stage) ? "none-yet" : "none";
   }
-  // Whether the stage tolerates its silent devices is known only when no further device can join them.
-  const undecided = awaited + unheard > 0 ? awaited + missed : 0;
   const proven = {
     ...stage,
     healthy: stage.healthy - awaited - latecomers,
-    pending: stage.pending + undecided,
+    pending: stage.pending + awaited,
     away: stage.away + latecomers,
   };
   return judge(gate, proven) === "good" ? "woken" : "too-few";

@@ -5,10 +5,11 @@ import { expect, test } from "vitest";
 import { FakeTime } from "../../../../../node/src/testing/fake-time.ts";
 import { decodeDeviceReport, encodeDeviceOrder } from "../../protocol/device-messages.ts";
 import type { RolloutStartOptions } from "../model/rollout-api.ts";
-import { changeRollout, startRollout } from "../operator.ts";
+import { changeRollout } from "../operator.ts";
 import { statusOf } from "../progress/status.ts";
 import { type FakeDevice, FakeFleet } from "../testing/fake-fleet.ts";
 import { operatorOf, plainDevice } from "../testing/fake-records.ts";
+import { startWithAnyGate } from "../testing/fleet-rollout.ts";
 import { DeviceRollouts } from "./device-rollouts.ts";
 import { stateFiles } from "./state-files.ts";
 
@@ -33,7 +34,7 @@ async function startFleet(devices: number): Promise<FakeFleet> {
 }
 
 const begin = (fleet: FakeFleet, version: string, options: RolloutStartOptions = {}) =>
-  startRollout(operatorOf(fleet.records("a")), "app", version, { stages: [0.1, 0.5, 1], forMs: periodMs, ...options });
+  startWithAnyGate(fleet.records("a"), version, { stages: [0.1, 0.5, 1], forMs: periodMs, ...options });
 const having = (fleet: FakeFleet, version: string) =>
   fleet.devices.filter(({ installed }) => installed === version).length;
 const status = (fleet: FakeFleet) => statusOf(fleet.records("b"), "app")!;

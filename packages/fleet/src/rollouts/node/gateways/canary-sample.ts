@@ -1,43 +1,42 @@
 /**
- * A bounded sample of the devices that have installed a version, and have not woken again with it. The pool's records keep the sample, so
- * that these devices still count after a change of the gateways. No device waits for a place in the sample.
+ * A bounded sample of the devices that have installed a version. The pool's records keep the sample, so that these devices still count
+ * after a change of the gateways. No device waits for a place in the sample.
  */
 
 import type { Unaccounted } from "../../protocol/device-count.ts";
 import { expectedPeriod, isAway, isForgotten } from "../../protocol/device-reports.ts";
+import { sampleSize } from "../../protocol/device-stage.ts";
 import type { Plan } from "../../protocol/plan.ts";
 import { type LedgerContext, type LedgerKind, LedgerStore } from "./ledger-store.ts";
 
 const sampleKind: LedgerKind = {
   list: "canaries",
-  most: 100,
+  most: sampleSize,
   // A new gateway needs one more period to learn how many devices fall silent outside the stage.
   isLost: (silentMs, periodMs) => isAway(silentMs - periodMs, periodMs),
   writeProblem: "failed to record which devices are canaries, so this gateway will lose track of them if it restarts",
 };
 
 export class CanarySample {
-  readonly #name: string;
-  readonly #plan: Plan;
   readonly #context: LedgerContext;
   readonly #store: LedgerStore;
 
   constructor(name: string, plan: Plan, context: LedgerContext) {
-    this.#name = name;
-    this.#plan = plan;
     this.#context = context;
     this.#store = new LedgerStore(sampleKind, name, plan, context);
   }
 
-  /** When this process last learnt that the device has not woken again. Undefined: the device is not in the sample. */
+  /** When this process last heard the device, or began to wait for it. Undefined: the device is not in the sample. */
   heardAt(device: string): number | undefined {
     return this.#store.has(device) ? this.#store.ledger.heardAt(device) : undefined;
   }
 
-  /** Adds a device, or takes it over from another gateway, unless this gateway's sample is full. */
+  /** Adds a device, or takes it over from another gateway. If this gateway's sample is full, the device leaves the sample. */
   add(device: string, periodMs: number): void {
-    const isAdded = this.#store.ledger.open(device, "tried", expectedPeriod(periodMs), this.#context.time.now());
-    if (isAdded) void this.#store.write();
+    const { ledger } = this.#store;
+    const isKnown = this.#store.has(device);
+    if (!ledger.open(device, "tried", expectedPeriod(periodMs), this.#context.time.now())) this.remove(device);
+    else if (!isKnown || !this.#store.isStored(device)) void this.#store.write();
   }
 
   remove(device: string): void {
@@ -46,14 +45,12 @@ export class CanarySample {
     void this.#store.write();
   }
 
-  /** The sampled devices that are in no gateway's memory, as far as this gateway answers for them. */
-  count(): Unaccounted {
-    const { records, time } = this.#context;
-    // Silent devices stay until the gate has had the time to fail the stage because of them.
-    if (records.hasWoken(this.#name, this.#plan)) {
-      const { forMs } = this.#plan.gate;
-      this.#store.ledger.closeSilent((silentMs, periodMs) => isForgotten(silentMs - forMs, periodMs), time.now());
-    }
+  /**
+   * The sampled devices that are in no gateway's memory, as far as this gateway answers for them.
+   * @param keepsSilent whether silent devices stay in the sample beyond the time after which a gateway forgets them
+   */
+  count(keepsSilent: boolean): Unaccounted {
+    if (!keepsSilent) this.#store.ledger.closeSilent(isForgotten, this.#context.time.now());
     return this.#store.count();
   }
 

@@ -32,6 +32,8 @@ export class GatewayImages {
   #wanted: ReadonlyMap<string, readonly string[]> = new Map();
   /** The incomplete images by `keyOf`, each with the time of its last progress. */
   #downloads = new Map<string, { readonly bytes: number; readonly at: number }>();
+  /** The complete images by `keyOf`. */
+  #held = new Set<string>();
   #published = "[]";
   #isLooking = false;
   #isClosed = false;
@@ -46,6 +48,10 @@ export class GatewayImages {
     if (JSON.stringify([...images]) === JSON.stringify([...this.#wanted])) return;
     this.#wanted = images;
     if (!this.#isLooking) this.#timer.set(this.#now);
+  }
+
+  holds(name: string, version: string): boolean {
+    return this.#held.has(keyOf(name, version));
   }
 
   /** Whether the download of this image makes progress. */
@@ -82,6 +88,7 @@ export class GatewayImages {
     this.#isLooking = false;
     if (this.#isClosed) return;
     this.#downloads = downloads;
+    this.#held = new Set(held.map(([name, version]) => keyOf(name, version)));
     this.#publish(held);
     const isBusy = [...downloads.values()].some(({ at }) => this.#now - at < STALLED_MS);
     if (wanted !== this.#wanted) this.#timer.set(this.#now);

@@ -11,8 +11,9 @@ import { compacted } from "../../protocol/installations.ts";
 import type { Report } from "../../protocol/member.ts";
 import type { Records } from "../model/records.ts";
 import type { RolloutStartOptions } from "../model/rollout-api.ts";
-import { changeRollout, startRollout } from "../operator.ts";
+import { changeRollout } from "../operator.ts";
 import { FakeRecords, operatorOf } from "../testing/fake-records.ts";
+import { startWithAnyGate } from "../testing/fleet-rollout.ts";
 import { GatewayRollouts } from "./gateway-rollouts.ts";
 
 const healthy: Report = { version: "1", health: "healthy" };
@@ -49,7 +50,7 @@ function stand() {
     // By then the gateway has published the number of its devices.
     time.advance(10_000);
     await turns();
-    await startRollout(operatorOf(own), "app", version, { stages: [1], ...options });
+    await startWithAnyGate(own, version, { stages: [1], ...options });
   };
   return { counts, gateway, lines, orderFor, own, pool, records, report, start, state, time };
 }

@@ -4,7 +4,7 @@
  */
 
 import type { TimerHandle } from "@hearsay/node/time/scheduler";
-import { addCounts, countDevices, type GatewayCount, type Unaccounted } from "../../protocol/device-count.ts";
+import { addCounts, type GatewayCount, type Unaccounted } from "../../protocol/device-count.ts";
 import {
   type DeviceOrder,
   type DeviceReport,
@@ -20,6 +20,7 @@ import { applyTimeoutOf, isOpen, type Plan, phaseOf, versionProblem } from "../.
 import { shareOf } from "../../protocol/share.ts";
 import type { SignedRollout } from "../../protocol/signed.ts";
 import { isRolloutName } from "../model/option-checks.ts";
+import { deviceStageOf } from "../progress/gateway-counts.ts";
 import { type JudgeContext, StageJudge } from "../progress/stage-judge.ts";
 import { GatewayImages, type GatewayImagesContext } from "./gateway-images.ts";
 import { InstallationLog } from "./installation-log.ts";
@@ -50,7 +51,7 @@ export class GatewayRollouts {
   readonly #reports: DeviceReports;
   readonly #timer: TimerHandle;
   readonly #images: GatewayImages;
-  /** Of the roll-outs that run or are paused. */
+  /** Of the roll-outs that run, are paused or were rolled back. */
   readonly #logs = new Map<string, InstallationLog>();
   readonly #judges = new Map<string, StageJudge>();
   /** Each roll-out as this node has known it since `at`. */
@@ -89,10 +90,10 @@ export class GatewayRollouts {
       if (!log.has(device)) return encodeAnswer(message, order, known);
     }
     this.#note(device, message, known?.plan, report && log?.healthyAt(device, report));
-    if (report && log) {
-      const hasWoken = this.#reports.hasWoken(device, name, log.plan.version);
-      log.note(device, report, periodMs, hasWoken === false);
-      if (hasWoken) this.#noteWakeUp(device, name, known);
+    if (report && log && !isOpen(known.marks)) log.noteReturn(device, report);
+    else if (report && log) {
+      log.note(device, report, periodMs);
+      if (this.#reports.hasWoken(device, name, log.plan.version)) this.#noteWakeUp(device, name, known);
     }
     return encodeAnswer(message, order, known);
   }
@@ -154,8 +155,11 @@ export class GatewayRollouts {
     // Only the end of a roll-out cannot be changed by records that are still to come.
     if (isNew && this.#now - this.#settling.get(name)!.at < SETTLE_MS) return order;
     const fallback = fallbackOf(plan, originOf(plan, report));
-    if (isNew && fallback !== undefined && this.#images.isArriving(name, fallback)) return order;
     const requiresFile = plan.requiresFiles === true;
+    if (isNew && fallback !== undefined && report.version !== version) {
+      const lacksWayBack = requiresFile ? !this.#images.holds(name, fallback) : this.#images.isArriving(name, fallback);
+      if (lacksWayBack) return order;
+    }
     const isFile = requiresFile || (isNew && plan.isFile === true) || this.#context.records.hasFile(name, version);
     return { ...order, version, isNew, isFile, requiresFile, timeoutMs: applyTimeoutOf(plan) };
   }
@@ -178,7 +182,8 @@ export class GatewayRollouts {
 
   #rollout(name: string): SignedRollout | undefined {
     const rollout = this.#context.records.rollout(name);
-    this.#renewLog(name, rollout && isOpen(rollout.marks) ? rollout.plan : undefined);
+    const needsLog = rollout && (isOpen(rollout.marks) || phaseOf(rollout.marks) === "back");
+    this.#renewLog(name, needsLog ? rollout.plan : undefined);
     if (!rollout) return undefined;
     const { plan, marks } = rollout;
     const text = JSON.stringify([plan.id, marks]);
@@ -270,17 +275,19 @@ export class GatewayRollouts {
     for (const [name, known] of rollouts) {
       const log = this.#logs.get(name);
       const unaccounted = log?.count() ?? noDevices;
-      const sampled = log?.sample.count() ?? noDevices;
+      const isStageBad = this.#wasBad(name, known.plan);
+      const sampled = log?.sample.count(isStageBad || !isOpen(known.marks)) ?? noDevices;
       const markedAt = this.#settling.get(name)!.at;
-      const isFull = log?.isFull === true && protectsOthers(known);
+      const isFull = log?.isFull === true && isOpen(known.marks) && protectsOthers(known);
       logged.set(name, {
         ...known,
+        plannedAt: log?.openedAt ?? markedAt,
         markedAt,
         unaccounted,
         sampled,
         isFull,
         isBlocked: isFull && log?.isBlocked === true,
-        isStageBad: this.#wasBad(name, known.plan),
+        isStageBad,
       });
     }
     const count = this.#reports.count(logged, longest, now);
@@ -298,13 +305,12 @@ export class GatewayRollouts {
     return this.#bad.get(name)?.plan.id === plan.id;
   }
 
-  /** Whether the stage is bad, also during a pause. A bad stage stays bad while this gateway may lack the counts of other gateways. */
+  /** Whether the stage is bad or too silent, also during a pause. A bad stage stays bad while this gateway may lack the counts of other gateways. */
   #isBad(name: string, { plan, marks }: KnownRollout, isLearning: boolean): boolean {
     if (!isOpen(marks)) return false;
     const { records } = this.#context;
-    const gateways = records.gateways().filter(({ isReachable }) => isReachable);
-    const counts = gateways.flatMap(({ count }) => count.rollouts[name] ?? []);
-    const devices = countDevices(plan, marks, counts);
+    const devices = deviceStageOf(records, name, plan, marks);
+    if (devices?.hasUnusualSilence) return true;
     const members = countStage(plan, marks.cutoff, records.participants(name));
     if (devices && judgeStage(plan.gate, addCounts([members, devices])) === "bad") return true;
     return this.#wasBad(name, plan) && (!devices || isLearning || !records.reachesMost());

@@ -2,7 +2,7 @@
 
 import { pause } from "@hearsay/node/time/pause";
 import type { Unaccounted } from "../../protocol/device-count.ts";
-import { expectedPeriod, hasTried, isAway } from "../../protocol/device-reports.ts";
+import { expectedPeriod, hasTried, isAway, mayRun } from "../../protocol/device-reports.ts";
 import type { Ledger } from "../../protocol/ledger.ts";
 import { type Report, targetOf } from "../../protocol/member.ts";
 import type { Plan } from "../../protocol/plan.ts";
@@ -20,7 +20,9 @@ const installationsKind: LedgerKind = {
 
 export class InstallationLog {
   readonly plan: Plan;
-  /** Follows some devices from the end of their installation to their next wake-up. */
+  /** When this gateway learnt of the plan. */
+  readonly openedAt: number;
+  /** Follows some devices from the end of their installation on. */
   readonly sample: CanarySample;
   readonly #context: LedgerContext;
   readonly #store: LedgerStore;
@@ -30,6 +32,7 @@ export class InstallationLog {
 
   constructor(name: string, plan: Plan, context: LedgerContext) {
     this.plan = plan;
+    this.openedAt = context.time.now();
     this.sample = new CanarySample(name, plan, context);
     this.#context = context;
     this.#store = new LedgerStore(installationsKind, name, plan, context);
@@ -80,14 +83,22 @@ export class InstallationLog {
     void this.#store.write();
   }
 
-  /**
-   * Takes in a report that announces no installation.
-   * @param isUnwoken whether the device is healthy with the version, and has not woken again with it
-   */
-  note(device: string, report: Report, periodMs: number, isUnwoken: boolean): void {
+  /** Takes in a report after the rollback. The records keep a device until it has another version. */
+  noteReturn(device: string, report: Report): void {
+    if (mayRun(this.plan, report)) return;
+    this.sample.remove(device);
+    if (!this.has(device)) return;
+    this.#ledger.succeed(device);
+    void this.#store.write();
+  }
+
+  /** Takes in a report that announces no installation. */
+  note(device: string, report: Report, periodMs: number): void {
     const isOpen = this.has(device);
-    if (!isUnwoken) this.sample.remove(device);
-    else if (isOpen || this.sample.heardAt(device) !== undefined) this.sample.add(device, periodMs);
+    const isHealthy = report.version === this.plan.version && report.health === "healthy";
+    const isCanary = isOpen || hasTried(this.plan, report) || this.sample.heardAt(device) !== undefined;
+    if (isHealthy && isCanary) this.sample.add(device, periodMs);
+    else this.sample.remove(device);
     const hasTarget = targetOf(report) === this.plan.version;
     const isUnproven = hasTried(this.plan, report) && report.health !== "healthy";
     if (!isOpen && !isUnproven) return;

@@ -57,10 +57,11 @@ export interface RolloutStartOptions extends CallOptions {
   readonly healthy?: number;
   /**
    * How long these members must be healthy before the next stage begins: ms. If too many are unhealthy for as long, all members roll back to
-   * their previous version. Default 300,000, five minutes.
+   * their previous version. Default 300,000, five minutes. With devices, the default is six of their periods if that is longer, and
+   * less than four periods is refused.
    */
   readonly forMs?: number;
-  /** Minimum number of members in a stage, even if its share is smaller. Default 1. */
+  /** Minimum number of members in a stage, even if its share is smaller. Default 1, and 3 if devices take part. */
   readonly atLeast?: number;
   /**
    * An aggregate (`HearsayNode.aggregate`) of the pool, such as the error rate, whose mean must not exceed `most`. If it does for `forMs`, the
@@ -74,7 +75,8 @@ export interface RolloutStartOptions extends CallOptions {
   readonly applyTimeoutMs?: number;
   /**
    * Refuse to start unless files are published for the new version and for each version that members would roll back to. No member then
-   * calls `apply` without a file. Default false: a missing file is one of the `warnings` of the status.
+   * calls `apply` without a file. Default: true if any version of the roll-out's name is a published file. Set it to false if members
+   * and devices keep their old version themselves; a missing file is then one of the `warnings` of the status.
    */
   readonly requireFiles?: boolean;
 }
@@ -112,7 +114,7 @@ export interface RolloutStatus {
   readonly version: string;
   /** The most frequent other version at the start. */
   readonly from?: string;
-  /** The current phase. `back` means rolled back. */
+  /** The current phase. `back` means that the rollback is ordered: `returning` and `devices.remaining` show how far it is. */
   readonly phase: RolloutPhase;
   /** Why it was stopped or rolled back. */
   readonly reason?: string;
@@ -149,7 +151,7 @@ export interface RolloutStatus {
     readonly unhealthy: number;
     /** Number of participants that do not have the new version yet. */
     readonly pending: number;
-    /** Failed members. */
+    /** Failed members, and canaries that count as lost because they have left. */
     readonly failed: number;
   };
   /** Versions of all members that take part, the most frequent first. */
@@ -168,7 +170,7 @@ export interface RolloutDevices {
   readonly unhealthy: number;
   /** Number of participants that do not have the new version yet. */
   readonly pending: number;
-  /** Have begun to install the new version, and never reported again. */
+  /** Devices that fell silent during their installation, or after it if the stage has more silent devices than it tolerates. */
   readonly failed: number;
   /** All devices, also outside the stage, that have missed three wake-ups. */
   readonly away: number;
@@ -178,6 +180,8 @@ export interface RolloutDevices {
   readonly problems: readonly { readonly device: string; readonly problem: string }[];
   /** The gateways have changed. The next stage waits until all devices had the time to report to their new gateway. */
   readonly isLearning: boolean;
+  /** After a rollback: devices that still have the new version as far as the gateways know, including silent devices. */
+  readonly remaining?: number;
 }
 
 /**

@@ -1,13 +1,14 @@
 /** Detects a running roll-out that no member may decide, for its status and for the node's health. */
 
 import type { HealthReason } from "@hearsay/node/api/api";
-import { addCounts, countDevices } from "../../protocol/device-count.ts";
+import { addCounts } from "../../protocol/device-count.ts";
 import { reachesMajority } from "../../protocol/gate.ts";
 import { compacted } from "../../protocol/installations.ts";
 import { countStage } from "../../protocol/member.ts";
 import { type Marks, type Plan, phaseOf } from "../../protocol/plan.ts";
 import { listed } from "../model/listed.ts";
 import { deviceLists, type Records } from "../model/records.ts";
+import { deviceStageOf } from "./gateway-counts.ts";
 
 export function haltReasons(records: Records): HealthReason[] {
   return records.names().flatMap((name): HealthReason[] => {
@@ -41,8 +42,7 @@ function gatewayCause(records: Records, name: string, plan: Plan): string | unde
 }
 
 function majorityCause(records: Records, name: string, plan: Plan, marks: Marks): string | undefined {
-  const counts = records.gateways().flatMap(({ isReachable, count }) => (isReachable && count.rollouts[name]) || []);
-  const devices = countDevices(plan, marks, counts);
+  const devices = deviceStageOf(records, name, plan, marks);
   if (!devices) return undefined;
   const silent = devices.lost + devices.away + devices.othersAway;
   // The health check of a calm pool does not decode the reports of all members.

@@ -4,23 +4,19 @@
  */
 
 import type { Logger } from "@hearsay/node/api/api";
-import {
-  addCounts,
-  countDevices,
-  type DeviceCount,
-  type RolloutCount,
-  type Unaccounted,
-  usuallySilent,
-} from "../../protocol/device-count.ts";
+import { addCounts, type DeviceCount, type RolloutCount, type Unaccounted } from "../../protocol/device-count.ts";
+import { atWorst, type DeviceStage } from "../../protocol/device-stage.ts";
 import type { Findings } from "../../protocol/findings.ts";
 import { GateWatch, judge, type StageCount, type Verdict } from "../../protocol/gate.ts";
 import { compacted } from "../../protocol/installations.ts";
-import { countStage, type Participant, targetOf } from "../../protocol/member.ts";
+import { type Participant, targetOf } from "../../protocol/member.ts";
 import { applyTimeoutOf, type Marks, type Plan } from "../../protocol/plan.ts";
 import { shareOf } from "../../protocol/share.ts";
 import { cutoffOver } from "../../protocol/stage.ts";
 import { judgeWakeUps, type WakeUps } from "../../protocol/wake-ups.ts";
 import { type DeviceList, hasStopped, type Records } from "../model/records.ts";
+import { DepartureWatch } from "./departure-watch.ts";
+import { deviceStageOf } from "./gateway-counts.ts";
 import { allFindings } from "./status.ts";
 
 /** Each judge waits this long for the one before it to write a mark: ms. */
@@ -31,6 +27,11 @@ const MISSED_WAKE_UPS = 3;
 const MOST_TURNS = 10;
 /** Time after the limit of `apply` until a member that reports neither the version nor an error counts as unhealthy: ms. */
 const STUCK_MS = 60_000;
+/** Judges that write the turnover of a stage. More than one, because a member of 0.13.0 does not. */
+const WRITERS = 3;
+/** A checkpoint is written this often in the time of the gate, and whenever the stage has grown by this factor. */
+const CHECKPOINTS = 12;
+const GROWTH = 1.01;
 
 export interface JudgeContext {
   readonly self: string;
@@ -45,6 +46,7 @@ export class StageJudge {
   readonly #context: JudgeContext;
   /** `since`: when the gate first demanded the present action. */
   #gate: { readonly stage: string; readonly watch: GateWatch; verdict: Verdict; since: number } | undefined;
+  #departures: DepartureWatch;
   /** Since when each member of the stage has been without the version. */
   #waiting = new Map<string, number>();
   /** The most devices that the stage has had while no gateway was learning. 0: unknown. */
@@ -55,6 +57,7 @@ export class StageJudge {
   constructor(name: string, context: JudgeContext) {
     this.#name = name;
     this.#context = context;
+    this.#departures = new DepartureWatch(name, context.records);
   }
 
   /** Forgets how long the stage has been healthy. To be called while the roll-out does not run. */
@@ -65,22 +68,27 @@ export class StageJudge {
 
   /** Looks at all reports of a running roll-out. */
   look(plan: Plan, marks: Marks, now: number): void {
+    const { records, self } = this.#context;
     const stage = `${plan.id}/${marks.stage}`;
     if (this.#gate?.stage !== stage) {
       this.#gate = { stage, watch: new GateWatch(plan.gate), verdict: "wait", since: now };
+      this.#departures = new DepartureWatch(this.#name, records);
       this.#stageSize = 0;
       this.#waiting.clear();
     }
     const gate = this.#gate;
-    const { records } = this.#context;
     const participants = records.participants(this.#name);
     this.participants = participants.length;
     const gateways = records.gateways().filter((one) => one.isReachable);
     const devices = gateways.flatMap(({ count: { rollouts } }) => rollouts[this.#name] ?? []);
-    const deviceStage = countDevices(plan, marks, devices);
+    const counting = gateways.filter((one) => one.count.rollouts[this.#name] !== undefined);
+    const judges = new Set([...participants.filter((one) => one.isReachable), ...counting].map(({ name }) => name));
+    const turn = this.#turn(stage, judges);
+    const members = this.#departures.look(plan, marks, participants, now);
+    if (turn < WRITERS) this.#departures.share(plan, marks);
+    const deviceStage = deviceStageOf(records, this.#name, plan, marks, devices);
     if (deviceStage === undefined || (devices.length > 0 && !records.reachesMost())) return;
     const stuck = this.#stuck(plan, marks, participants, now);
-    const members = countStage(plan, marks.cutoff, participants);
     const late = { pending: members.pending - stuck.size, unhealthy: members.unhealthy + stuck.size };
     // Devices that have not reported to a new gateway yet may be unhealthy.
     const isLearning = devices.length > 0 && gateways.some((one) => one.count.isLearning);
@@ -97,27 +105,36 @@ export class StageJudge {
     // Devices that cannot begin count against the stage, which would otherwise wait for ever.
     const blocked = devices.reduce((sum, { rollout }) => sum + (rollout?.isBlocked ? rollout.stage.pending : 0), 0);
     const withBlocked = { ...count, pending: count.pending - blocked, unhealthy: count.unhealthy + blocked };
+    // A deploy of the gateways interrupts the good time without any fault of the version.
+    gate.watch.credit(records.checkpoint(this.#name, plan, marks)?.goodMs ?? 0);
     const observed = isFirst ? "widen" : gate.watch.observe(withBlocked, now, isExceeded, lacksMean);
+    if (knowsAll && counting.some(({ name }) => name === self)) {
+      const isBad = judge(plan.gate, withBlocked, isExceeded) === "bad";
+      this.#saveCheckpoint(plan, marks, deviceStage, isBad ? "bad" : gate.watch.goodMs);
+    }
     const longestPeriodMs = Math.max(0, ...gateways.map(({ count: { longestPeriodMs: ms } }) => ms));
     const ofRollout = devices.flatMap(({ rollout }) => rollout ?? []);
     const wakeUps = judgeWakeUps(plan.gate, count, ofRollout, records.hasWoken(this.#name, plan));
-    const isEmpty = devices.length > 0 && insideOf(deviceStage) === 0;
-    const hasVanished = isEmpty && this.#mayHaveBricked(plan);
+    const hasVanished = devices.length > 0 && insideOf(deviceStage) === 0 && records.hasBegun(this.#name, plan);
     const settled = hasVanished ? "fail" : withWakeUps(observed, wakeUps);
-    const isIncomplete = () => isLearning || !this.#countsAllRecords(plan, ofRollout);
+    const isUnproven = () => {
+      const worst = ofRollout.map((one) => ({ rollout: atWorst(one) }));
+      return judge(plan.gate, withMembers(deviceStageOf(records, this.#name, plan, marks, worst)!)) !== "good";
+    };
+    const isIncomplete = () =>
+      isLearning || !this.#countsAllRecords(plan, ofRollout) || (settled === "pass" && isUnproven());
     const verdict = settled !== "wait" && observed !== "fail" && isIncomplete() ? "wait" : settled;
     if (verdict !== gate.verdict) Object.assign(gate, { verdict, since: now });
     const failsBySilence = hasVanished || (wakeUps === "none" && observed !== "fail");
     if (failsBySilence && now - gate.since < Math.max(plan.gate.forMs, MISSED_WAKE_UPS * longestPeriodMs)) return;
-    const counting = gateways.filter((one) => one.count.rollouts[this.#name] !== undefined);
-    const judges = [...participants.filter((one) => one.isReachable), ...counting].map(({ name }) => name);
-    if (verdict === "wait" || now - gate.since < TURN_MS * this.#turn(stage, new Set(judges))) return;
+    if (verdict === "wait" || now - gate.since < TURN_MS * turn) return;
     const failed = count.unhealthy + count.lost;
     const subjects = devices.length === 0 ? "members" : participants.length === 0 ? "devices" : "members and devices";
     const andBlocked =
       blocked > 0
         ? `, and ${blocked} cannot start, because failed devices occupy all of their gateway's installation slots`
         : "";
+    const andLeft = members.left > 0 ? `; ${members.left} of them left the pool after getting the version` : "";
     const silence = hasVanished
       ? "have not checked in since they started installing the update"
       : "have not woken up since installing the update";
@@ -125,7 +142,7 @@ export class StageJudge {
       ? `the devices in stage ${marks.stage + 1} ${silence}`
       : isExceeded
         ? `the mean of ${aggregate.name} was ${Number(mean).toPrecision(3)} in stage ${marks.stage + 1}`
-        : `${failed} of ${failed + count.healthy + count.pending} ${subjects} in stage ${marks.stage + 1} are unhealthy${andBlocked}`;
+        : `${failed} of ${failed + count.healthy + count.pending} ${subjects} in stage ${marks.stage + 1} are unhealthy${andLeft}${andBlocked}`;
     if (verdict === "fail")
       void records.noteCauses(this.#name, plan, withStuck(allFindings(records, this.#name, plan, marks), stuck));
     this.#act(verdict, plan, marks, participants, devices, reason).catch((error: unknown) => {
@@ -148,17 +165,18 @@ export class StageJudge {
   }
 
   /**
-   * For a stage of which the gateways know no device: whether the version may be the cause. The records lack the devices that
-   * fell silent after a success. A stage tolerates a few of those, once a device has woken again.
+   * Keeps the good time and the size of a stage with devices for the judges that follow. After an error, such as a full map, the next look
+   * tries again.
    */
-  #mayHaveBricked(plan: Plan): boolean {
+  #saveCheckpoint(plan: Plan, marks: Marks, { inside, outside }: DeviceStage, good: number | "bad"): void {
     const { records } = this.#context;
-    if (!records.hasBegun(this.#name, plan)) return false;
-    // Only devices with a period enter the sample.
-    const awaitsWakeUp = records.installations(this.#name, plan, "canaries").length > 0;
-    if (awaitsWakeUp && !records.hasWoken(this.#name, plan)) return true;
-    const successes = records.installations(this.#name, plan).reduce((sum, record) => sum + record.successes, 0);
-    return successes === 0 || successes > usuallySilent;
+    const last = records.checkpoint(this.#name, plan, marks) ?? { goodMs: 0, inside: 0, outside: 0 };
+    const goodMs = good === "bad" ? 0 : Math.max(Math.floor(Math.min(good, plan.gate.forMs)), last.goodMs);
+    const hasAdvanced = goodMs - last.goodMs > plan.gate.forMs / CHECKPOINTS || inside > GROWTH * last.inside;
+    if (!hasAdvanced && goodMs >= last.goodMs) return;
+    const most = { inside: Math.max(inside, last.inside), outside: Math.max(outside, last.outside) };
+    const checkpoint = { stage: marks.stage, cutoff: marks.cutoff, goodMs, ...most };
+    records.mark(this.#name, plan, "checkpoint", checkpoint).catch(() => {});
   }
 
   /** The pending members of the stage whose time limit has passed: they miss the plan, or wait for its file without a limit. */

@@ -4,7 +4,7 @@ import type { Unaccounted } from "../device-count.ts";
 const noDevices: Unaccounted = { pending: 0, lost: 0, gateways: [] };
 
 /** For a `LoggedRollout`. */
-export const emptyLog = { markedAt: 0, unaccounted: noDevices, sampled: noDevices };
+export const emptyLog = { plannedAt: 0, markedAt: 0, unaccounted: noDevices, sampled: noDevices };
 
 /** For a `RolloutCount`. */
 export const emptyRecords = {
