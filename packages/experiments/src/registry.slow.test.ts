@@ -59,7 +59,7 @@ const small: Readonly<Record<string, readonly string[]>> = {
     "nodes=100 failed=0.6 broadcasts=5 rounds=5 tree=false",
   ],
   firmware: [
-    "devices=400 imageBytes=2000000 periodMs=300000 awakeMs=40000 powered=0.3 churn=0.05 loss=0.05 linkBytes=250000 stages=0.05,1 gateMs=300000 failing=0.5",
+    "devices=400 imageBytes=2000000 periodMs=300000 awakeMs=40000 powered=0.3 churn=0.05 loss=0.05 linkBytes=250000 stages=0.05,1 gateMs=1200000 failing=0.5",
   ],
 };
 

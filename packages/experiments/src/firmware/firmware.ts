@@ -4,6 +4,7 @@
  */
 
 import { Rng } from "@hearsay/core";
+import { shortestDeviceGateMs, usualDeviceGateMs } from "@hearsay/fleet/rollouts/protocol/device-gate";
 import { isStages } from "@hearsay/fleet/rollouts/protocol/plan";
 import { type Experiment, type Progress, SettingError, type Settings } from "@hearsay/sim/report/experiment";
 import type { Plot, Report, Table } from "@hearsay/sim/report/report";
@@ -69,9 +70,9 @@ export const firmware: Experiment = {
       name: "gateMs",
       help: "how long a stage must be healthy, or unhealthy, before the next step",
       kind: "duration",
-      default: 10 * minute,
+      default: usualDeviceGateMs(10 * minute),
       min: minute,
-      max: 24 * hour,
+      max: usualDeviceGateMs(24 * hour),
     },
     {
       name: "failing",
@@ -136,6 +137,9 @@ function optionsOf(read: SettingReader): Omit<DeviceRolloutOptions, "failing"> {
   if (awakeMs > periodMs) throw new SettingError("awake must not exceed the period");
   if (!isStages(stages) || stages.at(-1) !== 1)
     throw new SettingError("stages must be increasing fractions that end with 1");
+  const gateMs = read.number("gateMs");
+  if (gateMs < shortestDeviceGateMs(periodMs))
+    throw new SettingError(`gate must be at least ${shortestDeviceGateMs(periodMs) / 1000} s, four periods`);
   return {
     devices: read.number("devices"),
     periodMs,
@@ -147,7 +151,7 @@ function optionsOf(read: SettingReader): Omit<DeviceRolloutOptions, "failing"> {
     linkBytes: read.number("linkBytes"),
     publisherBytes: 12_500_000,
     stages,
-    gateMs: read.number("gateMs"),
+    gateMs,
   };
 }
 

@@ -1,5 +1,6 @@
 /** Formats a plan as text: aligned columns, readable units, and the source of each formula as a numbered note. */
 import { wrap } from "@hearsay/core";
+import { usualDeviceGateMs, usualGateMs } from "@hearsay/fleet/rollouts/protocol/device-gate";
 import type { Figure, FigureUnit, Limit, Plan, PlanInputs, Report } from "@hearsay/sim";
 import { flagOf } from "./plan-flags.ts";
 
@@ -66,12 +67,24 @@ function answerLines(plan: Plan, columns: number): string[] {
     ...(zones && { Zones: zonesText(zones) }),
     News: newsText(plan, allKnowMs("userEvent")!),
     Verdict: `${members} know of a crashed process after ${crash}, and of a lost machine after ${loss}. The prediction omits CPU time, so a real pool takes longer.`,
+    "Roll-out": rolloutText(),
     Tested:
       `${grouped(LARGEST_RUN.real)} real members have run together on one machine, where they need about one core at rest. ` +
       `One real member has run among ${grouped(LARGEST_RUN.imitated)} imitated ones.`,
   };
   return Object.entries(answers).flatMap(([label, text]) =>
     wrap(text, columns - LABEL_COLUMNS).map((line, i) => (i === 0 ? `${label}:` : "").padEnd(LABEL_COLUMNS) + line),
+  );
+}
+
+/** A stage of devices takes one period until each device has installed the version, and then the time of the gate. */
+function rolloutText(): string {
+  const stages = 3;
+  const periodMs = 600_000;
+  const [members, devices] = [usualGateMs, periodMs + usualDeviceGateMs(periodMs)].map((ms) => (stages * ms) / 60_000);
+  return (
+    `With default gates, a good version takes about ${members} min on members, and up to ${devices} min on devices that wake every ${periodMs / 60_000} min. ` +
+    "`hearsay sim run firmware` adds the transfer of an image."
   );
 }
 

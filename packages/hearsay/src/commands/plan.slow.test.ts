@@ -81,7 +81,7 @@ test.each([
   ["-nodes=100 -budget=100", "No"],
 ])("the plan of %s begins with the answer %s", async (flags, answer) => {
   const [summary] = (await cli(...flags.split(" "))).out.split("\n\n");
-  expect(summary!.match(/^\w+(?=:)/gm)).toEqual(["Fits", "Cost", "Memory", "News", "Verdict", "Tested"]);
+  expect(summary!.match(/^[\w-]+(?=:)/gm)).toEqual(["Fits", "Cost", "Memory", "News", "Verdict", "Roll-out", "Tested"]);
   expect(summary).toContain(`Fits:     ${answer}.`);
 });
 
