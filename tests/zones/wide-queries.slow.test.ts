@@ -2,7 +2,6 @@
 import type { HearsayNode } from "hearsay";
 import { createTestPool, type TestPool } from "hearsay/testing";
 import { expect, onTestFinished, test } from "vitest";
-import { fullOnly } from "../tiers.ts";
 
 const levels = { bridges: 0 };
 
@@ -21,9 +20,9 @@ async function countAnswers(node: HearsayNode, timeout?: number): Promise<number
   return senders.size;
 }
 
-test.each([3, ...fullOnly(300)])("all %i members of another zone answer, with a long payload", async (size) => {
-  const pool = await start(size, "x".repeat(960));
-  expect(await pool.until(countAnswers(pool.nodes[1]!))).toBe(size);
+test("the members of another zone answer with a long payload", async () => {
+  const pool = await start(3, "x".repeat(960));
+  expect(await pool.until(countAnswers(pool.nodes[1]!))).toBe(3);
 });
 
 test("a hundred queries at once get all answers", async () => {

@@ -164,7 +164,7 @@ test("notices count if a member that can be a bridge has sent them", () => {
   levels.onLowerEvent(message("a", Uint8Array.of(0xf0, 2, 0xc1)), 0);
   expect([levels.overview(), levels.drops]).toEqual([
     undefined,
-    { "queue-full": 0, "too-long": 0, malformed: 2, "no-bridge": 1, "aggregates-full": 0 },
+    { "queue-full": 0, "too-long": 0, malformed: 2, "no-bridge": 1, "aggregates-full": 0, "query-unconfirmed": 0 },
   ]);
   levels.onLowerEvent(message("a", bytes), 0);
   expect([levels.overview(), levels.estimate("load")?.mean, log]).toEqual([notice, 2, ["{type:zones}"]]);
