@@ -35,6 +35,7 @@ export const limitedTables: ReadonlyMap<string, number> = new Map([
   ["KnownPeers.#seenAt", 64], // maxPeers
   ["Lateness.#stalls", 1201], // keptMs / minStallMs
   ["Lateness.#stalls[]: fields", 2],
+  ["LongAbsences.#failed", 4096], // maxFailed
   ["MessageQueue: unused slots", 256], // in a queue of up to 256 messages
   ["OwnLink.#roundTrips", 256], // maxHolders
   ["OwnList.#log", 2 * 2 + 64], // `compact`, for a node with up to two subscriptions

@@ -24,6 +24,7 @@ const settings = {
   scope: "zone",
   name: "me",
   maxBytes: 1000,
+  maxAgeMs: 600_000,
   counts: new DeliveryCounts(),
   losses: { add() {} },
   budget: virtualBudget,

@@ -5,7 +5,7 @@
  */
 import type { Senders } from "../model/senders.ts";
 import { anySenderOf, type ChannelContext, type ReceivedMessage } from "../model/types.ts";
-import type { Absence } from "../peers/absences.ts";
+import type { Absence } from "../peers/long-absences.ts";
 import { isSameProcess } from "../peers/messages.ts";
 
 /** Time in which the repair counts a loss after members have met again: ms. */

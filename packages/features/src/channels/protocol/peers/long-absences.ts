@@ -22,7 +22,7 @@ export interface Absence {
   readonly generation: number;
 }
 
-export class Absences {
+export class LongAbsences {
   readonly #failed = new Map<string, Absence>();
   readonly #maxAgeMs: number;
   /** Set since the last other member has failed. */
