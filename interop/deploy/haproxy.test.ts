@@ -1,6 +1,6 @@
 /**
  * Event handlers keep the files of the real HAProxy, which refuses two servers of one name.
- * One or two handlers write the files, beside a notifier that hangs.
+ * One or two handlers write the files, without a lock, beside a notifier that has no filter and hangs.
  */
 import { once } from "node:events";
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
@@ -16,8 +16,6 @@ const { haproxy } = findHttpPeers();
 /** Appends a server at a join, and deletes it slowly at a departure. HAProxy checks each version of the file. */
 const EDIT = `cd "$(dirname "$0")"
 test "$SERF_EVENT" = member-join || sleep 0.3
-exec 9> "$1.lock"
-flock 9
 while read -r name address rest; do
   case $SERF_EVENT,$1 in
     member-join,*) echo "server $name $address:80" >> "$1" ;;
@@ -54,7 +52,7 @@ test.skipIf(!haproxy)("HAProxy lists the living members after a move, a replacem
   // The notifier hangs from the first failure until the test ends.
   write("hang", "");
   using _hanging = { [Symbol.dispose]: () => rmSync(join(folder, "hang")) };
-  handlers.push(`member-failed=while test -e ${folder}/hang; do sleep 0.2; done`);
+  handlers.push(`*=while test "$SERF_EVENT" = member-failed -a -e ${folder}/hang; do sleep 0.2; done`);
   const agent = await pool.hearsay({ flags: handlers.map((handler) => `-event-handler=${handler}`) });
 
   async function startServer(name: string, options: NodeOptions = {}) {
