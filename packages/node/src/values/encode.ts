@@ -178,11 +178,11 @@ class Encoder {
     const { length } = items;
     // A comma for each item. This refuses a long sparse array before its copy exists.
     this.#count(length);
-    const copy = this.#marked(key, new Array<unknown>(length), kind);
+    const copy = this.#marked<unknown[]>(key, [], kind);
     const depth = this.#enter(holder);
     for (let i = 0; i < length; i++) {
       this.#path[depth] = i;
-      copy[i] = this.#part(this.#converted(items[i], i), i);
+      copy.push(this.#part(this.#converted(items[i], i), i));
     }
     this.#around.pop();
     return copy;
