@@ -56,7 +56,7 @@ it.each<[subject: string, ...values: string[]]>([
   ["Open queries of this node", count(maxOpenQueries)],
   ["Received queries that can still be answered", count(maxOpenAnswers)],
   ["Filters of one query", count(maxFilters)],
-  ["Pattern for tags", `${maxPatternLength} characters`],
+  ["Pattern for tags", `${count(maxPatternLength)} characters`],
   ["Leaves and joins, queries, events waiting to be sent", count(serfDefaults.maxQueueDepth)],
   ["Relay factor", `${maxRelayFactor},`],
 ])("%s: %s", (subject, ...values) => {
