@@ -9,7 +9,7 @@ function callsForTenFailures(size: number): number {
     now: () => 0,
     isSelf: ask,
     hasNeverAnswered: ask,
-    hasCrashed: ask,
+    hasEnded: ask,
     onChange() {},
   });
   const report = (type: MeshEvent["type"], i: number) =>
