@@ -199,7 +199,8 @@ it.each([
   { silentMs: 0, state: "suspect", listed: true },
   { silentMs: 2000, state: "alive", listed: false },
 ])("after $silentMs ms of silence, lists carry suspects in both directions: $listed", ({ silentMs, state, listed }) => {
-  const solo = node();
+  // The node's own unanswered probes must raise no suspicion.
+  const solo = node({ isJudgedElsewhere: () => true });
   accuse(solo, MessageType.suspect, "n4");
   solo.advance(silentMs);
   const nodes = [{ ...aliveOf(3), name: "n3", state: MemberState.suspect }];
