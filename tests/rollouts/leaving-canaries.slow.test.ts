@@ -20,6 +20,7 @@ async function rollOut(options: RolloutStartOptions, onVersion2: (node: HearsayN
   const status = async () => (await desk.rollouts.status("app"))!;
   return {
     pool,
+    desk,
     first,
     takePart,
     leave: (node: HearsayNode) => pool.until(node.leave()),
@@ -73,17 +74,19 @@ test("an apply that replaces its member under a new name completes", async () =>
   expect(status).toMatchObject({ phase: "complete", versions: [{ version: "2", members: size }] });
 });
 
-test.each([0.3, ...fullOnly(1)])(
-  "a deploy replaces all members during a stage of %d, canaries first",
-  async (share) => {
-    const canaries: HearsayNode[] = [];
-    await using site = await rollOut({ stages: [...new Set([share, 1])] }, (node) => canaries.push(node));
-    await site.pool.advance("20s");
-    for (const node of new Set([...canaries, ...site.first])) {
-      await site.leave(node);
-      await site.takePart(await site.pool.add(), "1");
-      await site.pool.advance("10s");
-    }
-    expect(await site.end()).toMatchObject({ phase: "complete", versions: [{ version: "2", members: size }] });
-  },
-);
+test.each([
+  { stages: [0.3, 1], isPaused: true },
+  ...fullOnly({ stages: [0.3, 1], isPaused: false }, { stages: [1], isPaused: false }),
+])("a deploy replaces all members, canaries first: stages $stages, paused $isPaused", async ({ stages, isPaused }) => {
+  const canaries: HearsayNode[] = [];
+  await using site = await rollOut({ stages }, (node) => canaries.push(node));
+  await site.pool.advance("20s");
+  if (isPaused) await site.pool.until(site.desk.rollouts.pause("app"));
+  for (const node of new Set([...canaries, ...site.first])) {
+    await site.leave(node);
+    await site.takePart(await site.pool.add(), "1");
+    await site.pool.advance("10s");
+  }
+  if (isPaused) await site.pool.until(site.desk.rollouts.resume("app"));
+  expect(await site.end()).toMatchObject({ phase: "complete", versions: [{ version: "2", members: size }] });
+});

@@ -126,7 +126,7 @@ export class Fleet implements AsyncDisposable {
   }
 
   start(version: string, options: RolloutStartOptions = {}, node = this.desk): Promise<void> {
-    return node.rollouts.start("app", version, { stages: [1], forMs: 20_000, ...options });
+    return node.rollouts.start("app", version, { stages: [1], forMs: 20_000, atLeast: 1, ...options });
   }
 
   async publish(version: string, node = this.desk): Promise<void> {

@@ -4,6 +4,7 @@
  */
 
 import type { Logger } from "@hearsay/node/api/api";
+import type { MemberStage } from "../../protocol/departures.ts";
 import { addCounts, type DeviceCount, type RolloutCount, type Unaccounted } from "../../protocol/device-count.ts";
 import { atWorst, type DeviceStage } from "../../protocol/device-stage.ts";
 import type { Findings } from "../../protocol/findings.ts";
@@ -46,7 +47,7 @@ export class StageJudge {
   readonly #context: JudgeContext;
   /** `since`: when the gate first demanded the present action. */
   #gate: { readonly stage: string; readonly watch: GateWatch; verdict: Verdict; since: number } | undefined;
-  #departures: DepartureWatch;
+  #departures: { readonly stage: string; readonly watch: DepartureWatch } | undefined;
   /** Since when each member of the stage has been without the version. */
   #waiting = new Map<string, number>();
   /** The most devices that the stage has had while no gateway was learning. 0: unknown. */
@@ -57,7 +58,6 @@ export class StageJudge {
   constructor(name: string, context: JudgeContext) {
     this.#name = name;
     this.#context = context;
-    this.#departures = new DepartureWatch(name, context.records);
   }
 
   /** Forgets how long the stage has been healthy. To be called while the roll-out does not run. */
@@ -66,13 +66,29 @@ export class StageJudge {
     this.#waiting.clear();
   }
 
+  /** Counts the members of the stage. To be called during a pause, too: a deploy in that time explains the departure of canaries. */
+  countMembers(
+    plan: Plan,
+    marks: Marks,
+    now: number,
+    participants = this.#context.records.participants(this.#name),
+  ): MemberStage {
+    const stage = `${plan.id}/${marks.stage}`;
+    if (this.#departures?.stage !== stage)
+      this.#departures = { stage, watch: new DepartureWatch(this.#name, this.#context.records) };
+    const { watch } = this.#departures;
+    const members = watch.look(plan, marks, participants, now);
+    const writers = participants.filter((one) => one.isReachable).map(({ name }) => name);
+    if (this.#turn(stage, writers) < WRITERS) watch.share(plan, marks);
+    return members;
+  }
+
   /** Looks at all reports of a running roll-out. */
   look(plan: Plan, marks: Marks, now: number): void {
     const { records, self } = this.#context;
     const stage = `${plan.id}/${marks.stage}`;
     if (this.#gate?.stage !== stage) {
       this.#gate = { stage, watch: new GateWatch(plan.gate), verdict: "wait", since: now };
-      this.#departures = new DepartureWatch(this.#name, records);
       this.#stageSize = 0;
       this.#waiting.clear();
     }
@@ -82,10 +98,7 @@ export class StageJudge {
     const gateways = records.gateways().filter((one) => one.isReachable);
     const devices = gateways.flatMap(({ count: { rollouts } }) => rollouts[this.#name] ?? []);
     const counting = gateways.filter((one) => one.count.rollouts[this.#name] !== undefined);
-    const judges = new Set([...participants.filter((one) => one.isReachable), ...counting].map(({ name }) => name));
-    const turn = this.#turn(stage, judges);
-    const members = this.#departures.look(plan, marks, participants, now);
-    if (turn < WRITERS) this.#departures.share(plan, marks);
+    const members = this.countMembers(plan, marks, now, participants);
     const deviceStage = deviceStageOf(records, this.#name, plan, marks, devices);
     if (deviceStage === undefined || (devices.length > 0 && !records.reachesMost())) return;
     const stuck = this.#stuck(plan, marks, participants, now);
@@ -127,7 +140,8 @@ export class StageJudge {
     if (verdict !== gate.verdict) Object.assign(gate, { verdict, since: now });
     const failsBySilence = hasVanished || (wakeUps === "none" && observed !== "fail");
     if (failsBySilence && now - gate.since < Math.max(plan.gate.forMs, MISSED_WAKE_UPS * longestPeriodMs)) return;
-    if (verdict === "wait" || now - gate.since < TURN_MS * turn) return;
+    const judges = [...participants.filter((one) => one.isReachable), ...counting].map(({ name }) => name);
+    if (verdict === "wait" || now - gate.since < TURN_MS * this.#turn(stage, new Set(judges))) return;
     const failed = count.unhealthy + count.lost;
     const subjects = devices.length === 0 ? "members" : participants.length === 0 ? "devices" : "members and devices";
     const andBlocked =
