@@ -51,7 +51,8 @@ export async function connectClient(options: RpcClientOptions) {
       list: async () => (await aggregates.list()).aggregates,
     },
     channels: {
-      publish: (name: string, value: JsonValue | Uint8Array, scoped?: Scoped) => channels.publish({ name, value, ...scoped }),
+      publish: (name: string, value: JsonValue | Uint8Array, scoped?: Scoped) =>
+        channels.publish({ name, value, ...scoped }),
       listen: (name: string, position?: SavedPosition, scoped?: Scoped) =>
         channels.listen({ name, position: position && JSON.stringify(position), ...scoped }),
     },
