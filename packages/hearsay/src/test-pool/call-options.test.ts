@@ -132,6 +132,15 @@ test("the context of a handler, a load or a job serves as options", async () => 
   }
 });
 
+test.each<[string, Call, unknown]>([
+  ["from", (n, o) => n.channel("x").subscribe(o), "start"],
+  ["time", (n, o) => n.shared.set("x", 1, o), 60],
+])("the unknown option %s beside a signal is not taken for a context", async (name, call, value) => {
+  await using pool = await createTestPool(1);
+  const options = { [name]: value, signal: new AbortController().signal };
+  expect(await pool.until(errorOf(() => call(pool.nodes[0]!, options as never)))).toContain(`unknown option ${name}`);
+});
+
 test("a spread context keeps its signal", async () => {
   await using pool = await createTestPool(1);
   const node = pool.nodes[0]!;

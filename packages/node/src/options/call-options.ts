@@ -10,13 +10,13 @@ import { ownNameOf, suggestion } from "./unknown-option.ts";
 
 /**
  * The contexts that a node passes to a program's functions. Programs pass them on as options for their `signal`, also spread into an
- * object with further options. An object with the `marks` of a context may have its other fields, too.
+ * object with further options. An object is a context if it has a `signal` and all `marks` with their types.
  */
-const contexts: readonly { readonly marks: readonly string[]; readonly others: readonly string[] }[] = [
-  { marks: ["from", "signal"], others: ["headers"] },
-  { marks: ["time", "signal"], others: [] },
-  { marks: ["isReleased", "reason", "signal"], others: [] },
-  { marks: ["before", "timeoutMs", "signal"], others: ["file"] },
+const contexts: readonly { readonly marks: Readonly<Record<string, string>>; readonly optional?: string }[] = [
+  { marks: { from: "string", headers: "object" } },
+  { marks: { time: "object" } },
+  { marks: { isReleased: "function", reason: "string" } },
+  { marks: { before: "string", timeoutMs: "number" }, optional: "file" },
 ];
 
 /**
@@ -54,8 +54,11 @@ function isRecord(value: unknown): value is object {
 function isContextField(name: string, options: object): boolean {
   // The smallest context has nothing but its signal.
   if (name === "signal" && Object.keys(options).length === 1) return true;
+  if (!("signal" in options)) return false;
   return contexts.some(
-    ({ marks, others }) => (marks.includes(name) || others.includes(name)) && marks.every((mark) => mark in options),
+    ({ marks, optional }) =>
+      (name === "signal" || name === optional || Object.hasOwn(marks, name)) &&
+      Object.entries(marks).every(([mark, type]) => typeof Reflect.get(options, mark) === type),
   );
 }
 
