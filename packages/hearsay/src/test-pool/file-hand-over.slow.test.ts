@@ -63,6 +63,34 @@ test("members that are silent, have no space or send no files are passed over", 
   expect(await holders(pool, [2, 3, 4])).toEqual([4]);
 });
 
+test.each(["has fetched", "inherits"])(
+  "an heir keeps the latest version that it %s, and refuses the older",
+  async (how) => {
+    const { logger, lines } = recordingLogger();
+    const pool = await publish([{ logger }, { files: { maxBytes: 1.5 * content.length } }]);
+    pool.disk(0).write("/model", content.toUpperCase());
+    await pool.advance("1s");
+    await pool.until(pool.nodes[0]!.publishFile("/model", { version: "2" }));
+    await pool.advance("1s");
+    if (how === "has fetched") await pool.until(pool.nodes[1]!.fetchFile("model"));
+    await pool.until(pool.nodes[0]!.leave());
+    expect((await pool.until(pool.nodes[1]!.files())).map(({ state }) => state)).toEqual(["none", "complete"]);
+    expect(lines.map(({ message }) => message).join()).toContain(
+      "no other member confirmed a copy of the file model 1",
+    );
+  },
+);
+
+test("sixty small files move within a second", async () => {
+  const pool = await publish([{}, {}]);
+  for (let version = 2; version <= 60; version++) {
+    pool.disk(0).write("/model", `weights ${version}`);
+    await pool.until(pool.nodes[0]!.publishFile("/model", { version: `${version}` }));
+  }
+  await pool.until(pool.nodes[0]!.leave({ timeoutMs: 1000 }));
+  expect((await pool.until(pool.nodes[1]!.files())).map(({ state }) => state)).toEqual(Array(60).fill("complete"));
+});
+
 test("another member takes over if the heir crashes", async () => {
   const pool = await publish([{ files: { uploadRate: 100_000 } }, {}, {}]);
   const first = Promise.race(

@@ -56,6 +56,8 @@ export class FileService {
   readonly #obtainAt = new Map<string, number>();
   /** Files that are being created for others, by their root. */
   readonly #obtaining = new Map<string, Promise<StoredFile | undefined>>();
+  /** The latest call of `#beginToInherit`. The calls run one after the other, so that no two count the same free space. */
+  #inheriting: Promise<unknown> = Promise.resolve();
   #isPaused = false;
   #closed = false;
 
@@ -160,8 +162,7 @@ export class FileService {
     known: StoredFile | undefined,
     given: Manifest | undefined,
   ): Promise<StoredFile | undefined> {
-    if (given === undefined) await this.publications.check();
-    const manifest = given ?? this.publications.list().find((one) => Buffer.compare(one.root, root) === 0);
+    const manifest = given ?? (await this.#publishedWith(root));
     if (manifest === undefined) return undefined;
     const onFailure = (file = known) => {
       this.#obtainAt.set(hex(root), this.now() + obtainMs);
@@ -181,21 +182,39 @@ export class FileService {
 
   /** Fetches the file of a member that leaves. */
   async inherit(root: Uint8Array, from: string): Promise<HeirStatus> {
-    const file = await this.obtain(root);
-    const active = file && this.#active.get(file.id);
+    const begun = this.#inheriting.then(() => this.#beginToInherit(root));
+    this.#inheriting = begun.catch(() => {});
+    const file = await begun;
+    if (typeof file === "string") return file;
+    const active = this.#active.get(file.id);
     if (active) {
       active.download.addHolder(from);
       await within(this.#network.time, heirReplyMs, active.done, () => {}).catch(() => {});
     }
-    if (file?.isComplete) return "complete";
-    if (file && this.#active.get(file.id)?.download.isStuck === false) return "fetching";
-    return file || this.#obtainAt.has(hex(root)) ? "refused" : "absent";
+    if (file.isComplete) return "complete";
+    return this.#active.get(file.id)?.download.isStuck === false ? "fetching" : "refused";
   }
 
-  /** The published files that this node has, with the members that have recently exchanged them. */
+  /** Evicts no file: the program may use that file, or the leaving member may rely on that copy. */
+  async #beginToInherit(root: Uint8Array): Promise<StoredFile | "absent" | "refused"> {
+    const known = this.withRoot(root);
+    if (known && (known.isComplete || this.#active.has(known.id))) return known;
+    const manifest = known?.manifest ?? (await this.#publishedWith(root));
+    if (manifest === undefined) return "absent";
+    if (!(await this.#store.hasFreeSpace(manifest.size - (known?.bytes ?? 0)))) return "refused";
+    return (await this.#obtainOnce(root, known, manifest)) ?? "refused";
+  }
+
+  async #publishedWith(root: Uint8Array): Promise<Manifest | undefined> {
+    await this.publications.check();
+    return this.publications.list().find((one) => Buffer.compare(one.root, root) === 0);
+  }
+
+  /** The published files that this node has, the newest first, with the members that have recently exchanged them. */
   async held(): Promise<HeldFile[]> {
     await this.publications.check();
-    return this.publications.list().flatMap((manifest) => {
+    const newestFirst = this.publications.list().toSorted((a, b) => b.publishedAt - a.publishedAt);
+    return newestFirst.flatMap((manifest) => {
       const file = this.withRoot(manifest.root);
       return file?.isComplete ? { manifest, peers: this.#peersOf(file).others(this.#network.name) } : [];
     });

@@ -206,6 +206,14 @@ export class FileStore {
     return this.#makeSpace(bytes, 0, undefined);
   }
 
+  /** Whether these bytes fit without any eviction, also after the running downloads have ended. */
+  async hasFreeSpace(bytes: number): Promise<boolean> {
+    const free = await this.#disk.freeBytes(this.folder);
+    const files = this.files();
+    const unwritten = files.reduce((total, file) => total + spaceOf(file) - file.bytes, 0);
+    return bytes + this.#reserved <= Math.min(free - unwritten, this.#maxBytes - sum(files));
+  }
+
   /** Whether these bytes fit without the eviction of a file that a roll-out needs. */
   async hasSpareSpace(bytes: number): Promise<boolean> {
     const free = await this.#disk.freeBytes(this.folder);

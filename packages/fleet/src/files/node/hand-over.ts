@@ -6,6 +6,7 @@
  */
 
 import { PATIENCE_MS, STALLED_MS } from "@hearsay/node/port/stop";
+import { within } from "@hearsay/node/time/pause";
 import { CHECK_MS, nextCheck } from "../../levels/node/handover.ts";
 import { decodeHeirReply, encodeHeirRequest, type HeirRequest, type HeirStatus } from "../protocol/heir-messages.ts";
 import type { Manifest } from "../protocol/manifest.ts";
@@ -78,14 +79,18 @@ export class FileHandOver {
   /** The members' answers, in the order of their arrival. Once a member is willing, silent members are not awaited for long. */
   async #survey(members: readonly string[], root: Uint8Array): Promise<ReadonlyMap<string, HeirStatus | undefined>> {
     const statuses = new Map<string, HeirStatus | undefined>();
-    for (const member of members)
-      void this.#ask(member, { root, wants: "status" }).then((status) => statuses.set(member, status));
+    const open = new Map<string, Promise<unknown>>();
+    const ask = async (member: string) => {
+      statuses.set(member, await this.#ask(member, { root, wants: "status" }));
+      open.delete(member);
+    };
+    for (const member of members) open.set(member, ask(member));
     const has = (status: HeirStatus) => [...statuses.values()].includes(status);
     const since = this.#now;
-    const isOpen = () => statuses.size < members.length && !has("complete");
-    await this.#waitWhile(() => isOpen() && this.#now < since + (has("absent") ? PATIENCE_MS : STALLED_MS));
-    if (this.#now >= since + STALLED_MS)
-      for (const member of members) if (!statuses.has(member)) this.#silent.add(member);
+    const endsAt = () => since + (has("absent") ? PATIENCE_MS : STALLED_MS);
+    while (open.size > 0 && !has("complete") && this.#now < endsAt() && !this.#isOver)
+      await this.#awaitAnswer(Promise.race(open.values()));
+    if (this.#now >= since + STALLED_MS) for (const member of open.keys()) this.#silent.add(member);
     return statuses;
   }
 
@@ -95,14 +100,15 @@ export class FileHandOver {
     const isAwaited = () => this.#now < endsAt && this.#network.isLiving(member);
     while (isAwaited() && !this.#isOver) {
       let answer: { readonly status: HeirStatus | undefined } | undefined;
-      void this.#ask(member, { root, wants: "copy" }).then((status) => {
+      const answered = this.#ask(member, { root, wants: "copy" }).then((status) => {
         answer = { status };
       });
-      await this.#waitWhile(() => answer === undefined && isAwaited());
+      while (answer === undefined && isAwaited() && !this.#isOver) await this.#awaitAnswer(answered);
       const status = answer?.status;
       // On a thin link, the next request can wait behind a chunk.
       if (status === "fetching") endsAt = this.#now + requestMs;
-      else if (status !== "absent") return status === "complete";
+      else if (status === "absent") await nextCheck(this.#network.time);
+      else return status === "complete";
     }
     return false;
   }
@@ -112,7 +118,8 @@ export class FileHandOver {
     return reply && decodeHeirReply(reply);
   }
 
-  async #waitWhile(isWaiting: () => boolean): Promise<void> {
-    while (isWaiting() && !this.#isOver) await nextCheck(this.#network.time);
+  /** Resolves at an answer, or when the deadline is due for a check. */
+  async #awaitAnswer(answer: Promise<unknown>): Promise<void> {
+    await within(this.#network.time, CHECK_MS, answer, () => {});
   }
 }
