@@ -106,6 +106,15 @@ test.each([
   expect((await pool.until(requester.fetchFile("image"), "5m")).state).toBe("complete");
 });
 
+test("a device with a short period is awaited right after the restart of all gateways", async () => {
+  const { pool, step } = await site([fresh, old]);
+  await pool.addDevice({ ...schedule, keys: [old], periodMs: 20_000 });
+  await pool.advance("1s");
+  for (const gateway of [0, 1]) pool.crash(gateway);
+  for (const gateway of [0, 1]) await pool.restart(gateway);
+  await expect(step("remove", old)).rejects.toMatchObject(refusal("to discover its devices"));
+});
+
 test.each([1, 7])("a device that wakes every %i days is awaited after its gateway's restart", async (days) => {
   const { pool, step } = await site([fresh, old]);
   await pool.addDevice({ ...schedule, keys: [old], periodMs: days * 86_400_000 });

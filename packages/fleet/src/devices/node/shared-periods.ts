@@ -7,15 +7,13 @@
 import { devicePrefix } from "@hearsay/features/state/node/reserved-keys";
 import type { StatePort, StoredShared } from "@hearsay/features/state/node/state-port";
 import { decodeValue, encodeValue } from "@hearsay/features/state/node/value-codec";
-import { forgottenAfter, shortestPeriodMs } from "../protocol/device-keys.ts";
+import { forgottenAfter } from "../protocol/device-keys.ts";
 import { maxScheduleMs } from "../protocol/schedule.ts";
 
 const periodPrefix = `${devicePrefix}period/`;
 
 /** Records the period of a device that has checked in. Rejects if the shared map is full. */
 export async function sharePeriod(state: StatePort, periodMs: number): Promise<void> {
-  // Every gateway waits for the shortest period.
-  if (periodMs <= shortestPeriodMs) return;
   const key = periodPrefix + Math.ceil(Math.log2(periodMs));
   const stored = state.getShared(key);
   const storedMs = stored ? periodIn(stored) : 0;
