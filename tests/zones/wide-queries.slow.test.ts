@@ -31,6 +31,21 @@ test("a hundred queries at once get all answers", async () => {
   expect(counts).toEqual(Array(100).fill(2));
 });
 
+test("a query beyond the limit runs in no zone", async () => {
+  const pool = await start(1);
+  const node = pool.nodes[1]!;
+  const names = new Set<string>();
+  node.on("query", ({ name }) => void names.add(name));
+  for (let i = 0; i < 1024; i++) {
+    const call = new AbortController();
+    node.query("ended", "", { scope: "all", signal: call.signal });
+    call.abort();
+  }
+  await expect(pool.until(countAnswers(node))).rejects.toMatchObject({ code: "TOO_MANY_QUERIES" });
+  await pool.advance(1);
+  expect([...names]).toEqual(["ended"]);
+});
+
 test("a query outlasts a short cut between the zones", async () => {
   const pool = await start(2);
   pool.partition([0, 1]);

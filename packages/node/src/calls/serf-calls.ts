@@ -42,6 +42,8 @@ export interface SerfVerbs {
 /** The connection with other zones. Its methods drain the machine. */
 export interface OtherZones {
   userEvent(event: EventToSend, scope: WideScope): void;
+  /** @throws NodeError TOO_MANY_QUERIES */
+  requireQuerySpace(): void;
   /** Sends a query of this node to other zones, too. */
   query(request: QueryRequest, ticket: QueryTicket, scope: WideScope): void;
   /** Runs a key operation in all zones. */
@@ -127,6 +129,7 @@ export class SerfCalls {
     try {
       const checked = command();
       this.#commands.requireOpen();
+      if (isWide(checked.scope)) this.#others!.requireQuerySpace();
       const asked = withNodeErrors(() =>
         this.#commands.run((now) => {
           // Registered before the machine is drained: the drain may already deliver this node's own answer.

@@ -82,6 +82,11 @@ export class RemoteQueries {
     this.#host = host;
   }
 
+  /** A query keeps its place until its timeout, also if its caller has ended it. */
+  get isFull(): boolean {
+    return this.#forwarded.size >= maxOpenQueries;
+  }
+
   /**
    * Sends a query to the other zones. Responses are passed on with its handle. Returns false if too many queries are open.
    * @param handle of the same query in this node's zone
@@ -164,7 +169,7 @@ export class RemoteQueries {
 
   /** Sends a query one step further: to a bridge of this zone, or from there to the other zones. Returns false if too many are open. */
   #forward(query: RemoteQuery, scope: WideScope, source: string | number, now: number): boolean {
-    if (this.#forwarded.size >= maxOpenQueries) return false;
+    if (this.isFull) return false;
     const forwarded: Forwarded = {
       query,
       scope,
