@@ -6,7 +6,7 @@ const channels = { maxAgeMs: 60_000 };
 const inZones = ["eu", "eu", "us", "us"].map((zone) => ({ tags: { zone }, levels: { bridges: 0 } }));
 
 /** The last node subscribes. `told` has the calls of `onMissed`, and `seen` each value with its `missed`. */
-async function setUp(nodes: readonly TestNodeOptions[], scope: "zone" | "all" = "zone") {
+async function setUp(nodes: readonly TestNodeOptions[], scope: "zone" | "region" | "all" = "zone") {
   const pool = await createTestPool({ nodes: nodes.map((options) => ({ ...options, channels })) });
   const channel = (i: number) => pool.nodes[i]!.channel<string>("news", { scope });
   const [told, seen]: [string[], string[]] = [[], []];
@@ -48,6 +48,27 @@ test.each([
   expect(run.told).toEqual([`${from} 1`]);
   expect(run.seen.slice(first.length)).toEqual(["next 1", "last 0"]);
 });
+
+test.each([
+  { region: "north", told: ["*.eu 1"] },
+  { region: "south", told: [] },
+])(
+  "a channel of the region north reports $told when a zone of the region $region returns",
+  async ({ region, told }) => {
+    const zones = Object.entries({ eu: region, us: "north" });
+    await using run = await setUp(
+      zones.map(([zone, region]) => ({ tags: { zone }, levels: { region } })),
+      "region",
+    );
+    const { pool } = run;
+    pool.partition([0]);
+    await pool.advance("100s");
+    pool.heal();
+    await pool.until(new Promise((resolve) => pool.nodes[1]!.once("zone-returned", resolve)), "2m");
+    await pool.advance("10s");
+    expect(run.told).toEqual(told);
+  },
+);
 
 test.each(["partition", "pause"])("a subscriber returns from a %s in which the sender crashed", async (fault) => {
   await using run = await setUp([{}, {}, {}]);
