@@ -95,7 +95,7 @@ class Harness {
       onSuspicion: () => {},
       onAlive: () => true,
       askToRefute: () => {},
-      doubtsDeaths: () => false,
+      doubtsDeath: () => false,
       wasSilent: () => false,
       onDoubtedDeath: () => {},
     });
