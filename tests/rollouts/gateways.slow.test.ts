@@ -86,6 +86,20 @@ test("a roll-out does not start without the image for its rollback, unless the d
   await pool.until(() => versions.includes("3"));
 });
 
+test("a device with an unpublished version waits during the roll-out, and gets the version of a complete one", async () => {
+  await using pool = await createTestPool({ disk: "memory", nodes: [gateway()] });
+  for (const version of "23") await publish(pool, 0, version);
+  await addDevices(pool, ["2"]);
+  await start(pool, 0);
+  const early = await addDevices(pool, ["1"]);
+  const warning = expect.stringContaining("version 1 of the file firmware, which is required for rollback");
+  expect([early, (await statusAt(pool, 0)).warnings]).toEqual([["1"], [warning]]);
+  await publish(pool, 0, "1");
+  await pool.advance("130s");
+  expect(await statusAt(pool, 0)).toMatchObject({ phase: "complete" });
+  expect(await addDevices(pool, ["0"])).toEqual(["3"]);
+});
+
 test("no device installs while the image for its rollback is on its way to the gateway", async () => {
   await using pool = await createTestPool({ disk: "memory", nodes: [gateway({ downloadRate: 30_000 }), {}] });
   await publish(pool, 1, "1", 2_000_000);

@@ -157,7 +157,9 @@ export class GatewayRollouts {
     const fallback = fallbackOf(plan, originOf(plan, report));
     const requiresFile = plan.requiresFiles === true;
     if (isNew && fallback !== undefined && report.version !== version) {
-      const lacksWayBack = requiresFile ? !this.#images.holds(name, fallback) : this.#images.isArriving(name, fallback);
+      // A complete version is proven, and a new device can come with a version that was never published.
+      const needsImage = requiresFile && !marks.isComplete;
+      const lacksWayBack = needsImage ? !this.#images.holds(name, fallback) : this.#images.isArriving(name, fallback);
       if (lacksWayBack) return order;
     }
     const isFile = requiresFile || (isNew && plan.isFile === true) || this.#context.records.hasFile(name, version);
