@@ -19,7 +19,7 @@ export interface Attempt {
   readonly failures: number;
 }
 
-const maxRemembered = 256;
+export const maxRemembered = 256;
 /** Keys of attempts in one roll-out. Members that join later write them, too, and their keys stay when they have gone. */
 export const maxAttemptKeys = 2 * maxRemembered;
 

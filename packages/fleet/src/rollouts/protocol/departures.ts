@@ -3,6 +3,7 @@
  * any other. So a canary that has left counts as lost, unless a deploy or chance explains its departure.
  */
 
+import { maxRemembered } from "./attempt.ts";
 import { isCount } from "./device-count.ts";
 import { byChance, type StageCount, withoutComparison } from "./gate.ts";
 import { countStage, type Participant, targetOf } from "./member.ts";
@@ -46,8 +47,9 @@ export function countMembers(
   const { members, othersLeft } = turnover;
   const joined = Math.max(participants.length - members + departed + othersLeft, 0);
   const replaced = Math.min(joined, count.healthy + count.pending);
-  const size = Math.max(canaries.length, plan.gate.atLeast);
-  const usual = cutoff < 1 ? byChance((size * othersLeft) / Math.max(outside.length, 1)) : withoutComparison(members);
+  // In a large stage, only the members with a recorded attempt can be seen to depart.
+  const size = Math.min(cutoff < 1 ? Math.max(canaries.length, plan.gate.atLeast) : members, maxRemembered);
+  const usual = cutoff < 1 ? byChance((size * othersLeft) / Math.max(outside.length, 1)) : withoutComparison(size);
   // A single departure proves nothing: pools shrink for many reasons.
   const isExplained = departed <= replaced + usual + 1;
   return { ...count, left: isExplained ? 0 : departed - replaced };
