@@ -26,6 +26,7 @@ async function startFleet(devices: number, gateways: string[], faultOf: (n: numb
   let installations = 0;
   const fleet = new FakeFleet(periodMs, (device) => ({
     apply(version) {
+      device.installed = version;
       const fault = version === "2" ? faultOf(++installations) : undefined;
       checksLeft.set(device, fault ? faults[fault] : never);
       device.isBroken = fault === "at once";
@@ -123,6 +124,20 @@ test.each([
   await site.deploy("restart");
   expect((await site.end()).phase).toBe(phase);
 });
+
+test.each([3, ...fullOnly(2, 5)])(
+  "a silent canary that its stage has tolerated does not fail the next stage, with a restart after %i periods",
+  async (at) => {
+    const site = await startFleet(30, ["a"], () => undefined);
+    await site.rollOut({ stages: [0.1, 0.3, 1] });
+    await site.run(1.5);
+    const having = (version: string) => site.fleet.devices.filter(({ installed }) => installed === version);
+    for (const device of [having("2")[0]!, ...having("1").slice(0, 3)]) device.isBroken = true;
+    await site.run(at - 1.5);
+    await site.deploy("restart");
+    expect((await site.end()).phase).toBe("complete");
+  },
+);
 
 test("a last stage that has lost most of its devices stays halted beyond the time of forgetting", async () => {
   const site = await startFleet(6, ["a"], (n) => (n > 2 ? "at wake-up 2" : undefined));

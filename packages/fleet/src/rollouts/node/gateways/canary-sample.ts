@@ -20,6 +20,8 @@ const sampleKind: LedgerKind = {
 export class CanarySample {
   readonly #context: LedgerContext;
   readonly #store: LedgerStore;
+  /** The stage at the last count. */
+  #stage = Number.POSITIVE_INFINITY;
 
   constructor(name: string, plan: Plan, context: LedgerContext) {
     this.#context = context;
@@ -49,8 +51,16 @@ export class CanarySample {
    * The sampled devices that are in no gateway's memory, as far as this gateway answers for them.
    * @param keepsSilent whether silent devices stay in the sample beyond the time after which a gateway forgets them
    */
-  count(keepsSilent: boolean): Unaccounted {
-    if (!keepsSilent) this.#store.ledger.closeSilent(isForgotten, this.#context.time.now());
+  count(stage: number, keepsSilent: boolean): Unaccounted {
+    const { ledger } = this.#store;
+    const now = this.#context.time.now();
+    const hasPassed = stage > this.#stage;
+    this.#stage = stage;
+    if (!keepsSilent) ledger.closeSilent(isForgotten, now);
+    const count = this.#store.count();
+    if (!hasPassed) return count;
+    // The previous stage has tolerated these devices. The new stage may not know the silent devices outside it, which excused them.
+    ledger.closeSilent((silentMs, periodMs) => silentMs > periodMs, now);
     return this.#store.count();
   }
 

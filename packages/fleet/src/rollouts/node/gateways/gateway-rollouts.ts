@@ -278,7 +278,7 @@ export class GatewayRollouts {
       const log = this.#logs.get(name);
       const unaccounted = log?.count() ?? noDevices;
       const isStageBad = this.#wasBad(name, known.plan);
-      const sampled = log?.sample.count(isStageBad || !isOpen(known.marks)) ?? noDevices;
+      const sampled = log?.sample.count(known.marks.stage, isStageBad || !isOpen(known.marks)) ?? noDevices;
       const markedAt = this.#settling.get(name)!.at;
       const isFull = log?.isFull === true && isOpen(known.marks) && protectsOthers(known);
       logged.set(name, {
