@@ -68,8 +68,8 @@ test("each device rolls back to its own version, after the publisher has left an
   await pool.advance("130s");
   const successor = await pool.add(gateway());
   await pool.advance("25s");
-  await pool.until(pool.nodes[0]!.leave());
   expect(await heldBy(pool, 2)).toEqual([..."123"]);
+  await pool.until(pool.nodes[0]!.leave());
   expect(await statusAt(pool, 2)).toMatchObject({ phase: "complete", warnings: [] });
   await pool.until(successor.rollouts.back("firmware"));
   await pool.until(() => versions.join("") === "122", "2m");
