@@ -98,6 +98,21 @@ test.each([
   },
 );
 
+test.each([false, true])("deletes of one of two servers hold after its forced leave, with prune %s", async (prune) => {
+  const scene = await cutOff(2, [1]);
+  const { pool, read, write } = scene;
+  expect(await deleteAll(scene, 1)).toEqual(["ok"]);
+  pool.crash(1, { powerCut: true });
+  await pool.until(pool.nodes[0]!.forceLeave("node-1", { prune }));
+  await pool.advance("5s");
+  expect(await read(0)).toEqual([undefined]);
+  await pool.advance("1s");
+  await write(0, "new");
+  scene.open(await pool.add());
+  await pool.advance("5s");
+  expect(await read(0)).toEqual(["new"]);
+});
+
 test.each(["restarts soon", "is replaced", "returns after a long pause"])(
   "the majority keeps its entries if a silent owner %s",
   async (fate) => {

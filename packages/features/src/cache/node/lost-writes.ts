@@ -1,5 +1,5 @@
 /**
- * Detects that failed owners may have confirmed writes that they will never report, because new processes have replaced them.
+ * Detects that failed owners may have confirmed writes that they will never report, because they were replaced or removed.
  * That is possible only where `Quorum` has not stopped them: with half of the owners, or in a long absence. All times are monotonic ms.
  */
 
@@ -94,7 +94,12 @@ export class LostWrites {
 
   /** A process that returns reports its writes in the hand-over, also if it has begun another term. */
   #review(name: string, absence: Absence, now: number): void {
-    if (!this.#host.node.member(name)) return void this.#absences.delete(name);
+    const status = this.#host.node.member(name)?.status;
+    if (absence.hadQuorum && (status === undefined || status === "left")) {
+      absence.hadQuorum = false;
+      this.#onOutdated();
+    }
+    if (status === undefined) return void this.#absences.delete(name);
     const member = this.#host.living.member(name);
     if (!member) return;
     absence.returnedAt ??= now;
