@@ -132,6 +132,24 @@ test("a fetch of a file without a holder ends, on members and devices, and works
   await expectFetch(pool, 1);
 });
 
+test("a fetch through two bridges waits for a slow publisher, and ends after its crash", async () => {
+  const inZone = (zone: string) => ({ tags: { zone }, levels: { bridges: 0 } });
+  const pool = await createTestPool({
+    disk: "memory",
+    nodes: [inZone("eu"), { ...inZone("eu"), files: { uploadRate: 2000 } }, inZone("us"), inZone("us")],
+  });
+  onTestFinished(() => pool.close());
+  pool.disk(1).write("/model", content);
+  await pool.until(pool.nodes[1]!.publishFile("/model", { version: "1", scope: "all" }));
+  let error: unknown;
+  pool.nodes[3]!.fetchFile("model").catch((reason) => (error = reason));
+  await pool.advance("100s");
+  expect(error).toBeUndefined();
+  pool.crash(1);
+  await pool.until(() => error !== undefined, "3m");
+  expect(error).toMatchObject(unavailable);
+});
+
 test("a fetch outlasts the restart of the only holder", async () => {
   const pool = await publish([{ files: { folder: "/files" } }, {}]);
   await pool.advance("1s");

@@ -259,7 +259,7 @@ export class FileService {
       return others.filter((other) => !remote.includes(other));
     },
     offer: (file, have) => (file.manifest.publisher === this.#network.name ? this.#sent.offer(file, have) : file.have),
-    isArriving: (file) => this.#active.get(file.id)?.download.isArriving ?? false,
+    expectsChunks: (file) => this.#active.get(file.id)?.download.expectsChunks ?? false,
     grant: (file, chunk) => {
       this.#sent.count(file, chunk);
       return true;
@@ -273,6 +273,7 @@ export class FileService {
    */
   readonly forZones: UploadFiles = {
     ...this.#forMembers,
+    expectsChunks: (file) => this.#active.get(file.id)?.download.hasHolder ?? false,
     find: (root) => this.#findOfAllZones(root, (key) => this.#network.isOwnZone!(key)),
     onPeer: (file, peer, have) => {
       this.onMap(file, peer, have);

@@ -26,8 +26,8 @@ export interface UploadFiles {
   onPeer(file: StoredFile, peer: string, have: Uint8Array): readonly string[];
   /** The have-map for a requester that has the chunks `have`. */
   offer(file: StoredFile, have: Uint8Array): Uint8Array;
-  /** Whether this node fetches the file itself, and a chunk is arriving. Default: no. */
-  isArriving?(file: StoredFile): boolean;
+  /** Whether this node fetches the file itself, and knows a holder of the missing chunks. Default: no. */
+  expectsChunks?(file: StoredFile): boolean;
   /** Whether a chunk may be sent now. Called before each upload. */
   grant(file: StoredFile, chunk: number): boolean;
   /** Called for a chunk that is missing or damaged on the disk. */
@@ -109,7 +109,7 @@ export class Uploads {
     const reply = (status: ChunkReply["status"], data = nothing, waitMs = 0): ChunkReply => {
       return { status, waitMs, peers, have: files.offer(file, have), data };
     };
-    if (wants === "map") return reply("ok", nothing, files.isArriving?.(file) ? maxWaitMs : 0);
+    if (wants === "map") return reply("ok", nothing, files.expectsChunks?.(file) ? maxWaitMs : 0);
     if (wants === "hashes") return file.hashes ? reply("ok", file.hashes) : reply("missing");
     if (chunk >= file.chunks) return undefined;
     const { time } = this.#network;

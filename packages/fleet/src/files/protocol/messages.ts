@@ -26,7 +26,7 @@ type ReplyStatus = "ok" | "unknown" | "missing" | "busy";
 
 export interface ChunkReply {
   readonly status: ReplyStatus;
-  /** In the reply to a request for the map, above 0 while a chunk is arriving at the member. */
+  /** In the reply to a request for the map, above 0 while the member expects further chunks. */
   readonly waitMs: number;
   /** Other members that have chunks of the file or fetch it. */
   readonly peers: readonly string[];
