@@ -291,7 +291,9 @@ test("health checks are answered while other clients do not read", async () => {
     return socket.pause();
   });
   try {
-    await expect.poll(() => full.ask("GET /openapi.json")).toMatchObject({ status: 503, body: { code: "BUSY" } });
+    // A further answer would take the space of one that has not begun.
+    await Promise.all(sockets.map((socket) => once(socket, "readable")));
+    expect(await full.ask("GET /openapi.json")).toMatchObject({ status: 503, body: { code: "BUSY" } });
     expect(await full.ask("GET /livez")).toMatchObject({ status: 200 });
   } finally {
     for (const socket of sockets) socket.destroy();
