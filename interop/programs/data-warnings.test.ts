@@ -127,9 +127,10 @@ test("under the permission model of Node.js, the error about a file names the fl
   expect(await errorOf("stateFile", "--allow-fs-write=*")).toContain(remedy);
 });
 
-test("a server in place of the options of run warns once, with the right form", async () => {
+test("a server in place of the options of run is refused, with the right form", async () => {
   const work = `
     const { run } = await import("${new URL("app.js", library)}");
     await run(node, (await import("node:http")).createServer())`;
-  expect(await warningsOf({}, work)).toEqual([expect.stringContaining("use run(node, { servers: [server]")]);
+  const stderr = expect.stringMatching(/use run\(node, \{ servers: \[server\].*BAD_OPTION/s);
+  await expect(warningsOf({}, work)).rejects.toMatchObject({ stderr });
 });
