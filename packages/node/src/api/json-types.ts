@@ -42,9 +42,11 @@ type SendableParts<T> = T extends (unknown extends T ? unknown : Scalar | Binary
           : { [K in keyof T as T extends Record<string, unknown> ? K : DataKey<T, K>]: Sendable<T[K]> };
 
 /** `T` as it arrives: the result of each `toJSON` other than a `Date`'s, and objects without their methods. */
-export type Received<T> = ReceivedParts<
-  T extends Binary | Date ? T : T extends { toJSON(...args: never[]): infer Json } ? Json : T
->;
+export type Received<T> = T extends Binary | Date
+  ? ReceivedParts<T>
+  : T extends { toJSON(...args: never[]): infer Json }
+    ? ReceivedParts<Json>
+    : ReceivedParts<T>;
 
 type ReceivedParts<T> = T extends (unknown extends T ? unknown : Scalar)
   ? T
