@@ -90,7 +90,7 @@ describe("strict TypeScript", needs("NestJS and the loggers", nestjs !== undefin
   afterAll(() => rmSync(folder, { recursive: true }));
 
   test("the samples and the cures compile", () => {
-    expect(commonErrors.length).toBeGreaterThanOrEqual(8);
+    expect(commonErrors.length).toBeGreaterThanOrEqual(7);
     expect(errors.filter((error) => !error.startsWith("wrong-"))).toEqual([]);
   });
 

@@ -18,7 +18,7 @@ const routes = {
   "/files": async () => (await node.files()).map(({ name }) => name),
   "/roll-out": async () => {
     await node.rollout("app", { version, apply });
-    await node.rollouts.start("app", "2", { stages: [1] });
+    await node.rollouts.start("app", "2", { stages: [1], requireFiles: false });
   },
   "/version": () => version,
   "/leave": () => node.leave(),
