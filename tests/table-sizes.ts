@@ -39,6 +39,7 @@ export const limitedTables: ReadonlyMap<string, number> = new Map([
   ["MessageQueue: unused slots", 256], // in a queue of up to 256 messages
   ["OwnLink.#roundTrips", 256], // maxHolders
   ["OwnList.#log", 2 * 2 + 64], // `compact`, for a node with up to two subscriptions
+  ["Prober.#failed.relays", 3], // indirectChecks
   ["RateLimiter.#causes", 1000], // defaultMaxCauses
   ["RecentIntents.#intents", 8192], // maxRecentIntents
   ["RpcConnection.#feeds", 1024], // MAX_STOPPED, for a client without open streams

@@ -462,6 +462,9 @@ test("a resumed subscription gets the retained messages before the handover of a
 test("onMissed does not count the messages of a process that has yet to raise its generation", () =>
   expectNoViolation({ ...drawHistory(70_035), seed: 1 }));
 
+test("a subscription forgets the presumed losses of members that are long gone", () =>
+  expectNoViolation(drawHistory(440)));
+
 test("a subscriber that becomes a bridge gets no old message of a restarted sender", () =>
   expectNoViolation(drawHistory(128)));
 

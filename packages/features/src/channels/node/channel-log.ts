@@ -418,8 +418,9 @@ class LogReader implements ChannelSubscription {
     return reported.get(from) ?? 0;
   }
 
-  /** A sender is long gone. A presumed loss stays, because the sender may be a member that has not published yet. */
-  #forgetReported(from: string): void {
+  /** A sender is long gone. The presumed loss of a sender in another zone stays, because that sender may only be quiet. */
+  #forgetReported({ from, isFar }: { readonly from: string; readonly isFar: boolean }): void {
+    if (!isFar) this.#presumed?.delete(from);
     if (!this.#presumed?.has(from)) this.#reported?.delete(from);
   }
 
@@ -478,7 +479,7 @@ class LogReader implements ChannelSubscription {
   lose(entry: LogEntry): void {
     const { from } = entry;
     this.unreadBytes -= bytesOf(entry);
-    if (entry.type === "channel-forgotten") this.#forgetReported(from);
+    if (entry.type === "channel-forgotten") this.#forgetReported(entry);
     else if (from !== this.ignored && !isKnown(entry, this.#places.get(from))) {
       this.#reportAhead(from, entry.missed - (entry.told ?? 0), "not-kept");
       this.#reportAhead(from, 1, "slow-reader");
@@ -527,7 +528,7 @@ class LogReader implements ChannelSubscription {
       if (message.type === "channel-forgotten") {
         this.#places.delete(message.from);
         this.#position.delete(message.from);
-        this.#forgetReported(message.from);
+        this.#forgetReported(message);
         this.#lostBefore?.delete(message.from);
         continue;
       }

@@ -12,7 +12,7 @@ export function eventSink(events: Fifo<ChannelEvent>, stats: { full: number }): 
     onTimeout: (channel, id, holders, needed) => events.push({ type: "channel-timeout", channel, id, holders, needed }),
     onSpace: (channel) => events.push({ type: "channel-space", channel }),
     onReady: (channel, starts) => events.push({ type: "channel-ready", channel, starts }),
-    onForgotten: (channel, from) => events.push({ type: "channel-forgotten", channel, from }),
+    onForgotten: (channel, from, isFar) => events.push({ type: "channel-forgotten", channel, from, isFar }),
     onRefused: (channel, ids) => {
       stats.full += Math.max(1, ids.length);
       events.push({ type: "channel-refused", channel, ids });

@@ -65,7 +65,8 @@ export class PresumedLosses {
     this.#context.onMissed({ type: "channel-presumed", channel: this.#channel, from });
   }
 
-  handleTimeout(): void {
+  /** Returns the member or zone that it has named for lack of a sender. */
+  handleTimeout(): string | undefined {
     const { directory } = this.#context;
     for (const [name, generation] of this.#unaccounted ?? []) {
       // In one zone, a process that still runs has reported its position.
@@ -73,8 +74,10 @@ export class PresumedLosses {
       if (this.#hasPublished(name)) this.presume(name);
       else this.#fallback &&= name;
     }
-    if (this.#fallback !== undefined) this.presume(this.#fallback);
+    const named = this.#fallback;
+    if (named !== undefined) this.presume(named);
     this.clear();
+    return named;
   }
 
   clear(): void {
