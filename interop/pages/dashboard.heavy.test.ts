@@ -315,7 +315,7 @@ esac
   });
 
   // The last test: the agents above start with the old key.
-  test("encryption keys are replaced in three steps", async () => {
+  test("a new encryption key is installed and used, and the key of a device is not removed", async () => {
     await visiting("Actions", {}, async (visit) => {
       const { page } = visit;
       const step = page.getByRole("combobox", { name: "Step" });
@@ -329,8 +329,11 @@ esac
       await step.selectOption("3. Remove the old key");
       await expect.poll(() => keys.getByRole("option").filter({ hasText: "in use" }).count()).toBe(1);
       await keys.selectOption(await keys.getByRole("option").filter({ hasNotText: "in use" }).textContent());
-      await done(await act(visit, "Change keys", {}, "All members will forget the key"));
-      await expect.poll(() => keys.getByRole("option").count()).toBe(1);
+      // The device of an earlier test still has the old key.
+      const result = await act(visit, "Change keys", {}, "All members will forget the key");
+      await result.getByText("no key was removed").waitFor();
+      expect(visit.problems.splice(0)).toEqual([expect.stringContaining("409")]);
+      expect(await keys.getByRole("option").count()).toBe(2);
     });
   });
 });
