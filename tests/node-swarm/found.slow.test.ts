@@ -493,3 +493,21 @@ test.each([359, 443])(
   "the rounds end although a new bridge refuses another bridge's earlier process: seed %i",
   (seed) => expectNoViolation(drawHistory(seed)),
 );
+
+test("a subscription that began during a cut counts the messages that have left the retention since it was ready", () =>
+  expectNoViolation({
+    seed: 411,
+    keptMessages: 4,
+    nodes: [
+      { name: "n0", zone: "eu", subscribes: true },
+      { name: "n2", zone: "eu" },
+      { name: "n4", zone: "eu" },
+    ],
+    devices: [],
+    steps: [
+      { do: "partition", side: ["n2"] },
+      { do: "subscribe", on: "n2", scope: "all" },
+      { do: "wait", ms: 4000 },
+      { do: "publish", on: "n0", scope: "all", count: 12, bytes: 200 },
+    ],
+  }));
