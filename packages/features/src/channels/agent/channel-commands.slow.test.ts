@@ -66,6 +66,7 @@ test("values arrive unchanged, at all subscriptions of the channel and no other"
           restarted: false,
           index: i + 1,
           generation: expect.any(Number),
+          starts: i === 0 ? expect.any(String) : undefined,
         };
       }),
     );
