@@ -30,6 +30,7 @@ const ofNode = [
   "node-version",
   "protocol",
   "settings",
+  "values",
 ];
 
 test.skipIf(!existsSync(join(dist, "index.js"))).each([
@@ -46,7 +47,7 @@ test.skipIf(!existsSync(join(dist, "index.js"))).each([
   ["bin.js", []],
   ["chunks/cli.js", ["settings"]],
   ["chunks/follow.js", []],
-  ["chunks/client.js", ["account-secret", "msgpack", "node-version"]],
+  ["chunks/client.js", ["account-secret", "msgpack", "node-version", "values"]],
 ])("%s", (file, chunks) => {
   expect([...loadedWith(file)].filter((chunk) => chunk !== "rolldown-runtime").sort()).toEqual(chunks.toSorted());
 });
