@@ -158,7 +158,7 @@ export class ChannelLog {
   }
 
   onNotice(notice: ChannelNotice): void {
-    if (notice.type === "channel-ready") this.#starts = new Map(notice.starts);
+    if (notice.type === "channel-ready") this.#starts = notice.starts.size > 0 ? new Map(notice.starts) : undefined;
     for (const reader of this.#readers)
       if (notice.type === "channel-missed") reader.onLoss(notice);
       else if (notice.type === "channel-presumed") reader.onPresumedLoss(notice.from);

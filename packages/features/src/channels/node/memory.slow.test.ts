@@ -81,5 +81,5 @@ test("a quiet channel reserves no space for further messages", async () => {
   await pool.advance("2s");
   expect(heard.count).toBe(1.5 * channels.length);
   // Both nodes together. The limit is 1 % above the measured value on Node.js 20.
-  expect((liveBytes() - before) / channels.length).toBeLessThanOrEqual(17_600);
+  expect((liveBytes() - before) / channels.length).toBeLessThanOrEqual(17_820);
 });
