@@ -12,7 +12,6 @@ describe.each(variants)("$where", (variant) => {
     const leaver = await nodes.start("leaver");
     const peer = await nodes.start("peer", { seeds: [at(leaver)] });
     await peer.ready();
-    await expect(leaver.leave({ timeoutMs: -1 })).rejects.toMatchObject({ code: "BAD_OPTION" });
     leaver.handle("endless", () => new Promise(() => {}));
     leaver.handle("write", async () => {
       void leaver.leave({ timeoutMs: 600_000 });

@@ -13,7 +13,7 @@ vi.mock("../../../../node/src/network/advertise.ts", async (original) => ({
 
 const keys = [Buffer.alloc(32, 1).toString("base64")];
 const app = { version: "1", apply() {} };
-const start = { stages: [1], forMs: 1000 };
+const start = { stages: [1], forMs: 20_000 };
 const warning = /ignoring all roll-outs: .* beyond loopback \(10\.0\.0\.3\).*hearsay rollout key.*"any"/;
 
 /** A pool on loopback whose second node, a gateway, does not know that its network is simulated. */
