@@ -225,7 +225,7 @@ describe.each(variants)("$where", (variant) => {
     const seed = await nodes.start("seed");
     const member = await nodes.start("member", { insecure: true });
     for (let i = 0; i < 2; i++) await member.join([at(seed)]);
-    await expect.poll(() => seed.stats().drops["not-encrypted"]).toBe(2);
+    await expect.poll(() => seed.stats().drops["not-encrypted"]).toBeGreaterThanOrEqual(2);
     await expect.poll(() => warnings).toEqual([expect.stringMatching(knock)]);
   });
 

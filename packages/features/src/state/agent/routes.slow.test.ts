@@ -58,11 +58,11 @@ test.each(["state", "shared"] as const)("a key in /v1/%s may keep its inner slas
 });
 
 test.each([
-  ["PUT /v1/shared/k", { value: 1, ttl: 5 }, "value, valueBase64, ttlMs"],
-  ["POST /v1/counters/c", { ttl: 5 }, "amount, ttlMs"],
+  ["PUT /v1/shared/k", { value: 1, EX: 5 }, "value, valueBase64, ttl, ttlMs"],
+  ["POST /v1/counters/c", { EX: 5 }, "amount, ttl, ttlMs"],
 ])("%s answers an unknown field with the known ones", async (route, body, known) => {
   await using agent = await HttpTest.start();
-  expect((await agent.ask(route, { body })).body.message).toBe(`unknown field "ttl"; this route accepts ${known}`);
+  expect((await agent.ask(route, { body })).body.message).toBe(`unknown field "EX"; this route accepts ${known}`);
 });
 
 test("a key with a time to live", async () => {
