@@ -53,6 +53,7 @@ test("a shared key and a counter reach the members of all zones", () => {
   for (const { levels } of run.members)
     expect(levels!.drops).toEqual({
       "queue-full": 0,
+      "query-unconfirmed": 0,
       "too-long": 0,
       malformed: 0,
       "no-bridge": 0,
