@@ -118,7 +118,8 @@ test.each([
   ['{ "bind": 1', "1:12: unexpected end of file"],
   ['{\n  "tags": {\n    "a": "b",\n    "c": 5\n  }\n}', '4:10: "tags": "c" must be a string, received 5'],
   ['{\n  "start_join": [\n    "a",\n    7 ] }', '4:5: "start_join" must be an array of strings'],
-  ['{\n  "profile": "x",\n  "profile": "fast" }', '3:14: "profile": Unknown profile: fast'],
+  ['{\n  "profile": "fast" }', '2:14: "profile": Unknown profile: fast'],
+  ['{\n  "profile": "x",\n  "profile": "fast" }', '3:3: the key "profile" is already in line 2'],
   ['{\n  "node_nmae": "x" }', '2:16: unknown key "node_nmae"; did you mean "node_name"?'],
 ])("%j", async (text, message) => {
   const failure = await reading(kinds.configuration!, Buffer.from(text)).catch((error: Error) => error.message);
