@@ -12,6 +12,8 @@ test("a false claim is about the present incarnation, also if its sender knows a
   pool.run(3000);
   const incarnationAt = (node: number) => pool.members(node).find((member) => member.node === 5)!.incarnation;
   expect(incarnationAt(1)).toBeGreaterThan(incarnationAt(0));
+  expect(pool.holds(1, 5)).toBe("alive");
   pool.accuse(0, 5, 1);
-  expect(pool.holds(1, 5)).toBe("dead");
+  // During the partition, a member verifies a death before it accepts the claim.
+  expect(pool.holds(1, 5)).toBe("suspect");
 });
