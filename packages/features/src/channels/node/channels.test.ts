@@ -65,6 +65,7 @@ it("a subscription gets no late message of the one before it", async () => {
   answers[1]!();
   await turn();
   expect(calls[2]).toMatch(/^subscribe .*"a":\[1,1,1\]/);
+  answers[2]!();
   for (const seq of [2, 3]) channels.onMessage(message(seq));
   const read = [await next.next(), await next.next()];
   expect(read.map(({ value }) => [value?.value, value?.missed])).toEqual([
