@@ -228,7 +228,10 @@ describe.skipIf(!hasSerf)("Serf's command line against our server", () => {
     host.pool.answer("a", "load", "0.42\n");
     // Serf's command drops the records that it has not read when the query ends, so the end comes in real time.
     host.pool.queryMs = 0;
-    host.node.on("query", () => void sleep(1000).then(() => host.pool.settle()));
+    let settled: Promise<void> | undefined;
+    host.node.on("query", () => {
+      settled = sleep(1000).then(() => host.pool.settle());
+    });
     const { out } = await serf("query", "-timeout=300ms", "-relay-factor=2", "-node=a", "-tag=role=.*", "load", "15m");
     // Serf's command reads acks and responses from two channels, in random order if both are ready.
     expect(out.trimEnd().split("\n").sort()).toEqual([
@@ -251,6 +254,8 @@ describe.skipIf(!hasSerf)("Serf's command line against our server", () => {
         endEarly: false,
       },
     ]);
+    // Virtual time that is still passing would end the next query at once.
+    await settled;
     const json = JSON.parse((await serf("query", "-timeout=300ms", "-no-ack", "-format=json", "load")).out);
     expect(json).toEqual({ Acks: null, Responses: { a: "0.42\n" } });
     expect((await serf("query", "_serf_conflict")).error).toContain("Queries cannot contain the '_serf_' prefix");
