@@ -5,7 +5,7 @@
  * - A second token opens only the routes for Prometheus, which sends it to every target, also to the address of a failed member.
  * - Web pages of other origins are refused. Links to a page of the agent work from everywhere.
  */
-import { createHash, timingSafeEqual } from "node:crypto";
+import { timingSafeEqual } from "node:crypto";
 import type { IncomingHttpHeaders } from "node:http";
 import { HttpProblem } from "./base/problem.ts";
 import type { Route } from "./base/route.ts";
@@ -32,8 +32,8 @@ export function checkAccess(
 }
 
 /** @throws HttpProblem */
-export function checkOrigin(headers: IncomingHttpHeaders): void {
-  const { origin, host = "" } = headers;
+export function checkOrigin(headers: IncomingHttpHeaders, host: string): void {
+  const { origin } = headers;
   if (origin === undefined ? isForeignLoad(headers) : !isSameHost(origin, host, headers["sec-fetch-site"])) {
     const hint = origin === undefined ? "" : ` at "${host}"; a proxy must forward the Host header, including the port`;
     const problem = `web pages from ${origin ?? "other origins"} are not allowed to access this agent${hint}`;
@@ -68,10 +68,11 @@ export function checkToken(authorization: string | undefined, token: string, ser
   }
 }
 
-/** Compares in constant time. No header has the empty token. */
+/** Compares in constant time, also if the lengths differ. No header has the empty token. */
 function hasToken(authorization: string | undefined, token: string): boolean {
-  const [, sent] = /^Bearer +(.+)$/i.exec(authorization ?? "") ?? [];
-  return sent !== undefined && timingSafeEqual(hash(sent), hash(token));
+  const sent = /^Bearer +(.+)$/i.exec(authorization ?? "")?.[1];
+  if (sent === undefined) return false;
+  const [given, wanted] = [Buffer.from(sent), Buffer.from(token)];
+  const isSameLength = given.length === wanted.length;
+  return timingSafeEqual(isSameLength ? given : wanted, wanted) && isSameLength;
 }
-
-const hash = (text: string): Buffer => createHash("sha256").update(text).digest();

@@ -7,33 +7,38 @@ import { isNotModified } from "./base/conditions.ts";
 import { HttpProblem, problemOf } from "./base/problem.ts";
 import type { Route, RouteRequest } from "./base/route.ts";
 
-/** @throws HttpProblem 412, or 404 for the deletion of a resource that does not exist */
-export async function checkChange(
+/** Returns undefined for a request without preconditions. Rejects with HttpProblem 412, or 404 for the deletion of a missing resource. */
+export function checkChange(
   request: IncomingMessage,
   { method, path }: Route,
   call: RouteRequest<never, never>,
   routes: readonly Route[],
-) {
+): Promise<void> | undefined {
   const { "if-match": match, "if-none-match": noneMatch } = request.headers;
-  if (match === undefined && noneMatch === undefined) return;
+  if (match === undefined && noneMatch === undefined) return undefined;
   const reading = routes.find((route) => route.method === "GET" && route.path === path);
-  const absence = reading && (await absenceOf(reading, call));
-  if (reading !== undefined && absence === undefined) isNotModified(request, {});
-  else if (match !== undefined) {
-    // The error that the request would get without its preconditions takes precedence (section 13.2.1).
-    if (absence !== undefined && method === "DELETE") throw absence;
-    throw new HttpProblem(412, "PRECONDITION_FAILED", "the If-Match precondition failed: the resource does not exist");
-  }
+  return absenceOf(reading, call).then((absence) => {
+    if (reading !== undefined && absence === undefined) isNotModified(request, {});
+    else if (match !== undefined) {
+      // The error that the request would get without its preconditions takes precedence (section 13.2.1).
+      if (absence !== undefined && method === "DELETE") throw absence;
+      throw new HttpProblem(
+        412,
+        "PRECONDITION_FAILED",
+        "the If-Match precondition failed: the resource does not exist",
+      );
+    }
+  });
 }
 
 /** The error 404 of a route that reads the resource. Undefined if the resource exists. */
 async function absenceOf(
-  { path, run, content }: Route,
+  reading: Route | undefined,
   call: RouteRequest<never, never>,
 ): Promise<HttpProblem | undefined> {
   try {
     // A path without a name in it always exists.
-    if (path.includes("{")) await (run ?? content)?.(call);
+    if (reading?.path.includes("{")) await (reading.run ?? reading.content)?.(call);
     return undefined;
   } catch (error) {
     const problem = problemOf(error);

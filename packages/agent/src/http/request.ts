@@ -9,6 +9,9 @@ import type { QuerySchema } from "./base/route.ts";
 /** Largest body. The largest value of replicated state fits, also in base64. */
 const MAX_BODY_BYTES = 1024 * 1024;
 
+const NO_BYTES = Buffer.alloc(0);
+const utf8 = new TextDecoder("utf-8", { fatal: true });
+
 /** @throws HttpProblem */
 export function readQuery(text: URLSearchParams, schema: QuerySchema | undefined): unknown {
   const entries = schema?.entries ?? {};
@@ -26,14 +29,11 @@ export function readQuery(text: URLSearchParams, schema: QuerySchema | undefined
 
 /** @throws HttpProblem */
 export async function readBody(request: IncomingMessage, schema: v.GenericSchema | undefined): Promise<unknown> {
-  if (schema === undefined) {
-    // Some of these routes need no token, so no part of a body is kept in memory.
-    await readBytes(request, 0, new HttpProblem(400, "BAD_REQUEST", "this route does not accept a request body"));
-    return undefined;
-  }
-  const tooLarge = new HttpProblem(413, "BODY_TOO_LARGE", `the body is larger than ${MAX_BODY_BYTES} bytes`);
-  const bytes = await readBytes(request, MAX_BODY_BYTES, tooLarge);
-  return checked(schema, bytes.length === 0 ? undefined : parsed(bytes));
+  // Some routes without a body need no token, so no part of a body is kept in memory for them.
+  const bytes = hasBody(request) ? await readBytes(request, schema ? MAX_BODY_BYTES : 0) : NO_BYTES;
+  if (bytes !== undefined) return schema && checked(schema, bytes.length === 0 ? undefined : parsed(bytes));
+  if (schema === undefined) throw new HttpProblem(400, "BAD_REQUEST", "this route does not accept a request body");
+  throw new HttpProblem(413, "BODY_TOO_LARGE", `the body is larger than ${MAX_BODY_BYTES} bytes`);
 }
 
 /** The body as it arrives. It ends with an error if the client has not sent all of it. @throws HttpProblem */
@@ -56,7 +56,7 @@ function parsed(bytes: Buffer): unknown {
   let text: string;
   let value: unknown;
   try {
-    text = new TextDecoder("utf-8", { fatal: true }).decode(bytes);
+    text = utf8.decode(bytes);
     value = JSON.parse(text);
   } catch (error) {
     throw new HttpProblem(400, "BAD_JSON", `the body is not valid UTF-8 JSON: ${oneLine((error as Error).message)}`);
@@ -68,17 +68,19 @@ function parsed(bytes: Buffer): unknown {
   return value;
 }
 
-/** The rest of a body that is too large is left to the server, which reads and discards it, so that the client gets the answer. */
-async function readBytes(request: IncomingMessage, limit: number, tooLarge: HttpProblem): Promise<Buffer> {
-  if (!hasBody(request)) return Buffer.alloc(0);
-  const parts: Buffer[] = [];
-  let length = Number(request.headers["content-length"] ?? 0) > limit ? Number.POSITIVE_INFINITY : 0;
-  for await (const part of request.iterator({ destroyOnReturn: false }) as AsyncIterable<Buffer>) {
-    length += part.length;
-    if (length > limit) throw tooLarge;
-    parts.push(part);
-  }
-  return Buffer.concat(parts);
+/** Resolves to undefined if the body is too large. The rest is then discarded as it arrives, so that the client gets the answer. */
+function readBytes(request: IncomingMessage, limit: number): Promise<Buffer | undefined> {
+  return new Promise((resolve, reject) => {
+    if (request.destroyed) throw request.errored;
+    const parts: Buffer[] = [];
+    let length = Number(request.headers["content-length"] ?? 0) > limit ? Number.POSITIVE_INFINITY : 0;
+    request.on("data", (part: Buffer) => {
+      length += part.length;
+      if (length > limit) resolve(undefined);
+      else parts.push(part);
+    });
+    request.on("end", () => resolve(Buffer.concat(parts))).on("error", reject);
+  });
 }
 
 function checked(schema: v.GenericSchema, value: unknown): unknown {

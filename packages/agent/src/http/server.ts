@@ -1,7 +1,7 @@
 /** The HTTP server of the agent. `agent.ts` loads this module only if `http_addr` is set. */
 
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from "node:http";
-import { isIPv6 } from "node:net";
+import type { Socket } from "node:net";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { formatEndpoint } from "@hearsay/core";
 import { ConditionLog } from "@hearsay/node/log/condition-log";
@@ -79,6 +79,8 @@ export class HttpServer implements AsyncDisposable {
   readonly #statuses: Readonly<Record<string, number>>;
   /** One for each request that is being answered. */
   readonly #requests = new Set<AbortController>();
+  /** The unused controller of a connection's last request. Creating and aborting one costs as much as a short answer. */
+  readonly #spareControllers = new WeakMap<Socket, AbortController>();
   #closing: Promise<void> | undefined;
   readonly #conditions: ConditionLog;
   /** Number of open streams. */
@@ -141,25 +143,31 @@ export class HttpServer implements AsyncDisposable {
   }
 
   get url(): string {
-    const { address, port } = this;
-    return `http://${isIPv6(address) ? formatEndpoint({ address, port }) : `${address}:${port}`}`;
+    return `http://${formatEndpoint(this)}`;
   }
 
   /** Never rejects. */
   async #answer(request: IncomingMessage, response: ServerResponse): Promise<void> {
     response.setHeader("x-content-type-options", "nosniff");
-    const gone = new AbortController();
+    const { socket } = request;
+    const gone = this.#spareControllers.get(socket) ?? new AbortController();
+    const abort = () => gone.abort();
+    this.#spareControllers.delete(socket);
     this.#requests.add(gone);
-    response.on("close", () => gone.abort());
+    response.on("close", abort);
     if (this.#closing) gone.abort();
     await this.#waitForTurn();
     try {
       const { host, path, search } = targetOf(request);
-      checkOrigin({ ...request.headers, host });
+      checkOrigin(request.headers, host);
       if (isPagePath(path) && (await this.#files.answer(request, response, path))) return;
       const found = this.#router.find(request.method ?? "GET", path);
       checkAccess(request.headers.authorization, found.route, this.#tokens);
       await this.#run(found, search, request, response, gone);
+      // Streams and downloads free their resources when the signal aborts.
+      if (found.route.run === undefined || gone.signal.aborted) return;
+      response.off("close", abort);
+      this.#spareControllers.set(socket, gone);
     } catch (error) {
       this.#fail(error, request, response);
     } finally {
@@ -199,11 +207,11 @@ export class HttpServer implements AsyncDisposable {
       after: (task: () => void) => void (response.closed ? task() : response.once("close", task)),
     } as unknown as RouteRequest<never, never>;
     const { content } = route;
-    if (content !== undefined) return answerFile(request, response, await inTime(() => content(call), gone));
+    if (content !== undefined) return answerFile(request, response, await inTime(content(call), gone));
     const isRead = route.method === "GET";
-    if (!isRead) await inTime(() => checkChange(request, route, call, this.#routes), gone);
+    if (!isRead) await inTime(checkChange(request, route, call, this.#routes), gone);
     // An error such as 404 takes precedence over the preconditions.
-    const answer = await inTime(async () => route.run?.(call), gone);
+    const answer = await inTime(route.run?.(call), gone);
     if (isRead && isNotModified(request, {})) response.writeHead(304, { "cache-control": "no-store" }).end();
     else if (route.stream !== undefined) await this.#stream(route, call, response, gone);
     else if (route.answer !== undefined) this.#send(response, 200, "application/json", `${JSON.stringify(answer)}\n`);
@@ -226,8 +234,7 @@ export class HttpServer implements AsyncDisposable {
     this.#streams.set(route, open + 1);
     const stream = new EventStream(response, call.signal);
     try {
-      const run = async () => route.stream?.(call, stream);
-      await inTime(run, gone, () => stream.started);
+      await inTime(route.stream?.(call, stream), gone, () => stream.started);
       stream.open();
     } catch (error) {
       if (!stream.started) throw error;
@@ -311,17 +318,17 @@ export class HttpServer implements AsyncDisposable {
 }
 
 /** Rejects and aborts `gone` when the time for an answer is over, unless the answer has begun. */
-async function inTime<T>(run: () => Promise<T>, gone: AbortController, hasBegun = () => false): Promise<T> {
-  let timer: NodeJS.Timeout | undefined;
-  const late = new Promise<never>((_, reject) => {
-    timer = setTimeout(() => {
+function inTime<T>(result: T | Promise<T>, gone: AbortController, hasBegun = () => false): T | Promise<T> {
+  if (!(result instanceof Promise)) return result;
+  return new Promise((resolve, reject) => {
+    const timer = setTimeout(() => {
       if (hasBegun()) return;
       const problem = `the request timed out after ${ANSWER_TIMEOUT_MS / 1000} s; the operation may still complete`;
       reject(new HttpProblem(504, "TIMED_OUT", problem));
       gone.abort();
     }, ANSWER_TIMEOUT_MS);
+    result.then(resolve, reject).then(() => clearTimeout(timer));
   });
-  return Promise.race([run(), late]).finally(() => clearTimeout(timer));
 }
 
 const bodyOf = ({ code, message, reasons }: HttpProblem): ProblemBody => ({

@@ -53,7 +53,8 @@ const DATE_FORMS = [
 ];
 
 /** Seconds since 1970. NaN if the text is no HTTP-date. */
-function parseDate(text = ""): number {
+function parseDate(text: string | undefined): number {
+  if (text === undefined) return Number.NaN;
   const parts = DATE_FORMS.map((form) => form.exec(text)?.groups).find(Boolean);
   if (parts === undefined) return Number.NaN;
   const { day, month, year = "", time } = parts;
