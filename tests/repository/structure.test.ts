@@ -161,7 +161,7 @@ describe("names of features", () => {
       "texts that list what one option, file or handoff covers",
     ],
     [
-      /^features\/state\/node\/reserved-keys\.ts/,
+      /^features\/state\/protocol\/config\/reserved-keys\.ts/,
       /^(device|rollout|file prefix)/,
       "the table of reserved keys, which a node hides even if it lacks their feature",
     ],

@@ -5,9 +5,9 @@ import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { HearsayNode, RolloutOptions, RolloutStartOptions, RolloutStatus } from "hearsay";
 import { vi } from "vitest";
-import { rolloutPrefix } from "../../packages/features/src/state/node/reserved-keys.ts";
 import { StateCalls } from "../../packages/features/src/state/node/state-calls.ts";
 import { encodeValue } from "../../packages/features/src/state/node/value-codec.ts";
+import { rolloutPrefix } from "../../packages/features/src/state/protocol/config/reserved-keys.ts";
 import type { TestNodeOptions, TestPool } from "../../packages/hearsay/src/test-pool/api.ts";
 import { createTestPool } from "../../packages/hearsay/src/test-pool/test-pool.ts";
 
@@ -143,7 +143,7 @@ export class Fleet implements AsyncDisposable {
 
   /** The shared keys of the roll-out, as any member can read them. */
   keys(): Map<string, Uint8Array> {
-    const entries = [...this.#raw.sharedEntries()].filter(({ key }) => key.startsWith(rolloutPrefix));
+    const entries = [...this.#raw.reservedEntries()].filter(({ key }) => key.startsWith(rolloutPrefix));
     return new Map(entries.map(({ key, value }) => [key, value.slice()]));
   }
 

@@ -12,5 +12,5 @@ export function replicaOf(node: HearsayNode): NodeMaps {
 /** The number of a member's own keys that a node holds, whether it shows them or not. */
 export function heldKeys(node: HearsayNode, owner: string): number {
   const map = replicaOf(node).find(owner);
-  return map?.readable().filter(({ key }) => map.get(key) !== null).length ?? 0;
+  return map?.readable().length ?? 0;
 }

@@ -505,6 +505,6 @@ describe("forged messages", () => {
     }
     net.run(2 * maxDriftMs);
     net.nodes[0]!.setShared("later", bytes("v"), net.now);
-    expect(net.nodes[0]!.getShared("later")!.stamp.ms).toBe(wallStartMs + net.now);
+    expect(net.nodes[0]!.getShared("later")!.ms).toBe(wallStartMs + net.now);
   });
 });

@@ -11,8 +11,8 @@ import { requestsOf } from "../../requests/node/feature.ts";
 import { ringFeature } from "../../ring/node/feature.ts";
 import { markOf, Stage } from "../../ring/protocol/drain-tag.ts";
 import { stateFeature } from "../../state/node/feature.ts";
-import { jobPrefix } from "../../state/node/reserved-keys.ts";
 import { decodeValue } from "../../state/node/value-codec.ts";
+import { jobPrefix } from "../../state/protocol/config/reserved-keys.ts";
 import { type JobNumbers, jobMetricSpecs } from "./metrics.ts";
 import { isFailing, isJobName, isStatus, merge, type Status, statusIn } from "./status.ts";
 
@@ -54,7 +54,7 @@ export class JobTable {
   /** The jobs that any member has registered. The keys of former jobs remain, but their rings are empty. */
   activity(): object | undefined {
     const { node, port } = this.#host;
-    const stored = [...(port(stateFeature)?.sharedEntries() ?? [])].filter(({ key }) => key.startsWith(statusPrefix));
+    const stored = [...(port(stateFeature)?.reservedEntries() ?? [])].filter(({ key }) => key.startsWith(statusPrefix));
     if (stored.length === 0) return undefined;
     const members = this.#living.members();
     return stored.flatMap(({ key, value, writer }) => {

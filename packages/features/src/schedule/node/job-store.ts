@@ -7,8 +7,8 @@ import { Selection } from "@hearsay/node/selection/selection";
 import { pause } from "@hearsay/node/time/pause";
 import type { HandOverHost, RingView } from "../../ring/node/hand-over-contract.ts";
 import { stateFeature } from "../../state/node/feature.ts";
-import { jobPrefix } from "../../state/node/reserved-keys.ts";
 import { decodeValue, encodeValue } from "../../state/node/value-codec.ts";
+import { jobPrefix } from "../../state/protocol/config/reserved-keys.ts";
 import { jobTableOf, statusHandler, statusPrefix } from "./feature.ts";
 import { type Attempts, isPlausible, type Status } from "./status.ts";
 

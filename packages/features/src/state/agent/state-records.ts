@@ -79,7 +79,7 @@ export function* recordsAfter(node: StateNode, request: ListRequest): Generator<
     for (const entry of node.shared.scan(prefix, afterKey, { scope })) yield { ...entry, member: entry.writer };
     return;
   }
-  for (const owner of member === "" ? node.state.members().sort(order) : [member]) {
+  for (const owner of member === "" ? node.state.members() : [member]) {
     if (owner < afterMember) continue;
     const behind = owner === afterMember ? afterKey : "";
     for (const { key, value } of node.state.of(owner).scan(prefix, behind)) {
@@ -87,8 +87,6 @@ export function* recordsAfter(node: StateNode, request: ListRequest): Generator<
     }
   }
 }
-
-const order = (a: string, b: string): number => (a < b ? -1 : a > b ? 1 : 0);
 
 /** Reads records until the page is full. `more`: there are further ones. */
 export async function readPage<T>(

@@ -4,6 +4,7 @@ import { appendFileSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFile
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { inspect } from "node:util";
+import { Rng } from "@hearsay/core";
 import type { HearsayNode, NodeOptions } from "hearsay/api";
 import { afterAll, afterEach, describe, expect, test } from "vitest";
 import { until } from "../../../../node/src/testing/fake-machine.ts";
@@ -64,6 +65,26 @@ describe.each(variants)("$where", (variant) => {
     await until(() => b.state.of("a").get("raw") === undefined, "the end of the old life");
     expect(again.state.entries()).toEqual([]);
   });
+
+  here.each(["state", "shared"] as const)(
+    "%s: lists follow each write, and a scan keeps its snapshot",
+    async (kind) => {
+      const map = (await start("a"))[kind];
+      const rng = new Rng(1);
+      const model = new Map<string, number>();
+      const listed = (prefix: string) =>
+        [...model.keys()].sort().flatMap((key) => (key.startsWith(prefix) ? { key, value: model.get(key) } : []));
+      for (let step = 0; step < 100; step++) {
+        const [expected, scan] = [listed(""), map.scan()];
+        const first = scan.next();
+        const key = `k${rng.below(30)}`;
+        if (rng.below(3) === 0) expect(await map.delete(key)).toBe(model.delete(key));
+        else await map.set(key, model.set(key, step).get(key)!);
+        expect(first.done ? [] : [first.value, ...scan]).toMatchObject(expected);
+        expect([map.count(), map.entries("k1")]).toMatchObject([model.size, listed("k1")]);
+      }
+    },
+  );
 
   here("a member's keys disappear while it is failed, and the list of live members follows it", async () => {
     const [a, b] = await pool(["a", "b"]);

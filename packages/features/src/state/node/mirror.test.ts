@@ -4,11 +4,11 @@
  */
 
 import { expect, test } from "vitest";
+import { noKeys } from "../protocol/maps/key-index.ts";
 import { collect, copy } from "./mirror.ts";
 import type { RawChange, RawSharedChange, StoredShared } from "./state-port.ts";
 
 const bytes = (...values: number[]) => Uint8Array.from(values);
-const time = new Date(0);
 
 /** A worker's state that the test sets, its collector, and a main thread that receives batches. */
 function pair() {
@@ -17,24 +17,23 @@ function pair() {
   const mirror = collect({
     listen() {},
     get: (owner: string, key: string) => maps.get(owner)?.get(key),
-    entries: (owner: string) => Array.from(maps.get(owner) ?? [], ([key, value]) => ({ key, value })),
-    owners: () => maps.keys(),
+    owners: () => [],
     getShared: (key: string) => shared.get(key),
-    sharedEntries: () => shared.values(),
+    sharedKeys: () => noKeys,
+    reservedEntries: () => [],
   } as never);
   const main = copy({ settings: { state: { config: {} } }, scope: { name: "w" }, calls: () => ({}) } as never)!;
   const set = (member: string, key: string, after: Uint8Array | undefined) => {
     const map = maps.get(member) ?? new Map<string, Uint8Array>();
-    const before = map.get(key);
     if (after) map.set(key, after);
     else map.delete(key);
     maps.set(member, map);
-    mirror.changed({ member, key, before, after, isLocal: member === "w", time });
+    mirror.changed({ member, key });
   };
   const setShared = (key: string, after: Uint8Array | undefined, writer: string) => {
     if (after) shared.set(key, { key, value: after, writer, ms: 5 });
     else shared.delete(key);
-    mirror.sharedChanged({ key, before: undefined, after, writer, isLocal: false, time });
+    mirror.sharedChanged({ key, writer });
   };
   const lines: string[] = [];
   const line = (whose: string, { key, before, after }: RawChange | RawSharedChange) =>
@@ -70,5 +69,5 @@ test("each key is sent once, with its latest value", () => {
   setShared("s", undefined, "a");
   set("a", "k", undefined);
   expect(sync()).toEqual(["a/k 8 > -", "shared by a/s 3 > -"]);
-  expect([[...main.owners()], main.entries("a"), main.getShared("s"), sync()]).toEqual([["w"], [], undefined, []]);
+  expect([[...main.owners()], main.keysOf("a").size, main.getShared("s"), sync()]).toEqual([["w"], 0, undefined, []]);
 });

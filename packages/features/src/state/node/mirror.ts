@@ -5,6 +5,8 @@
 
 import type { Collector, Copy, Link } from "@hearsay/node/port/feature";
 import { stateDefaults } from "../protocol/config/config.ts";
+import { kindOfKey } from "../protocol/config/reserved-keys.ts";
+import { KeyIndex, noKeys, type SortedKeys } from "../protocol/maps/key-index.ts";
 import type { WithState } from "./state-options.ts";
 import type { RawChange, RawSharedChange, StateListener, StatePort, StoredKey, StoredShared } from "./state-port.ts";
 
@@ -35,49 +37,58 @@ class StateCollector implements Collector<StateBatch>, StateListener {
   readonly #keys = new Map<string, Set<string>>();
   /** Changed shared keys, with the last writer of each. */
   readonly #shared = new Map<string, string>();
-  /** Whether the next batch must contain everything: it is the first one. */
-  #isWhole = true;
 
   constructor(state: StatePort) {
     this.#state = state;
+    // The first batch has all keys.
+    for (const member of state.owners())
+      for (const { key } of state.keysOf(member).select()) this.changed({ member, key });
+    for (const stored of [...state.sharedKeys().select(), ...state.reservedEntries()]) this.sharedChanged(stored);
     state.listen(this);
   }
 
-  changed({ member, key }: RawChange): void {
+  changed({ member, key }: Pick<RawChange, "member" | "key">): void {
     this.#keys.set(member, (this.#keys.get(member) ?? new Set<string>()).add(key));
   }
 
-  sharedChanged({ key, writer }: RawSharedChange): void {
+  sharedChanged({ key, writer }: Pick<RawSharedChange, "key" | "writer">): void {
     this.#shared.set(key, writer);
   }
 
   isDue(): boolean {
-    return this.#isWhole || this.#keys.size + this.#shared.size > 0;
+    return this.#keys.size + this.#shared.size > 0;
   }
 
   take(): StateBatch {
-    const batch = this.#isWhole ? this.#whole() : this.#changes();
-    this.#keys.clear();
-    this.#shared.clear();
-    this.#isWhole = false;
-    return batch;
-  }
-
-  #whole(): StateBatch {
-    const state = this.#state;
-    const keys = Array.from(state.owners()).flatMap((owner) =>
-      Array.from(state.entries(owner), ({ key, value }) => [owner, key, value] as const),
-    );
-    return { keys, shared: [...state.sharedEntries()] };
-  }
-
-  #changes(): StateBatch {
     const state = this.#state;
     const keys = Array.from(this.#keys).flatMap(([owner, changed]) =>
       Array.from(changed, (key) => [owner, key, state.get(owner, key)] as const),
     );
-    const shared = Array.from(this.#shared, ([key, writer]) => state.getShared(key) ?? deletion(key, writer));
+    const shared = Array.from(this.#shared, ([key, deleter]) => {
+      const { value, writer = deleter, ms = 0 } = state.getShared(key) ?? {};
+      return { key, value, writer, ms };
+    });
+    this.#keys.clear();
+    this.#shared.clear();
     return { keys, shared };
+  }
+}
+
+class IndexedMap<T extends StoredKey> {
+  readonly #entries = new Map<string, T>();
+  readonly sorted = new KeyIndex(() => [...this.#entries.values()]);
+
+  get(key: string): T | undefined {
+    return this.#entries.get(key);
+  }
+
+  /** Returns the earlier value. @param entry undefined: deletes the key */
+  put(key: string, entry: T | undefined): Uint8Array | undefined {
+    const before = this.#entries.get(key);
+    if (entry) this.#entries.set(key, entry);
+    else this.#entries.delete(key);
+    this.sorted.update(key, before !== undefined, entry);
+    return before?.value;
   }
 }
 
@@ -91,8 +102,8 @@ class MirroredState implements StatePort, Copy<StateBatch> {
   readonly saveState: StatePort["saveState"];
   readonly hasRestored: StatePort["hasRestored"];
   readonly #listeners: StateListener[] = [];
-  readonly #maps = new Map<string, Map<string, Uint8Array>>();
-  readonly #shared = new Map<string, StoredShared>();
+  readonly #maps = new Map<string, IndexedMap<StoredKey>>();
+  readonly #shared = { public: new IndexedMap<StoredShared>(), reserved: new IndexedMap<StoredShared>() };
   /** The changes that `report` has not passed on yet. */
   #changes: RawChange[] = [];
   #sharedChanges: RawSharedChange[] = [];
@@ -118,11 +129,11 @@ class MirroredState implements StatePort, Copy<StateBatch> {
   }
 
   get(owner: string, key: string): Uint8Array | undefined {
-    return this.#maps.get(owner)?.get(key);
+    return this.#maps.get(owner)?.get(key)?.value;
   }
 
-  entries(owner: string): StoredKey[] {
-    return Array.from(this.#maps.get(owner) ?? [], ([key, value]) => ({ key, value }));
+  keysOf(owner: string): SortedKeys<StoredKey> {
+    return this.#maps.get(owner)?.sorted ?? noKeys;
   }
 
   owners(): Iterable<string> {
@@ -130,11 +141,15 @@ class MirroredState implements StatePort, Copy<StateBatch> {
   }
 
   getShared(key: string): StoredShared | undefined {
-    return this.#shared.get(key);
+    return this.#shared[kindOfKey(key)].get(key);
   }
 
-  sharedEntries(): Iterable<StoredShared> {
-    return this.#shared.values();
+  sharedKeys(): SortedKeys<StoredShared> {
+    return this.#shared.public.sorted;
+  }
+
+  reservedEntries(): Iterable<StoredShared> {
+    return this.#shared.reserved.sorted.select();
   }
 
   apply(batch: StateBatch): void {
@@ -149,20 +164,17 @@ class MirroredState implements StatePort, Copy<StateBatch> {
   }
 
   #put(member: string, key: string, after: Uint8Array | undefined, time: Date): RawChange[] {
-    const map = this.#maps.get(member) ?? new Map<string, Uint8Array>();
-    const before = map.get(key);
-    if (after) this.#maps.set(member, map.set(key, after));
-    else map.delete(key);
-    if (map.size === 0) this.#maps.delete(member);
+    const map = this.#maps.get(member) ?? new IndexedMap();
+    const before = map.put(key, after && { key, value: after });
+    if (map.sorted.size > 0) this.#maps.set(member, map);
+    else this.#maps.delete(member);
     if (sameValue(before, after)) return [];
     return [{ member, key, before, after, isLocal: member === this.name, time }];
   }
 
   #putShared(update: StateBatch["shared"][number], time: Date): RawSharedChange[] {
     const { key, value: after, writer, ms } = update;
-    const before = this.#shared.get(key)?.value;
-    if (after) this.#shared.set(key, { key, value: after, writer, ms });
-    else this.#shared.delete(key);
+    const before = this.#shared[kindOfKey(key)].put(key, after && { key, value: after, writer, ms });
     if (!before && !after) return [];
     return [{ key, before, after, writer, isLocal: writer === this.name, time }];
   }
@@ -170,8 +182,4 @@ class MirroredState implements StatePort, Copy<StateBatch> {
 
 function sameValue(a: Uint8Array | undefined, b: Uint8Array | undefined): boolean {
   return a === b || (a !== undefined && b !== undefined && Buffer.compare(a, b) === 0);
-}
-
-function deletion(key: string, writer: string): SharedUpdate {
-  return { key, value: undefined, writer, ms: 0 };
 }

@@ -7,6 +7,7 @@
  */
 
 import type { NodePort } from "@hearsay/node/port/node-port";
+import { noKeys, type SortedKeys } from "../protocol/maps/key-index.ts";
 import type { RawChange, StatePort, StoredKey } from "./state-port.ts";
 
 export class ShownKeys {
@@ -34,13 +35,13 @@ export class ShownKeys {
     return this.#isReadable(member) ? this.#port.get(member, key) : undefined;
   }
 
-  entries(member: string): Iterable<StoredKey> {
-    return this.#isReadable(member) ? this.#port.entries(member) : [];
+  keysOf(member: string): SortedKeys<StoredKey> {
+    return this.#isReadable(member) ? this.#port.keysOf(member) : noKeys;
   }
 
   /** The names of the members with readable keys, sorted. */
   members(): string[] {
-    return [...this.#port.owners()].filter((member) => hasAny(this.entries(member))).sort();
+    return [...this.#port.owners()].filter((member) => this.keysOf(member).size > 0).sort();
   }
 
   /** The members whose keys a new watch begins with. The keys of a member that has just returned follow as changes. */
@@ -82,15 +83,11 @@ export class ShownKeys {
   #setHidden(member: string, isHidden: boolean): void {
     this.#hidden.set(member, isHidden);
     const time = this.#port.date();
-    for (const { key, value } of [...this.#port.entries(member)]) {
+    for (const { key, value } of this.#port.keysOf(member).select()) {
       const change = { member, key, isLocal: false, time };
       if (isHidden) this.#report({ ...change, before: value, after: undefined });
       // A listener's call can make the replica remove keys, such as expired ones.
       else if (this.#port.get(member, key)) this.#report({ ...change, before: undefined, after: value });
     }
   }
-}
-
-function hasAny(entries: Iterable<StoredKey>): boolean {
-  return !entries[Symbol.iterator]().next().done;
 }

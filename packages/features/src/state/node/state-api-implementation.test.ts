@@ -3,6 +3,7 @@
 import type { Scope } from "@hearsay/node/api/serf-api";
 import { virtualBudget } from "@hearsay/node/testing/budgets";
 import { describe, expect, test } from "vitest";
+import { KeyIndex } from "../protocol/maps/key-index.ts";
 import type { SharedState } from "./state-api.ts";
 import { stateApi } from "./state-api-implementation.ts";
 import type { StateListener, StatePort } from "./state-port.ts";
@@ -29,7 +30,7 @@ function setUp(places: readonly Scope[] = scopes) {
       date: () => time,
       listen: (listener: StateListener) => listeners[scope].push(listener),
       getShared: (key: string) => entries.find((entry) => entry.key === key),
-      sharedEntries: () => entries,
+      sharedKeys: () => new KeyIndex(() => entries.filter(({ key }) => !reserved.includes(key))),
       setShared: record(`${scope} setShared`),
       deleteShared: record(`${scope} deleteShared`),
       saveState: record(`${scope} saveState`),
@@ -42,7 +43,8 @@ function setUp(places: readonly Scope[] = scopes) {
   const port = {
     ...shared("zone"),
     owners: () => Object.keys(maps),
-    entries: (owner: string) => (maps[owner] ?? []).map((key) => ({ key, value: encodeValue(`${owner} ${key}`) })),
+    keysOf: (owner: string) =>
+      new KeyIndex(() => (maps[owner] ?? []).map((key) => ({ key, value: encodeValue(`${owner} ${key}`) }))),
     get: (owner: string, key: string) => (maps[owner]?.includes(key) ? encodeValue(`${owner} ${key}`) : undefined),
     set: record("set"),
     delete: record("delete"),

@@ -7,7 +7,7 @@ import { NodeError, optionError, show } from "@hearsay/node/api/errors";
 import type { Scope } from "@hearsay/node/api/serf-api";
 import { checkScope } from "@hearsay/node/options/call-checks";
 import { callOptions, refuseListener } from "@hearsay/node/options/call-options";
-import { reservedPrefixOf } from "./reserved-keys.ts";
+import { reservedPrefixOf } from "../protocol/config/reserved-keys.ts";
 import type { ScopeOptions, SetOptions, WatchOptions } from "./state-api.ts";
 
 const MAX_KEY_BYTES = 255;

@@ -3,7 +3,7 @@
 import { settingsOf } from "@hearsay/node/testing/all-features";
 import type { StateNodeOptions } from "hearsay/api";
 import { expect, test } from "vitest";
-import { filePrefix, reservedPrefixOf, rolloutPrefix } from "./reserved-keys.ts";
+import { filePrefix, reservedPrefixOf, rolloutPrefix } from "../protocol/config/reserved-keys.ts";
 
 test("without options, a node has state and writes no file", () => {
   const defaults = { config: {}, saveIntervalMs: 10_000, file: undefined };

@@ -108,11 +108,12 @@ test("a node describes what it holds", () => {
     heldWrites: 0,
     heartbeats: 0,
   });
-  expect(b.getShared("y")).toEqual({
+  expect(b.getShared("y")).toMatchObject({
     key: "y",
     value: bytes("v"),
     writer: "node-1",
-    stamp: { ms: wallStartMs, count: 1 },
+    ms: wallStartMs,
+    count: 1,
     ttlMs: 0,
   });
   expect([a.versionOf("node-0"), b.versionOf("node-0"), b.versionOf("unknown")]).toEqual([3, 3, 0]);

@@ -256,7 +256,7 @@ describe("clocks an hour apart", () => {
       expect(text(node.getOf("node-0", "mine"))).toBe("fine");
       expect(text(node.getShared("b")?.value)).toBe("now");
     }
-    const { ms } = net.nodes[1]!.getShared("b")!.stamp;
+    const { ms } = net.nodes[1]!.getShared("b")!;
     expect(ms).toBeLessThan(wallStartMs + hour / 2);
     for (let i = 1; i < 6; i++) net.setWall(i, hour);
     net.until(() => net.isEqual(), 20_000);

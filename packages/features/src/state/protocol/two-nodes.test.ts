@@ -125,7 +125,7 @@ describe("a node that leaves", () => {
       else node.setShared("k", bytes("v"), 0);
       const [own] = node.inspect().owners;
       const entry = node.getShared("k");
-      if (entry) map.apply({ ...entry, ...entry.stamp }, wallStartMs);
+      if (entry) map.apply(entry, wallStartMs);
       const digest = {
         ...({ tree: kind === "map" ? 0 : 1, node: 0, complete: true } as const),
         owners: kind === "map" ? [{ hash: 0, ...own!, ...changes }] : [],

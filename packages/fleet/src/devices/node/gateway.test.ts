@@ -1,6 +1,6 @@
 /** Tests how a gateway answers devices, with a protocol machine that records its answers. */
 
-import { filePrefix } from "@hearsay/features/state/node/reserved-keys";
+import { filePrefix } from "@hearsay/features/state/protocol/config/reserved-keys";
 import { Scheduler } from "@hearsay/node/time/scheduler";
 import { afterEach, expect, test } from "vitest";
 import { turns } from "../../../../node/src/testing/fake-machine.ts";

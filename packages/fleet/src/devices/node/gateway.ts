@@ -1,8 +1,8 @@
 /** A member that answers devices: it names gateways and other devices to them, and sends them files. */
 
 import { type Endpoint, emptyBytes, formatEndpoint, Rng } from "@hearsay/core";
-import { filePrefix } from "@hearsay/features/state/node/reserved-keys";
 import type { StatePort } from "@hearsay/features/state/node/state-port";
+import { filePrefix } from "@hearsay/features/state/protocol/config/reserved-keys";
 import type { ExtendedSerf } from "@hearsay/mesh/extended-serf";
 import { Capability } from "@hearsay/mesh/peers/capabilities";
 import type { Logger } from "@hearsay/node/api/api";
@@ -175,7 +175,7 @@ export class DeviceGateway {
   #filesChecksum(): number {
     if (this.#now - this.#checksum.at < checksumMs) return this.#checksum.value;
     let value = 0;
-    for (const { key, value: manifest } of this.#context.state.sharedEntries()) {
+    for (const { key, value: manifest } of this.#context.state.reservedEntries()) {
       if (key.startsWith(filePrefix)) value ^= crc32(manifest);
     }
     this.#checksum = { value: value >>> 0, at: this.#now };

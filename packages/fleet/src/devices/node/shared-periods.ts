@@ -4,9 +4,9 @@
  * Periods within a factor of two share a key. With a single key, a gateway that has not received the key yet would overwrite a day with a minute.
  */
 
-import { devicePrefix } from "@hearsay/features/state/node/reserved-keys";
 import type { StatePort, StoredShared } from "@hearsay/features/state/node/state-port";
 import { decodeValue, encodeValue } from "@hearsay/features/state/node/value-codec";
+import { devicePrefix } from "@hearsay/features/state/protocol/config/reserved-keys";
 import { forgottenAfter } from "../protocol/device-keys.ts";
 import { maxScheduleMs } from "../protocol/schedule.ts";
 
@@ -26,7 +26,7 @@ export async function sharePeriod(state: StatePort, periodMs: number): Promise<v
 /** 0 if no period is recorded. */
 export function longestSharedPeriodMs(state: StatePort): number {
   let longestMs = 0;
-  for (const stored of state.sharedEntries())
+  for (const stored of state.reservedEntries())
     if (stored.key.startsWith(periodPrefix)) longestMs = Math.max(longestMs, periodIn(stored));
   return longestMs;
 }

@@ -3,7 +3,7 @@ import { randomBytes } from "node:crypto";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { filePrefix } from "@hearsay/features/state/node/reserved-keys";
+import { filePrefix } from "@hearsay/features/state/protocol/config/reserved-keys";
 import { realDisk } from "@hearsay/node/disk/disk";
 import { afterAll, afterEach, expect, test, vi } from "vitest";
 import { turns, until } from "../../../../node/src/testing/fake-machine.ts";
@@ -61,7 +61,7 @@ function stand(options: object = {}, shared: readonly string[] = []) {
     platform: { disk: realDisk, randomBytes, scheduler: { time }, newRng: () => ({ uint32: () => 1 }) } as never,
     settings: fileSettings({ folder, ...options }),
     state: { listen() {} } as never,
-    wide: { listen() {}, sharedEntries: () => shared.map((key) => ({ key })) } as never,
+    wide: { listen() {}, reservedEntries: () => shared.map((key) => ({ key })) } as never,
     signer: undefined,
     logger,
     onProgress: () => {},

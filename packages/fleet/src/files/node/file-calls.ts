@@ -4,8 +4,8 @@
  */
 
 import type { Signer } from "@hearsay/features/identity/protocol/signer";
-import { filePrefix } from "@hearsay/features/state/node/reserved-keys";
 import type { StatePort } from "@hearsay/features/state/node/state-port";
+import { filePrefix } from "@hearsay/features/state/protocol/config/reserved-keys";
 import type { ExtendedSerf } from "@hearsay/mesh/extended-serf";
 import type { Logger } from "@hearsay/node/api/api";
 import { closedError, NodeError, optionError } from "@hearsay/node/api/errors";
@@ -210,7 +210,7 @@ export class FileCalls implements Service {
 
   /** A bridge offers the files of all zones, which it fetches when a member or another bridge asks for them. */
   reviewBridge(): void {
-    const isOffered = [...(this.#options.wide?.sharedEntries() ?? [])].some(({ key }) => key.startsWith(filePrefix));
+    const isOffered = [...(this.#options.wide?.reservedEntries() ?? [])].some(({ key }) => key.startsWith(filePrefix));
     if (!isOffered || this.#options.bridges() === undefined || this.#closed) return;
     this.serve().catch((error: unknown) => {
       if (!this.#closed) this.#options.logger?.warn({ err: error }, `cannot serve cross-zone files: ${error}`);

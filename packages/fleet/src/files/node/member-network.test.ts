@@ -36,7 +36,7 @@ function stand(bridges: ReturnType<typeof fakePool> | undefined) {
     machine: zone.machine,
     commands: commands as never,
     platform: { disk: realDisk, randomBytes, scheduler: { time }, newRng: () => ({ uint32: () => 5 }) } as never,
-    state: { sharedEntries: () => [{ key: "x" }], wide: undefined } as never,
+    state: { reservedEntries: () => [{ key: "x" }], wide: undefined } as never,
     signer: undefined,
     logger: undefined,
     bridges: () => bridges,

@@ -8,8 +8,8 @@
 
 import { setNewest } from "@hearsay/core";
 import type { Signer } from "@hearsay/features/identity/protocol/signer";
-import { filePrefix } from "@hearsay/features/state/node/reserved-keys";
 import type { StoredKey } from "@hearsay/features/state/node/state-port";
+import { filePrefix } from "@hearsay/features/state/protocol/config/reserved-keys";
 import { NodeError } from "@hearsay/node/api/errors";
 import { decodeManifest, encodeManifest, type Manifest, signedBytes, withdrawalBytes } from "../protocol/manifest.ts";
 import type { FileNetwork } from "./file-network.ts";

@@ -125,7 +125,7 @@ test("after a clock that was ahead has been set, this node's shared writes get a
   node.setShared("timed", bytes("v"), 0, 5000);
   node.deleteShared("deleted", 0);
   node.setWallClock(wallStartMs, 0);
-  const stampOf = (key: string) => node.getShared(key)?.stamp.ms;
+  const stampOf = (key: string) => node.getShared(key)?.ms;
   expect([stampOf("before"), stampOf("timed"), stampOf("deleted")]).toEqual([wallStartMs, wallStartMs, undefined]);
   expect([node.getShared("timed")?.ttlMs, node.inspect().sharedTombstones]).toEqual([5000, 1]);
   node.setShared("next", bytes("v"), 10);
@@ -139,8 +139,8 @@ test("the writes that get a new time keep their order, and are sent again", () =
   // Without peers, what waits to be sent is given up.
   for (let now = 0; node.inspect().rumours > 0; now += 100) node.handleTimeout(now);
   node.setWallClock(wallStartMs, 0);
-  const stamps = ["other", "first"].map((key) => node.getShared(key)!.stamp);
-  expect(stamps).toEqual([0, 1].map((count) => ({ ms: wallStartMs, count })));
+  const stamps = ["other", "first"].map((key) => node.getShared(key)!);
+  expect(stamps).toMatchObject([0, 1].map((count) => ({ ms: wallStartMs, count })));
   expect(node.inspect().rumours).toBe(2);
 });
 

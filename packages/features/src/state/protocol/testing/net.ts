@@ -175,7 +175,7 @@ export class Net {
       ),
       shared: node
         .sharedEntries()
-        .map(({ key, value, writer, stamp }) => [key, text(value), writer, stamp.ms, stamp.count])
+        .map(({ key, value, writer, ms, count }) => [key, text(value), writer, ms, count])
         .sort(),
     };
   }

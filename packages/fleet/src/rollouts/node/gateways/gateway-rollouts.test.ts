@@ -1,6 +1,6 @@
 /** Tests the orders of a gateway to its devices, and when it counts them, in virtual time. */
 
-import { filePrefix } from "@hearsay/features/state/node/reserved-keys";
+import { filePrefix } from "@hearsay/features/state/protocol/config/reserved-keys";
 import { Scheduler } from "@hearsay/node/time/scheduler";
 import { expect, test } from "vitest";
 import { turns } from "../../../../../node/src/testing/fake-machine.ts";

@@ -6,7 +6,7 @@
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { rolloutPrefix } from "@hearsay/features/state/node/reserved-keys";
+import { rolloutPrefix } from "@hearsay/features/state/protocol/config/reserved-keys";
 import { realDisk } from "@hearsay/node/disk/disk";
 import { Scheduler } from "@hearsay/node/time/scheduler";
 import { afterAll, describe, expect, test } from "vitest";

@@ -1,8 +1,8 @@
 /** Any member of the pool can write the records. Invalid ones must neither throw nor hide valid ones. */
 
-import { rolloutPrefix } from "@hearsay/features/state/node/reserved-keys";
 import type { StatePort } from "@hearsay/features/state/node/state-port";
 import { encodeValue } from "@hearsay/features/state/node/value-codec";
+import { rolloutPrefix } from "@hearsay/features/state/protocol/config/reserved-keys";
 import type { Member } from "@hearsay/node/api/api";
 import fc from "fast-check";
 import { expect, test } from "vitest";
@@ -27,7 +27,7 @@ function recordsWith(shared: Readonly<Record<string, unknown>>, reports: readonl
     getShared: (key) => stored.get(key),
     setShared: async (key, value) => void stored.set(key, { key, value, writer: "a", ms: 0 }),
     deleteShared: async (key) => stored.delete(key),
-    sharedEntries: () => stored.values(),
+    reservedEntries: () => stored.values(),
     get: (owner) => {
       const report = reports[members.findIndex(({ name }) => name === owner)];
       return report === undefined ? undefined : encodeValue(report);

@@ -83,7 +83,7 @@ export class FakeFleet {
       setShared: async (key, value) => void this.#shared.set(key, { key, value, writer: name, ms: 0 }),
       deleteShared: async (key) => this.#shared.delete(key),
       saveState: async () => {},
-      sharedEntries: () => this.#shared.values(),
+      reservedEntries: () => this.#shared.values(),
       get: (owner, key) => this.#own.get(owner)?.get(key),
       set: async (key, value) => void this.#ownOf(name).set(key, value),
       delete: async (key) => this.#ownOf(name).delete(key),

@@ -43,7 +43,7 @@ export class FakeRecords {
         }),
       deleteShared: async (key) => this.shared.delete(key),
       saveState: async () => {},
-      sharedEntries: () => this.shared.values(),
+      reservedEntries: () => this.shared.values(),
       get: (owner, key) => this.#own.get(owner)?.get(key),
       set: (key, value) => write(() => own.set(key, value)),
       delete: async (key) => own.delete(key),

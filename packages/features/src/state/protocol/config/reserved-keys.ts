@@ -16,3 +16,9 @@ const prefixes = ["\0counter/", "\0clock/", filePrefix, rolloutPrefix, jobPrefix
 export function reservedPrefixOf(key: string): string | undefined {
   return key.startsWith("\0") ? prefixes.find((prefix) => key.startsWith(prefix)) : undefined;
 }
+
+export type KeyKind = "public" | "reserved";
+
+export function kindOfKey(key: string): KeyKind {
+  return reservedPrefixOf(key) === undefined ? "public" : "reserved";
+}
