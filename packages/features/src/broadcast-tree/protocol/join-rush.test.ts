@@ -120,6 +120,22 @@ test("the digest in an ack shows a crowd to a node that is not late yet", () => 
   expect(node.rush.isCrowd).toBe(true);
 });
 
+test.each([0, 1, 50])("in a rush, a node fetches a peer's whole list that differs and has %i more members", (more) => {
+  const [node, peer] = [lateNode(), lateNode()];
+  for (const { change } of [node, peer]) change(100);
+  // Even without further members, the peer knows that some have ended their start.
+  peer.change(more);
+  peer.rush.onEqualList(true, true);
+  let exchanges = 0;
+  Object.assign(node.scope.serf.swim, { syncWith: () => ++exchanges > 0 });
+  for (let probe = 0; probe < 5; probe++) {
+    for (const { run } of [node, peer]) run(1);
+    node.digests.take({ name: "peer" } as Member, peer.digests.prepend("node", null));
+  }
+  expect(node.rush.isFrugal).toBe(true);
+  expect(exchanges).toBeGreaterThan(0);
+});
+
 test("a joiner that sees no more growth stays excused for ten times as long as its join took", () => {
   const { join, rush, run, scope } = slowJoiner();
   run(8);
