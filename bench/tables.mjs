@@ -62,14 +62,14 @@ function headlineRow({ title, part, row, ours, other, program = other, kind }) {
 }
 
 /**
- * Says in words whether a figure is a win or a loss. Figures within 5 % of each other are a tie.
+ * Says in words whether a figure is a win or a loss. Runs differ by about 15 %, so closer figures are about equal.
  * @param {number} ratio Hearsay's figure divided by the other program's
  * @param {string} kind `time`, `cost` or `rate`. Only a rate is better when it is higher
  * @param {string} program
  */
 export function comparison(ratio, kind, program) {
   const factor = Math.max(ratio, 1 / ratio);
-  if (factor < 1.05) return `Tie with ${program}`;
+  if (factor < 1.15) return `About equal to ${program}`;
   const isWin = kind === "rate" ? ratio > 1 : ratio < 1;
   const [better, worse] = kind === "cost" ? ["less than", "as much as"] : ["faster than", "slower than"];
   const times = `${factor.toFixed(factor < 10 ? 1 : 0)} times`;

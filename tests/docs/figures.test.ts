@@ -40,7 +40,8 @@ test("the page of benchmarks has no table outside a block", () => {
 
 test.each([
   [0.05, "time", "Win: 20 times faster than Serf"],
-  [0.99, "time", "Tie with Serf"],
+  [0.9, "time", "About equal to Serf"],
+  [1.1, "cost", "About equal to Serf"],
   [0.27, "rate", "Loss: 3.7 times slower than Serf"],
   [1.42, "cost", "Loss: 1.4 times as much as Serf"],
 ])("the headline calls a ratio of %f of a %s: %s", (ratio, kind, words) => {
