@@ -63,7 +63,8 @@ function ask(/** @type {string | undefined} */ host) {
 /** @type {Record<string, (number: number) => unknown>} */
 const commands = {
   start,
-  alive: () => nodes.reduce((sum, node) => sum + node.stats().alive, 0),
+  /** Counts each node and the members that it would choose, so a member counts only after its start. */
+  alive: () => nodes.reduce((sum, node) => sum + 1 + node.alive().length, 0),
   say: () => void nodes[0]?.userEvent("message", new Uint8Array(64)),
   packets: () => nodes.reduce((sum, node) => sum + node.stats().packetsSent, 0),
   block: (ms) => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, ms),
