@@ -4,6 +4,9 @@
  * change. Whole nodes run in virtual time with one seed, so a busy machine gives the same table as an idle one.
  *
  *   node bench/work-counts.mjs [--n 40]
+ *
+ * The calls omit the simulator, the code for real sockets and the work inside Node.js. A change of the protocol also changes the nodes'
+ * random choices, so confirm a small difference with another `--n`.
  */
 import { join } from "node:path";
 import { parseArgs } from "node:util";
