@@ -32,7 +32,7 @@ it("a lost message that does not count as missed", () => {
   const found = violations((log, next) => {
     const message = next();
     if (message?.seq !== 5) return message;
-    log.countUpTo(5);
+    log.counted = 5;
     return next();
   });
   expect(found.join("\n")).toMatch(/channels: (got message 6 of \S+ after 4, and 0 counted as missed|has 4 of \d+)/);
@@ -57,7 +57,7 @@ it("a message that is delivered twice", () => {
 it("a message that counts as missed although it arrives", () => {
   const found = violations((log, next) => {
     const message = next();
-    if (message?.seq === 5) log.countUpTo(3);
+    if (message?.seq === 5) log.counted = 3;
     return message;
   });
   expect(found.join("\n")).toMatch(/channels: got message 5 of \S+, and counts 6 in all, which is more than there are/);

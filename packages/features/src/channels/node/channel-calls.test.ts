@@ -31,7 +31,7 @@ function setUp() {
   const calls = new ChannelCalls({
     commands,
     time,
-    run: (command) => command(machine, 0),
+    run: (command) => command(machine as never, 0),
     find: () => undefined,
     joinWaitMs: () => 0,
     listener: () => {},
@@ -99,7 +99,7 @@ test("a closed node refuses messages and subscriptions", async () => {
     throw new Error("closed");
   };
   await expect(calls.publish("c", Uint8Array.of(1), 0, undefined)).rejects.toThrow("closed");
-  await expect(calls.subscribe("c", {}, undefined)).rejects.toThrow("closed");
+  await expect(calls.subscribe("c", {})).rejects.toThrow("closed");
   expect(machine.sent).toEqual([]);
 });
 
@@ -138,7 +138,7 @@ test("a resolved call leaves no listener, and one that the machine refuses rejec
   };
   Object.assign(machine, { publish: refuse, subscribe: refuse });
   publish("d", 2, signal);
-  await expect(calls.subscribe("d", {}, signal)).rejects.toMatchObject({ code: "CHANNEL_FULL" });
+  await expect(calls.subscribe("d", {})).rejects.toMatchObject({ code: "CHANNEL_FULL" });
   await turn();
   expect([settled, getEventListeners(signal, "abort")]).toEqual([["c1 published", "d2 there are 1024 already"], []]);
 });
@@ -149,7 +149,7 @@ test("a subscription is ready when the machine says so, and continues where it e
   machine.subscribe = (...args: unknown[]) => void begun.push(args);
   let ready = 0;
   const position = { "": [-500, 0, 0], a: [7, 8, 9] } as const;
-  const subscribed = [calls.subscribe("c", position, undefined), calls.subscribe("d", {}, undefined)];
+  const subscribed = [calls.subscribe("c", position), calls.subscribe("d", {})];
   for (const one of subscribed)
     void one.then(
       () => ready++,
@@ -165,7 +165,7 @@ test("a subscription is ready when the machine says so, and continues where it e
   await expect(subscribed[1]).rejects.toMatchObject({ code: "ABORTED" });
   expect(ready).toBe(1);
   // Further subscriptions of a ready channel need not wait.
-  await calls.subscribe("c", {}, undefined);
+  await calls.subscribe("c", {});
 });
 
 test("what the bridges of the zone refuse rejects, and messages that wait for space are tried again", async () => {
@@ -174,8 +174,8 @@ test("what the bridges of the zone refuse rejects, and messages that wait for sp
   publish("c", 1);
   publish("d", 2);
   publish("c", 3);
-  const refused = expect(calls.subscribe("c", {}, undefined)).rejects.toMatchObject({ code: "CHANNEL_FULL" });
-  const ready = calls.subscribe("d", {}, undefined);
+  const refused = expect(calls.subscribe("c", {})).rejects.toMatchObject({ code: "CHANNEL_FULL" });
+  const ready = calls.subscribe("d", {});
   machine.space = 1;
   calls.onEvent({ type: "channel-refused", channel: "c", ids: [1] });
   calls.drained();

@@ -12,6 +12,7 @@ import {
   anySenderOf,
   type ChannelNotice,
   type ChannelPosition,
+  type LogEntry,
   type MissedMessages,
   type ReceivedMessage,
 } from "../protocol/model/types.ts";
@@ -24,7 +25,6 @@ import {
   type SavedPosition,
   type SubscribeOptions,
 } from "./channel-api.ts";
-import type { LogEntry } from "./channel-port.ts";
 import type { DeliveryCounts } from "./metrics.ts";
 
 const deliveries = tracingChannel("hearsay:delivery");
@@ -91,7 +91,7 @@ export class ChannelLog {
   #messages: (LogEntry | undefined)[] = [];
   /** Number of the first message in `#messages`, and number of the oldest that is kept. */
   #offset = 0;
-  #start = 0;
+  start = 0;
   #bytes = 0;
   #readUpTo = 0;
   #hasBackpressure = false;
@@ -115,18 +115,18 @@ export class ChannelLog {
 
   /** Number of kept messages that the slowest subscription has not read. */
   get unread(): number {
-    let place = this.end;
-    for (const reader of this.#readers) place = Math.min(place, reader.place);
-    return this.end - Math.max(place, this.#start);
+    return this.end - Math.max(this.#slowestPlace, this.start);
+  }
+
+  get #slowestPlace(): number {
+    let slowest = this.end;
+    for (const { place } of this.#readers) slowest = Math.min(slowest, place);
+    return slowest;
   }
 
   /** An estimate of their size, from the mean size of all kept messages. */
   get unreadBytes(): number {
-    return Math.round((this.#bytes * this.unread) / Math.max(1, this.end - this.#start));
-  }
-
-  get start(): number {
-    return this.#start;
+    return Math.round((this.#bytes * this.unread) / Math.max(1, this.end - this.start));
   }
 
   get end(): number {
@@ -177,8 +177,8 @@ export class ChannelLog {
     if (!isRead) return;
     this.#messages.push(message);
     this.#bytes += bytesOf(message);
-    while (this.end - this.#start > MAX_MESSAGES || (this.#bytes > MAX_BYTES && this.#start < this.end - 1)) {
-      for (const reader of this.#readers) if (reader.place <= this.#start) reader.lose(this.at(this.#start)!);
+    while (this.end - this.start > MAX_MESSAGES || (this.#bytes > MAX_BYTES && this.start < this.end - 1)) {
+      for (const reader of this.#readers) if (reader.place <= this.start) reader.lose(this.at(this.start)!);
       this.#drop();
     }
     for (const reader of this.#readers) {
@@ -190,29 +190,28 @@ export class ChannelLog {
 
   /** Drops the messages that all subscriptions have read, unless a further subscription may resume before them. */
   dropRead(): void {
-    if (this.usesPositions || this.#start === this.end) return;
-    let upTo = this.end;
-    for (const { place } of this.#readers) upTo = Math.min(upTo, place);
-    if (upTo < this.end) while (this.#start < upTo) this.#drop();
+    if (this.usesPositions || this.start === this.end) return;
+    const upTo = this.#slowestPlace;
+    if (upTo < this.end) while (this.start < upTo) this.#drop();
     else {
       this.#messages = [];
-      this.#offset = this.#start = upTo;
+      this.#offset = this.start = upTo;
       this.#bytes = 0;
     }
   }
 
   /** Drops the messages that all subscriptions had read at the last call. They were kept for a further subscription with a position. */
   sweep(): void {
-    while (this.#start < this.#readUpTo) this.#drop();
-    this.#readUpTo = Math.min(this.end, ...[...this.#readers].map(({ place }) => place));
+    while (this.start < this.#readUpTo) this.#drop();
+    this.#readUpTo = this.#slowestPlace;
   }
 
   #drop(): void {
-    this.#bytes -= bytesOf(this.at(this.#start)!);
-    this.#messages[this.#start++ - this.#offset] = undefined;
-    if (2 * (this.#start - this.#offset) < this.#messages.length) return;
-    this.#messages = this.#messages.slice(this.#start - this.#offset);
-    this.#offset = this.#start;
+    this.#bytes -= bytesOf(this.at(this.start)!);
+    this.#messages[this.start++ - this.#offset] = undefined;
+    if (2 * (this.start - this.#offset) < this.#messages.length) return;
+    this.#messages = this.#messages.slice(this.start - this.#offset);
+    this.#offset = this.start;
   }
 
   at(place: number): LogEntry | undefined {
@@ -238,7 +237,7 @@ export class ChannelLog {
   close(error?: Error): void {
     for (const reader of [...this.#readers]) {
       if (reader.isDeferred)
-        for (let place = Math.max(reader.place, this.#start); place < this.end; place++) reader.lose(this.at(place)!);
+        for (let place = Math.max(reader.place, this.start); place < this.end; place++) reader.lose(this.at(place)!);
       reader.end(error);
     }
   }
@@ -252,10 +251,8 @@ class LogReader implements ChannelSubscription {
   /** Whether the time budget has refused a message, and has yet to resume this reader. */
   isDeferred = false;
   unreadBytes = 0;
-  readonly #exempt: string | undefined;
   readonly #log: ChannelLog;
-  readonly #traced: ReaderStart["traced"];
-  readonly #onMissed: ReaderStart["onMissed"];
+  readonly #options: ReaderStart;
   readonly #stopAbortListener: StopListening;
   readonly #onEnd: () => void;
   readonly #position: Map<string, readonly [generation: number, index: number, seq: number]>;
@@ -264,7 +261,6 @@ class LogReader implements ChannelSubscription {
   #reported: Map<string, number> | undefined;
   /** By sender with a presumed loss: the place in the log from which its next message reports that loss. */
   #presumed: Map<string, number> | undefined;
-  readonly #isResumed: boolean;
   /** Messages that are read before the log, the next one last. */
   #backlog: ReceivedMessage[] = [];
   #collect: ((start: SavedPosition) => Promise<BacklogEntry[]>) | undefined;
@@ -276,7 +272,7 @@ class LogReader implements ChannelSubscription {
   #lostBefore: Map<string, number> | undefined;
   /** Whether it has resumed in a running log, whose ordinals count from another start. */
   #hasJoined = false;
-  #place: number;
+  place: number;
   /** Its place when it last waited for a message. */
   #waitedAt: number;
   #hasEnded = false;
@@ -286,20 +282,18 @@ class LogReader implements ChannelSubscription {
   constructor(
     log: ChannelLog,
     ready: Promise<void>,
-    { begin, saved, ignored, exempt, traced, onMissed }: ReaderStart,
+    options: ReaderStart,
     signal: AbortSignal | undefined,
     onEnd: () => void,
   ) {
+    const { begin, saved, ignored } = options;
     this.#log = log;
+    this.#options = options;
     this.ready = ready;
     this.ignored = ignored;
-    this.#exempt = exempt;
-    this.#traced = traced;
-    this.#onMissed = onMissed;
     this.#position = new Map(Object.entries({ [BEGIN]: [begin, 0, 0], ...saved }));
-    this.#isResumed = saved !== undefined;
-    this.#place = saved ? log.start : log.end;
-    this.#waitedAt = this.#place;
+    this.place = saved ? log.start : log.end;
+    this.#waitedAt = this.place;
     const places = Object.entries(saved ?? {}).map(([from, [generation, index, seq]]) => {
       return [from, { generation, index, ordinal: undefined, seq }] as const;
     });
@@ -311,10 +305,6 @@ class LogReader implements ChannelSubscription {
     if (signal?.aborted) queueMicrotask(this.close);
   }
 
-  get place(): number {
-    return this.#place;
-  }
-
   get position(): SavedPosition {
     this.#log.usesPositions = true;
     return Object.fromEntries(this.#position);
@@ -322,7 +312,7 @@ class LogReader implements ChannelSubscription {
 
   /** Enters the messages before a new subscription into its position, so that a resumed one does not receive them. */
   beginAfter(starts: ChannelPosition): void {
-    if (this.#isResumed) return;
+    if (this.#options.saved) return;
     for (const [from, { generation, index, seq }] of starts)
       if (!this.#position.has(from)) this.#position.set(from, [generation, index, seq]);
   }
@@ -406,7 +396,7 @@ class LogReader implements ChannelSubscription {
   /** The least `missed` of the message that is being read: after a presumed loss, all that `onMissed` has reported of its sender or zone. */
   #takePresumed(from: string): number {
     const reported = this.#reported!;
-    const names = [anySenderOf(from), from].filter((name) => this.#place > (this.#presumed!.get(name) ?? this.#place));
+    const names = [anySenderOf(from), from].filter((name) => this.place > (this.#presumed!.get(name) ?? this.place));
     if (names.length === 0) return 0;
     for (const name of names) {
       this.#presumed!.delete(name);
@@ -435,7 +425,7 @@ class LogReader implements ChannelSubscription {
   #report(from: string, missed: number, cause: Cause): void {
     if (missed <= 0) return;
     this.#log.observer.onMissed(from, missed, cause);
-    const onMissed = this.#onMissed;
+    const { onMissed } = this.#options;
     // The protocol machine takes no command while it delivers.
     if (onMissed) queueMicrotask(() => onMissed({ from, missed }));
   }
@@ -452,16 +442,16 @@ class LogReader implements ChannelSubscription {
   /** Whether the reader waits for the budget with more than this share of a limit. */
   lags(share: number): boolean {
     return (
-      this.isDeferred && (this.#log.end - this.#place > share * MAX_MESSAGES || this.unreadBytes > share * MAX_BYTES)
+      this.isDeferred && (this.#log.end - this.place > share * MAX_MESSAGES || this.unreadBytes > share * MAX_BYTES)
     );
   }
 
   #mayTake(ask: "admits" | "admitsReader"): boolean {
     const log = this.#log;
     if (this.#dueFetches > 0) return false;
-    const next = this.#backlog.at(-1) ?? log.at(Math.max(this.#place, log.start));
+    const next = this.#backlog.at(-1) ?? log.at(Math.max(this.place, log.start));
     if (!next) return false;
-    if (next.from === this.#exempt) return true;
+    if (next.from === this.#options.exempt) return true;
     if (!this.isDeferred) {
       if (log.budget[ask](this.#resume)) return true;
       this.isDeferred = true;
@@ -496,7 +486,7 @@ class LogReader implements ChannelSubscription {
     if (this.#hasEnded) return Promise.resolve({ done: true, value: undefined });
     // Only a reader that has passed the oldest message can free any.
     if (this.#waitedAt <= this.#log.start) this.#log.dropRead();
-    this.#waitedAt = this.#place;
+    this.#waitedAt = this.place;
     return new Promise((resolve, reject) => this.#waiting.push({ resolve, reject }));
   }
 
@@ -521,9 +511,9 @@ class LogReader implements ChannelSubscription {
       this.#places.get(early.from)!.ordinal = undefined;
       return delivered;
     }
-    this.#place = Math.max(this.#place, this.#log.start);
-    for (let message = this.#log.at(this.#place); message; message = this.#log.at(this.#place)) {
-      this.#place++;
+    this.place = Math.max(this.place, this.#log.start);
+    for (let message = this.#log.at(this.place); message; message = this.#log.at(this.place)) {
+      this.place++;
       this.unreadBytes -= bytesOf(message);
       if (message.type === "channel-forgotten") {
         this.#places.delete(message.from);
@@ -567,7 +557,8 @@ class LogReader implements ChannelSubscription {
     this.#log.delivered++;
     this.#log.observer.totals.delivered++;
     const delivered = { from, seq, value: decodeValue(value), missed, restarted };
-    if (deliveries.hasSubscribers) deliveries.traceSync(() => delivered, { ...this.#traced, from, seq, missed });
+    if (deliveries.hasSubscribers)
+      deliveries.traceSync(() => delivered, { ...this.#options.traced, from, seq, missed });
     return delivered;
   }
 

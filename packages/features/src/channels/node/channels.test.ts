@@ -1,9 +1,9 @@
-/** Subscriptions that follow each other, over a port whose answers and messages take a while, as those of a worker thread. */
+/** Subscriptions that follow each other, over a port whose answers and messages take a while, as with a worker thread. */
 
 import { virtualBudget } from "@hearsay/node/testing/budgets";
 import { expect, it } from "vitest";
 import { encodeValue } from "../../state/node/value-codec.ts";
-import type { ChannelPort } from "./channel-port.ts";
+import type { ChannelPort } from "./channel-calls.ts";
 import { ChannelsImplementation } from "./index.ts";
 import { DeliveryCounts } from "./metrics.ts";
 

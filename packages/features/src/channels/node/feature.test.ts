@@ -1,4 +1,4 @@
-/** Channels of the node's zone and those of several zones belong to two protocol machines. */
+/** Channels of the node's zone and channels of several zones belong to two protocol machines. */
 import type { Scope } from "@hearsay/node/api/serf-api";
 import { expect, test } from "vitest";
 import { fakeHost } from "../../../../node/src/testing/fake-host.ts";

@@ -47,9 +47,10 @@ export class BridgeDuties {
     return this.#isBridge && this.#table.all.size >= maxChannels;
   }
 
-  makeChannel(name: string, context: ChannelContext, now: number): WideChannel {
+  makeChannel(context: ChannelContext, now: number): WideChannel {
+    const { channel: name } = context;
     if (name === callChannel) context.peers = () => [...this.#users];
-    const channel = new WideChannel(name, context, now);
+    const channel = new WideChannel(context, now);
     if (this.#isBridge && name !== callChannel) channel.setBridge(true, now < this.#bridgeSince + newBridgeMs, now);
     return channel;
   }
@@ -62,18 +63,6 @@ export class BridgeDuties {
     table.inAll((channel) => channel.setBridge(isBridge, true, now));
     if (isBridge) table.add(callChannel);
     else table.close(table.all.get(callChannel)!);
-  }
-
-  onBridge(name: string, isAlive: boolean, now: number): void {
-    this.#table.inAll((channel) => channel.onBridge(name, isAlive, now));
-  }
-
-  onOwnBridge(name: string, now: number): void {
-    this.#table.inAll((channel) => channel.onOwnBridge(name, now));
-  }
-
-  owesMessages(now: number): boolean {
-    return [...this.#table.all.values()].some((channel) => channel.owesMessages(now));
   }
 
   onPeerRemoved(name: string): void {

@@ -29,7 +29,7 @@ export class Budget {
 
   /** Bytes that all channels keep. */
   get bytes(): number {
-    for (const channel of this.#changed) this.#count(channel, channel.bytes);
+    for (const channel of this.#changed) this.#count(channel, channel.senders.bytes);
     this.#changed.clear();
     return this.#total + this.#archive.bytes;
   }
@@ -73,7 +73,8 @@ export class Budget {
       return;
     }
     for (const channel of [...this.#keeping].sort((a, b) => b.countedBytes - a.countedBytes))
-      while (this.#total > target && channel.shrink(now)) this.#count(channel, channel.bytes);
+      while (this.#total > target && channel.senders.shrink(now, channel.sendWindow.windowFrom))
+        this.#count(channel, channel.senders.bytes);
     this.isTight = this.#total > this.#limit;
   }
 }

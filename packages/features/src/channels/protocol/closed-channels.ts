@@ -25,7 +25,7 @@ export class ClosedChannels {
     if (this.#places.size <= maxClosed) return;
     const [oldest, { generation }] = this.#places.entries().next().value!;
     this.#places.delete(oldest);
-    // If that channel is opened again, its messages are those of a later process.
+    // If that channel is opened again, its messages seem to come from a later process.
     this.generation = Math.max(this.generation, generation + 1);
   }
 

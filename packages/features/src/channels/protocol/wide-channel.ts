@@ -17,8 +17,8 @@ export class WideChannel extends Channel<ZoneLink> {
   /** When all bridges of this zone have last refused the channel: ms. */
   #refusedAt = Number.NEGATIVE_INFINITY;
 
-  constructor(name: string, context: ChannelContext, now: number) {
-    super(name, context, (...parts) => new ZoneLink(context, ...parts), now);
+  constructor(context: ChannelContext, now: number) {
+    super(context, (...parts) => new ZoneLink(context, ...parts), now);
   }
 
   override get isStreaming(): boolean {
@@ -55,10 +55,6 @@ export class WideChannel extends Channel<ZoneLink> {
     for (const name of this.zones.users) this.reports.send(name, [], { reply: true });
   }
 
-  owesMessages(now: number): boolean {
-    return this.zones.owesMessages(now);
-  }
-
   /** This node begins or ceases to pass the messages on to other zones. */
   setBridge(isBridge: boolean, isNew: boolean, now: number): void {
     if (isBridge === this.zones.isBridge) return;
@@ -67,11 +63,6 @@ export class WideChannel extends Channel<ZoneLink> {
     this.subscription.onBridgeChange(now);
     if (isBridge) this.announcements.greetAll(now);
     else this.#inform();
-  }
-
-  /** A bridge of another zone is new, or alive again; or it has failed or left. */
-  onBridge(name: string, isAlive: boolean, now: number): void {
-    this.zones.onBridge(name, isAlive, now);
   }
 
   /** A member of this zone is a bridge, and may have forgotten this channel. */
@@ -170,6 +161,6 @@ export class WideChannel extends Channel<ZoneLink> {
     const { isListening, starts } = this.subscription;
     if (isListening && !starts.isReady) this.unsubscribe(now);
     const ids = this.sendWindow.refuse();
-    if (isListening || ids.length > 0) this.context.onRefused(this.name, ids);
+    if (isListening || ids.length > 0) this.context.emit({ type: "channel-refused", channel: this.name, ids });
   }
 }

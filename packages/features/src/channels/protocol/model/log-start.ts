@@ -13,55 +13,33 @@ export interface LogPlace {
 export type Certainty = "open" | "estimated" | "exact";
 
 export class LogStart {
-  #place: LogPlace;
-  #certainty: Certainty = "exact";
-  #isLate = false;
+  /** The subscription begins after this place. */
+  place: LogPlace;
+  certainty: Certainty = "exact";
+  /** Whether messages before the first one that arrives belong to the subscription. Their number is not known. */
+  isLate = false;
 
   constructor(place: LogPlace) {
-    this.#place = place;
-  }
-
-  /** The subscription begins after this place. */
-  get place(): LogPlace {
-    return this.#place;
-  }
-
-  get certainty(): Certainty {
-    return this.#certainty;
+    this.place = place;
   }
 
   get isOpen(): boolean {
-    return this.#certainty === "open";
+    return this.certainty === "open";
   }
 
   get isExact(): boolean {
-    return this.#certainty === "exact";
-  }
-
-  /** Whether messages before the first one that arrives belong to the subscription. Their number is not known. */
-  get isLate(): boolean {
-    return this.#isLate;
-  }
-
-  /** The place counts as this certain from now on. */
-  rate(certainty: Certainty): void {
-    this.#certainty = certainty;
-  }
-
-  /** See `isLate`. */
-  markLate(): void {
-    this.#isLate = true;
+    return this.certainty === "exact";
   }
 
   /** Whether a proposal replaces an estimate: an exact start does, and so does an earlier estimate. */
   yieldsTo(place: LogPlace, certainty: Certainty): boolean {
-    return certainty === "exact" || (certainty === "estimated" && place.index < this.#place.index);
+    return certainty === "exact" || (certainty === "estimated" && place.index < this.place.index);
   }
 
   /** Moves the start to this place if the place is earlier. Returns the number of messages that the subscription gains. */
   moveBack(place: LogPlace): number {
-    const gained = Math.max(0, this.#place.seq - place.seq);
-    if (gained > 0) this.#place = place;
+    const gained = Math.max(0, this.place.seq - place.seq);
+    if (gained > 0) this.place = place;
     return gained;
   }
 }

@@ -11,13 +11,11 @@ const newMs = 50;
 export class DataPackets {
   /** Payload bytes that fit into a packet with one record of this node. */
   readonly maxRecordBytes: number;
-  readonly #channel: string;
   readonly #context: ChannelContext;
 
-  constructor(channel: string, context: ChannelContext) {
-    this.#channel = channel;
+  constructor(context: ChannelContext) {
     this.#context = context;
-    const around = headBytes(channel, context.name) + recordOverhead + (context.others ? ageBytes : 0);
+    const around = headBytes(context.channel, context.name) + recordOverhead + (context.others ? ageBytes : 0);
     this.maxRecordBytes = Math.max(64, context.maxBytes - around);
   }
 
@@ -48,7 +46,7 @@ export class DataPackets {
     if (records.length === 0) return undefined;
     // The receiver of a frame has to copy a message that continues in the next one.
     if (bytes === frameBytes) records.length = records.findLastIndex(({ isEnd }) => isEnd) + 1 || records.length;
-    const channel = this.#channel;
+    const { channel } = this.#context;
     const run: Data = {
       type: "data",
       channel,

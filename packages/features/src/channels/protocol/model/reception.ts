@@ -23,55 +23,27 @@ interface Gap extends GapReport {
 }
 
 export class Reception {
-  #streamedAt = Number.NEGATIVE_INFINITY;
-  #flowedAt = Number.NEGATIVE_INFINITY;
-  #isBroken = false;
-  #forwarded = 0;
-  #pausedMs = 0;
-  #gap: Gap | undefined;
-
   /** When new records last arrived in a stream, from the sender or from a forwarder: ms. */
-  get streamedAt(): number {
-    return this.#streamedAt;
-  }
-
+  streamedAt = Number.NEGATIVE_INFINITY;
   /** When the stream of the sender itself last brought a frame, with or without new records: ms. */
-  get flowedAt(): number {
-    return this.#flowedAt;
-  }
-
+  flowedAt = Number.NEGATIVE_INFINITY;
   /** Whether records before that frame were missing. */
-  get isBroken(): boolean {
-    return this.#isBroken;
-  }
-
+  isBroken = false;
   /** Highest index of a record that this node has forwarded to its segment. */
-  get forwarded(): number {
-    return this.#forwarded;
-  }
-
+  forwarded = 0;
   /** Pauses of this node since the log was created: ms, up to a limit. */
-  get pausedMs(): number {
-    return this.#pausedMs;
-  }
-
-  onStreamed(now: number): void {
-    this.#streamedAt = now;
-  }
+  pausedMs = 0;
+  #gap: Gap | undefined;
 
   /** The stream of the sender itself has brought a frame. */
   onFrame(isBroken: boolean, now: number): void {
-    this.#flowedAt = now;
-    this.#isBroken = isBroken;
-  }
-
-  onForwarded(index: number): void {
-    this.#forwarded = Math.max(this.#forwarded, index);
+    this.flowedAt = now;
+    this.isBroken = isBroken;
   }
 
   /** This node was paused: it waits longer for other members, whose packets it has not read yet. */
   notePause(ms: number): void {
-    this.#pausedMs = Math.min(maxPausedMs, this.#pausedMs + ms);
+    this.pausedMs = Math.min(maxPausedMs, this.pausedMs + ms);
     if (this.#gap) this.#gap.pausedMs = Math.min(maxPausedMs, this.#gap.pausedMs + ms);
   }
 

@@ -143,7 +143,7 @@ test("a log can be read again from a position, as far as it is kept", () => {
 test("the first record shows the number of a log that begins at an unknown message", () => {
   const begin = (isLate: boolean) => {
     const log = new SenderLog("a", 1, 0, { index: 9, seq: unknownSeq });
-    if (isLate) log.start.markLate();
+    log.start.isLate = isLate;
     expect(log.position.seq).toBe(0);
     log.add(10, record(4), 0);
     return [log.readPlace, log.counted];

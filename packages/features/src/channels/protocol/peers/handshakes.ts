@@ -18,14 +18,10 @@ export class Handshakes {
   #unanswered: Set<string> | undefined;
   /** Members whose next greeting asks for the positions of all senders. */
   #asked: Set<string> | undefined;
-  #greetAt = Number.POSITIVE_INFINITY;
+  /** When the next greetings are due: ms. */
+  nextDeadline = Number.POSITIVE_INFINITY;
   /** Until then the channel waits for members that have not answered. */
   #waitUntil = 0;
-
-  /** When the next greetings are due: ms. */
-  get nextDeadline(): number {
-    return this.#greetAt;
-  }
 
   /** Whether all members have answered or failed. */
   get isDone(): boolean {
@@ -50,7 +46,7 @@ export class Handshakes {
   add(name: string, at: number): void {
     this.#unanswered ??= new Set();
     this.#unanswered.add(name);
-    this.#greetAt = Math.min(this.#greetAt, at);
+    this.nextDeadline = Math.min(this.nextDeadline, at);
   }
 
   /** A member is new, or alive again: the channel waits for its answer. */
@@ -67,12 +63,12 @@ export class Handshakes {
 
   /** Like `addAll`, but if the channel waits for answers already, these members are greeted with the next handshakes. */
   addMore(names: Iterable<string>, now: number): void {
-    const greetAt = this.isWaiting(now) ? this.#greetAt : now;
+    const greetAt = this.isWaiting(now) ? this.nextDeadline : now;
     this.addAll(names, now);
-    this.#greetAt = greetAt;
+    this.nextDeadline = greetAt;
   }
 
-  /** Asks a member for the positions of all senders. A greeting returns only its own one, and those of senders that are gone. */
+  /** Asks a member for the positions of all senders. A greeting returns only the positions of that member and of senders that are gone. */
   askForAll(name: string, now: number): void {
     this.#asked ??= new Set();
     this.#asked.add(name);
@@ -95,7 +91,7 @@ export class Handshakes {
     for (const name of this.#unanswered ?? []) if (!isAlive(name)) this.#unanswered!.delete(name);
     const names = [...(this.#unanswered ?? [])];
     const pauseMs = now < this.#waitUntil ? greetEveryMs : greetLaterMs;
-    this.#greetAt = names.length > 0 ? now + pauseMs : Number.POSITIVE_INFINITY;
+    this.nextDeadline = names.length > 0 ? now + pauseMs : Number.POSITIVE_INFINITY;
     return names.map((name) => ({ name, all: this.#asked?.delete(name) === true }));
   }
 }

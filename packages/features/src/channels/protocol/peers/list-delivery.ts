@@ -29,32 +29,20 @@ export interface Answer {
 }
 
 export class ListDelivery {
-  #cursor = 0;
+  /** Up to which version the peer has this node's list. */
+  cursor = 0;
   /** By process, the oldest first: up to which version the peer has answered. */
   #answers: (Answer & { readonly version: number })[] = [];
-  #isUser = false;
+  /** Whether the peer has sent a list, and so keeps the lists of other members. */
+  isUser = false;
   /** Whether the peer must answer even if it has all changes. */
   #isAsked = true;
   /** Batches sent since the last answer. */
   #tries = 0;
-  #sendAt = 0;
+  /** When the next batch is due: ms. */
+  sendAt = 0;
   /** Set while the answers are late. */
   #margin: Margin | undefined;
-
-  /** Up to which version the peer has this node's list. */
-  get cursor(): number {
-    return this.#cursor;
-  }
-
-  /** When the next batch is due: ms. */
-  get sendAt(): number {
-    return this.#sendAt;
-  }
-
-  /** Whether the peer has sent a list, and so keeps the lists of other members. */
-  get isUser(): boolean {
-    return this.#isUser;
-  }
 
   /** The time that is added to the age of each announced subscription: ms. */
   get marginMs(): number {
@@ -68,7 +56,7 @@ export class ListDelivery {
 
   /** Whether the peer lacks changes or owes an answer. */
   isBehind(latest: number): boolean {
-    return this.#isAsked || this.#cursor < latest;
+    return this.#isAsked || this.cursor < latest;
   }
 
   /** The first process of the peer that has answered this version. */
@@ -89,7 +77,7 @@ export class ListDelivery {
 
   /** Makes a batch due at once, unless one is under way. */
   start(now: number): void {
-    if (this.#tries === 0) this.#sendAt = now;
+    if (this.#tries === 0) this.sendAt = now;
   }
 
   /** No answer is awaited any more. */
@@ -98,7 +86,7 @@ export class ListDelivery {
   }
 
   onSent(now: number): void {
-    this.#sendAt = now + (++this.#tries * greetEveryMs <= answerMs ? greetEveryMs : greetLaterMs);
+    this.sendAt = now + (++this.#tries * greetEveryMs <= answerMs ? greetEveryMs : greetLaterMs);
   }
 
   /** The peer is new, or alive again. */
@@ -109,8 +97,8 @@ export class ListDelivery {
 
   /** The peer's new process has nothing of this node's list. */
   onRestart(): void {
-    this.#cursor = 0;
-    this.#isUser = false;
+    this.cursor = 0;
+    this.isUser = false;
   }
 
   /**
@@ -120,37 +108,37 @@ export class ListDelivery {
    */
   onList(has: number, peers: number, now: number): void {
     // The peer has just begun to use channels, or can be reached again.
-    if (!this.#isUser || this.#tries > 2) this.#sendAt = Math.max(now, this.#answerDueAt(peers));
-    this.#isUser = true;
-    this.#cursor = Math.min(this.#cursor, has);
+    if (!this.isUser || this.#tries > 2) this.sendAt = Math.max(now, this.#answerDueAt(peers));
+    this.isUser = true;
+    this.cursor = Math.min(this.cursor, has);
   }
 
   /** Returns whether an answer confirms the cursor or a later version. The refusal of the present batch rewinds the cursor. */
   admit({ base, upTo }: Listed, latest: number, now: number): boolean {
-    if (base > this.#cursor || upTo > latest) return false;
-    if (upTo >= base) return upTo >= this.#cursor;
-    if (base === this.#cursor) [this.#cursor, this.#sendAt] = [upTo, now];
+    if (base > this.cursor || upTo > latest) return false;
+    if (upTo >= base) return upTo >= this.cursor;
+    if (base === this.cursor) [this.cursor, this.sendAt] = [upTo, now];
     return false;
   }
 
   /** An admitted answer is too late to count. */
   onLateAnswer({ upTo, sentAt }: Listed, now: number): void {
-    if (upTo === this.#cursor && !this.#isAsked) return;
+    if (upTo === this.cursor && !this.#isAsked) return;
     this.#margin ??= new Margin();
-    if (this.#margin.onLateAnswer(sentAt, now)) this.#sendAt = this.#margin.since;
+    if (this.#margin.onLateAnswer(sentAt, now)) this.sendAt = this.#margin.since;
   }
 
   /** An admitted answer has come in time. Returns whether it ends the wait. */
   onAnswer(answer: Answer, upTo: number, latest: number, now: number): boolean {
     this.#remember(answer, upTo);
     // An answer to a repeated batch does not double the batches in flight.
-    const endsWait = upTo > this.#cursor || upTo === latest;
+    const endsWait = upTo > this.cursor || upTo === latest;
     if (endsWait) {
       this.#tries = 0;
       this.#margin = undefined;
     }
-    if (this.#tries === 0) this.#sendAt = now + (upTo < latest ? 0 : greetEveryMs);
-    this.#cursor = upTo;
+    if (this.#tries === 0) this.sendAt = now + (upTo < latest ? 0 : greetEveryMs);
+    this.cursor = upTo;
     this.#isAsked = false;
     return endsWait;
   }
@@ -166,7 +154,7 @@ export class ListDelivery {
   /** A peer's first batch may have crossed this node's first batch, which is not repeated while its answer may be under way. */
   #answerDueAt(peers: number): number {
     return this.#tries === 1
-      ? Math.min(this.#sendAt, this.#sendAt - greetEveryMs + peers * crossingMs)
+      ? Math.min(this.sendAt, this.sendAt - greetEveryMs + peers * crossingMs)
       : Number.NEGATIVE_INFINITY;
   }
 }

@@ -1,5 +1,5 @@
 /**
- * Encodes the messages in which the members of one zone announce their subscriptions. They are built like those of `messages.ts`, but
+ * Encodes the messages in which the members of one zone announce their subscriptions. They have the form of `messages.ts`, but
  * name no channel.
  *
  *     list     generation, latest, base, upTo, sentAt, floor, has, changes    changes of the sender's subscriptions

@@ -89,7 +89,7 @@ export interface Data {
   /** Index of the first record in this packet. */
   readonly index: number;
   /**
-   * The receiver forwards the packet to this part of the subscribers. A number from `count` on is `count` more than that of a part of
+   * The receiver forwards the packet to this part of the subscribers. A number from `count` on is `count` more than the number of a part of
    * the receiver's zone. Undefined: the receiver does not forward.
    */
   readonly segment: readonly [number: number, count: number] | undefined;
@@ -159,9 +159,11 @@ interface Ack {
 }
 
 export type ChannelMessage = Hello | Query | Holdings | Digest | Ack | Positions | Data;
+type Writable<T> = { -readonly [Key in keyof T]: T[Key] };
 
 /** `list-messages.ts` decodes the kinds "list" and "listed". */
 const kinds = ["hello", "digest", "positions", "data", "run", "ack", "list", "listed", "query", "holdings"] as const;
+type Kind = (typeof kinds)[number];
 /** Largest number of processes of one sender whose logs are kept. */
 export const maxLogs = 16;
 export const maxGeneration = 2 ** 52;
@@ -343,7 +345,7 @@ function readPart(reader: Reader): Part {
   return { isBridge: flags % 2 === 1, isUser: flags >= 2 };
 }
 
-/** Undefined if the message is malformed. Payloads are copied, but for those of a long run in a frame. */
+/** Undefined if the message is malformed. Payloads are copied, except in a long run in a frame. */
 export function decodeChannelMessage(bytes: Uint8Array, isFrame = false): ChannelMessage | undefined {
   if (bytes[0] !== channelMessageType) return undefined;
   const reader = new Reader(bytes, 1);
@@ -357,32 +359,20 @@ export function decodeChannelMessage(bytes: Uint8Array, isFrame = false): Channe
 /** @param fields the number of fields after the kind and the channel */
 function decodeFields(
   reader: Reader,
-  kind: (typeof kinds)[number],
+  kind: Kind,
   channel: string,
   fields: number,
   isFrame: boolean,
 ): ChannelMessage | undefined {
-  switch (kind) {
-    case "hello":
-      return decodeHello(reader, channel, fields);
-    case "digest":
-      return decodeDigest(reader, channel, fields);
-    case "positions":
-      return decodePositions(reader, channel, fields);
-    case "data":
-      return decodeData(reader, channel, fields);
-    case "run":
-      return decodeRun(reader, channel, fields, isFrame);
-    case "ack":
-      return decodeAck(reader, channel, fields);
-    case "query":
-      return decodeQuery(reader, channel, fields);
-    case "holdings":
-      return decodeHoldings(reader, channel, fields);
-    case "list":
-    case "listed":
-      return undefined;
-  }
+  if (kind === "hello") return decodeHello(reader, channel, fields);
+  if (kind === "positions") return decodePositions(reader, channel, fields);
+  if (kind === "data") return decodeData(reader, channel, fields);
+  if (kind === "run") return decodeRun(reader, channel, fields, isFrame);
+  if (kind === "digest" && fields === 1) return { type: kind, channel, checksum: reader.uint(0xffff_ffff) };
+  if (kind === "ack" && fields === 2)
+    return { type: kind, channel, generation: reader.uint(maxGeneration), last: reader.uint(maxIndex) };
+  if (kind === "query" && fields === 2) return decodeQuery(reader, channel);
+  return kind === "holdings" && fields === 3 ? decodeHoldings(reader, channel) : undefined;
 }
 
 function decodeHello(reader: Reader, channel: string, fields: number): Hello | undefined {
@@ -390,11 +380,6 @@ function decodeHello(reader: Reader, channel: string, fields: number): Hello | u
   const [subscribed, ageMs] = [reader.bool(), reader.uint(maxIndex)];
   const all = fields > 2 && reader.bool();
   return { type: "hello", channel, subscribed, ageMs, all, ...(fields > 3 ? { part: readPart(reader) } : {}) };
-}
-
-function decodeDigest(reader: Reader, channel: string, fields: number): Digest | undefined {
-  if (fields !== 1) return undefined;
-  return { type: "digest", channel, checksum: reader.uint(0xffff_ffff) };
 }
 
 function decodePositions(reader: Reader, channel: string, fields: number): Positions | undefined {
@@ -415,73 +400,56 @@ function decodePositions(reader: Reader, channel: string, fields: number): Posit
   return { ...message, part, passed: { generation: reader.uint(maxGeneration), index: reader.uint(maxIndex) } };
 }
 
-function decodeData(reader: Reader, channel: string, fields: number): Data | undefined {
-  const hasZones = fields === 9;
-  if (fields !== 8 && !hasZones) return undefined;
+/** The fields with which both forms of data begin. The caller adds the records. */
+function decodeHead(reader: Reader, channel: string): Writable<Data> | undefined {
   const sender = reader.text();
   const generation = reader.uint(maxGeneration);
   const [first, index] = [reader.uint(maxIndex), reader.uint(maxIndex)];
-  const segment = readSegment(reader);
+  const [number, count] = [reader.uint(maxSegments), reader.uint(maxSegments)];
+  const segment = count === 0 ? undefined : ([number, count] as const);
   const reply = reader.bool();
   if (sender === "" || first === 0 || index < first) return undefined;
+  return { type: "data", channel, sender, generation, first, index, segment, reply, records: [] };
+}
+
+function decodeData(reader: Reader, channel: string, fields: number): Data | undefined {
+  const hasZones = fields === 9;
+  const data = fields === 8 || hasZones ? decodeHead(reader, channel) : undefined;
+  if (!data) return undefined;
   const records = Array.from({ length: reader.array() }, () => decodeRecord(reader));
   if (!records.every((record) => record !== undefined)) return undefined;
-  const message: Data = { type: "data", channel, sender, generation, first, index, segment, reply, records };
-  return hasZones ? { ...message, droppedMs: reader.uint(maxIndex) } : message;
+  data.records = records;
+  if (hasZones) data.droppedMs = reader.uint(maxIndex);
+  return data;
 }
 
 function decodeRun(reader: Reader, channel: string, fields: number, isFrame: boolean): Data | undefined {
   const isDated = fields === 12;
-  if (fields !== 9 && !isDated) return undefined;
-  const sender = reader.text();
-  const generation = reader.uint(maxGeneration);
-  const [first, index] = [reader.uint(maxIndex), reader.uint(maxIndex)];
-  const segment = readSegment(reader);
-  const reply = reader.bool();
-  if (sender === "" || first === 0 || index < first) return undefined;
+  const run = fields === 9 || isDated ? decodeHead(reader, channel) : undefined;
+  if (!run) return undefined;
   const seq = reader.uint(maxIndex);
   const sizes = readNumbers(reader, 2 * maxRunBytes);
-  const datedBy = isDated ? reader.uint(maxGeneration) : undefined;
-  const datedAt = isDated ? reader.uint(maxIndex) : undefined;
+  run.isRun = true;
+  run.datedBy = isDated ? reader.uint(maxGeneration) : undefined;
+  run.datedAt = isDated ? reader.uint(maxIndex) : undefined;
   const ages = isDated ? readNumbers(reader, maxIndex) : [];
   const records = decodeBlock(reader, seq, sizes, ages, isFrame);
-  if (!records) return undefined;
-  return {
-    type: "data",
-    channel,
-    sender,
-    generation,
-    first,
-    index,
-    segment,
-    reply,
-    records,
-    isRun: true,
-    datedAt,
-    datedBy,
-  };
+  if (records) run.records = records;
+  return records && run;
 }
 
-function decodeAck(reader: Reader, channel: string, fields: number): Ack | undefined {
-  if (fields !== 2) return undefined;
-  return { type: "ack", channel, generation: reader.uint(maxGeneration), last: reader.uint(maxIndex) };
-}
-
-function decodeQuery(reader: Reader, channel: string, fields: number): Query | undefined {
-  if (fields !== 2) return undefined;
+function decodeQuery(reader: Reader, channel: string): Query | undefined {
   const sender = reader.text();
   const ageMs = reader.uint(maxIndex);
   return sender === "" ? undefined : { type: "query", channel, sender, ageMs };
 }
 
-function decodeHoldings(reader: Reader, channel: string, fields: number): Holdings | undefined {
-  if (fields !== 3) return undefined;
-  const sender = reader.text();
-  const ageMs = reader.uint(maxIndex);
+function decodeHoldings(reader: Reader, channel: string): Holdings | undefined {
+  const query = decodeQuery(reader, channel);
   const count = reader.array();
-  if (sender === "" || count < 0 || count > maxLogs) return undefined;
-  const logs = Array.from({ length: count }, () => decodeHolding(reader, sender));
-  return logs.every((log) => log !== undefined) ? { type: "holdings", channel, sender, ageMs, logs } : undefined;
+  if (!query || count < 0 || count > maxLogs) return undefined;
+  const logs = Array.from({ length: count }, () => decodeHolding(reader, query.sender));
+  return logs.every((log) => log !== undefined) ? { ...query, type: "holdings", logs } : undefined;
 }
 
 function decodeHolding(reader: Reader, sender: string): Holding | undefined {
@@ -492,11 +460,6 @@ function decodeHolding(reader: Reader, sender: string): Holding | undefined {
   const known = { index: reader.uint(maxIndex), seq: reader.uint(maxIndex) };
   if (first < 1 || first > last + 1) return undefined;
   return { position: { sender, generation, first, last, seq, next: 0 }, start, known, isWitness: reader.bool() };
-}
-
-function readSegment(reader: Reader): Data["segment"] {
-  const [number, count] = [reader.uint(maxSegments), reader.uint(maxSegments)];
-  return count === 0 ? undefined : [number, count];
 }
 
 function readNumbers(reader: Reader, most: number): number[] {
@@ -574,7 +537,7 @@ export function highestGenerationIn(message: ChannelMessage): number {
 
 /**
  * A process that must raise its generation adds a multiple of this prime, so that subscribers recognise the messages that they have
- * received under the lower one. Generations are times in ms: those of two processes are congruent by a chance of 1 in 16 million.
+ * received under the lower one. Generations are times in ms: two processes get congruent ones by a chance of 1 in 16 million.
  */
 const generationStep = 16_777_213;
 

@@ -10,15 +10,16 @@ import { Retransmitter } from "./retransmitter.ts";
 function setUp(isWide = false, maxBytes = 300) {
   const sent: Data[] = [];
   const send = (_: string, message: ChannelMessage) => void sent.push(message as Data);
-  const others = isWide ? { bridges: () => [], now: () => 0 } : undefined;
+  const others = isWide ? { bridges: () => [] } : undefined;
   const context = {
+    channel: "x",
     name: "me.a",
     maxBytes,
     others,
     send,
     transport: { isOpen: () => false },
   } as unknown as ChannelContext;
-  const packets = new DataPackets("x", context);
+  const packets = new DataPackets(context);
   const retransmitter = new Retransmitter(context, packets);
   const take = () => sent.splice(0).map(({ index, records }) => [index, index + records.length - 1]);
   return { sent, packets, retransmitter, take };

@@ -1,5 +1,5 @@
 /**
- * Collects the messages after a saved position that the node's own subscription does not bring: those from before its start, and those of
+ * Collects the messages after a saved position that the node's own subscription does not bring: from before its start, and from
  * this node's earlier processes. It only reads logs, here and at other members, so it delays no other subscription.
  */
 import { concat, type SenderLog } from "../model/sender-log.ts";
@@ -10,6 +10,7 @@ import { isSameProcess } from "../peers/messages.ts";
 import { earlier, nextPiece } from "./pieces.ts";
 
 export type BacklogEntry = ReceivedMessage | MissedMessages;
+export type OnBacklog = (entries: BacklogEntry[]) => void;
 
 /** Most bytes that one backlog takes. */
 const maxBytes = 32 * 1024 * 1024;
@@ -26,7 +27,7 @@ export interface BacklogSource {
   /** The node's subscription brings the messages after this place. Undefined: no such place is known. */
   endOf(sender: string): Omit<Cursor, "sender" | "seq"> | undefined;
   recall(holder: string, after: Cursor, done: (reply: Reply | undefined) => void): void;
-  onEnd(entries: BacklogEntry[]): void;
+  readonly onEnd: OnBacklog;
 }
 
 /** Yields a question to a member, and continues with the reply. */

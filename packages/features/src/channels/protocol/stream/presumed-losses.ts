@@ -13,7 +13,6 @@ const countMs = 6000;
 
 export class PresumedLosses {
   nextDeadline = Number.POSITIVE_INFINITY;
-  readonly #channel: string;
   readonly #context: ChannelContext;
   readonly #senders: Senders;
   /** By returning sender that has not accounted for the absence: its process before the absence. 0: it is not known. */
@@ -21,8 +20,7 @@ export class PresumedLosses {
   /** Until the subscription is told of a loss: the sender that is named if all others account for the absence. */
   #fallback: string | undefined;
 
-  constructor(channel: string, context: ChannelContext, senders: Senders) {
-    this.#channel = channel;
+  constructor(context: ChannelContext, senders: Senders) {
     this.#context = context;
     this.#senders = senders;
   }
@@ -46,13 +44,15 @@ export class PresumedLosses {
     }
   }
 
-  /** To be called before a message is delivered. Its number accounts for the absence, unless the sender has restarted. */
-  onMessage({ from, generation, missed }: ReceivedMessage): void {
+  /** Emits a message. Its number accounts for the absence, unless the sender has restarted. */
+  readonly countAndEmit = (message: ReceivedMessage): void => {
+    const { from, generation, missed } = message;
     const before = this.#unaccounted?.get(from);
     if (missed > 0) this.onLoss(from);
     else if (before !== undefined && !isSameProcess(before, generation)) this.presume(from);
     else this.#unaccounted?.delete(from);
-  }
+    this.#context.emit(message);
+  };
 
   /** The subscription is told of lost messages of a sender. */
   onLoss(from: string): void {
@@ -62,7 +62,7 @@ export class PresumedLosses {
 
   presume(from: string): void {
     this.onLoss(from);
-    this.#context.onMissed({ type: "channel-presumed", channel: this.#channel, from });
+    this.#context.emit({ type: "channel-presumed", channel: this.#context.channel, from });
   }
 
   /** Returns the member or zone that it has named for lack of a sender. */

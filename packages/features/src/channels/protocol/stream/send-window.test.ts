@@ -1,18 +1,17 @@
 /** When published messages are sent, and when they count as published. */
 import { expect, test } from "vitest";
 import { SenderLog } from "../model/sender-log.ts";
-import type { ChannelContext } from "../model/types.ts";
+import type { ChannelContext, ChannelEvent } from "../model/types.ts";
 import { SendWindow } from "./send-window.ts";
 
 function setUp(limits = {}) {
   const published: number[] = [];
   const retention = { maxMessages: 3, maxBytes: 100, maxAgeMs: 1000, ...limits };
   const log = new SenderLog("me", 1, 0);
-  const onPublished = (id: number) => void published.push(id);
-  const sendWindow = new SendWindow("x", log, {
+  const emit = (event: ChannelEvent) => event.type === "channel-published" && published.push(event.id);
+  const sendWindow = new SendWindow(log, {
     retention,
-    onPublished,
-    onSpace() {},
+    emit,
     transport: {},
     isTight: () => false,
   } as unknown as ChannelContext);

@@ -47,14 +47,14 @@ class Receiver {
 export class SendWindow {
   /** Set while a message waits for the only subscriber that was asked to confirm it: when the others are asked. */
   quietUntil = Number.POSITIVE_INFINITY;
-  readonly #channel: string;
   readonly #log: SenderLog;
   readonly #context: ChannelContext;
   /** Number of the last message. */
   #seq: number;
   /** Index of the last record that was sent to the subscribers. */
   #sent: number;
-  #sendAt = Number.POSITIVE_INFINITY;
+  /** When the new messages are due to be sent: ms. With connections, they are sent at the end of the turn. */
+  sendAt = Number.POSITIVE_INFINITY;
   /** Highest index of a record that enough members hold. */
   #confirmed: number;
   /** Up to which index all subscribers hold the records that the window waits for. */
@@ -71,8 +71,7 @@ export class SendWindow {
   #reviewed: readonly string[] | undefined;
 
   /** @param log this node's own log */
-  constructor(channel: string, log: SenderLog, context: ChannelContext) {
-    this.#channel = channel;
+  constructor(log: SenderLog, context: ChannelContext) {
     this.#log = log;
     this.#context = context;
     this.#seq = log.readSeq;
@@ -106,11 +105,6 @@ export class SendWindow {
     return this.#log.messagesAfter(this.#confirmed);
   }
 
-  /** When the new messages are due to be sent: ms. With connections, they are sent at the end of the turn. */
-  get sendAt(): number {
-    return this.#sendAt;
-  }
-
   /** When `handleTimeout` is due: ms. */
   get nextDeadline(): number {
     const none = Number.POSITIVE_INFINITY;
@@ -125,7 +119,7 @@ export class SendWindow {
     return this.#sent + 1;
   }
 
-  /** Adds a message, in records of this size. Returns false if the window is full: `onSpace` follows. */
+  /** Adds a message, in records of this size. Returns false if the window is full: `channel-space` follows. */
   add(id: number, value: Uint8Array, { receivers, at: since }: Wait, maxRecordBytes: number, now: number): boolean {
     if (this.#isFull(value.length)) {
       this.#refusedBytes = value.length;
@@ -140,7 +134,7 @@ export class SendWindow {
       log.add(log.last + 1, { seq, isEnd: end === value.length, bytes }, now);
     }
     if (!this.#context.transport.hasConnections)
-      this.#sendAt = Math.min(this.#sendAt, this.isPending ? now + collectMs : now);
+      this.sendAt = Math.min(this.sendAt, this.isPending ? now + collectMs : now);
     (receivers > 0 ? this.#demanding : this.#pending).push({ id, index: log.last, receivers, at: since });
     return true;
   }
@@ -162,7 +156,7 @@ export class SendWindow {
 
   /** All messages were sent to the subscribers. */
   onSent(): void {
-    this.#sendAt = Number.POSITIVE_INFINITY;
+    this.sendAt = Number.POSITIVE_INFINITY;
     this.#sent = this.#log.last;
   }
 
@@ -206,7 +200,7 @@ export class SendWindow {
     return held.length > 0 ? Math.max(...held) : Number.POSITIVE_INFINITY;
   }
 
-  /** Those of these subscribers that have not confirmed the latest message. */
+  /** The given subscribers that have not confirmed the latest message. */
   lagging(subscribers: readonly string[]): string[] {
     return subscribers.filter((name) => this.#heldOf(name) < this.#log.last);
   }
@@ -240,7 +234,7 @@ export class SendWindow {
     const held = subscribers.map((name) => this.#heldOf(name)).sort((a, b) => b - a);
     this.#demanding = this.#demanding.filter(({ id, index, receivers }) => {
       if ((held[receivers - 1] ?? 0) < index) return true;
-      this.#context.onPublished(id);
+      this.#context.emit({ type: "channel-published", id });
       return false;
     });
   }
@@ -252,23 +246,24 @@ export class SendWindow {
   settle(isAwaited: boolean, now: number): void {
     const upTo = isAwaited ? this.#confirmed : this.#log.last;
     while (this.#pending.length > 0 && this.#pending.first!.index <= upTo)
-      this.#context.onPublished(this.#pending.shift()!.id);
+      this.#context.emit({ type: "channel-published", id: this.#pending.shift()!.id });
     if (this.#pending.length === 0) this.quietUntil = Number.POSITIVE_INFINITY;
     this.#log.evict(now, this.#context.retention, this.keepFrom);
     if (this.#checkAt === Number.POSITIVE_INFINITY || this.#isFull(this.#refusedBytes)) return;
     this.#checkAt = Number.POSITIVE_INFINITY;
-    this.#context.onSpace(this.#channel);
+    this.#context.emit({ type: "channel-space", channel: this.#context.channel });
   }
 
   /** Gives up the messages that have waited too long, and counts the time for which subscribers hold up the window. */
   handleTimeout(subscribers: readonly string[], now: number): void {
-    const isOver = ({ at }: Pending) => now >= at + publishLimitMs && !this.#context.others;
+    const { channel, others, emit } = this.#context;
+    const isOver = ({ at }: Pending) => now >= at + publishLimitMs && !others;
     const over = this.#demanding.filter(isOver);
     this.#demanding = this.#demanding.slice(over.length);
     while (this.#pending.length > 0 && isOver(this.#pending.first!)) over.push(this.#pending.shift()!);
     for (const { id, index, receivers } of over) {
       const holders = subscribers.filter((name) => this.#heldOf(name) >= index).length;
-      this.#context.onTimeout(this.#channel, id, holders, Math.max(1, receivers));
+      emit({ type: "channel-timeout", channel, id, holders, needed: Math.max(1, receivers) });
     }
     if (now < this.#checkAt) return;
     // After a pause of this process, the confirmations that have arrived meanwhile are read before a subscriber is left behind.

@@ -9,15 +9,13 @@ import type { Answer } from "../peers/list-delivery.ts";
 
 export class Announcements {
   readonly handshakes = new Handshakes();
-  readonly #channel: string;
   readonly #context: ChannelContext;
   /** Until then the channel waits for the answers in the directory: ms. Infinity: it does not wait. */
   #waitUntil = Number.POSITIVE_INFINITY;
   /** When the wait for a handshake is checked: ms. */
   #checkAt = Number.POSITIVE_INFINITY;
 
-  constructor(channel: string, context: ChannelContext) {
-    this.#channel = channel;
+  constructor(context: ChannelContext) {
     this.#context = context;
   }
 
@@ -54,18 +52,18 @@ export class Announcements {
 
   /** Announces a subscription that began at this time. */
   begin(since: number, now: number): void {
-    this.#context.directory?.announce(this.#channel, since, now);
+    this.#context.directory?.announce(this.#context.channel, since, now);
     this.awaitAnswers(now);
     this.greetAll(now);
   }
 
   /** Waits for the answers of the members that the directory now covers. */
   awaitAnswers(now: number): void {
-    if (this.#context.directory?.awaitAnswers(this.#channel, now)) this.#waitUntil = now + answerMs;
+    if (this.#context.directory?.awaitAnswers(this.#context.channel, now)) this.#waitUntil = now + answerMs;
   }
 
   end(now: number): void {
-    this.#context.directory?.announce(this.#channel, undefined, now);
+    this.#context.directory?.announce(this.#context.channel, undefined, now);
     this.onAnswered();
   }
 
@@ -93,7 +91,7 @@ export class Announcements {
 
   /** The answer of a member in the directory. */
   answerOf(name: string): Answer | undefined {
-    return this.#context.directory?.answerOf(this.#channel, name);
+    return this.#context.directory?.answerOf(this.#context.channel, name);
   }
 
   /** Whether a member of the directory has not answered the announcement of this subscription. */

@@ -11,12 +11,23 @@ import { isWithin, Reports } from "./reports.ts";
 const maxBytes = 1300;
 
 /** A member that holds one message of each of some senders. */
-function setUp(count: number, others?: ChannelContext["others"]) {
+function setUp(count: number, others?: ChannelContext["others"], time = 0) {
   const sent: Positions[] = [];
   const retention = { maxMessages: 10, maxBytes: 1e6, maxAgeMs: 1000 };
   const send = (_: string, message: ChannelMessage) => void sent.push(message as Positions);
   const transport = { isOpen: () => false };
-  const context = { name: "me.a", generation: 1, rng: new Rng(1), retention, maxBytes, others, send, transport };
+  const context = {
+    channel: "x",
+    now: () => time,
+    name: "me.a",
+    generation: 1,
+    rng: new Rng(1),
+    retention,
+    maxBytes,
+    others,
+    send,
+    transport,
+  };
   const senders = new Senders(context as unknown as ChannelContext, 0);
   const names = Array.from({ length: count }, (_, i) => `${String(i * 7919).padStart(98, "n")}.a`);
   for (const name of names) {
@@ -26,7 +37,7 @@ function setUp(count: number, others?: ChannelContext["others"]) {
   const link = new ZoneLink(context as unknown as ChannelContext, senders, undefined!, undefined!, () => true);
   const pulls = { limit: (_: string, position: Position) => [position] };
   const reporter = { pulls, isSubscribed: () => true, zones: () => (others ? link : oneZone) };
-  return { sent, senders, names, reports: new Reports("x", context as unknown as ChannelContext, senders, reporter) };
+  return { sent, senders, names, reports: new Reports(context as unknown as ChannelContext, senders, reporter) };
 }
 
 test.each([0, 1, 7, 8, 30])("the ranges of a complete report cover each name once, with %i senders", (count) => {
@@ -62,7 +73,7 @@ test("all packets of an answer to a greeting but the last say that more follow",
 });
 
 test("over several zones, a report also says what the member does, and which of the receiver's messages others have", () => {
-  const { sent, reports, names, senders } = setUp(1, { bridges: () => [], now: () => 500 });
+  const { sent, reports, names, senders } = setUp(1, { bridges: () => [] }, 500);
   const log = senders.get(names[0]!)!.latest!;
   log.noteDropped(100);
   reports.send(names[0]!, [log.position], { reply: false });
@@ -74,6 +85,6 @@ test("over several zones, a report also says what the member does, and which of 
   ]);
   // Members drop old messages at different times: these are no difference.
   expect([senders.logs().length, senders.checksum > 0]).toEqual([1, true]);
-  const old = setUp(1, { bridges: () => [], now: () => 1000 }).senders;
+  const old = setUp(1, { bridges: () => [] }, 1000).senders;
   expect([old.logs(), old.checksum]).toEqual([[], 0]);
 });

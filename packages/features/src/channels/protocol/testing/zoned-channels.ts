@@ -1,5 +1,5 @@
 /**
- * Channels over several zones on a simulated network: members reach those of their zone, and bridges also the bridges of other zones.
+ * Channels over several zones on a simulated network: members reach their own zone, and bridges also the bridges of other zones.
  */
 import { Rng } from "@hearsay/core";
 import { type ChannelSettings, Channels } from "../channels.ts";
@@ -116,7 +116,7 @@ export class Zones {
     }
   }
 
-  /** Cuts the connections of these zones to all others, and mends those of the other zones. */
+  /** Cuts the connections of these zones to all others, and mends all other connections. */
   cut(...zones: string[]): void {
     const pairs = this.members.flatMap((a) => this.members.map((b) => [a, b] as const));
     const before = pairs.filter(([a, b]) => a.zone !== b.zone && this.#reaches(a, b));

@@ -13,7 +13,6 @@ function setUp(bridges: string[] = [], isNew = false) {
   const note = (what: string) => (to: string) => void sent.push([now, `${what} ${to}`]);
   const context = {
     rng: new Rng(1),
-    zoneOf: zoneIn,
     greet: note("greet"),
     compare: note("compare"),
     report: (to: string, logs: readonly SenderLog[]) => note(`report ${logs.length} to`)(to),

@@ -23,7 +23,8 @@ function setUp(name = "a.home") {
     generation: 1,
     rng: new Rng(1),
     retention: { maxMessages: 10, maxBytes: 1000, maxAgeMs: 1000 },
-    others: { bridges: () => far, now: () => 0 },
+    others: { bridges: () => far },
+    now: () => 0,
     isAlive: (member: string) => !dead.has(member),
     send: (to: string, { first, droppedMs }: Data) => {
       sent.push(to);

@@ -7,7 +7,7 @@ import { droppedMs } from "../model/packets.ts";
 import type { Sender } from "../model/sender.ts";
 import type { SenderLog } from "../model/sender-log.ts";
 import type { Senders } from "../model/senders.ts";
-import { type ChannelContext, isElsewhere, zoneIn } from "../model/types.ts";
+import { type ChannelContext, isElsewhere } from "../model/types.ts";
 import type { Zones } from "../model/zones.ts";
 import type { ChannelMessage, Data, Hello, Part, Position, Positions } from "../peers/messages.ts";
 import type { Retransmitter } from "../repair/retransmitter.ts";
@@ -82,7 +82,7 @@ export class ZoneLink implements Zones {
   describe(to: string, report: Hello | Positions): Hello | Positions {
     const part = { isBridge: this.isBridge, isUser: this.#isUser() };
     if (report.type === "hello") return { ...report, part };
-    const now = this.#context.others!.now();
+    const now = this.#context.now();
     const positions = report.positions.map((position) => {
       const log = this.#senders.find(position.sender, position.generation);
       return { droppedMs: log ? droppedMs(log, now) : 0, ...position };
@@ -97,7 +97,6 @@ export class ZoneLink implements Zones {
     const { rng, others } = this.#context;
     const context = {
       rng,
-      zoneOf: zoneIn,
       greet: (to: string) => this.#reports.greet(to, 0, false),
       compare: (to: string) => this.#reports.sendDigest(to),
       report: (to: string, logs: readonly SenderLog[]) => this.#reports.sendLogs(to, logs, { reply: true }),
