@@ -5,6 +5,7 @@
 
 import {
   type Batch,
+  deltaBytes,
   generationBytes,
   type IdVersion,
   maxItems,
@@ -41,7 +42,7 @@ export class DeltaBatch {
       if (count > 0) {
         const [part, after] = cut(rest, count);
         this.#open.push(part);
-        this.#remainingBytes -= bytesOf(part);
+        this.#remainingBytes -= deltaBytes(part);
         rest = after;
       } else if (this.#open.length === 0) return;
       if (rest) this.#close();
@@ -104,7 +105,7 @@ export function batchOf(
     const [part] = cut(delta, Math.max(1, fitting(delta, left)));
     generations.push(part);
     if (part.to < table.versionOf(id)) return upTo(done, part.to);
-    left -= bytesOf(part);
+    left -= deltaBytes(part);
   }
   return upTo(have.length, 0);
 }
@@ -141,8 +142,4 @@ function cut(delta: GenerationDelta, count: number): [GenerationDelta, Generatio
     { ...delta, to: at, tallies: delta.tallies.slice(0, count) },
     { ...delta, from: at, tallies: delta.tallies.slice(count) },
   ];
-}
-
-function bytesOf(delta: GenerationDelta): number {
-  return generationBytes(delta) + delta.tallies.reduce((sum, tally) => sum + tallyBytes(tally), 0);
 }

@@ -3,6 +3,7 @@
  * recently changed generations of a bucket, with one checksum for the rest, so its size does not depend on the age of the pool.
  */
 
+import { setNewest } from "@hearsay/core";
 import type { CounterProofs } from "./counter-proofs.ts";
 import { type Digest, type IdVersion, idVersionBytes } from "./table/counter-codec.ts";
 import { CounterConflicts } from "./table/counter-conflicts.ts";
@@ -34,9 +35,7 @@ export class CounterDigests {
 
   /** A packet has changed this generation. */
   onNews(id: string): void {
-    const recent = (this.#recent[bucketOf(id)] ??= new Map());
-    recent.delete(id);
-    if (recent.set(id, this.#round).size > maxRecent) recent.delete(recent.keys().next().value!);
+    setNewest((this.#recent[bucketOf(id)] ??= new Map()), id, this.#round, maxRecent);
   }
 
   /** A packet of this size has brought changes of so many generations. */

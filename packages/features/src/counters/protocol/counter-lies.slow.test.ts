@@ -77,7 +77,7 @@ describe("forged messages", () => {
     const began = process.cpuUsage().user;
     for (let at = 0; at < 40_000; at += 20) {
       const tallies = Array.from({ length: 20 }, (_, i) => ({
-        // In an order different from that of the numbers.
+        // Not in the order of the numbers.
         counter: `c${((at + i) * 7_919) % 40_000}`,
         plus: 1,
         minus: 0,

@@ -146,7 +146,12 @@ export function tallyBytes(tally: GenerationDelta["tallies"][number]): number {
 
 /** Upper bound of the bytes of a signed delta. */
 export function signedDeltaBytes({ delta, proof }: Pick<SignedDelta, "delta" | "proof">): number {
-  return generationBytes(delta) + delta.tallies.reduce((sum, tally) => sum + tallyBytes(tally), 0) + proof.length + 25;
+  return deltaBytes(delta) + proof.length + 25;
+}
+
+/** Upper bound of the bytes of a generation with its tallies. */
+export function deltaBytes(delta: GenerationDelta): number {
+  return generationBytes(delta) + delta.tallies.reduce((sum, tally) => sum + tallyBytes(tally), 0);
 }
 
 const readSignedDeltas = field.list(readSigned, maxItems);
@@ -235,7 +240,7 @@ function readGeneration(reader: Reader): GenerationDelta {
     if (tally.version <= (tallies.at(-1)?.version ?? from) || tally.version > to) reader.fail("field-range");
     tallies.push(tally);
   }
-  // The version of a generation is that of its latest tally. If it were higher, peers would request tallies that do not
+  // A generation has the version of its latest tally. If it were higher, peers would request tallies that do not
   // exist.
   if (tallies.at(-1)?.version !== to) reader.fail("field-range");
   return { id, writer, from, to, tallies };

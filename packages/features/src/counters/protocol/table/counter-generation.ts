@@ -9,7 +9,8 @@
  * maximum, and nothing is lost or counted twice. Storing only one total for all ended generations would not allow this:
  * if a generation resumed, its part of the total would be unknown.
  */
-import { encodeUtf8 } from "@hearsay/wire";
+import { finish } from "@hearsay/mesh/peers/hash";
+import { encodeUtf8, FixedWriter } from "@hearsay/wire";
 import { Tallies, type Tally } from "./counter-tallies.ts";
 
 /** Changes of one generation: all of its tallies with versions above `from` and up to `to`. */
@@ -119,8 +120,8 @@ export class CounterGeneration {
     const high = Number.parseInt(this.id.slice(0, 8), 16);
     const low = Number.parseInt(this.id.slice(8), 16);
     const top = Math.floor(this.version / 0x1_0000_0000);
-    const version = scrambled(low ^ scrambled(this.version | 0));
-    return scrambled(scrambled(scrambled(high ^ version) ^ top) ^ this.content);
+    const version = finish(low ^ finish(this.version | 0));
+    return finish(finish(finish(high ^ version) ^ top) ^ this.content);
   }
 }
 
@@ -129,12 +130,8 @@ export class CounterGeneration {
  * then the smaller contribution is hidden.
  */
 export function generationId(writer: string, counterGeneration: number): string {
-  const name = encodeUtf8(writer);
-  const bytes = new Uint8Array(8 + name.length);
-  bytes.set(name, 8);
-  const view = new DataView(bytes.buffer);
-  view.setUint32(0, Math.floor(counterGeneration / 0x1_0000_0000));
-  view.setUint32(4, counterGeneration >>> 0);
+  const number = new FixedWriter().u32(Math.floor(counterGeneration / 0x1_0000_0000)).u32(counterGeneration);
+  const bytes = number.bytes(encodeUtf8(writer)).finish();
   let a = 0xdeadbeef | 0;
   let b = 0x41c6ce57 | 0;
   for (const byte of bytes) {
@@ -143,23 +140,15 @@ export function generationId(writer: string, counterGeneration: number): string 
     a ^= a >>> 15;
     b ^= b >>> 13;
   }
-  return hex(scrambled(a ^ Math.imul(b, 0x85ebca6b))) + hex(scrambled(b ^ Math.imul(a, 0xc2b2ae35)));
+  return hex(finish(a ^ Math.imul(b, 0x85ebca6b))) + hex(finish(b ^ Math.imul(a, 0xc2b2ae35)));
 }
 
 function tallyChecksum(name: number, tally: Tally | undefined): number {
   if (!tally || (tally.plus === 0 && tally.minus === 0)) return 0;
-  const plus = scrambled(name ^ scrambled((tally.plus | 0) ^ scrambled(Math.floor(tally.plus / 0x1_0000_0000))));
-  return scrambled(plus ^ scrambled(~tally.minus ^ scrambled(Math.floor(tally.minus / 0x1_0000_0000))));
+  const plus = finish(name ^ finish((tally.plus | 0) ^ finish(Math.floor(tally.plus / 0x1_0000_0000))));
+  return finish(plus ^ finish(~tally.minus ^ finish(Math.floor(tally.minus / 0x1_0000_0000))));
 }
 
 function hex(word: number): string {
   return word.toString(16).padStart(8, "0");
-}
-
-/** The finishing step of MurmurHash3. */
-function scrambled(word: number): number {
-  let x = word | 0;
-  x = Math.imul(x ^ (x >>> 16), 0x85ebca6b);
-  x = Math.imul(x ^ (x >>> 13), 0xc2b2ae35);
-  return (x ^ (x >>> 16)) >>> 0;
 }

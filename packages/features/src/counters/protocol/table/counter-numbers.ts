@@ -6,15 +6,11 @@ export class CounterNumbers {
   readonly #names: (string | undefined)[] = [];
   readonly #numbers = new Map<string, number>();
   readonly #free: number[] = [];
-  readonly #hashes: number[] = [];
+  /** Hashes of the names, by number. */
+  readonly hashes: number[] = [];
 
   get size(): number {
     return this.#numbers.size;
-  }
-
-  /** Hashes of the names, by number. */
-  get hashes(): readonly number[] {
-    return this.#hashes;
   }
 
   find(name: string): number | undefined {
@@ -34,7 +30,7 @@ export class CounterNumbers {
   add(name: string): number {
     const number = this.#free.pop() ?? this.#names.length;
     this.#numbers.set(name, number);
-    this.#hashes[number] = fnvText(name);
+    this.hashes[number] = fnvText(name);
     this.#names[number] = name;
     return number;
   }

@@ -60,19 +60,11 @@ export interface CounterRemainder {
 }
 
 export class CounterRemainders {
-  readonly #instances = new Map<string, Instance>();
-  readonly #counters = new Map<string, CounterRemainder>();
-  readonly #youngest = new Map<string, Instance>();
-
   /** By id. */
-  get instances(): ReadonlyMap<string, Instance> {
-    return this.#instances;
-  }
-
+  readonly instances = new Map<string, Instance>();
   /** By name of the counter. An expired counter is listed until it is dropped. */
-  get counters(): ReadonlyMap<string, Readonly<CounterRemainder>> {
-    return this.#counters;
-  }
+  readonly counters = new Map<string, CounterRemainder>();
+  readonly #youngest = new Map<string, Instance>();
 
   /** The youngest lasting instance of a counter, also without a remainder. */
   youngestOf(counter: string): Instance | undefined {
@@ -83,8 +75,8 @@ export class CounterRemainders {
   onName(name: string): Instance {
     const id = instanceIdOf(name);
     const { counter, born, end } = parseInstance(name);
-    const instance = this.#instances.get(id) ?? new Instance(id, end);
-    this.#instances.set(id, instance);
+    const instance = this.instances.get(id) ?? new Instance(id, end);
+    this.instances.set(id, instance);
     if (counter === "") return instance;
     Object.assign(instance, { name, counter, born, end });
     const isYoungest = end === Number.POSITIVE_INFINITY && born > (this.#youngest.get(counter)?.born ?? 0);
@@ -110,24 +102,24 @@ export class CounterRemainders {
 
   remove(instance: Instance): void {
     this.#change(instance, -instance.value, -instance.remaining);
-    this.#instances.delete(instance.id);
+    this.instances.delete(instance.id);
     if (this.#youngest.get(instance.counter) === instance) this.#youngest.delete(instance.counter);
   }
 
   #change(instance: Instance, value: bigint, remaining: number): void {
     if (value === 0n && remaining === 0) return;
-    const counter = instance.remaining === 0 ? this.#list(instance) : this.#counters.get(instance.counter)!;
+    const counter = instance.remaining === 0 ? this.#list(instance) : this.counters.get(instance.counter)!;
     counter.value += value;
     instance.value += value;
     instance.remaining += remaining;
     if (instance.remaining > 0) return;
     counter.instances.splice(counter.instances.indexOf(instance), 1);
-    if (counter.instances.length === 0) this.#counters.delete(instance.counter);
+    if (counter.instances.length === 0) this.counters.delete(instance.counter);
   }
 
   #list(instance: Instance): CounterRemainder {
-    const counter = this.#counters.get(instance.counter) ?? { instances: [], value: 0n, firstEnd: instance.end };
-    this.#counters.set(instance.counter, counter);
+    const counter = this.counters.get(instance.counter) ?? { instances: [], value: 0n, firstEnd: instance.end };
+    this.counters.set(instance.counter, counter);
     counter.firstEnd = Math.min(counter.firstEnd, instance.end);
     counter.instances.splice(counter.instances.findLastIndex(({ name }) => name < instance.name) + 1, 0, instance);
     return counter;

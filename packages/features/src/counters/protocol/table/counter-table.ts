@@ -65,20 +65,22 @@ export interface Mark extends Counts {
  */
 export type MergeOutcome = "news" | "known" | "gap" | "full" | "own";
 
-export class CounterTable {
+export class CounterTable extends GenerationBuckets {
   readonly limits: CounterLimits;
   /** Name of this node. */
   readonly writer: string;
   #own: CounterGeneration;
-  #ownNumber: number;
   #ownIds: string[] = [];
-  readonly #generations = new GenerationBuckets();
   readonly remainders = new CounterRemainders();
   readonly #isVoid: (instance: InstanceKey) => boolean;
-  #dropCount = 0;
-  #repairs = 0;
-  #tallyCount = 0;
-  #erasures = 0;
+  /** How often `drop` has removed instances. */
+  dropCount = 0;
+  /** How often a merge has restored a tally that this table lacked in spite of its generation's version. */
+  repairs = 0;
+  /** Number of tallies in all generations. */
+  tallyCount = 0;
+  /** How often tallies were removed that an earlier copy of the table could bring back. */
+  erasures = 0;
   readonly #numbers = new CounterNumbers();
   /** By number of a name: the instance to which its tallies belong. */
   readonly #instances: (Instance | undefined)[] = [];
@@ -87,6 +89,7 @@ export class CounterTable {
 
   /** Throws CounterError "counter-writer". */
   constructor(options: CounterOptions) {
+    super();
     const { writer, counterGeneration, maxCounters = 16_384, maxNames = 2 ** 20, maxGenerations = 2 ** 20 } = options;
     const bytes = utf8Length(writer);
     if (bytes < 1 || bytes > maxWriterBytes)
@@ -102,10 +105,7 @@ export class CounterTable {
     this.limits = { maxCounters, maxNames, maxGenerations };
     this.#isVoid = options.isVoid ?? (() => false);
     this.writer = writer;
-    this.#ownNumber = counterGeneration;
-    this.#own = this.#admit(generationId(writer, counterGeneration), writer);
-    this.#own.number = counterGeneration;
-    this.#ownIds.push(this.#own.id);
+    this.#own = this.#admitOwn(counterGeneration);
   }
 
   /**
@@ -190,67 +190,19 @@ export class CounterTable {
     return this.#numbers.size;
   }
 
-  /** Number of tallies in all generations. */
-  get tallyCount(): number {
-    return this.#tallyCount;
-  }
-
   has(name: string): boolean {
     return this.#numbers.find(name) !== undefined;
-  }
-
-  /** Whether the table has no instances and no marks. */
-  get isEmpty(): boolean {
-    return this.#numbers.size === 0;
   }
 
   /** The remainders of a writer in an instance, without compacted generations. */
   contribution(writer: string, name: string): bigint {
     const instance = this.instanceOf(name);
     if (instance === undefined) return 0n;
-    return this.#generations
-      .of(writer)
-      .reduce((sum, one) => sum + instance.remainder(one.id, this.#tallyOf(one, name)), 0n);
-  }
-
-  /** How often `drop` has removed instances. */
-  get dropCount(): number {
-    return this.#dropCount;
-  }
-
-  /** How often tallies were removed that an earlier copy of the table could bring back. */
-  get erasures(): number {
-    return this.#erasures;
-  }
-
-  /** How often a merge has restored a tally that this table lacked in spite of its generation's version. */
-  get repairs(): number {
-    return this.#repairs;
-  }
-
-  /** A generation, read-only but for its proofs. */
-  generation(id: string): CounterGeneration | undefined {
-    return this.#generations.get(id);
-  }
-
-  /** Grows with each change of a generation's version or tallies. */
-  get changes(): number {
-    return this.#generations.changes;
-  }
-
-  /** The generations that have changed since `changes` had this value, the latest first. */
-  changedSince(changes: number): readonly CounterGeneration[] {
-    return this.#generations.changedSince(changes);
-  }
-
-  get generations(): number {
-    return this.#generations.size;
+    return this.of(writer).reduce((sum, one) => sum + instance.remainder(one.id, this.#tallyOf(one, name)), 0n);
   }
 
   get compactedGenerations(): number {
-    let count = 0;
-    for (const counterGeneration of this.#generations.all()) if (counterGeneration.compacted) count++;
-    return count;
+    return [...this.all()].filter(({ compacted }) => compacted).length;
   }
 
   /**
@@ -259,8 +211,8 @@ export class CounterTable {
    * of generations compacted.
    */
   compact(writer: string): number {
-    const ended = this.#generations.of(writer).filter((one) => one !== this.#own);
-    for (const one of ended) this.#generations.compact(one);
+    const ended = this.of(writer).filter((one) => one !== this.#own);
+    for (const one of ended) this.compactGeneration(one);
     return ended.length;
   }
 
@@ -272,26 +224,18 @@ export class CounterTable {
   drop(isGone: (instance: Instance) => boolean, wallMs = 0): number {
     const gone = new Set([...this.remainders.instances.values()].filter(isGone));
     if (gone.size === 0) return 0;
-    this.#dropCount++;
-    if ([...gone].some(({ end }) => end > wallMs)) this.#erasures++;
+    this.dropCount++;
+    if ([...gone].some(({ end }) => end > wallMs)) this.erasures++;
     const numbers = [...this.#instances.keys()].filter((number) => gone.has(this.#instances[number]!));
     const createdAt = numbers.reduce((first, number) => Math.min(first, this.#createdAt[number]!), this.changes);
     const holders = this.changedSince(createdAt);
     const dropped = new Set(numbers);
     for (const holder of holders) this.#dropFrom(holder, dropped);
-    this.#generations.delete(holders.filter(({ tallies }) => tallies.size === 0));
+    this.deleteGenerations(holders.filter(({ tallies }) => tallies.size === 0));
     for (const instance of gone) this.remainders.remove(instance);
     for (const number of numbers) this.#instances[number] = undefined;
     this.#numbers.remove(numbers);
     return gone.size;
-  }
-
-  /**
-   * Checksum of each bucket over ids, versions and contents. Equal checksums mean equal tables, except with a
-   * probability of 2^-32 each.
-   */
-  checksums(): Uint32Array {
-    return this.#generations.checksums();
   }
 
   /** The sum of `checksums`. */
@@ -299,19 +243,14 @@ export class CounterTable {
     return this.checksums().reduce((all, one) => (all + one) >>> 0, 0);
   }
 
-  /** Sorted ids of a bucket. Borrowed until the next change. */
-  idsOf(bucket: number): readonly string[] {
-    return this.#generations.idsOf(bucket);
-  }
-
   /** Version held of a generation. 0: unknown. */
   versionOf(id: string): number {
-    return this.#generations.get(id)?.version ?? 0;
+    return this.generation(id)?.version ?? 0;
   }
 
   /** Hash of a generation's tallies, to compare copies of the same version. */
   contentOf(id: string): number {
-    return this.#generations.get(id)?.content ?? 0;
+    return this.generation(id)?.content ?? 0;
   }
 
   /**
@@ -320,7 +259,7 @@ export class CounterTable {
    * @param most maximum number of tallies
    */
   deltaOf(id: string, from: number, most = Number.POSITIVE_INFINITY): GenerationDelta | undefined {
-    const counterGeneration = this.#generations.get(id);
+    const counterGeneration = this.generation(id);
     if (!counterGeneration || counterGeneration.version <= from) return undefined;
     const found = counterGeneration.tallies.since(from, most);
     const tallies = found.map((tally) => ({ ...tally, counter: this.#numbers.nameOf(tally.counter) }));
@@ -334,10 +273,10 @@ export class CounterTable {
     const refused = new Set(unknown.filter((name) => this.isVoid(name)));
     const tallies = received.tallies.filter(({ counter }) => !refused.has(counter));
     const delta = { ...received, tallies };
-    const known = this.#generations.get(delta.id);
+    const known = this.generation(delta.id);
     if (!known && tallies.length === 0) return "known";
     if (delta.from > (known?.version ?? 0)) return "gap";
-    if (!known && this.#generations.size >= withReserve(this.limits.maxGenerations)) return "full";
+    if (!known && this.generations >= withReserve(this.limits.maxGenerations)) return "full";
     // Merge all tallies or none: if one were omitted while the version rose, it would never be sent again.
     const fresh = new Set(unknown.filter((name) => !refused.has(name)));
     if (this.size + fresh.size > withReserve(this.limits.maxNames)) return "full";
@@ -353,7 +292,7 @@ export class CounterTable {
 
   /** Whether merging a delta would change anything. */
   raises({ id, to, tallies }: GenerationDelta): boolean {
-    const known = this.#generations.get(id);
+    const known = this.generation(id);
     if (known === undefined || to > known.version) return true;
     return tallies.some((tally) => this.isRaisedBy(id, tally));
   }
@@ -362,24 +301,24 @@ export class CounterTable {
   isRaisedBy(id: string, { counter, plus, minus }: GenerationDelta["tallies"][number]): boolean {
     const number = this.#numbers.find(counter);
     if (number === undefined) return !this.isVoid(counter);
-    const tally = this.#generations.get(id)?.tallies.get(number) ?? none;
+    const tally = this.generation(id)?.tallies.get(number) ?? none;
     return plus > tally.plus || minus > tally.minus;
   }
 
   /** Replaces the contents and the writer of a generation. Its proofs remain. */
   replace(delta: GenerationDelta): void {
-    const former = this.#generations.get(delta.id);
+    const former = this.generation(delta.id);
     const proofs = former?.proofs;
     if (former !== undefined) {
       const before = former.checksum();
       for (const { counter } of former.tallies.all()) this.#put(former, counter, none);
-      this.#generations.onChange(former, before);
-      this.#tallyCount -= former.tallies.size;
-      this.#generations.delete([former]);
-      this.#erasures++;
+      this.onChange(former, before);
+      this.tallyCount -= former.tallies.size;
+      this.deleteGenerations([former]);
+      this.erasures++;
     }
     this.merge(delta);
-    const present = this.#generations.get(delta.id);
+    const present = this.generation(delta.id);
     if (present === undefined || former === undefined) return;
     present.proofs = proofs;
     present.replacements = former.replacements + 1;
@@ -387,7 +326,7 @@ export class CounterTable {
 
   /** All generations as deltas, to be merged one by one. */
   *deltas(): Generator<GenerationDelta> {
-    for (const { id } of this.#generations.all()) {
+    for (const { id } of this.all()) {
       const delta = this.deltaOf(id, 0);
       if (delta) yield delta;
     }
@@ -407,7 +346,7 @@ export class CounterTable {
       if (received.plus <= held.plus && received.minus <= held.minus && !isVersionNew) continue;
       if (isVersionNew) latest = received.version;
       else mayShareVersion = true;
-      if (received.version <= counterGeneration.version && !this.isVoid(received.counter)) this.#repairs++;
+      if (received.version <= counterGeneration.version && !this.isVoid(received.counter)) this.repairs++;
       this.#put(counterGeneration, number, {
         ...highest(held, received),
         version: Math.max(held.version, received.version),
@@ -419,7 +358,7 @@ export class CounterTable {
     // over all tallies.
     if (latest !== counterGeneration.version) keepLatest(counterGeneration);
     if (mayShareVersion) separateVersions(counterGeneration);
-    if (grew) this.#generations.onChange(counterGeneration, before);
+    if (grew) this.onChange(counterGeneration, before);
     return grew;
   }
 
@@ -428,12 +367,12 @@ export class CounterTable {
     const number = this.#numberOf(name);
     const before = this.#own.checksum();
     this.#put(this.#own, number, { plus, minus, version: ++this.#own.version });
-    this.#generations.onChange(this.#own, before);
+    this.onChange(this.#own, before);
   }
 
   #put(counterGeneration: CounterGeneration, number: number, tally: Tally): void {
     const before = counterGeneration.tallies.get(number);
-    if (before === undefined) this.#tallyCount++;
+    if (before === undefined) this.tallyCount++;
     counterGeneration.put(number, this.#numbers.hashes[number]!, tally);
     const instance = this.#instances[number]!;
     const mark = parseMark(this.#numbers.nameOf(number));
@@ -464,9 +403,9 @@ export class CounterTable {
     const { size } = counterGeneration.tallies;
     counterGeneration.remove(gone, this.#numbers.hashes);
     if (counterGeneration.tallies.size === size) return;
-    this.#tallyCount -= size - counterGeneration.tallies.size;
+    this.tallyCount -= size - counterGeneration.tallies.size;
     keepLatest(counterGeneration);
-    this.#generations.onChange(counterGeneration, before);
+    this.onChange(counterGeneration, before);
     if (counterGeneration.tallies.size > 0) return;
     if (counterGeneration === this.#own) this.#startGeneration(counterGeneration.version);
     this.#ownIds = this.#ownIds.filter((id) => id !== counterGeneration.id);
@@ -479,20 +418,23 @@ export class CounterTable {
    */
   #startGeneration(content: number): void {
     const step = 1 + (content % 1_000_003);
-    let id: string;
+    let number = this.#own.number!;
     // A generation that exists already may be forged, with a version that leaves no room for changes.
-    do {
-      this.#ownNumber = (this.#ownNumber + step) % Number.MAX_SAFE_INTEGER;
-      id = generationId(this.writer, this.#ownNumber);
-    } while (this.#generations.get(id));
-    this.#own = this.#admit(id, this.writer);
-    this.#own.number = this.#ownNumber;
-    this.#ownIds.push(id);
+    do number = (number + step) % Number.MAX_SAFE_INTEGER;
+    while (this.generation(generationId(this.writer, number)));
+    this.#own = this.#admitOwn(number);
+  }
+
+  #admitOwn(number: number): CounterGeneration {
+    const own = this.#admit(generationId(this.writer, number), this.writer);
+    own.number = number;
+    this.#ownIds.push(own.id);
+    return own;
   }
 
   #admit(id: string, writer: string): CounterGeneration {
     const counterGeneration = new CounterGeneration(id, writer);
-    this.#generations.add(counterGeneration);
+    this.addGeneration(counterGeneration);
     return counterGeneration;
   }
 

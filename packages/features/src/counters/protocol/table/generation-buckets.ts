@@ -10,7 +10,7 @@ import { bucketCount } from "./counter-limits.ts";
 const writerSlots = 1024;
 
 export class GenerationBuckets {
-  /** Number of changes so far. */
+  /** Grows with each change of a generation's version or tallies. */
   changes = 0;
   /** The end of a doubly linked list in the order of changes. */
   #latest: CounterGeneration | undefined;
@@ -20,15 +20,17 @@ export class GenerationBuckets {
   /** Ids by bucket; undefined for an empty one. A bucket is sorted when it is read. */
   readonly #buckets: ({ ids: string[]; sorted: boolean } | undefined)[] = [];
 
-  get size(): number {
+  /** Number of generations. */
+  get generations(): number {
     return this.#generations.size;
   }
 
-  get(id: string): CounterGeneration | undefined {
+  /** A generation, read-only but for its proofs. */
+  generation(id: string): CounterGeneration | undefined {
     return this.#generations.get(id);
   }
 
-  all(): IterableIterator<CounterGeneration> {
+  protected all(): IterableIterator<CounterGeneration> {
     return this.#generations.values();
   }
 
@@ -40,12 +42,12 @@ export class GenerationBuckets {
   }
 
   /** The generations of a writer that are not compacted. */
-  of(writer: string): CounterGeneration[] {
+  protected of(writer: string): CounterGeneration[] {
     return [...(this.#byWriter.get(slotOf(writer)) ?? [])].filter((one) => one.writer === writer);
   }
 
   /** Adds a generation that has no tallies yet. */
-  add(generation: CounterGeneration): void {
+  protected addGeneration(generation: CounterGeneration): void {
     this.#generations.set(generation.id, generation);
     const bucket = (this.#buckets[bucketOf(generation.id)] ??= { ids: [], sorted: true });
     bucket.sorted &&= (bucket.ids.at(-1) ?? "") < generation.id;
@@ -54,19 +56,19 @@ export class GenerationBuckets {
     if (!generation.compacted) this.#byWriter.set(slot, (this.#byWriter.get(slot) ?? new Set()).add(generation));
   }
 
-  compact(generation: CounterGeneration): void {
+  protected compactGeneration(generation: CounterGeneration): void {
     const slot = slotOf(generation.writer);
     const listed = this.#byWriter.get(slot);
     if (listed?.delete(generation) && listed.size === 0) this.#byWriter.delete(slot);
     generation.compact();
   }
 
-  delete(generations: readonly CounterGeneration[]): void {
+  protected deleteGenerations(generations: readonly CounterGeneration[]): void {
     for (const generation of generations) {
       this.#sums[bucketOf(generation.id)]! -= generation.checksum();
       this.#generations.delete(generation.id);
       this.#unlink(generation);
-      this.compact(generation);
+      this.compactGeneration(generation);
     }
     for (const bucket of new Set(generations.map(({ id }) => this.#buckets[bucketOf(id)]!)))
       bucket.ids = bucket.ids.filter((id) => this.#generations.has(id));
@@ -76,7 +78,7 @@ export class GenerationBuckets {
    * Updates the bucket's checksum. To be called after each change of a generation.
    * @param before the generation's checksum before the change
    */
-  onChange(generation: CounterGeneration, before: number): void {
+  protected onChange(generation: CounterGeneration, before: number): void {
     this.#sums[bucketOf(generation.id)]! += generation.checksum() - before;
     generation.changedAt = ++this.changes;
     this.#unlink(generation);
@@ -85,7 +87,7 @@ export class GenerationBuckets {
     this.#latest = generation;
   }
 
-  /** A copy of the buckets' checksums. */
+  /** Checksum of each bucket over ids, versions and contents. Equal checksums mean equal tables, but for a chance of 2^-32 each. */
   checksums(): Uint32Array {
     return this.#sums.slice();
   }
