@@ -5,7 +5,7 @@
 import { readFileSync } from "node:fs";
 import { type Endpoint, MessageType, type PacketMessage } from "@hearsay/core";
 import { expect, it } from "vitest";
-import { idOf, TreeEncoder } from "../../packages/features/src/broadcast-tree/protocol/messages.ts";
+import { encodeTreeParts, idOf } from "../../packages/features/src/broadcast-tree/protocol/messages.ts";
 import { encodeReports } from "../../packages/features/src/detectors/protocol/crash/messages.ts";
 import { encodeClaimMessage } from "../../packages/features/src/identity/protocol/messages.ts";
 import { clockQuestion, encodeClockNotice } from "../../packages/features/src/state/protocol/model/clock-notice.ts";
@@ -217,13 +217,14 @@ const forgeries: Readonly<Record<string, readonly Forgery[]>> = {
     },
   ],
   "Announcement or request of a broadcast": (["have", "ask", "graft"] as const).map((kind) => (scene) => {
-    const encoder = new TreeEncoder(1000);
     const sealer = new Sealer(scene.member.machine.name);
     const none = { broadcasts: [], have: [], ask: [], graft: [], prune: false };
     const ids = scene.broadcast(100);
     const unknown = (i: number) => Array.from({ length: 10 }, (_, id) => 10 * i + id);
     return [
-      scene.numbered((i) => sealer.seal(encoder.encode({ ...none, [kind]: i % 2 === 0 ? ids : unknown(i) })[0]!)),
+      scene.numbered((i) =>
+        sealer.seal(encodeTreeParts({ ...none, [kind]: i % 2 === 0 ? ids : unknown(i) }, 1000)[0]!),
+      ),
     ];
   }),
   // The last one, because the third party is a member for some seconds.

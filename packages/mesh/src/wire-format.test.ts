@@ -1,6 +1,6 @@
 /** The documented bytes of all messages between Hearsay members: members of different versions have to understand each other. */
 
-import { idOf, TreeEncoder } from "@hearsay/features/broadcast-tree/protocol/messages";
+import { encodeTreeParts, idOf } from "@hearsay/features/broadcast-tree/protocol/messages";
 import { encodeReports } from "@hearsay/features/detectors/protocol/crash/messages";
 import { encodeEcho, encodeRecords } from "@hearsay/features/detectors/protocol/cut/messages";
 import { encodeClaimMessage } from "@hearsay/features/identity/protocol/messages";
@@ -71,13 +71,16 @@ test.each<[string, Uint8Array, string]>([
   ],
   [
     "all parts of the broadcast tree",
-    new TreeEncoder(99).encode({
-      broadcasts: [Uint8Array.of(9, 9)],
-      have: [2],
-      ask: [3],
-      graft: [2 ** 40, 1],
-      prune: true,
-    })[0]!,
+    encodeTreeParts(
+      {
+        broadcasts: [Uint8Array.of(9, 9)],
+        have: [2],
+        ask: [3],
+        graft: [2 ** 40, 1],
+        prune: true,
+      },
+      99,
+    )[0]!,
     "ef 05 01 0002 0909 04 0002 010000000000 000000000001 02 0001 000000000002 03 0001 000000000003",
   ],
   [

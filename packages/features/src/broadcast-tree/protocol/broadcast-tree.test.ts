@@ -5,7 +5,7 @@ import { OwnZone } from "@hearsay/mesh/peers/own-zone";
 import { SerfType } from "@hearsay/serf";
 import { beforeEach, expect, test } from "vitest";
 import { BroadcastTree } from "./broadcast-tree.ts";
-import { decodeTreeParts, idOf, TreeEncoder, type TreeParts } from "./messages.ts";
+import { decodeTreeParts, encodeTreeParts, idOf, type TreeParts } from "./messages.ts";
 import { neighbourRing } from "./neighbours.ts";
 
 const names = Array.from({ length: 20 }, (_, i) => `m${i}`);
@@ -74,7 +74,7 @@ function run(end: number, kind: "broadcasts" | "have" | "ask" | "graft" | "prune
 
 const receive = (from: string, parts: Partial<TreeParts>) => {
   const whole = { broadcasts: [], have: [], ask: [], graft: [], prune: false, ...parts };
-  for (const message of new TreeEncoder(1200).encode(whole)) {
+  for (const message of encodeTreeParts(whole, 1200)) {
     tree.onMessage(peerOf(from), message, now);
     // The bytes are only borrowed.
     message.fill(0xee);

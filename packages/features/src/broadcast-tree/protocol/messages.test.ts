@@ -1,6 +1,6 @@
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { decodeTreeParts, idOf, TreeEncoder, type TreeParts } from "./messages.ts";
+import { decodeTreeParts, encodeTreeParts, idOf, type TreeParts } from "./messages.ts";
 
 const id = fc.integer({ min: 0, max: 2 ** 48 - 1 });
 const ids = fc.array(id, { maxLength: 60 });
@@ -18,7 +18,7 @@ describe("messages of the broadcast tree", () => {
   it("carry all parts in their order, in messages within the limit", () => {
     fc.assert(
       fc.property(parts, fc.integer({ min: 100, max: 500 }), (given, maxBytes) => {
-        const messages = new TreeEncoder(maxBytes).encode(given);
+        const messages = encodeTreeParts(given, maxBytes);
         const read = messages.map((message) => {
           expect(message.length).toBeLessThanOrEqual(maxBytes);
           return decodeTreeParts(message)!;
@@ -45,7 +45,7 @@ describe("messages of the broadcast tree", () => {
   });
 
   it("end at a part of an unknown kind", () => {
-    const [message] = new TreeEncoder(100).encode({ ...empty, have: [1, 2] });
+    const [message] = encodeTreeParts({ ...empty, have: [1, 2] }, 100);
     expect(decodeTreeParts(Uint8Array.of(...message!, 99, 1, 2, 3))).toEqual({ ...empty, have: [1, 2] });
   });
 });

@@ -12,13 +12,14 @@
  * The id of a broadcast is a hash of its bytes, so it needs no space beside them.
  */
 import { fnvBasis, fnvPrime, treeMessageType } from "@hearsay/core";
-import { FixedReader } from "@hearsay/wire";
+import { FixedReader, FixedWriter } from "@hearsay/wire";
 
 const kinds = { broadcast: 1, have: 2, ask: 3, graft: 4, prune: 5 } as const;
 
 /** Overhead of a message, and of each broadcast in it: bytes. */
 export const treeOverhead = 1;
 export const broadcastOverhead = 3;
+const idsOverhead = 3;
 const idBytes = 6;
 
 /** The parts for one receiver. */
@@ -54,74 +55,32 @@ export function idOf(broadcast: Uint8Array): number {
   return ((high ^ (high >>> 16)) & 0xffff) * 0x1_0000_0000 + ((low ^ (low >>> 15)) >>> 0);
 }
 
-/** Shared by the encoders of all nodes in a process: messages are copied out of it before `encode` returns. */
-let shared = Uint8Array.of(treeMessageType);
-
-export class TreeEncoder {
-  readonly #buffer: Uint8Array;
-  #length = 1;
-  #messages: Uint8Array[] = [];
-
-  /** @param maxBytes largest message */
-  constructor(maxBytes: number) {
-    if (maxBytes > shared.length) {
-      shared = new Uint8Array(maxBytes);
-      shared[0] = treeMessageType;
+/** One or more messages of at most `maxBytes`, with all parts. Broadcasts keep their order. */
+export function encodeTreeParts(parts: TreeParts, maxBytes: number): Uint8Array[] {
+  const messages: FixedWriter[] = [];
+  let leftBytes = 0;
+  /** Begins a part, in the next message if this one is full. */
+  const begin = (kind: number, bytes: number) => {
+    if (bytes > leftBytes) {
+      messages.push(new FixedWriter(treeOverhead + bytes).u8(treeMessageType));
+      leftBytes = maxBytes - treeOverhead;
     }
-    this.#buffer = shared.subarray(0, maxBytes);
-  }
-
-  /** One or more messages with all parts. Broadcasts keep their order. */
-  encode(parts: TreeParts): readonly Uint8Array[] {
-    this.#messages = [];
-    if (parts.prune) this.#buffer[this.#append(1)] = kinds.prune;
-    for (const broadcast of parts.broadcasts) {
-      const at = this.#append(3 + broadcast.length);
-      writeHead(this.#buffer, at, kinds.broadcast, broadcast.length);
-      this.#buffer.set(broadcast, at + 3);
-    }
-    for (const kind of ["graft", "have", "ask"] as const) this.#addIds(kinds[kind], parts[kind]);
-    this.#end();
-    return this.#messages;
-  }
-
-  #addIds(kind: number, ids: readonly number[]): void {
-    for (let next = 0; next < ids.length; ) {
-      if (this.#length + 3 + idBytes > this.#buffer.length) this.#end();
-      const space = Math.floor((this.#buffer.length - this.#length - 3) / idBytes);
-      const some = ids.slice(next, next + space);
-      next += some.length;
-      const at = this.#append(3 + some.length * idBytes);
-      writeHead(this.#buffer, at, kind, some.length);
-      for (const [i, id] of some.entries()) writeId(this.#buffer, at + 3 + i * idBytes, id);
+    leftBytes -= bytes;
+    return messages.at(-1)!.u8(kind);
+  };
+  if (parts.prune) begin(kinds.prune, 1);
+  for (const broadcast of parts.broadcasts)
+    begin(kinds.broadcast, broadcastOverhead + broadcast.length).block("u16", broadcast);
+  for (const kind of ["graft", "have", "ask"] as const) {
+    for (let next = 0; next < parts[kind].length; ) {
+      const space = leftBytes < idsOverhead + idBytes ? maxBytes - treeOverhead : leftBytes;
+      const ids = parts[kind].slice(next, next + Math.floor((space - idsOverhead) / idBytes));
+      const writer = begin(kinds[kind], idsOverhead + ids.length * idBytes).u16(ids.length);
+      for (const id of ids) writer.u48(id);
+      next += ids.length;
     }
   }
-
-  /** Reserves space for a part, in the next message if this one is full. Returns its position. */
-  #append(bytes: number): number {
-    if (this.#length + bytes > this.#buffer.length) this.#end();
-    const at = this.#length;
-    this.#length += bytes;
-    return at;
-  }
-
-  #end(): void {
-    if (this.#length > 1) this.#messages.push(this.#buffer.slice(0, this.#length));
-    this.#length = 1;
-  }
-}
-
-function writeHead(buffer: Uint8Array, at: number, kind: number, length: number): void {
-  buffer[at] = kind;
-  buffer[at + 1] = length >> 8;
-  buffer[at + 2] = length;
-}
-
-function writeId(buffer: Uint8Array, at: number, id: number): void {
-  const high = Math.floor(id / 0x1_0000_0000);
-  buffer[at] = high >> 8;
-  buffer[at + 1] = high;
-  for (let i = 0; i < 4; i++) buffer[at + 2 + i] = id >>> (24 - 8 * i);
+  return messages.map((message) => message.finish());
 }
 
 /** Reads a message. Undefined if it is malformed. The broadcasts are copies. Parts of an unknown kind end the message. */

@@ -2,9 +2,15 @@
  * The living members that take no part in the broadcast tree: Serf agents, and members with `state: false`. They get as many
  * copies of each broadcast as by memberlist's gossip, which chooses its receivers at random among all members.
  */
-import type { Rng } from "@hearsay/core";
+import { Capability, type Rng } from "@hearsay/core";
+import { capabilitiesOf } from "@hearsay/mesh/peers/capabilities";
 import type { OwnZone } from "@hearsay/mesh/peers/own-zone";
 import { pickSome } from "@hearsay/mesh/rapid-gossip";
+import type { SerfEvent, SerfMember, Tags } from "@hearsay/serf";
+
+export function isInTree(tags: Tags): boolean {
+  return capabilitiesOf(tags).includes(Capability.tree);
+}
 
 export class Outsiders {
   readonly #names = new Set<string>();
@@ -16,6 +22,16 @@ export class Outsiders {
   constructor(zone: OwnZone, rng: Rng) {
     this.#zone = zone;
     this.#rng = rng;
+  }
+
+  /** Follows the member list. Returns the member if the event has changed its status or tags. */
+  follow(event: SerfEvent, self: string): SerfMember | undefined {
+    const { type } = event;
+    if (type !== "member-join" && type !== "member-leave" && type !== "member-failed" && type !== "member-update")
+      return undefined;
+    const { name, status, tags } = event.member;
+    this.set(name, name !== self && (status === "alive" || status === "leaving") && !isInTree(tags));
+    return event.member;
   }
 
   set(name: string, isOutsider: boolean): void {
