@@ -2,7 +2,7 @@
 
 import type { MeshEvent } from "@hearsay/mesh/model/types";
 import { Capability } from "@hearsay/mesh/peers/capabilities";
-import { NodeError, optionError } from "@hearsay/node/api/errors";
+import { badOption, optionError } from "@hearsay/node/api/errors";
 import type { NodeSettings } from "@hearsay/node/api/settings";
 import type { FeatureTables } from "@hearsay/node/options/feature-tables";
 import { checkNames, checkSetting, inOptionWords } from "@hearsay/node/options/option-checks";
@@ -10,11 +10,8 @@ import type { KeysOptions } from "../../state/node/state-api.ts";
 import { stateRequired } from "../../state/node/state-options.ts";
 import { hostGraceRange } from "../protocol/crash/host-watch.ts";
 import type { DetectorEvent } from "../protocol/extension.ts";
-import type { DampingSettings } from "../protocol/flap-damping.ts";
-import { dampingDefaults, dampingSettings } from "../protocol/flap-damping.ts";
-import { PhiDetector } from "../protocol/phi/phi.ts";
-import type { PhiSettings } from "../protocol/phi/phi-config.ts";
-import { phiDefaults } from "../protocol/phi/phi-config.ts";
+import { type DampingSettings, dampingDefaults, dampingSettings } from "../protocol/flap-damping.ts";
+import { type PhiSettings, phiDefaults, phiSettings } from "../protocol/phi/phi-config.ts";
 import type { DetectorOptions } from "./detector-api.ts";
 
 export interface WithDetectors {
@@ -36,20 +33,13 @@ export const detectorTables: FeatureTables = {
     if (detector !== "swim" && !isExtended)
       throw stateRequired("detector", options, protocol, `detector "${detector}"`);
     if (detector === "cut" && isSigning)
-      throw new NodeError(
-        "BAD_OPTION",
-        'detector "cut" cannot be combined with signedClaims, because its reports are not signed',
-        { option: "detector" },
-      );
+      throw badOption("detector", '"cut" cannot be combined with signedClaims, because its reports are not signed');
     const crashGraceMs = Number(checkSetting("crashGraceMs", options.crashGraceMs ?? 250, [0, 60_000]));
     const { hostGraceMs = 0 } = options;
     if (hostGraceMs !== 0) {
       checkSetting("hostGraceMs", hostGraceMs, hostGraceRange);
       if (!isExtended) throw stateRequired("hostGraceMs", options, protocol);
-      if (crashGraceMs === 0)
-        throw new NodeError("BAD_OPTION", "hostGraceMs requires crash reports; set crashGraceMs above 0", {
-          option: "hostGraceMs",
-        });
+      if (crashGraceMs === 0) throw badOption("hostGraceMs", "requires crash reports; set crashGraceMs above 0");
     }
     return {
       phi: checkPhi(phi),
@@ -87,7 +77,7 @@ export const detectorTables: FeatureTables = {
 
 function checkPhi(phi: unknown): Partial<PhiSettings> {
   const settings = checkNames("phi", phi, Object.keys(phiDefaults)) as Partial<PhiSettings>;
-  return inOptionWords("phi", settings, () => new PhiDetector(settings));
+  return inOptionWords("phi", settings, () => phiSettings(settings));
 }
 
 function checkDamping(option: unknown): Partial<DampingSettings> | undefined {

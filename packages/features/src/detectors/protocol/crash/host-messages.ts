@@ -7,6 +7,7 @@
  * round trip. The ack repeats it. Further bytes are ignored.
  */
 import { hostMessageType } from "@hearsay/core";
+import { FixedReader, FixedWriter } from "@hearsay/wire";
 
 const kinds = ["keepalive", "ping", "ack"] as const;
 export const hostMessageBytes = 8;
@@ -19,20 +20,12 @@ interface HostMessage {
 }
 
 export function encodeHostMessage(kind: HostMessage["kind"], value: number, nextMs = 0): Uint8Array {
-  const bytes = new Uint8Array(hostMessageBytes);
-  bytes[0] = hostMessageType;
-  bytes[1] = kinds.indexOf(kind);
-  for (let i = 0; i < 4; i++) bytes[2 + i] = value >>> (24 - 8 * i);
-  bytes[6] = nextMs >>> 8;
-  bytes[7] = nextMs;
-  return bytes;
+  return new FixedWriter(hostMessageBytes).u8(hostMessageType).u8(kinds.indexOf(kind)).u32(value).u16(nextMs).finish();
 }
 
 /** Undefined if the message is malformed. Never throws. */
 export function decodeHostMessage(bytes: Uint8Array): HostMessage | undefined {
-  const kind = kinds[bytes[1]!];
-  if (kind === undefined || bytes.length < hostMessageBytes) return undefined;
-  let value = 0;
-  for (let i = 0; i < 4; i++) value = 256 * value + bytes[2 + i]!;
-  return { kind, value, nextMs: 256 * bytes[6]! + bytes[7]! };
+  const reader = new FixedReader(bytes, 1);
+  const [kind, value, nextMs] = [kinds[reader.u8()], reader.u32(), reader.u16()];
+  return kind && reader.ok ? { kind, value, nextMs } : undefined;
 }

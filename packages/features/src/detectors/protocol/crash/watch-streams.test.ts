@@ -26,7 +26,7 @@ it("watches a new member after 50 to 100 ms", () => {
   const { id, ms, due } = dial(1, 0);
   expect(ms).toBeGreaterThanOrEqual(50);
   expect(ms).toBeLessThan(100);
-  expect([streams.open, streams.onConnected(id, due), streams.open]).toEqual([0, "x", 1]);
+  expect([streams.isOpen("x"), streams.onConnected(id, due), streams.isOpen("x")]).toEqual([false, "x", true]);
   expect(streams.nextDeadline()).toBe(Number.POSITIVE_INFINITY);
 });
 
@@ -46,7 +46,7 @@ it("opens a stream again ever later while it fails, and at once after one that h
   ] as const) {
     streams.onConnected(stream.id, stream.due);
     streams.onEnd(stream.id, undefined, stream.due + lasted);
-    expect(streams.open).toBe(0);
+    expect(streams.isOpen("x")).toBe(false);
     stream = dial(1, stream.due + lasted);
     expect(stream.ms === 20).toBe(isSoon);
   }
@@ -70,7 +70,7 @@ it("takes no refusal after an announced stop for a crash, and waits for the rest
   streams.setTargets(new Map([["x", at(1)]]), 0);
   const first = dial(1, 0);
   streams.onConnected(first.id, first.due);
-  expect([streams.onStopped(first.id, first.due), streams.open]).toEqual(["x", 0]);
+  expect([streams.onStopped(first.id, first.due), streams.isOpen("x")]).toEqual(["x", false]);
   const second = dial(1, first.due);
   expect(second.ms).toBeGreaterThanOrEqual(1000);
   streams.onEnd(second.id, "refused", second.due);
@@ -82,7 +82,7 @@ it("closes the streams to members that it no longer watches, or that have moved"
   const open = dial(1, 0);
   streams.onConnected(open.id, open.due);
   streams.setTargets(new Map([["x", at(2)]]), open.due);
-  expect([streams.pollClose(), streams.pollClose(), streams.open]).toEqual([open.id, undefined, 0]);
+  expect([streams.pollClose(), streams.pollClose(), streams.isOpen("x")]).toEqual([open.id, undefined, false]);
   expect([streams.onConnected(open.id, 0), streams.onStopped(open.id, 0)]).toEqual([undefined, undefined]);
   // A stream that the driver has not begun to open is only withdrawn.
   streams.handleTimeout(streams.nextDeadline());

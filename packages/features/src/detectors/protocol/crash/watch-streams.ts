@@ -79,13 +79,6 @@ export class WatchStreams {
     this.#onRefused = onRefused;
   }
 
-  /** Number of open streams. */
-  get open(): number {
-    let open = 0;
-    for (const { openedAt } of this.#watches.values()) if (openedAt !== undefined) open++;
-    return open;
-  }
-
   isOpen(name: string): boolean {
     return this.#watches.get(name)?.openedAt !== undefined;
   }

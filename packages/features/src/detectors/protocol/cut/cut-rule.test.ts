@@ -3,7 +3,7 @@ import { CutRule } from "./cut-rule.ts";
 
 const reportMs = 10_000;
 const times = { reportMs, settleMs: 1500, answerMs: 1000, longestWaitMs: 5000 };
-/** Observers of each subject: o0 … o9. Those of `a` are `b` and o1 … o9, those of `b` are `a` and o1 … o9. */
+/** Observers of each subject: o0 … o9. `a` has `b` and o1 … o9, and `b` has `a` and o1 … o9. */
 const observers = Array.from({ length: 10 }, (_, i) => `o${i}`);
 const observersOf = (subject: string) => {
   if (subject === "a") return ["b", ...observers.slice(1)];

@@ -3,7 +3,7 @@
  * enough, it would be removed and return every few seconds. So its claim to be alive is kept until some observers reach it. A
  * member that is removed again and again has to be reached for longer each time.
  */
-import { type Alive, addressText, type Endpoint, evictOldest } from "@hearsay/core";
+import { type Alive, addressText, type Endpoint, setNewest } from "@hearsay/core";
 import { thresholdsOf } from "./thresholds.ts";
 
 /** How long a removal is remembered: ms. After that time a member returns like any other. */
@@ -52,17 +52,8 @@ export class Returns {
   add(name: string, endpoint: Endpoint, now: number): void {
     const before = this.#removed.get(name);
     const times = before && now - before.at < rememberedMs ? before.times + 1 : 1;
-    this.#removed.delete(name);
-    evictOldest(this.#removed, maxRemoved - 1);
-    this.#removed.set(name, {
-      endpoint,
-      at: now,
-      times,
-      hasReturned: false,
-      claim: undefined,
-      askedAt: Number.NEGATIVE_INFINITY,
-      reachedBy: new Map(),
-    });
+    const unclaimed = { hasReturned: false, claim: undefined, askedAt: Number.NEGATIVE_INFINITY };
+    setNewest(this.#removed, name, { endpoint, at: now, times, reachedBy: new Map(), ...unclaimed }, maxRemoved);
   }
 
   /** The member was not removed: its observers have reached it in time, or it has restarted. Returns the claim that was kept. */
