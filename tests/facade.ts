@@ -69,11 +69,11 @@ export class Facade extends HearsayMachine {
   requestLevels(member: string, body: Bytes, timeoutMs: number, now: number) { const copy = body.slice(); return this.run(now, () => new LevelsPort(this.scope, false).request(member, { timeoutMs, payload: () => copy })); }
   answerLevels(id: number, body: Bytes | undefined, now: number) { this.run(now, () => this.scope.answer(id, body)); }
 
-  identity() { return this.scope.find(Identity)?.claims.view(); }
-  hasProven(member: Pick<SerfMember, "name" | "incarnation">) { return this.scope.find(Identity)?.claims.hasProven(member) ?? false; }
-  revocations() { return this.scope.find(Identity)?.claims.revocations() ?? []; }
+  identity() { return this.scope.find(Identity)?.trust; }
+  hasProven(member: Pick<SerfMember, "name" | "incarnation">) { return this.scope.find(Identity)?.hasProven(member) ?? false; }
+  revocations() { return this.scope.find(Identity)?.revocations.all() ?? []; }
   revokeKey(revocation: Bytes, now: number) { return this.run(now, () => this.scope.find(Identity)?.revoke(revocation)); }
-  releaseName(name: string, now: number) { return this.run(now, () => this.scope.find(Identity)?.claims.releaseName(name)); }
+  releaseName(name: string, now: number) { return this.run(now, () => this.scope.find(Identity)?.releaseName(name)); }
 
   #in<T, R>(type: ExtensionClass<T>, now: number, command: (extension: T) => R): R {
     return this.run(now, () => command(this.scope.get(type)));

@@ -275,7 +275,7 @@ describe("a member that", () => {
     const asked: string[] = [];
     const signer = keyPairOf("a") as unknown as Signer;
     const side = new Side("a", 1300, { identity: { signer, mode: "observe", label: "" } });
-    side.scope.get(Identity).claims.onPeer = (name) => void asked.push(name);
+    side.scope.get(Identity).revocations.onPeer = (name) => void asked.push(name);
     for (const can of [all, all + Capability.revocations, all + Capability.revocations])
       side.setPeer({ name: "b", endpoint: endpointOf("b"), can, alive: true }, 0);
     expect(asked).toEqual(["b"]);

@@ -58,9 +58,9 @@ const digester = new Digester([
   "Aggregate.stats",
   "AggregatesExtension.stats",
   "ChannelsExtension.stats",
-  "SignedClaims.dropped",
-  "SignedClaims.from",
-  "DataProofs.drops",
+  "Identity.dropped",
+  "Identity.from",
+  "DataProofs.dropped",
 ]);
 
 /**

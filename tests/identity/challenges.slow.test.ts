@@ -1,5 +1,5 @@
 /** Answers of wrong processes to the question whether a member is alive (`SignedClaims`). */
-import { type Endpoint, type Member, type MemberView, Rng } from "@hearsay/core";
+import { type Alive, type Endpoint, type Member, type MemberView, Rng } from "@hearsay/core";
 import { encodeTags } from "@hearsay/serf";
 import { beforeEach, expect, it } from "vitest";
 import { decodeClaimMessage, encodeClaimMessage } from "../../packages/features/src/identity/protocol/messages.ts";
@@ -9,6 +9,7 @@ import {
   signedBytes,
 } from "../../packages/features/src/identity/protocol/signed-claim.ts";
 import { SignedClaims } from "../../packages/features/src/identity/protocol/signed-claims.ts";
+import type { ZoneScope } from "../../packages/mesh/src/model/extension.ts";
 import { withCapabilities } from "../../packages/mesh/src/peers/capabilities.ts";
 import { keyPairOf, signerOf } from "../identities.ts";
 
@@ -29,29 +30,23 @@ beforeEach(() => {
   applied.length = 0;
   asked.length = 0;
   const trust = { keys: { a: keyPairOf("a").publicKey } };
-  claims = new SignedClaims(
-    { mode: "enforce", label: "", signer: signerOf("me", 1), trust },
-    {
-      name: "me",
-      rng: new Rng(1),
-      maxBytes: 1300,
-      zone: { version: 0, outside: 0, has: () => true },
-      living: () => [],
-      local: () => viewOf("me", 1),
-      wallNow: () => 0,
-      isHealthy: () => true,
-      member: () => undefined,
-      send(to, bytes) {
-        const message = decodeClaimMessage(bytes);
-        if (message?.type === "challenge") asked.push({ to: to.address, nonce: message.nonce });
-      },
-      apply: (claim) => void applied.push(claim.node),
-      onProven() {},
-      onUnproven() {},
-      suspect() {},
-      onRevoked() {},
+  const member = () => undefined;
+  const scope = {
+    name: "me",
+    rootRng: new Rng(1),
+    fittingBytes: 1300,
+    zone: { version: 0, outside: 0, has: () => true },
+    peers: { living: () => [] },
+    wallAt: () => 0,
+    serf: { swim: { member }, member, applyProven: (claim: Alive) => applied.push(claim.node) },
+    send(to: Endpoint, bytes: Uint8Array) {
+      const message = decodeClaimMessage(bytes);
+      if (message?.type === "challenge") asked.push({ to: to.address, nonce: message.nonce });
     },
-  );
+    emit() {},
+  };
+  const settings = { mode: "enforce", label: "", signer: signerOf("me", 1), trust } as const;
+  claims = new SignedClaims(scope as unknown as ZoneScope, settings);
 });
 
 /** An unsigned alive message: the name, and the address at which it is claimed. */
@@ -107,7 +102,7 @@ it("an answer counts once", () => {
 it("a member that makes claims about invented names does not keep others from being asked", () => {
   for (let second = 0; second < 2; second++) {
     const now = second * 1000;
-    claims.setTime(now, endpointOf(7));
+    claims.onInput(now, endpointOf(7));
     for (let i = 0; i < 1100; i++) {
       const { addr, port, meta, vsn, incarnation } = viewOf("a", 9);
       const node = `invented ${second} ${i}`;
@@ -116,7 +111,7 @@ it("a member that makes claims about invented names does not keep others from be
     claims.handleTimeout(now);
   }
   asked.length = 0;
-  claims.setTime(1000, endpointOf(8));
+  claims.onInput(1000, endpointOf(8));
   const { addr, port, meta, vsn, incarnation } = viewOf("b", 2);
   claims.judgeAlive({ type: 4, node: "b", addr, port, meta, vsn, incarnation }, undefined);
   claims.handleTimeout(1000);

@@ -90,7 +90,7 @@ describe("a revoked key", () => {
     // Through the excluded member, which still accepts connections.
     pool.join(newcomer, pool.nodes[3]!);
     const hasLearnt = () =>
-      [cut!, newcomer].every(({ machine }) => machine.identity()!.revoked.length === 1) &&
+      [cut!, newcomer].every(({ machine }) => machine.identity()!.revoked().length === 1) &&
       statuses(pool, "node-3").every((status) => status !== "alive");
     expect(pool.world.runUntil(hasLearnt, 60_000, 100)).toBeDefined();
   });
@@ -151,7 +151,7 @@ describe("a revoked key", () => {
     revoke(pool, 0, revocationOf("node-3"));
     pool.world.run(70_000);
     const [, without] = pool.nodes;
-    expect(without!.machine.identity()!.revoked).toEqual([]);
+    expect(without!.machine.identity()!.revoked()).toEqual([]);
     expect(without!.machine.swim.counters.drops).not.toHaveProperty("extension-malformed");
     expect(pool.nodes[2]!.machine.serf.member("node-3")?.status).toBe("left");
   });

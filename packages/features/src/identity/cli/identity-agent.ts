@@ -1,4 +1,4 @@
-/** `hearsay identity show`, `revoke` and `forget`: the keys that running agents know, and that of a file. */
+/** `hearsay identity show`, `revoke` and `forget`: the keys that running agents know, and the key in a file. */
 
 import { withHearsayAgent } from "@hearsay/agent/cli/client/hearsay-agent";
 import { json, parseFormat, printable, table } from "@hearsay/agent/cli/output";
@@ -6,9 +6,10 @@ import { type Call, UsageError } from "@hearsay/agent/cli/spec";
 import { dateText } from "@hearsay/agent/cli/time-text";
 import type { RpcClient } from "@hearsay/agent/rpc/client/client";
 import { issueRevocationText, readExisting } from "../node/authority.ts";
+import { isPublicKey } from "../node/ed25519.ts";
 import type { IdentityInfo, KnownMemberKey } from "../node/identity-api.ts";
 import { IDENTITY_OPERATIONS } from "../operations.ts";
-import { isPublicKey, withFile } from "./identity.ts";
+import { withFile } from "./identity.ts";
 
 const NO_KEYS = "does not support signed claims";
 

@@ -4,6 +4,7 @@ import { type Call, CommandError, UsageError } from "@hearsay/agent/cli/spec";
 import { parseDuration } from "@hearsay/agent/duration";
 import { NodeError } from "@hearsay/node/api/errors";
 import { initIdentity, issueAdmission } from "../node/authority.ts";
+import { isPublicKey } from "../node/ed25519.ts";
 
 const DEFAULT_VALID = "720h";
 
@@ -21,8 +22,6 @@ export async function issue(call: Call): Promise<number> {
   if (!validMs) throw new UsageError(`-valid must be a duration such as 720h, received "${valid}"`);
   return print(call, () => issueAdmission(authority, name, key, Date.now() + validMs));
 }
-
-export const isPublicKey = (text: string): boolean => /^[A-Za-z0-9_-]{43}$/.test(text);
 
 async function print({ io }: Call, result: () => Promise<string>): Promise<number> {
   io.out(`${await withFile(result)}\n`);

@@ -1,4 +1,4 @@
-/** The files, tickets and revocations of `hearsay identity`. The authority of a pool has an identity file like that of a node. */
+/** The files, tickets and revocations of `hearsay identity`. The authority of a pool has the same kind of identity file as a node. */
 
 import { NodeError } from "@hearsay/node/api/errors";
 import { issueRevocation, revocationBytes } from "../protocol/revocation.ts";

@@ -23,6 +23,8 @@ export function newKeyPair(random: RandomBytes = randomBytes): KeyPair {
   return { publicKey: x!, privateKey: d! };
 }
 
+export const isPublicKey = (key: unknown): boolean => typeof key === "string" && /^[A-Za-z0-9_-]{43}$/.test(key);
+
 /** Whether the two keys belong together. */
 export function isKeyPair({ publicKey, privateKey }: KeyPair): boolean {
   try {

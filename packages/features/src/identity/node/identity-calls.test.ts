@@ -6,28 +6,27 @@ import { join } from "node:path";
 import { afterAll, expect, test } from "vitest";
 import { fakeHost } from "../../../../node/src/testing/fake-host.ts";
 import { errorText } from "../../../../node/src/testing/plain-text.ts";
+import type { Identity } from "../protocol/extension.ts";
+import { issueTicket } from "../protocol/ticket.ts";
 import { initIdentity, issueAdmission, issueRevocationText, revocationBytesOf } from "./authority.ts";
 import { IdentityCalls } from "./identity-calls.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "hearsay-identity-calls-"));
 afterAll(() => rmSync(folder, { recursive: true, force: true }));
 
-const view = {
-  publicKey: "OWN",
-  start: 7,
-  mode: "enforce",
-  authority: undefined as string | undefined,
-  ticketUntil: 0,
-  revoked: ["Z", "B"],
-  known: [
+const settings = { signer: { publicKey: "OWN", start: 7 }, mode: "enforce" };
+const trust = {
+  revoked: () => ["Z", "B"],
+  known: () => [
+    { name: "me", key: "OWN", until: 0, isListed: false },
     { name: "c", key: "C", until: 0, isListed: false },
     { name: "a", key: "A", until: 5000, isListed: true },
     { name: "b", key: "B", until: 6000, isListed: false },
   ],
 };
 
-/** @param given functions of the machine. Undefined: claims are not signed */
-function callsOf(given: { view?: unknown; revoke?: unknown; releaseName?: unknown } | undefined) {
+/** @param given parts of the machine. Undefined: claims are not signed */
+function callsOf(given: Partial<Record<keyof Identity, unknown>> | undefined) {
   let saved = 0;
   const file = {
     async save(read: () => unknown) {
@@ -35,7 +34,7 @@ function callsOf(given: { view?: unknown; revoke?: unknown; releaseName?: unknow
       saved++;
     },
   };
-  const machine = given && { ...given, claims: { view: () => view, revocations: () => [], ...given } };
+  const machine = given && { settings, trust, revocations: { all: () => [] }, ...given };
   const calls = new IdentityCalls(fakeHost(machine).host, file as never);
   return { calls, saves: () => saved };
 }
@@ -61,7 +60,8 @@ test("what a node knows about keys", async () => {
       { name: "c", publicKey: "C", source: "first-use" },
     ],
   });
-  const withTicket = { view: () => ({ ...view, authority: "AUTHORITY", ticketUntil: 9000 }) };
+  const ticket = issueTicket({ sign: () => new Uint8Array(64) }, "me", "OWN", 9000);
+  const withTicket = { settings: { ...settings, ticket }, trust: { ...trust, authority: "AUTHORITY" } };
   expect(await callsOf(withTicket).calls.show()).toMatchObject({
     authorityKey: "AUTHORITY",
     ticketUntil: new Date(9000),

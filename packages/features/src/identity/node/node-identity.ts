@@ -1,6 +1,6 @@
 /** Implements `node.identity` for a node in this thread and for the mirror of an isolated node: checks the arguments. */
 
-import { NodeError, optionError, unlessAborted } from "@hearsay/node/api/errors";
+import { badOption, optionError, unlessAborted } from "@hearsay/node/api/errors";
 import { callOptions } from "@hearsay/node/options/call-options";
 import type { Calls } from "@hearsay/node/port/feature";
 import { revocationBytesOf } from "./authority.ts";
@@ -16,10 +16,7 @@ export function nodeIdentity(port: Calls<IdentityCalls>): NodeIdentity {
     async revoke(revocation, options) {
       const { signal } = callOptions("identity.revoke", options);
       const bytes = revocationBytesOf(revocation);
-      if (!bytes)
-        throw new NodeError("BAD_OPTION", 'revocation must be the output of "hearsay identity revoke -print"', {
-          option: "revocation",
-        });
+      if (!bytes) throw badOption("revocation", 'must be the output of "hearsay identity revoke -print"');
       await unlessAborted(signal, "identity.revoke", () => port.revoke(bytes));
     },
     async forget(name, options) {

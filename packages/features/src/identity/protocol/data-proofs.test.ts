@@ -1,6 +1,9 @@
 /** Which data of other members are believed. */
+import { Capability } from "@hearsay/core";
+import type { ZoneScope } from "@hearsay/mesh/model/extension";
 import { describe, expect, it } from "vitest";
 import { DataProofs } from "./data-proofs.ts";
+import { KnownKeys } from "./known-keys.ts";
 import type { Signer } from "./signer.ts";
 
 /** Its signatures are sums, which honest test members do not forge. */
@@ -19,21 +22,21 @@ function signerOf(name: string, start: number): Signer {
 
 const statement = Uint8Array.of(1, 2, 3);
 let source: string | undefined;
-const proofsOf = (name: string, start: number, mode: "observe" | "enforce" = "enforce", latestStart = 7) =>
-  new DataProofs(
-    { signer: signerOf(name, start), mode, label: "" },
-    {
-      now: 0,
-      get source() {
-        return source;
-      },
-      isUnsigned: (member) => member === "serf",
-      keyOf: (member) => (member === "revoked" ? undefined : member),
-      startOf: () => latestStart,
-    },
-    (member) => member !== "plain",
-    () => 0,
-  );
+function proofsOf(name: string, start: number, mode: "observe" | "enforce" = "enforce", latestStart = 7): DataProofs {
+  class Keys extends KnownKeys {
+    override get source() {
+      return source;
+    }
+
+    override startOf() {
+      return latestStart;
+    }
+  }
+  const peers = { find: (member: string) => ({ can: member === "plain" ? "" : Capability.proofs }) };
+  const trust = { unsigned: ["serf"], keys: { a: "a", b: "b", plain: "plain" } };
+  const scope = { name, peers, wallAt: () => 0 } as unknown as ZoneScope;
+  return new DataProofs(new Keys({ signer: signerOf(name, start), mode, label: "", trust }, scope));
+}
 const proof = proofsOf("a", 7).prove(statement);
 const earlier = proofsOf("a", 6).prove(statement);
 const foreign = proofsOf("b", 7).prove(statement);
@@ -61,7 +64,7 @@ describe("data of a member", () => {
     const proofs = proofsOf("c", 1);
     for (let i = 0; i < 4005; i++) proofs.judge("a", foreign, () => statement);
     proofs.judge("a", undefined, () => statement);
-    expect(proofs.drops()).toEqual({ "data-invalid": 4000, "data-surplus": 5, "data-unsigned": 1 });
+    expect(proofs.dropped).toEqual({ "data-invalid": 4000, "data-surplus": 5, "data-unsigned": 1 });
   });
 
   it("is still checked for other members while one sends more than its share", () => {

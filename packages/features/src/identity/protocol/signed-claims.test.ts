@@ -1,14 +1,15 @@
 /** What a node says about the keys that it knows, and the limits of its answers. Whole pools are in `tests/identity/signed-claims.slow.test.ts`. */
-import { type Endpoint, type Member, type MemberView, Rng } from "@hearsay/core";
+import { type Alive, type Dead, type Endpoint, type Member, type MemberView, Rng } from "@hearsay/core";
+import type { ZoneScope } from "@hearsay/mesh/model/extension";
 import { encodeTags } from "@hearsay/serf";
 import { beforeEach, expect, test } from "vitest";
+import { Identity } from "./extension.ts";
 import { decodeClaimMessage, encodeClaimMessage } from "./messages.ts";
 import { type Claim, encodeClaim, type SignedClaim, signedBytes } from "./signed-claim.ts";
-import { SignedClaims } from "./signed-claims.ts";
+import type { SignedClaims } from "./signed-claims.ts";
 import type { Signer } from "./signer.ts";
-import { issueTicket } from "./ticket.ts";
 import type { TrustSettings } from "./trust.ts";
-import type { ClaimContext, IdentitySettings } from "./types.ts";
+import type { IdentityEvent, IdentitySettings } from "./types.ts";
 
 const keyOf = (name: string) => name.padEnd(43, "_");
 /** Its signatures depend on the key and the bytes, and can be forged. */
@@ -39,56 +40,68 @@ let members: Map<string, MemberView>;
 let local: MemberView;
 let isHealthy: boolean;
 let sent: string[];
+let initial: string[];
 
-function claimsOf(settings: Partial<IdentitySettings> = {}, changes: Partial<ClaimContext> = {}): SignedClaims {
-  const context: ClaimContext = {
+interface Observer {
+  apply?(claim: Alive | Dead): void;
+  onUnproven?(name: string, reason: string): void;
+  retire?(name: string): void;
+}
+
+function claimsOf(settings: Partial<IdentitySettings> = {}, observer: Observer = {}): Identity {
+  const { apply = () => {}, onUnproven, retire = () => {} } = observer;
+  const member = (name: string) => members.get(name);
+  const scope = {
     name: "me",
-    rng: new Rng(1),
-    maxBytes: 1300,
+    now: 0,
+    rootRng: new Rng(1),
+    fittingBytes: 1300,
     zone: { version: 0, outside: 0, has: () => true },
-    living: () => [...members.keys()],
-    local: () => local,
-    wallNow: () => 1000,
-    isHealthy: () => isHealthy,
-    member: (name) => members.get(name),
-    send: (_to, message) => void sent.push(decodeClaimMessage(message)!.type),
-    apply() {},
-    suspect() {},
-    onProven() {},
-    onUnproven() {},
-    onRevoked() {},
-    ...changes,
+    peers: { living: () => [...members.keys()] },
+    isRunning: true,
+    get isHealthy() {
+      return isHealthy;
+    },
+    wallAt: () => 1000,
+    serf: {
+      swim: { local: () => local, member, members: () => [...members.values()] },
+      member,
+      members: () => initial.map((name) => ({ name, tags: { hk: keyOf(name) } })),
+      applyProven: apply,
+      reportObserved() {},
+    },
+    send: (_to: Endpoint, message: Uint8Array) => sent.push(decodeClaimMessage(message)!.type),
+    emit: (event: IdentityEvent) => event.type === "claim-unproven" && onUnproven?.(event.name, event.reason),
+    find: () => ({ replica: { retire } }),
   };
-  return new SignedClaims({ signer: signerOf("me"), mode: "enforce", label: "", ...settings }, context);
+  const own = { signer: signerOf("me"), mode: "enforce", label: "" } as const;
+  return new Identity(scope as unknown as ZoneScope, { ...own, ...settings });
+}
+
+/** The node starts with a list of these members. */
+function adopt(claims: Identity, ...names: string[]): void {
+  initial = names;
+  claims.start(0, true);
 }
 
 beforeEach(() => {
   [members, local, isHealthy, sent] = [new Map(), viewOf("me"), true, []];
 });
 
-test("a node shows its own key, its ticket, and the keys of the others", () => {
-  const ticket = issueTicket(signerOf("authority"), "me", keyOf("me"), 2000);
-  const trust = { authority: keyOf("authority"), keys: { listed: keyOf("listed") }, revoked: [keyOf("stolen")] };
-  const claims = claimsOf({ ticket, trust });
-  claims.adopt("a", { hk: keyOf("a") });
-  expect(claims.view()).toEqual({
-    publicKey: keyOf("me"),
-    start: 5,
-    mode: "enforce",
-    authority: keyOf("authority"),
-    ticketUntil: 2000,
-    revoked: [keyOf("stolen")],
-    known: [
-      { name: "listed", key: keyOf("listed"), until: 0, isListed: true },
-      { name: "a", key: keyOf("a"), until: 0, isListed: false },
-    ],
-  });
-  expect(claimsOf({ mode: "observe" }).view()).toMatchObject({ ticketUntil: 0, mode: "observe", authority: undefined });
+test("a node knows its own key, the listed keys, and the keys of its first members", () => {
+  const claims = claimsOf({ trust: { keys: { listed: keyOf("listed") }, revoked: [keyOf("stolen")] } });
+  adopt(claims, "a");
+  expect(claims.trust.revoked()).toEqual([keyOf("stolen")]);
+  expect(claims.trust.known()).toEqual([
+    { name: "listed", key: keyOf("listed"), until: 0, isListed: true },
+    { name: "me", key: keyOf("me"), until: 0, isListed: false },
+    { name: "a", key: keyOf("a"), until: 0, isListed: false },
+  ]);
 });
 
 test("a name is released if its key was learnt and its member is gone", () => {
   const claims = claimsOf({ trust: { keys: { listed: keyOf("listed") }, unsigned: ["serf"] } });
-  for (const name of ["a", "b", "c", "serf"]) claims.adopt(name, { hk: keyOf(name) });
+  adopt(claims, "a", "b", "c", "serf");
   members.set("a", viewOf("a")).set("b", viewOf("b", "suspect")).set("c", viewOf("c", "dead"));
   const names = ["listed", "unknown", "serf", "me", "a", "b", "c", "c"];
   expect(names.map((name) => claims.releaseName(name))).toEqual([
@@ -106,7 +119,7 @@ test("a name is released if its key was learnt and its member is gone", () => {
 test("a statement counts if the member's key has signed it for this pool", () => {
   const statement = Uint8Array.of(1, 2);
   const claims = claimsOf();
-  claims.adopt("a", { hk: keyOf("a") });
+  adopt(claims, "a");
   const signature = claimsOf({ signer: signerOf("a") }).signStatement(statement);
   const foreign = claimsOf({ signer: signerOf("a"), label: "other" }).signStatement(statement);
   const isSigned = (name: string, by: Uint8Array, what = statement) => claims.hasSigned(name, what, by);
@@ -143,7 +156,7 @@ test("questions about this node are answered while it is healthy, up to a limit"
   isHealthy = true;
   for (let i = 0; i < 2100; i++) ask("me");
   expect([new Set(sent), sent.length, claims.drops().surplus]).toEqual([new Set(["answer"]), 2000, 100]);
-  claims.setTime(1000, undefined);
+  claims.onInput(1000, undefined);
   ask("me");
   expect(sent).toHaveLength(2001);
   expect(claims.handleMessage(Uint8Array.of(0xed, 99), endpoint, "x")).toBe(false);
@@ -174,8 +187,8 @@ test("after a member has proven one claim, the next one needs a proof, too", () 
   // Gossip has half a second to bring the proof of a living member.
   claims.handleTimeout(250);
   expect(claims.nextDeadline()).toBe(500);
-  claims.forget("a");
-  expect([claims.hasProven({ name: "a", incarnation: 3 }), claims.keyOf("a")]).toEqual([false, undefined]);
+  claims.onReap("a");
+  expect([claims.hasProven({ name: "a", incarnation: 3 }), claims.trust.keyOf("a")]).toEqual([false, undefined]);
 });
 
 /** The member "a" answers a question with its state at this incarnation. */
@@ -246,7 +259,7 @@ test("a new claim of a living member counts if it has signed it, and is passed o
     { apply: ({ node, incarnation }) => void applied.push(`${node} ${incarnation}`) },
   );
   for (const name of ["a", "serf"]) members.set(name, viewOf(name));
-  claims.adopt("a", { hk: keyOf("a") });
+  adopt(claims, "a");
   gossip(claims, "a", 4, "b");
   for (const name of ["me", "serf"]) gossip(claims, name, 4);
   expect([applied, claims.drops().invalid, claims.nextDeadline()]).toEqual([[], 1, Number.POSITIVE_INFINITY]);
@@ -258,7 +271,7 @@ test("a new claim of a living member counts if it has signed it, and is passed o
 test.each(["before", "after"])("a member that returns is asked for a proof if its signed leave arrives %s", (when) => {
   const claims = claimsOf({ mode: "observe" });
   members.set("a", viewOf("a"));
-  claims.adopt("a", { hk: keyOf("a") });
+  adopt(claims, "a");
   if (when === "after") hear(claims, 4);
   gossip(claims, "a", 3, "a", "left");
   if (when === "before") hear(claims, 4);
@@ -268,7 +281,7 @@ test.each(["before", "after"])("a member that returns is asked for a proof if it
 
 test("an answer that a newer claim has overtaken changes nothing", () => {
   const log: string[] = [];
-  const apply: ClaimContext["apply"] = ({ incarnation }) => {
+  const apply: Observer["apply"] = ({ incarnation }) => {
     log.push(`applies ${incarnation}`);
     members.set("a", viewOf("a", "alive", incarnation));
   };
@@ -286,7 +299,7 @@ test("an answer that a newer claim has overtaken changes nothing", () => {
 test("a node asks a member that it meets for revocations, and again a second later", () => {
   members.set("a", viewOf("a"));
   const claims = claimsOf({ trust: { authority: keyOf("authority") } });
-  claims.onPeer("a");
+  claims.revocations.onPeer("a", 0);
   expect(sent).toEqual(["revocation-request"]);
   claims.handleTimeout(claims.nextDeadline());
   expect(sent).toEqual(["revocation-request", "revocation-request"]);
@@ -294,7 +307,7 @@ test("a node asks a member that it meets for revocations, and again a second lat
 
 test("at most 2000 signatures are checked in a second", () => {
   const claims = claimsOf();
-  claims.adopt("a", { hk: keyOf("a") });
+  adopt(claims, "a");
   const statement = Uint8Array.of(1);
   const signature = claimsOf({ signer: signerOf("a") }).signStatement(statement);
   const checked = Array.from({ length: 2100 }, () => claims.hasSigned("a", statement, signature));
@@ -314,10 +327,15 @@ test.each<[string, Partial<TrustSettings>, Partial<TrustSettings>, string[]]>([
 ])("new lists report the true cause for a member that %s", (_what, before, change, causes) => {
   const reported: string[] = [];
   const trust = { keys: {}, authority: undefined, firstUse: true, revoked: [], unsigned: [], ...before };
-  const claims = claimsOf({ trust }, { onUnproven: (_name, reason) => void reported.push(reason) });
+  const retired: string[] = [];
+  const claims = claimsOf(
+    { trust },
+    { onUnproven: (_name, reason) => void reported.push(reason), retire: (name) => void retired.push(name) },
+  );
   members.set("a", viewOf("a"));
-  claims.adopt("a", { hk: keyOf("a") });
-  expect(claims.setTrust({ ...trust, ...change }, [viewOf("a")])).toEqual(["a"]);
+  adopt(claims, "a");
+  claims.setTrust({ ...trust, ...change });
+  expect(retired).toEqual(["a"]);
   claims.handleTimeout(0);
   expect([reported, sent]).toEqual([causes, causes.length === 0 ? ["challenge"] : []]);
 });

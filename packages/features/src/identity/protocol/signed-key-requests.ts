@@ -7,21 +7,17 @@ import { capabilitiesOf } from "@hearsay/mesh/peers/capabilities";
 import { decodeTags, type KeyGuard, type KeyVerdict } from "@hearsay/serf";
 import { encodeUtf8 } from "@hearsay/wire";
 import type { SignedClaims } from "./signed-claims.ts";
-import type { IdentitySettings } from "./types.ts";
 
-/** Distinguishes these signatures from those of other statements. */
+/** Distinguishes these signatures from the signatures of other statements. */
 const prefix = encodeUtf8("key request");
 
 export class SignedKeyRequests implements KeyGuard {
   readonly #claims: SignedClaims;
   readonly #isEnforced: boolean;
-  readonly #living: (name: string) => MemberView | undefined;
 
-  /** @param living the member if it is alive or suspect. In the mode `enforce` it has proven its address and tags, if it has a key */
-  constructor(claims: SignedClaims, mode: IdentitySettings["mode"], living: (name: string) => MemberView | undefined) {
+  constructor(claims: SignedClaims) {
     this.#claims = claims;
-    this.#isEnforced = mode === "enforce";
-    this.#living = living;
+    this.#isEnforced = claims.settings.mode === "enforce";
   }
 
   sign(request: Uint8Array): Uint8Array {
@@ -30,7 +26,8 @@ export class SignedKeyRequests implements KeyGuard {
 
   judge(sender: string, request: Uint8Array, signature: Uint8Array | undefined): KeyVerdict {
     if (!this.#isEnforced) return "unchecked";
-    const member = this.#living(sender);
+    // In the mode `enforce`, a living member with a key has proven its address and tags.
+    const member = this.#claims.living(sender);
     if (member === undefined) return "refused";
     if (this.isExempt(member)) return member;
     const isSigned = signature && this.#claims.hasSigned(sender, Uint8Array.of(...prefix, ...request), signature);
@@ -39,6 +36,6 @@ export class SignedKeyRequests implements KeyGuard {
 
   /** Whether requests in this member's name need no signature, although the mode is `enforce`. */
   isExempt({ name, meta }: MemberView): boolean {
-    return this.#isEnforced && (this.#claims.isUnsigned(name) || capabilitiesOf(decodeTags(meta)) === "");
+    return this.#isEnforced && (this.#claims.trust.isUnsigned(name) || capabilitiesOf(decodeTags(meta)) === "");
   }
 }

@@ -3,7 +3,7 @@
 export interface Signer {
   /** Public key of this node: 32 bytes as base64url, 43 characters. */
   readonly publicKey: string;
-  /** Number of this start of the node. It is higher than those of all earlier starts with the same key: 1 … 2^48 - 1. */
+  /** Number of this start of the node. It is higher than the numbers of all earlier starts with the same key: 1 … 2^48 - 1. */
   readonly start: number;
   /** Signature of the bytes: 64 bytes. */
   sign(bytes: Uint8Array): Uint8Array;

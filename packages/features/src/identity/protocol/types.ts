@@ -1,8 +1,7 @@
-/** Settings, views and events of signed claims, and what they need from their node. */
-import type { Alive, Dead, Endpoint, Lateness, MemberView, Rng, Zone } from "@hearsay/core";
+/** Settings and events of signed claims. */
 import type { RefusalReason } from "@hearsay/mesh/model/types";
 import type { Signer } from "./signer.ts";
-import type { KnownKey, TrustSettings } from "./trust.ts";
+import type { TrustSettings } from "./trust.ts";
 
 export interface IdentitySettings {
   readonly signer: Signer;
@@ -21,62 +20,11 @@ export interface IdentitySettings {
 /** Why a claim has no proof: the member is refused, did not answer (`no-answer`), or says that the claim is not its own (`denied`). */
 export type UnprovenReason = RefusalReason | "no-answer" | "denied";
 
-/** The keys that a node knows: plain data. */
-export interface IdentityView {
-  /** This node's own key. */
-  readonly publicKey: string;
-  /** See `Signer.start`. */
-  readonly start: number;
-  readonly mode: IdentitySettings["mode"];
-  /** Public key of the authority. */
-  readonly authority: string | undefined;
-  /** End of the validity of this node's ticket: ms since 1970; 0 without a ticket. */
-  readonly ticketUntil: number;
-  readonly revoked: readonly string[];
-  /** The keys of the other members. */
-  readonly known: readonly KnownKey[];
-}
-
 /**
  * The result of releasing a name: this node has not learnt a key for it (`unknown`), its key is configured (`listed`), or the
  * member is alive (`alive`).
  */
 export type ReleaseOutcome = "released" | "unknown" | "listed" | "alive";
-
-/** The functions of the node that signed claims need. */
-export interface ClaimContext {
-  readonly name: string;
-  readonly rng: Rng;
-  readonly lateness?: Lateness;
-  readonly zone: Zone;
-  /** Names of the living members with a capability; default: those that sign their claims. */
-  living(capability?: string): readonly string[];
-  /** Largest message without its envelope: bytes. */
-  readonly maxBytes: number;
-  /** This node as a member. */
-  local(): MemberView;
-  /** ms since 1970. */
-  wallNow(): number;
-  /** An unhealthy node does not say that it is alive. */
-  isHealthy(): boolean;
-  member(name: string): MemberView | undefined;
-  /** Whether Serf lists a member that the failure detector has forgotten. */
-  isListed?(name: string): boolean;
-  /** Sends a message to a member, or to an address that a claim names. */
-  send(to: Endpoint, message: Uint8Array): void;
-  /** Changes the member list; see `Swim.applyProven`. */
-  apply(claim: Alive | Dead): void;
-  /** Suspects a member, as after a failed probe of this node. */
-  suspect(member: MemberView): void;
-  onProven(name: string): void;
-  onUnproven(name: string, reason: UnprovenReason): void;
-  /**
-   * The authority has revoked a key.
-   * @param names the names that belonged to it
-   * @param excluded the members that this node has declared left for that reason
-   */
-  onRevoked(key: string, names: readonly string[], excluded: readonly MemberView[]): void;
-}
 
 export type IdentityEvent =
   /** A member has proven its present state to this node. */

@@ -40,7 +40,7 @@ function machineOf(level: string): ExtendedSerf {
   /** Stands for the extensions of levels, identity and state. */
   const extension = {
     setCanBridge: (canBridge: boolean) => note(`can bridge: ${canBridge}`),
-    claims: { revocations: () => [revocation] },
+    revocations: { all: () => [revocation] },
     revoke: () => note("revokes a key"),
     replica: { getOf: () => undefined, set: (key: string) => note(`sets ${key}`) },
   };
