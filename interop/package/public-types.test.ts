@@ -23,6 +23,8 @@ const intended: readonly RegExp[] = [
   /\.entries has lost a signature$/,
   / was StateValue( \| undefined)? and is StateValue/,
   /^cache: .*\.(get|fetch)\(\) was [TV] and is Received/,
+  // `createCache` and `Cache` have these types.
+  /^cache: (createTypedCache|TypedCache) is missing$/,
   // The adapter needs fewer methods of its node.
   /^socket\.io: createAdapter\(node\)\.member is missing$/,
 ];

@@ -12,7 +12,7 @@ import {
   type TypedNode,
 } from "hearsay";
 import { run, schedule } from "hearsay/app";
-import { createCache, createTypedCache, keyvStore } from "hearsay/cache";
+import { createCache, keyvStore } from "hearsay/cache";
 import { createDashboard } from "hearsay/dashboard";
 import { expressStore, fastifyStore, nestStorage } from "hearsay/rate-limit";
 import { createAdapter } from "hearsay/socket.io";
@@ -159,7 +159,6 @@ typeOf(await cached.fetch("1", async () => order)).is<ReceivedOrder>(true);
 typeOf(await cached.fetch("1", (): Order | undefined => undefined)).is<ReceivedOrder | undefined>(true);
 cached.set("2", await cached.fetch("1", () => order));
 keyvStore(cached);
-typeOf(createTypedCache<Order>(node, { name: "orders", maxBytes: 1 })).is<typeof cached>(true);
 typeOf(await createCache(node, { name: "a", maxBytes: 1 }).fetch("1", () => new Set([new URL("")]))).is<Set<string>>(
   true,
 );

@@ -65,6 +65,3 @@ export interface Cache<V = unknown> {
     options?: CacheFetchOptions,
   ): Promise<Received<T>>;
 }
-
-/** @deprecated Use `Cache`. */
-export type TypedCache<V> = Cache<V>;

@@ -66,6 +66,3 @@ export function createCache<V = unknown>(node: RingApi, options: CacheOptions): 
   host.caches = (host.caches ?? new Map()).set(name, cache);
   return cache as Cache as Cache<V>;
 }
-
-/** @deprecated Use `createCache`, which has the same types. */
-export const createTypedCache = createCache;
