@@ -4,7 +4,7 @@ import type { KeyHandOver } from "../../../packages/features/src/ring/node/hand-
 import { NodeRing } from "../../../packages/features/src/ring/node/node-ring.ts";
 import { tableSizes } from "../../table-sizes.ts";
 
-export type HandOverStates = KeyHandOver["states"];
+export type HandOverStates = KeyHandOver["machine"]["states"];
 
 /** Returns a function that reads the present states of a node's hand-overs. */
 export function handOversOf(node: HearsayNode): () => HandOverStates[] {
@@ -15,5 +15,5 @@ export function handOversOf(node: HearsayNode): () => HandOverStates[] {
     return value !== host.handOvers;
   });
   if (!open) throw new Error("the hand-overs of the node were not found");
-  return () => Array.from(open!.values(), ({ states }) => states);
+  return () => Array.from(open!.values(), ({ machine }) => machine.states);
 }

@@ -40,7 +40,7 @@ export interface KeyvStore {
   clear(): Promise<void>;
 }
 
-/** Keyv's 0 is no expiry. Any value that is no number stays as it is, so that the cache refuses it. */
+/** Keyv's 0 is no expiry. Any value that is not a number stays as it is, so that the cache refuses it. */
 function ttlOf(given: unknown): unknown {
   const isNumeral = typeof given === "string" && given.trim() !== "" && !Number.isNaN(Number(given));
   const ttl = isNumeral ? Number(given) : given;

@@ -4,13 +4,13 @@
  */
 
 import type { Member } from "@hearsay/node/api/api";
-import { MemberIndex } from "@hearsay/node/members/member-index";
+import type { MemberIndex } from "@hearsay/node/members/member-index";
 import type { RingHost } from "../../ring/node/node-ring.ts";
 import { RETURN_MS } from "../../ring/protocol/limits.ts";
-import { type Listing, listingOf, type Owners } from "./owners.ts";
+import { type Listing, listedPeers, type Owners } from "./owners.ts";
 import { COUNTED_MS } from "./quorum.ts";
 
-/** An owner confirms writes again after this absence. The margin allows for its verdicts to precede those of this node. */
+/** An owner confirms writes again after this absence. The margin allows for its verdicts to precede this node's verdicts. */
 const LONG_MS = COUNTED_MS - 30_000;
 
 /** The failure of an owner, without proof of its end. */
@@ -36,8 +36,7 @@ export class LostWrites {
   constructor(host: RingHost, owners: Owners, onOutdated: () => void) {
     this.#host = host;
     this.#onOutdated = onOutdated;
-    const ofPeer = (member: Member) => (member.name === host.name ? undefined : listingOf(member, owners.ring.id));
-    this.#listed = new MemberIndex<Member, Listing>(host.node, ofPeer, ["alive", "leaving", "failed"]);
+    this.#listed = listedPeers(host, owners.ring.id);
     owners.ring.on("change", () => this.follow());
   }
 

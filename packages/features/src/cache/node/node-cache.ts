@@ -1,7 +1,7 @@
 /** The public calls of a cache: checks their arguments, and encodes values. */
 
 import type { HealthReason } from "@hearsay/node/api/api";
-import { abortable, NodeError, optionError } from "@hearsay/node/api/errors";
+import { abortable, badOption, optionError } from "@hearsay/node/api/errors";
 import type { Received } from "@hearsay/node/api/json-types";
 import { checkOwnedKey } from "@hearsay/node/options/call-checks";
 import { callOptions, refuseFilter } from "@hearsay/node/options/call-options";
@@ -30,11 +30,7 @@ const SET_USAGE = "use cache.set(key, value, { ttl }), with ttl in milliseconds"
 
 function checkKey(key: string): string {
   if (checkOwnedKey(key).length <= MAX_KEY_LENGTH) return key;
-  throw new NodeError(
-    "BAD_OPTION",
-    `key must be at most ${MAX_KEY_LENGTH} characters long, received ${key.length} characters`,
-    { option: "key" },
-  );
+  throw badOption("key", `must be at most ${MAX_KEY_LENGTH} characters long, received ${key.length} characters`);
 }
 
 function checkTtl(ttl: unknown = FOREVER, option = "ttl"): number {
@@ -83,7 +79,7 @@ export class NodeCache implements Cache {
   }
 
   reasons(): HealthReason[] {
-    return this.#shard?.handOver.isOwning ? (this.#shard.majority?.reasons() ?? []) : [];
+    return this.#shard?.handOver.machine.isOwning ? (this.#shard.majority?.reasons() ?? []) : [];
   }
 
   /** The cache's row in the dashboard. */
@@ -134,9 +130,7 @@ export class NodeCache implements Cache {
     const given = callOptions("cache.fetch", options, ["ttl", "ttlMs", "signal"], usage);
     const { signal } = given;
     if (typeof load !== "function")
-      throw new NodeError("BAD_OPTION", `load must be a function, received type ${typeof load}; ${usage}`, {
-        option: "load",
-      });
+      throw badOption("load", `must be a function, received type ${typeof load}; ${usage}`);
     const call = { key: checkKey(key), load, ttl: ttlOf(given), signal, count: this.#count };
     return valueIn(await abortable(this.#loads.fetch(call), signal, "fetch")) as Received<T>;
   }

@@ -1,6 +1,6 @@
 /** The headers of a request: a few short texts by name, such as `traceparent`. They travel as JSON. */
 
-import { NodeError } from "@hearsay/node/api/errors";
+import { badOption } from "@hearsay/node/api/errors";
 import { maxHeaderBytes } from "../protocol/messages.ts";
 
 export type Headers = Readonly<Record<string, string>>;
@@ -17,13 +17,10 @@ const isHeaders = (value: unknown): value is Headers =>
  */
 export function encodeHeaders(headers: unknown): string {
   if (headers === undefined) return "";
-  if (!isHeaders(headers))
-    throw new NodeError("BAD_OPTION", "headers must be an object with string values", { option: "headers" });
+  if (!isHeaders(headers)) throw badOption("headers", "must be an object with string values");
   const text = JSON.stringify(headers);
   if (Buffer.byteLength(text) > maxHeaderBytes)
-    throw new NodeError("BAD_OPTION", `headers must be at most ${maxHeaderBytes} bytes when encoded as JSON`, {
-      option: "headers",
-    });
+    throw badOption("headers", `must be at most ${maxHeaderBytes} bytes when encoded as JSON`);
   return text === "{}" ? "" : text;
 }
 

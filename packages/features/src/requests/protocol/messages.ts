@@ -8,7 +8,7 @@
  *     closed    nothing. The sender leaves, and runs no request after the one with this id; 0 if it has accepted none
  */
 import { requestMessageType } from "@hearsay/core";
-import { encodeUtf8, readUtf8 } from "@hearsay/wire";
+import { encodeUtf8, FixedReader, FixedWriter, readUtf8 } from "@hearsay/wire";
 
 export const maxHeaderBytes = 1024;
 
@@ -38,58 +38,33 @@ export function isLater(id: number, other: number): boolean {
   return id > other || other - id > 2 ** 32;
 }
 
+function begin(kind: Kind, id: number, bytes: number): FixedWriter {
+  return new FixedWriter(bytes).u8(requestMessageType).u8(kinds.indexOf(kind)).u48(id);
+}
+
 /** The bytes of a frame before its value. */
-export function headOf(kind: Kind, id: number, length = ID_END): Uint8Array {
-  const head = new Uint8Array(length);
-  head[0] = requestMessageType;
-  head[1] = kinds.indexOf(kind);
-  writeUint(head, 2, ID_END, id);
-  return head;
+export function headOf(kind: Kind, id: number): Uint8Array {
+  return begin(kind, id, ID_END).finish();
 }
 
 export function requestHead(id: number, name: string, timeoutMs: number, headers = ""): Uint8Array {
   const nameBytes = encodeUtf8(name);
-  const headerBytes = headers ? encodeUtf8(headers) : undefined;
-  const nameEnd = NAME_AT + nameBytes.length;
-  const head = headerBytes ? headOf("headed", id, nameEnd + 2 + headerBytes.length) : headOf("request", id, nameEnd);
-  writeUint(head, ID_END, NAME_AT - 1, timeoutMs);
-  head[NAME_AT - 1] = nameBytes.length;
-  head.set(nameBytes, NAME_AT);
-  if (headerBytes) {
-    writeUint(head, nameEnd, nameEnd + 2, headerBytes.length);
-    head.set(headerBytes, nameEnd + 2);
-  }
-  return head;
+  const writer = begin(headers ? "headed" : "request", id, NAME_AT + nameBytes.length);
+  writer.u32(timeoutMs).block("u8", nameBytes);
+  if (headers) writer.block("u16", encodeUtf8(headers));
+  return writer.finish();
 }
 
 /** Undefined: the frame is malformed. */
 export function readMessage(body: Uint8Array): Message | undefined {
-  const kind = kinds[body[1]!];
-  if (kind === undefined || body.length < ID_END) return undefined;
-  const id = readUint(body, 2, ID_END);
-  if (kind === "request" || kind === "headed") return readRequest(body, id, kind === "headed");
-  return { kind, id, name: "", headers: "", timeoutMs: 0, value: body.subarray(ID_END) };
-}
-
-function readRequest(body: Uint8Array, id: number, hasHeaders: boolean): Message | undefined {
-  const nameEnd = NAME_AT + (body[NAME_AT - 1] ?? 0);
-  const headersAt = hasHeaders ? nameEnd + 2 : nameEnd;
-  if (body.length < headersAt) return undefined;
-  const end = headersAt + readUint(body, nameEnd, headersAt);
-  if (body.length < end || end - headersAt > maxHeaderBytes) return undefined;
-  const name = readUtf8(body, NAME_AT, nameEnd);
-  const headers = hasHeaders ? readUtf8(body, headersAt, end) : "";
-  if (name === undefined || headers === undefined) return undefined;
-  const timeoutMs = readUint(body, ID_END, NAME_AT - 1);
-  return { kind: "request", id, name, headers, timeoutMs, value: body.subarray(end) };
-}
-
-function writeUint(bytes: Uint8Array, start: number, end: number, value: number): void {
-  for (let at = end - 1, rest = value; at >= start; at--, rest = Math.floor(rest / 256)) bytes[at] = rest;
-}
-
-function readUint(bytes: Uint8Array, start: number, end: number): number {
-  let value = 0;
-  for (let at = start; at < end; at++) value = value * 256 + bytes[at]!;
-  return value;
+  const reader = new FixedReader(body, 1);
+  const kind = kinds[reader.u8()];
+  const id = reader.u48();
+  const isRequest = kind === "request" || kind === "headed";
+  const timeoutMs = isRequest ? reader.u32() : 0;
+  const name = isRequest ? reader.text() : "";
+  const block = kind === "headed" ? reader.block("u16", maxHeaderBytes) : undefined;
+  const headers = block ? readUtf8(block, 0, block.length) : "";
+  if (!reader.ok || kind === undefined || headers === undefined) return undefined;
+  return { kind: isRequest ? "request" : kind, id, name, headers, timeoutMs, value: reader.rest() };
 }

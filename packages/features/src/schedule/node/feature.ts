@@ -1,5 +1,6 @@
 /** Scheduled jobs in a node. Every member keeps the status of the pool's jobs, also if its program has registered none. */
 
+import { setNewest } from "@hearsay/core";
 import type { HealthReason, Member } from "@hearsay/node/api/api";
 import { NodeError } from "@hearsay/node/api/errors";
 import { keyOfCopies } from "@hearsay/node/api/version";
@@ -45,9 +46,7 @@ export class JobTable {
     const stored = this.#host.port(stateFeature)?.getShared(statusPrefix + name);
     const copies = [this.#statuses.get(name), stored && decodeValue(stored.value), news];
     const status = copies.map((copy) => statusIn(copy, now)).reduce(merge);
-    this.#statuses.delete(name);
-    this.#statuses.set(name, status);
-    if (this.#statuses.size > MAX_KEPT) this.#statuses.delete(this.#statuses.keys().next().value!);
+    setNewest(this.#statuses, name, status, MAX_KEPT);
     return status;
   }
 

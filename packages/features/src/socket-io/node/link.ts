@@ -90,7 +90,7 @@ export class Link {
   readonly #host: LinkHost;
   readonly #listener: LinkListener;
   #stream = new Stream();
-  /** The own clock minus the other server's clock, plus the shortest transit time: ms. */
+  /** This server's clock minus the other server's clock, plus the shortest transit time: ms. */
   #offsetMs = Number.POSITIVE_INFINITY;
   #sampledAt = 0;
   #peerTime = 0;

@@ -151,7 +151,7 @@ const shapes: Record<Control["is"], Record<string, string>> = {
 
 /**
  * Encodes a value as a string with one character for each byte. Such strings are kept for minutes, and a small `Buffer` would keep
- * the whole pool that it is a part of. The rules are those of Socket.IO's own parser, so clients of all servers get the same value.
+ * the whole pool that it is a part of. The rules come from Socket.IO's own parser, so clients of all servers get the same value.
  * @throws NodeError BAD_VALUE, VALUE_TOO_LARGE
  */
 export function encode(value: unknown, maxBytes = MAX_VALUE_BYTES): string {

@@ -4,27 +4,19 @@ export class OpenRequests {
   readonly #clock: { now(): number };
   /** By id. */
   readonly #ends = new Map<number, (reply?: unknown) => void>();
-  #askedAt: number | undefined;
-  #heardAt = Number.NEGATIVE_INFINITY;
+  /** The time of the first request after the peer's last frame. */
+  askedAt: number | undefined;
+  /** When a frame of the peer last arrived while a request was open, or a part of a frame at any time. */
+  heardAt = Number.NEGATIVE_INFINITY;
 
   constructor(clock: { now(): number }) {
     this.#clock = clock;
   }
 
-  /** The time of the first request after the peer's last frame. */
-  get askedAt(): number | undefined {
-    return this.#askedAt;
-  }
-
-  /** When a frame of the peer last arrived while a request was open, or a part of a frame at any time. */
-  get heardAt(): number {
-    return this.#heardAt;
-  }
-
   /** @param end gets the reply, or undefined at the loss of the link. It must call `delete` */
   add(id: number, end: (reply?: unknown) => void): void {
     this.#ends.set(id, end);
-    this.#askedAt ??= this.#clock.now();
+    this.askedAt ??= this.#clock.now();
   }
 
   delete(id: number): void {
@@ -36,13 +28,13 @@ export class OpenRequests {
   }
 
   onFrame(): void {
-    this.#askedAt = undefined;
-    if (this.#ends.size > 0) this.#heardAt = this.#clock.now();
+    this.askedAt = undefined;
+    if (this.#ends.size > 0) this.heardAt = this.#clock.now();
   }
 
   /** A part of a frame has arrived. */
   onReceiving(): void {
-    this.#heardAt = this.#clock.now();
+    this.heardAt = this.#clock.now();
   }
 
   onLinkDown(): void {
