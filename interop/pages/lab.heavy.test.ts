@@ -63,7 +63,8 @@ describe.skipIf(!hasChromium)("the lab", () => {
       await next();
       await expect.poll(() => headline(visit)).toContain("The network is cut. Each side");
       await next();
-      await expect.poll(() => headline(visit)).toContain("The pool is whole again");
+      await expect.poll(() => headline(visit)).toContain("The living members are one pool again");
+      expect(await visit.page.locator(".said .prose").textContent()).toMatch(/Member \d+ is down/);
     });
   });
 
@@ -183,6 +184,60 @@ describe.skipIf(!hasChromium)("the lab", () => {
     }
   });
 
+  test("on a phone, the timeline and the member's list share the screen, and the controls of time stay usable", async () => {
+    await using visit = await Visit.open(url, { viewport: phone, reducedMotion: "reduce" });
+    const { page } = visit;
+    const timeline = page.getByRole("slider", { name: "Time since the start" });
+    const now = () => timeline.inputValue().then(Number);
+    await page.getByRole("slider", { name: "Selected member" }).press("Home");
+    await page.locator(".list-rows").evaluate((list) => list.scrollIntoView({ block: "end" }));
+    await expectOnScreen(visit, ".ring, .transport, .member-list");
+    const ring = (await page.locator(".stage").boundingBox())!;
+    expect((await page.locator(".transport").boundingBox())!.y).toBeGreaterThan(ring.y + ring.height - 1);
+
+    await expect.poll(now).toBeGreaterThan(1000);
+    const step = () => page.getByRole("button", { name: "Step" }).boundingBox();
+    const whileRunning = await step();
+    // The click of a locator would scroll the page first.
+    await page.getByRole("button", { name: "Stop time" }).dispatchEvent("click");
+    await page.getByText("since the start, stopped").waitFor();
+    expect(await step()).toEqual(whileRunning);
+    await timeline.press("Home");
+    await page.getByText(/^0 ms since the start/).waitFor();
+    await timeline.press("ArrowRight");
+    await expect.poll(now).toBeGreaterThanOrEqual(10);
+  });
+
+  test("the page says so if the simulator cannot be loaded", async () => {
+    await using visit = await Visit.open(url, { reducedMotion: "reduce" });
+    await expect.poll(() => headline(visit)).toContain("100 members");
+    // Complete nodes need a further file.
+    await visit.page.context().route("**/*.js", (route) => route.abort());
+    await press(visit, "Crash a process");
+    await expect.poll(() => headline(visit)).toBe("The simulator has failed.");
+  });
+
+  fullTest("the ring and a member's list agree on a forgotten member, and a new pool repeats its restart", async () => {
+    await visiting({ reducedMotion: "reduce" }, async (visit) => {
+      const { page } = visit;
+      const ring = page.getByRole("slider", { name: "Selected member" });
+      await page.getByRole("slider", { name: "Members" }).fill("1");
+      await setSpeed(visit, "30 times faster");
+      await ring.press("End");
+      await press(visit, "Lose machine 9");
+      await ring.press("Home");
+      await expect.poll(() => headline(visit)).toBe("9 members have forgotten member 9.");
+      expect(await page.locator(".ring-count").textContent()).toBe("9have forgotten member 9");
+      expect(await page.locator(".list-rows tbody tr").count()).toBe(9);
+      await ring.press("End");
+      await press(visit, "Restart 9");
+      await page.getByRole("rowheader", { name: "this run", exact: true }).waitFor();
+      await page.getByRole("slider", { name: "Fan-out" }).press("End");
+      await page.getByRole("rowheader", { name: "fan-out 6", exact: true }).waitFor();
+      expect(await headline(visit)).toMatch(/^Member 9 is cleared/);
+    });
+  });
+
   fullTest("the keyboard chooses a member and acts on it", async () => {
     await visiting({ colorScheme: "dark" }, async (visit) => {
       const ring = visit.page.getByRole("slider", { name: "Selected member" });
@@ -248,13 +303,11 @@ describe.skipIf(!hasChromium)("the lab", () => {
   fullTest("the command line repeats the session", async () => {
     await visiting({}, async (visit) => {
       await setSpeed(visit, "real time");
+      await visit.page.getByText("Repeat this on the command line").click();
       await press(visit, "Infect a member");
       await expect.poll(() => headline(visit)).toMatch(/^All 100/);
       const [, shown] = /after (\d+) ms/.exec(await headline(visit))!;
-      await visit.page.getByText("Repeat this on the command line").click();
       const text = visit.page.getByRole("textbox", { name: "Scenario" });
-      // It is brought up to date when it is opened.
-      await expect.poll(() => text.inputValue()).toMatch(/broadcast from .*\nadvance/);
       const scenario = await text.inputValue();
       const folder = mkdtempSync(join(tmpdir(), "hearsay-lab-"));
       try {

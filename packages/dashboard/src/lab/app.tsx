@@ -61,15 +61,15 @@ export function App(): JSX.Element {
   const run = lab.runs?.run;
   const previous = compares ? lab.runs?.previous : undefined;
   const chart = visit?.tour.chart ?? "curve";
-  const said = frame === undefined || lab.isStarting ? starting : narrate(settings, frame);
+  const said = lab.hasFailed ? failed : frame === undefined || lab.isStarting ? starting : narrate(settings, frame);
 
   return (
     <>
       <header class="top">
         <h1>Hearsay lab: how gossip spreads through a pool of machines</h1>
         <p class="prose">
-          Each dot is a machine that knows the others. There is no master. Infect a member,{" "}
-          <a href="#course">take the course</a>, or <a href="#manual">find the manual</a>.
+          Each dot is a machine that knows the others. {settings.mode !== "central" && "There is no master."} Infect a
+          member, <a href="#course">take the course</a>, or <a href="#manual">find the manual</a>.
         </p>
         {unknownTour !== undefined && !visit && (
           <p role="alert">The lab has no tour “{unknownTour}”. Choose a tour from the course.</p>
@@ -106,7 +106,7 @@ export function App(): JSX.Element {
           <Setup lab={{ settings, change }} />
           <div class="measured">
             {frame && chart === "comparison" && <Comparison frame={frame} />}
-            {frame && run && chart === "curve" && (
+            {frame && run && run.story.audience > 0 && chart === "curve" && (
               <section aria-label="Measured and expected">
                 <Curve run={run} previous={previous} now={frame.now} />
                 <CurveKey run={run} previous={previous} />
@@ -129,6 +129,7 @@ export function App(): JSX.Element {
 }
 
 const starting = { headline: "The simulator starts …", detail: "Large pools take some seconds." };
+const failed = { headline: "The simulator has failed.", detail: "Load the page again." };
 
 /** Shows a step of a tour. A step needs the pool or the curve of the steps before it. */
 function show(lab: Lab, tour: Tour, step: number, isNext: boolean): void {

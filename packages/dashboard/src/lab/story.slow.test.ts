@@ -96,6 +96,7 @@ test("the lab", async () => {
     ] as const)
       fire(canvas, `pointer${type}`, { clientX: x, clientY: y });
     await browser.wait(1000);
+    await until(() => browser.labelled("What happens").join().includes("10 of 10 members"));
     say("A cut through the ring");
     draw("The two sides");
     // The versions in a list after a partition depend on the seed.

@@ -26,9 +26,13 @@ const cases: readonly (readonly [LabAction, LabAction])[] = [
     { type: "cut", members: [1, 4, 7, 12] },
     { type: "cut", members: [1, 4] },
   ],
-  // The other side needs a member.
+  // Each side needs a member.
   [
     { type: "cut", members: [0, 1, 2, 3, 4, 5, 6] },
+    { type: "cut", members: [0, 1] },
+  ],
+  [
+    { type: "cut", members: [7, 8] },
     { type: "cut", members: [0, 1] },
   ],
   [

@@ -1,6 +1,7 @@
 /** What a visitor of the lab does to the pool, and the same as a command of a scenario. */
 import type { Action } from "@hearsay/sim/scenario/scenario";
 import { durationText, nodesText } from "@hearsay/sim/scenario/syntax";
+import { isEpidemic, type LabMode } from "./settings.ts";
 
 export type LabAction =
   /** Gives the member a rumour to spread. */
@@ -26,6 +27,12 @@ export type LabAction =
   | { readonly type: "write"; readonly member: number; readonly value: string }
   | { readonly type: "heal" };
 
+/** Whether the pools of a protocol can carry out this type of action. */
+export function hasAction(mode: LabMode, type: LabAction["type"]): boolean {
+  if (type === "infect" || type === "restart") return mode === "swim" || isEpidemic(mode);
+  return mode === "swim" || ["kill", "crash", "pause", "cut", "heal"].includes(type);
+}
+
 /** The same action in a pool of another size. */
 export function inPoolOf(size: number, action: LabAction): LabAction {
   if (action.type === "accuse") {
@@ -36,7 +43,8 @@ export function inPoolOf(size: number, action: LabAction): LabAction {
   if (action.type === "heal") return action;
   if (action.type === "cut-link") return { ...action, members: distinct(size, ...action.members) };
   const members = action.members.filter((member) => member < size);
-  return { ...action, members: members.length < size ? members : members.slice(0, size >> 1) };
+  const isPart = members.length > 0 && members.length < size;
+  return { ...action, members: isPart ? members : [...Array(size >> 1).keys()] };
 }
 
 function distinct(size: number, a: number, b: number): [number, number] {
@@ -92,16 +100,12 @@ export function scenarioLine(action: ScenarioAction): string {
     case "pause":
       return `stall ${action.member} ${durationText(action.ms)}`;
     case "slow":
-      return `block ${all(action.members)} ${durationText(action.ms)}`;
+      return `block ${nodesText(action.members, action.members.length)} ${durationText(action.ms)}`;
     case "cut":
-      return `partition ${all(action.members)}`;
+      return `partition ${nodesText(action.members, action.members.length)}`;
     case "cut-link":
       return `cut ${action.members[0]} <> ${action.members[1]}`;
     case "heal":
       return "heal";
   }
-}
-
-function all(members: readonly number[]): string {
-  return nodesText(members, members.length);
 }

@@ -1,28 +1,20 @@
 /** Members of an epidemic that are dead, suspended or cut off: they neither tell nor hear anything. */
 import { expect, test } from "vitest";
 import type { LabAction } from "./action.ts";
-import { EpidemicModel } from "./epidemic-model.ts";
 import { Content } from "./model.ts";
+import { Session } from "./session.ts";
 import { defaultSettings, type LabMode } from "./settings.ts";
+import { Stage } from "./story.ts";
 
 /** Members that have heard the rumour after each of these actions and five seconds, and who sent messages. */
 function heard(mode: LabMode, actions: readonly LabAction[]): { readonly heard: string[]; readonly sent: Set<number> } {
-  const known = new Set<number>();
   const sent = new Set<number>();
-  const model = new EpidemicModel(
-    { ...defaultSettings, mode, members: 8 },
-    {
-      onView: () => {
-        throw new Error("an epidemic has no views");
-      },
-      onRumour: (member) => known.add(member),
-      onMessage: (from) => sent.add(from),
-    },
-  );
+  const session = new Session({ ...defaultSettings, mode, members: 8 });
+  session.onMessage = (from) => sent.add(from);
   const after = actions.map((action) => {
-    model.act(action);
-    model.run(5000);
-    return [...known].sort().join("");
+    session.act(action);
+    session.run(5000);
+    return [...session.stages].flatMap((stage, member) => (stage === Stage.knows ? member : [])).join("");
   });
   return { heard: after, sent };
 }
@@ -35,6 +27,13 @@ test.each(["push", "pull", "push-pull"] as const)("%s", (mode) => {
   expect(heard(mode, [{ type: "kill", member: 5 }, infect, { type: "restart", member: 5 }]).heard).toEqual([
     "",
     "0123467",
+    "01234567",
+  ]);
+  expect(heard(mode, [{ type: "crash", member: 5 }, infect]).sent).not.toContain(5);
+  // A paused member passes its rumour on when it runs again.
+  expect(heard(mode, [{ type: "pause", member: 3, ms: 12_000 }, infect, { type: "heal" }]).heard).toEqual([
+    "",
+    "3",
     "01234567",
   ]);
   // The longer of two pauses counts, and a dead member's process does not wake.
@@ -58,16 +57,13 @@ test.each([
   ["push-pull", ["question 0 to 100", "rumour 0 to 200"]],
 ] as const)("%s: messages take the time that the picture gives them", (mode, expected) => {
   const seen = new Set<string>();
-  const onMessage = (_from: number, _to: number, content: Content, sentAt: number, arrivesAt: number | undefined) =>
+  const session = new Session({ ...defaultSettings, mode, members: 8 });
+  session.onMessage = (_from, _to, content, sentAt, arrivesAt) =>
     seen.add(`${content === Content.rumour ? "rumour" : "question"} ${sentAt - 700} to ${arrivesAt! - 700}`);
-  const model = new EpidemicModel(
-    { ...defaultSettings, mode, members: 8 },
-    { onMessage, onView: () => {}, onRumour: () => {} },
-  );
   // Between two rounds: the first one with the rumour begins at once.
-  model.run(700);
+  session.run(700);
   seen.clear();
-  model.act({ type: "infect", member: 3 });
-  model.run(0);
+  session.act({ type: "infect", member: 3 });
+  session.run(1);
   expect([...seen].sort()).toEqual(expected);
 });

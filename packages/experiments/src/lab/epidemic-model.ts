@@ -5,33 +5,36 @@
 import { Rng } from "@hearsay/core";
 import { EpidemicRounds } from "../spread/epidemic.ts";
 import type { LabAction } from "./action.ts";
-import { Content, type LabListener, type LabModel } from "./model.ts";
+import { Content, type LabListener, type LabModel, Process } from "./model.ts";
 import { isEpidemic, type LabSettings } from "./settings.ts";
+
+/** The faults that the session has caused. */
+interface Faults {
+  readonly sides: Uint8Array;
+  process(member: number): Process;
+}
 
 export class EpidemicModel implements LabModel {
   now = 0;
   readonly #settings: LabSettings;
   readonly #listener: LabListener;
   readonly #rounds: EpidemicRounds;
-  /** Members that take part from this time on: ms; Infinity for dead ones. */
-  readonly #awakeAt: Float64Array;
-  readonly #sides: Uint8Array;
+  readonly #faults: Faults;
   #nextRound: number;
   /** Members that receive the rumour in the current round, when its messages arrive. */
   #arriving: number[] = [];
   #arrivesAt = Number.POSITIVE_INFINITY;
 
-  constructor(settings: LabSettings, listener: LabListener) {
+  constructor(settings: LabSettings, listener: LabListener, faults: Faults) {
     const { mode, members: nodes, fanout, loss, seed, intervalMs } = settings;
     if (!isEpidemic(mode)) throw new RangeError(`${mode} is not a round-based epidemic mode`);
     this.#settings = settings;
     this.#listener = listener;
     this.#rounds = new EpidemicRounds({ mode, nodes, fanout, loss }, new Rng(seed));
-    this.#awakeAt = new Float64Array(nodes);
-    this.#sides = new Uint8Array(nodes);
+    this.#faults = faults;
     this.#nextRound = intervalMs;
     this.#rounds.reaches = (from, to) =>
-      this.#takesPart(from) && this.#takesPart(to) && this.#sides[from] === this.#sides[to];
+      this.#takesPart(from) && this.#takesPart(to) && faults.sides[from] === faults.sides[to];
     this.#rounds.onMessage = (from, to, carries, arrives) => this.#onMessage(from, to, carries, arrives);
   }
 
@@ -48,39 +51,18 @@ export class EpidemicModel implements LabModel {
   }
 
   act(action: LabAction): void {
-    switch (action.type) {
-      case "infect":
-        if (!this.#takesPart(action.member)) return;
-        // A new rumour replaces the previous one.
-        this.#rounds.reset();
-        this.#arriving = [];
-        this.#rounds.infect(action.member);
-        this.#listener.onRumour(action.member);
-        // The first round begins at once, so that the rounds can be counted from here.
-        this.#nextRound = this.now;
-        break;
-      case "kill":
-        this.#awakeAt[action.member] = Number.POSITIVE_INFINITY;
-        break;
-      case "restart":
-        this.#awakeAt[action.member] = this.now;
-        break;
-      case "pause":
-        this.#awakeAt[action.member] = Math.max(this.#awakeAt[action.member]!, this.now + action.ms);
-        break;
-      case "cut":
-        this.#sides.fill(0);
-        for (const member of action.members) this.#sides[member] = 1;
-        break;
-      case "heal":
-        this.#sides.fill(0);
-        break;
-      default:
-    }
+    if (action.type !== "infect") return;
+    // A new rumour replaces the previous one.
+    this.#rounds.reset();
+    this.#arriving = [];
+    this.#rounds.infect(action.member);
+    this.#listener.onRumour(action.member);
+    // The first round begins at once, so that the rounds can be counted from here.
+    this.#nextRound = this.now;
   }
 
   #takesPart(member: number): boolean {
-    return this.#awakeAt[member]! <= this.now;
+    return this.#faults.process(member) === Process.runs;
   }
 
   #round(): void {

@@ -42,6 +42,7 @@ export class HeartbeatModel implements LabModel {
   act(action: LabAction): void {
     switch (action.type) {
       case "kill":
+      case "crash":
         this.cluster.crash(action.member);
         break;
       case "pause":

@@ -53,6 +53,11 @@ export class MemberLists {
     this.#read(member, member, this.#pool.now);
   }
 
+  /** False once the observer has forgotten the member. The machines report no event for that. */
+  has(observer: number, member: number): boolean {
+    return this.#pool.holds(observer, member) !== "unknown";
+  }
+
   row(observer: number, member: number): ListRow {
     const { entry, before, changedAt } = this.#read(observer, member);
     return { member, ...entry, before, hasJustChanged: this.#pool.now - changedAt < justMs };

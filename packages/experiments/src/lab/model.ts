@@ -3,6 +3,9 @@ import type { LabAction } from "./action.ts";
 import type { MemberLists } from "./member-lists.ts";
 import type { LabSettings } from "./settings.ts";
 
+export const Process = { runs: 0, dead: 1, paused: 2 } as const;
+export type Process = (typeof Process)[keyof typeof Process];
+
 export const View = { alive: 0, suspect: 1, dead: 2 } as const;
 export type View = (typeof View)[keyof typeof View];
 
@@ -37,7 +40,7 @@ export interface LabModel {
   /** A member's value of the shared key. Only complete Hearsay nodes have that key. */
   valueAt?(member: number): string | undefined;
   run(ms: number): void;
-  /** Does nothing if the protocol has no such action, or the member does not run. */
+  /** Gets only the actions that the protocol has (`hasAction`). */
   act(action: LabAction): void;
 }
 

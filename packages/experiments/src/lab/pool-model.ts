@@ -2,7 +2,7 @@
 import { firstExtensionType, MessageType } from "@hearsay/core";
 import { applyFault } from "@hearsay/sim/scenario/faults";
 import type { Pool, UpdateKind, UpdateListener } from "@hearsay/sim/scenario/pool";
-import type { PoolSettings } from "@hearsay/sim/scenario/scenario";
+import type { PoolSettings, SeenState } from "@hearsay/sim/scenario/scenario";
 import type { Packet } from "@hearsay/sim/world/fidelity";
 import { ObjectPacket } from "@hearsay/sim/world/object-codec";
 import { type LabAction, scenarioAction } from "./action.ts";
@@ -17,6 +17,8 @@ const viewOf: Partial<Record<UpdateKind, View>> = {
   dead: View.dead,
   left: View.dead,
 };
+
+const viewOfRow: Partial<Record<SeenState, View>> = { alive: View.alive, suspect: View.suspect };
 
 /** Members that get a false claim from its author. Gossip then spreads it. */
 const accusedTo = 3;
@@ -93,6 +95,14 @@ export class PoolModel<P extends Pool = Pool> implements LabModel {
       this.#listener.onRumour(command.from);
       this.pool.broadcast(command.from, command.text);
     }
+    if (action.type === "restart") this.#reportList(action.member);
+  }
+
+  /** A new process starts with another list than its predecessor had, and reports no event for the difference. */
+  #reportList(observer: number): void {
+    for (let about = 0; about < this.pool.size; about++) {
+      this.#listener.onView(observer, about, viewOfRow[this.pool.holds(observer, about)] ?? View.dead);
+    }
   }
 
   #accuse(by: number, member: number, version: number | undefined): void {
@@ -121,17 +131,10 @@ function contentOf(packet: Packet): Content {
   for (const message of packet.messages) {
     const isExtension = message.type === MessageType.user && (message.payload[0] ?? 0) >= firstExtensionType;
     const other = isExtension ? Content.check : (contents[message.type] ?? Content.check);
-    if (rank[other] > rank[content]) content = other;
+    if (ranks.indexOf(other) > ranks.indexOf(content)) content = other;
   }
   return content;
 }
 
 /** A packet is drawn as its most important message. */
-const rank: Readonly<Record<Content, number>> = {
-  [Content.check]: 0,
-  [Content.relay]: 1,
-  [Content.rumour]: 2,
-  [Content.alive]: 3,
-  [Content.suspicion]: 4,
-  [Content.death]: 5,
-};
+const ranks = [Content.check, Content.relay, Content.rumour, Content.alive, Content.suspicion, Content.death];

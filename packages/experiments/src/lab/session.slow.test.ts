@@ -6,8 +6,8 @@ import { runScenario } from "@hearsay/sim/scenario/run";
 import { describe, expect, it } from "vitest";
 import { type ScenarioAction, scenarioAction } from "./action.ts";
 import { hearsayModel } from "./hearsay-model.ts";
-import { Content } from "./model.ts";
-import { Process, Session } from "./session.ts";
+import { Content, Process } from "./model.ts";
+import { Session } from "./session.ts";
 import { defaultSettings, type LabMode, type LabSettings } from "./settings.ts";
 import { Stage } from "./story.ts";
 

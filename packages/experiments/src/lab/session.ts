@@ -3,25 +3,17 @@
  * from the settings and the actions, so that any earlier moment can be computed again.
  */
 import { type SwimConfig, settingWord, swimSettings } from "@hearsay/core";
+import { SwimCluster } from "@hearsay/sim/scenario/swim-cluster";
 import { durationText, nodesText } from "@hearsay/sim/scenario/syntax";
-import { inPoolOf, type LabAction, scenarioLine } from "./action.ts";
+import { hasAction, inPoolOf, type LabAction, scenarioLine } from "./action.ts";
 import { EpidemicModel } from "./epidemic-model.ts";
 import { HeartbeatModel } from "./heartbeat-model.ts";
 import type { MemberLists } from "./member-lists.ts";
-import type { LabListener, LabModel, MakeModel, View } from "./model.ts";
+import { type LabListener, type LabModel, type MakeModel, Process, type View } from "./model.ts";
+import { PoolModel } from "./pool-model.ts";
 import { foundersOf, hasHearsayNodes, isEpidemic, type LabSettings, latencySigma, swimChanges } from "./settings.ts";
 import { type MemberCause, Stage, Story, type Subject } from "./story.ts";
-import { SwimModel } from "./swim-model.ts";
 import { Views } from "./views.ts";
-
-const unhearsayModel: MakeModel = (settings, listener) =>
-  isEpidemic(settings.mode)
-    ? new EpidemicModel(settings, listener)
-    : settings.mode === "swim"
-      ? new SwimModel(settings, listener)
-      : new HeartbeatModel(settings, listener);
-
-export const Process = { runs: 0, dead: 1, paused: 2 } as const;
 
 export interface TimedAction {
   /** Virtual time: whole ms. */
@@ -29,15 +21,13 @@ export interface TimedAction {
   readonly action: LabAction;
 }
 
-type MessageListener = LabListener["onMessage"];
-
 /** Times are multiples of this, so that their sums are exact: ms. */
 const tickMs = 1 / 16;
 
 export class Session {
   readonly settings: LabSettings;
   /** Called for each message. */
-  onMessage: MessageListener | undefined;
+  onMessage: LabListener["onMessage"] | undefined;
   story: Story | undefined;
   /** The two stories before the present one, oldest first. */
   earlier: readonly Story[] = [];
@@ -50,15 +40,16 @@ export class Session {
   readonly #sides: Uint8Array;
   #done = 0;
   #followsKey = false;
+  readonly #makeModel: MakeModel | undefined;
 
-  readonly #makeModel: MakeModel;
-
-  /** @param makeModel makes the pool. Pools of complete Hearsay nodes need `hearsayModel` of `hearsay-model.ts` */
-  constructor(settings: LabSettings, script: readonly TimedAction[] = [], makeModel: MakeModel = unhearsayModel) {
-    const { members } = settings;
+  /** @param makeModel for pools of complete Hearsay nodes: `hearsayModel` of `hearsay-model.ts` */
+  constructor(settings: LabSettings, script: readonly TimedAction[] = [], makeModel?: MakeModel) {
+    const { mode, members } = settings;
     this.#makeModel = makeModel;
     this.settings = settings;
-    this.#script = script.map(({ at, action }) => ({ at, action: inPoolOf(members, action) }));
+    this.#script = script
+      .filter(({ action }) => hasAction(mode, action.type))
+      .map(({ at, action }) => ({ at, action: inPoolOf(members, action) }));
     this.#views = new Views(members);
     this.#pausedUntil = new Float64Array(members);
     this.#sides = new Uint8Array(members);
@@ -72,7 +63,10 @@ export class Session {
         this.onMessage?.(from, to, content, sentAt, arrivesAt);
       },
     };
-    this.#model = makeModel(settings, listener);
+    if (makeModel) this.#model = makeModel(settings, listener);
+    else if (isEpidemic(mode)) this.#model = new EpidemicModel(settings, listener, this);
+    else if (mode !== "swim") this.#model = new HeartbeatModel(settings, listener);
+    else this.#model = new PoolModel(settings, listener, "memberlist", (pool, notify) => new SwimCluster(pool, notify));
   }
 
   /** Virtual time: ms. */
@@ -85,7 +79,7 @@ export class Session {
   }
 
   /** State of a member's process. */
-  process(member: number): (typeof Process)[keyof typeof Process] {
+  process(member: number): Process {
     const until = this.#pausedUntil[member]!;
     return until === Number.POSITIVE_INFINITY ? Process.dead : until > this.now ? Process.paused : Process.runs;
   }
@@ -93,6 +87,20 @@ export class Session {
   /** Side of the last cut, by member: 0 or 1. */
   get sides(): Uint8Array {
     return this.#sides;
+  }
+
+  /** By member: its stage in the story. A dead member has none. */
+  get stages(): Uint8Array {
+    return this.#sides.map((_, member) => {
+      if (this.story === undefined || this.process(member) === Process.dead) return Stage.unaware;
+      const stage = this.story.stages[member]!;
+      return stage === Stage.knows && this.#hasForgotten(member, this.story.subject) ? Stage.forgot : stage;
+    });
+  }
+
+  /** By member: the worst `View` that another member has of it. */
+  get reputations(): Uint8Array {
+    return this.#sides.map((_, member) => this.#views.worstOf(member));
   }
 
   /** Undefined for protocols other than SWIM. */
@@ -113,10 +121,11 @@ export class Session {
 
   /** Carries out an action at the next whole millisecond. Actions that were still to come are dropped. */
   act(action: LabAction): void {
+    if (!hasAction(this.settings.mode, action.type)) return;
     const at = Math.ceil(this.now);
     this.#runTo(at);
     this.#script.length = this.#done;
-    this.#script.push({ at, action });
+    this.#script.push({ at, action: inPoolOf(this.settings.members, action) });
     this.#runTo(at);
   }
 
@@ -175,14 +184,11 @@ export class Session {
         return;
       case "kill":
       case "crash":
-        this.#pausedUntil[action.member] = Number.POSITIVE_INFINITY;
-        this.#views.setDead(action.member, true);
-        if (isEpidemic(this.settings.mode)) this.story?.remove(action.member, now);
+        this.#setDead(action.member, true);
         this.#tellOf(action.member, action.type === "kill" ? "killed" : "crashed");
         return;
       case "restart":
-        this.#pausedUntil[action.member] = 0;
-        this.#views.setDead(action.member, false);
+        this.#setDead(action.member, false);
         this.#tellOf(action.member, "restarted");
         return;
       case "pause":
@@ -212,6 +218,19 @@ export class Session {
     }
   }
 
+  #setDead(member: number, isDead: boolean): void {
+    this.#pausedUntil[member] = isDead ? Number.POSITIVE_INFINITY : 0;
+    this.#views.setDead(member, isDead);
+    if (isEpidemic(this.settings.mode)) this.story?.setCounted(member, !isDead, this.now);
+  }
+
+  #hasForgotten(observer: number, subject: Subject): boolean {
+    const { lists } = this;
+    if (lists === undefined) return false;
+    if (subject.kind === "member") return !lists.has(observer, subject.member);
+    return subject.kind === "pool" && !this.#views.holdsDead(observer, (about) => lists.has(observer, about));
+  }
+
   #tellOf(member: number, cause: MemberCause): void {
     this.#tell({ kind: "member", member, cause }, (observer) => this.#views.of(observer, member));
   }
@@ -221,9 +240,8 @@ export class Session {
   }
 
   #tell(subject: Subject, stageOf: (member: number) => Stage): void {
-    const { mode } = this.settings;
-    // In an epidemic without a failure detector, members know of nothing but the rumour. Heartbeats carry none.
-    if (mode !== "swim" && isEpidemic(mode) !== (subject.kind === "rumour")) return;
+    // In an epidemic without a failure detector, members know of nothing but the rumour.
+    if (isEpidemic(this.settings.mode) && subject.kind !== "rumour") return;
     const running = Uint8Array.from(this.#pausedUntil, (until) => (until === Number.POSITIVE_INFINITY ? 0 : 1));
     if (this.story) this.earlier = [...this.earlier.slice(-1), this.story];
     this.story = new Story(subject, this.now, running, stageOf);

@@ -14,10 +14,10 @@ test("the curve of a story without an end stays bounded, and covers all of it", 
 test("a rumour has reached all when those without it are dead", () => {
   const story = new Story({ kind: "rumour", member: 0 }, 100, new Uint8Array(4).fill(1), () => Stage.unaware);
   story.set(0, Stage.knows, 100);
-  story.remove(2, 110);
+  story.setCounted(2, false, 110);
   expect([story.audience, story.milestones]).toEqual([3, { firstKnows: 0 }]);
   story.set(1, Stage.knows, 120);
-  story.remove(3, 130);
+  story.setCounted(3, false, 130);
   expect([story.audience, story.milestones]).toEqual([2, { firstKnows: 0, half: 20, most: 30, all: 30 }]);
   expect(story.points.map(({ ms, knows }) => [ms, knows])).toEqual([
     [0, 1],

@@ -3,8 +3,11 @@
  * member, and counts how many members have reached each stage, over time.
  */
 
-/** The views of a member (`View`) are the stages of stories about members. A rumour has no second stage. */
-export const Stage = { unaware: 0, suspects: 1, knows: 2 } as const;
+/**
+ * The views of a member (`View`) are the stages of stories about members. A rumour has no second stage. `forgot`: the member has
+ * removed the dead peer from its list. Only `Session.stages` tells this from `knows`.
+ */
+export const Stage = { unaware: 0, suspects: 1, knows: 2, forgot: 3 } as const;
 export type Stage = (typeof Stage)[keyof typeof Stage];
 
 /** Why a story follows one member. `accused`: another one has falsely reported its death. */
@@ -50,9 +53,12 @@ export interface Cost {
   readonly isFinal: boolean;
 }
 
+/** Whether the story follows a member that is dead indeed. */
+export const isDeath = (subject: Subject): boolean => subject.kind === "member" && /killed|crashed/.test(subject.cause);
+
 /** The milestone that ends a story: true news has reached all members, or all have dropped a false suspicion. */
 export function endOf(subject: Subject): "all" | "clear" {
-  if ("cause" in subject) return ["killed", "crashed", "cut"].includes(subject.cause) ? "all" : "clear";
+  if ("cause" in subject) return isDeath(subject) || subject.cause === "cut" ? "all" : "clear";
   return subject.kind === "accused" ? "clear" : "all";
 }
 
@@ -72,7 +78,7 @@ export class Story {
   #audience = 0;
   #knows = 0;
   #suspects = 0;
-  #troubled = false;
+  #troubled: boolean;
   #packets = 0;
   #finalCost: Cost | undefined;
 
@@ -85,7 +91,8 @@ export class Story {
     if (subject.kind === "accused") for (const member of subject.slow) this.#counts[member] = 0;
     this.#stages = Uint8Array.from(counts, (_, member) => stageOf(member));
     for (let member = 0; member < counts.length; member++) this.#add(member, 1);
-    this.#troubled = this.#knows + this.#suspects > 0;
+    // The end of a fault that no member has noticed is clear at once.
+    this.#troubled = "cause" in subject && (subject.cause === "restarted" || subject.cause === "healed");
     this.#mark(startedAt);
   }
 
@@ -117,10 +124,11 @@ export class Story {
     this.#mark(now);
   }
 
-  /** A dead member no longer counts. */
-  remove(member: number, now: number): void {
+  /** A member counts only while its process exists. */
+  setCounted(member: number, isCounted: boolean, now: number): void {
     this.#add(member, -1);
-    this.#counts[member] = 0;
+    this.#counts[member] = Number(isCounted);
+    this.#add(member, 1);
     this.#mark(now);
   }
 
@@ -147,11 +155,12 @@ export class Story {
     if (this.points.length === mostPoints) this.#thinOut();
     this.points.push({ ms, knows, suspects });
     const reached = this.milestones;
-    if (suspects > 0) reached.firstSuspects ??= ms;
+    if (suspects > 0 && reached.firstKnows === undefined) reached.firstSuspects ??= ms;
     if (knows > 0) reached.firstKnows ??= ms;
     if (knows >= this.#audience / 2) reached.half ??= ms;
     if (knows >= 0.99 * this.#audience) reached.most ??= ms;
     if (knows >= this.#audience) reached.all ??= ms;
+    else delete reached.all;
     if (knows + suspects > 0) {
       this.#troubled = true;
       delete reached.clear;

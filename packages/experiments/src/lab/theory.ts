@@ -7,7 +7,7 @@ import { convergence } from "@hearsay/sim/plan/convergence";
 import { detection } from "@hearsay/sim/plan/detection";
 import { planInputs } from "@hearsay/sim/plan/inputs";
 import { type Epidemic, formulaRounds, theoryRounds, uninformedCurve } from "../spread/epidemic.ts";
-import { isEpidemic, type LabSettings, missedHeartbeats, swimChanges } from "./settings.ts";
+import { hasHearsayNodes, isEpidemic, type LabSettings, missedHeartbeats, swimChanges } from "./settings.ts";
 import type { Milestones, Subject } from "./story.ts";
 
 export interface Theory {
@@ -21,6 +21,8 @@ export interface Theory {
 /** Undefined if there is no theory for this story. `isMasterDead` matters to pools with a master. */
 export function theoryOf(settings: LabSettings, subject: Subject, isMasterDead: boolean): Theory | undefined {
   const { mode } = settings;
+  // The planner calculates random gossip, but complete nodes send a rumour along their broadcast tree.
+  if (subject.kind === "rumour" && hasHearsayNodes(settings)) return undefined;
   if (subject.kind === "rumour") return isEpidemic(mode) ? ofRounds(settings, mode) : ofRumour(settings);
   if (subject.kind !== "member" || subject.cause !== "killed") return undefined;
   if (mode === "swim") return ofDeath(settings);

@@ -52,6 +52,15 @@ export class Views {
     return worst(this.#suspects[observer]!, this.#dead[observer]!);
   }
 
+  /** Whether a member holds dead a living one for which `test` is true. */
+  holdsDead(observer: number, test: (about: number) => boolean): boolean {
+    const views = this.#views.subarray(observer * this.#size, (observer + 1) * this.#size);
+    for (let about = views.indexOf(View.dead); about >= 0; about = views.indexOf(View.dead, about + 1)) {
+      if (this.#isDead[about] === 0 && test(about)) return true;
+    }
+    return false;
+  }
+
   /** The worst view that any other member has of this one. */
   worstOf(about: number): View {
     return worst(this.#suspectedBy[about]!, this.#heldDeadBy[about]!);

@@ -108,7 +108,7 @@ test("controls without a use say so", async () => {
     "Crash a processonly with SWIM, impossible",
     "Pause a memberfor 9 s",
     "Cutthe network in two",
-    "Healthe network, impossible",
+    "Healafter a cut, impossible",
   ]);
   await browser.enter("Push", true);
   expect(verbs()[3]).toBe("Pause a memberfor 5 rounds");
@@ -158,12 +158,12 @@ test("time stops, steps, and goes back", async () => {
 
 test("a rewind leads back to the last action, and from there to the start", async () => {
   story = {
-    id: 1,
     subject: { kind: "pool", cause: "cut" },
     startedAt: 3000,
     audience: 100,
     knows: 0,
     suspects: 0,
+    forgot: 0,
     milestones: {},
     cost: { ms: 0, packets: 0, isFinal: false },
     curve: new Float64Array(3),
@@ -194,16 +194,14 @@ test("time passes at the chosen speed, until that is automatic again", async () 
   expect(speeds).toEqual([new Set([1000]), new Set([10]), new Set([100])]);
 });
 
-test("the scenario is brought up to date when it is opened, and can be copied", async () => {
-  const details = all(browser.page, "details")[0]!;
-  Object.assign(details, { open: true });
-  await browser.wait();
-  expect(sent()).toEqual([{ type: "look" }]);
-  Object.assign(details, { open: false });
-  expect(sent()).toEqual([]);
+test("the button of the scenario confirms a copy for a moment, and only a copy that was made", async () => {
   await browser.press("Copy");
   expect(browser.copied).toEqual(["nodes 100\n"]);
   await browser.press("Copied");
+  await browser.wait(2500);
+  vi.spyOn(navigator.clipboard, "writeText").mockRejectedValue(new Error("not allowed"));
+  await browser.press("Copy");
+  expect(all(browser.page, ".repeat button")[0]!.textContent).toContain("has refused");
 });
 
 test("the list of tours shows which one runs", async () => {

@@ -170,10 +170,6 @@ interface ChoiceProps {
 
 /** A slider over a few values. */
 function Choice({ label, values, value, isDisabled = false, text, onChange }: ChoiceProps): JSX.Element {
-  const at = Math.max(
-    0,
-    values.findIndex((one) => one >= value),
-  );
   return (
     <label class="choice">
       <span>{label}</span>
@@ -182,7 +178,7 @@ function Choice({ label, values, value, isDisabled = false, text, onChange }: Ch
         type="range"
         min={0}
         max={values.length - 1}
-        value={at}
+        value={values.findIndex((one) => one >= value)}
         disabled={isDisabled}
         aria-valuetext={text(value)}
         onChange={({ currentTarget }) => onChange(values[Number(currentTarget.value)]!)}

@@ -1,5 +1,4 @@
 /** Controls for time: pause, step, rewind, speed, and the line of everything that has happened. */
-import type { LabAction } from "@hearsay/experiments/lab/index";
 import type { JSX } from "preact";
 import type { Lab } from "../model/lab.ts";
 import { speedText } from "../model/speed.ts";
@@ -7,21 +6,6 @@ import { timeText } from "../model/text.ts";
 import { Icon } from "./icons.tsx";
 
 const speeds = [0.01, 0.03, 0.1, 0.3, 1, 3, 10, 30] as const;
-
-const marks: Readonly<Record<LabAction["type"], string>> = {
-  infect: "infected",
-  kill: "killed",
-  crash: "crashed",
-  restart: "restarted",
-  join: "joined",
-  pause: "paused",
-  slow: "slowed",
-  cut: "cut",
-  "cut-link": "link cut",
-  heal: "healed",
-  accuse: "false claim",
-  write: "key written",
-};
 
 export function Transport({ lab }: { readonly lab: Lab }): JSX.Element {
   const { frame, isPlaying, reachedMs } = lab;
@@ -35,7 +19,7 @@ export function Transport({ lab }: { readonly lab: Lab }): JSX.Element {
           <Icon name="rewind" />
           Rewind
         </button>
-        <button type="button" onClick={() => (isPlaying ? lab.pause() : lab.play())}>
+        <button type="button" class="run" onClick={() => (isPlaying ? lab.pause() : lab.play())}>
           <Icon name={isPlaying ? "pause" : "play"} />
           {isPlaying ? "Stop time" : "Run"}
         </button>
@@ -64,28 +48,29 @@ export function Transport({ lab }: { readonly lab: Lab }): JSX.Element {
         <span class="unseen">Time since the start</span>
         <input
           type="range"
+          // An arrow key then moves by a hundredth of the timeline.
+          step="any"
           min={0}
           max={Math.max(1, Math.ceil(reachedMs))}
           value={Math.round(now)}
           aria-valuetext={timeText(now)}
           onInput={({ currentTarget }) => {
             lab.pause();
-            lab.seek(Number(currentTarget.value));
+            lab.seek(Math.round(Number(currentTarget.value)));
           }}
         />
         <span class="marks" aria-hidden="true">
           {frame?.script.map(({ at, action }) => (
             <span
               key={`${at} ${action.type}`}
-              class={`mark ${action.type}`}
+              class="mark"
               style={{ left: `${(100 * at) / Math.max(1, reachedMs)}%` }}
-              title={`${marks[action.type]} at ${timeText(at)}`}
             />
           ))}
         </span>
       </label>
       <p class="small muted clock">
-        {timeText(now)} since the start, {speedText(lab.speed)}
+        {timeText(now)} since the start, {isPlaying ? speedText(lab.speed) : "stopped"}
       </p>
     </fieldset>
   );

@@ -55,3 +55,13 @@ test("a crash names the selected member only if the new pool has it", () => {
   expect(crashes.map(({ label }) => label)).toEqual(["Crash process 49", "Crash a process"]);
   expect(crashes[0]!.action!()).toEqual({ type: "crash", member: 49 });
 });
+
+test("without a running member, no action picks a random one", () => {
+  const stopped = { ...frame, processes: Uint8Array.of(Process.dead, Process.paused) };
+  for (const verb of ["infect", "kill", "crash", "pause"] as const) {
+    expect(offerOf(verb, defaultSettings, stopped, undefined)).toMatchObject({
+      hint: "no member runs",
+      action: undefined,
+    });
+  }
+});

@@ -1,5 +1,6 @@
 /** The actions of the visitor: what each does to which member, and when it is possible. */
 import {
+  hasAction,
   isEpidemic,
   type LabAction,
   type LabSettings,
@@ -28,44 +29,45 @@ export function offerOf(verb: Verb, settings: LabSettings, frame: Frame, selecte
   const { mode, members } = settings;
   const target = selected === undefined ? "a member" : String(selected);
   const isDead = selected !== undefined && frame.processes[selected] === Process.dead;
-  const member = () => selected ?? randomRunning(frame);
+  const running = [...frame.processes.keys()].filter((one) => frame.processes[one] === Process.runs);
+  const noMember = selected === undefined ? running.length === 0 && "no member runs" : isDead && "the member is dead";
+  const member = () => selected ?? running[Math.floor(Math.random() * running.length)]!;
+  const noGossip = !hasAction(mode, "infect") && "only with gossip";
   switch (verb) {
-    case "infect": {
-      const carries = mode === "swim" || isEpidemic(mode);
-      const hint = !carries ? "only with gossip" : isDead ? "the member is dead" : "with a rumour";
-      const can = carries && !isDead;
-      return offer("infect", `Infect ${target}`, hint, can && (() => ({ type: "infect", member: member() })));
-    }
-    case "kill":
-      if (isDead) {
-        const can = mode === "swim" || isEpidemic(mode);
-        const hint = can ? "and join again" : "only with gossip";
-        return offer("restart", `Restart ${target}`, hint, can && (() => ({ type: "restart", member: member() })));
-      }
-      return offer("kill", `Lose ${named("machine", selected)}`, "it falls silent", () => ({
-        type: "kill",
+    case "infect":
+      return offer("infect", `Infect ${target}`, "with a rumour", noGossip || noMember, () => ({
+        type: "infect",
         member: member(),
       }));
+    case "kill":
+      return isDead
+        ? offer("restart", `Restart ${target}`, "and join again", noGossip, () => ({
+            type: "restart",
+            member: member(),
+          }))
+        : offer("kill", `Lose ${named("machine", selected)}`, "it falls silent", noMember, () => ({
+            type: "kill",
+            member: member(),
+          }));
     case "crash": {
       const size = Math.min(members, mostHearsayNodes);
       const effect = settings.crashReports ? "its machine stays up" : `in a new pool of ${size}`;
-      const hint = mode !== "swim" ? "only with SWIM" : isDead ? "the member is dead" : effect;
-      const can = mode === "swim" && !isDead;
       // The new pool may lack the selected member.
       const label = `Crash ${named("process", selected !== undefined && selected < size ? selected : undefined)}`;
-      return offer("crash", label, hint, can && (() => ({ type: "crash", member: member() % size })));
+      const obstacle = mode === "swim" ? noMember : "only with SWIM";
+      return offer("crash", label, effect, obstacle, () => ({ type: "crash", member: member() }));
     }
     case "pause": {
       const ms = pauseMs(settings);
-      const hint = isDead ? "the member is dead" : `for ${spanText(settings, ms)}`;
-      return offer("pause", `Pause ${target}`, hint, !isDead && (() => ({ type: "pause", member: member(), ms })));
+      const hint = `for ${spanText(settings, ms)}`;
+      return offer("pause", `Pause ${target}`, hint, noMember, () => ({ type: "pause", member: member(), ms }));
     }
     case "cut": {
       const half = Array.from({ length: Math.floor(members / 2) }, (_, i) => i);
-      return offer("cut", "Cut", "the network in two", () => ({ type: "cut", members: half }));
+      return offer("cut", "Cut", "the network in two", false, () => ({ type: "cut", members: half }));
     }
     case "heal":
-      return offer("heal", "Heal", "the network", isCut(frame) && (() => ({ type: "heal" })));
+      return offer("heal", "Heal", "the network", !isCut(frame) && "after a cut", () => ({ type: "heal" }));
   }
 }
 
@@ -74,17 +76,13 @@ function named(noun: string, member: number | undefined): string {
   return member === undefined ? `a ${noun}` : `${noun} ${member}`;
 }
 
-function offer(icon: IconName, label: string, hint: string, action: (() => LabAction) | false): Offer {
-  return { icon, label, hint, action: action || undefined };
+/** @param obstacle replaces the hint if the action is not possible now */
+function offer(icon: IconName, label: string, hint: string, obstacle: string | false, action: () => LabAction): Offer {
+  return { icon, label, hint: obstacle || hint, action: obstacle ? undefined : action };
 }
 
 /** Long enough for a suspicion, and with SWIM too short for a verdict. */
 function pauseMs({ mode, members, intervalMs }: LabSettings): number {
   if (mode === "swim") return Math.round(3000 + 1500 * Math.log10(members));
   return isEpidemic(mode) ? 5 * intervalMs : 9 * intervalMs;
-}
-
-function randomRunning({ processes }: Frame): number {
-  const running = [...processes.keys()].filter((member) => processes[member] === Process.runs);
-  return running[Math.floor(Math.random() * running.length)] ?? 0;
 }

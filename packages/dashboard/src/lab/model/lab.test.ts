@@ -1,5 +1,5 @@
 /** The page's side of the simulator, with a worker that answers only when a test says so. */
-import { defaultSettings } from "@hearsay/experiments/lab/index";
+import { defaultSettings, type LabAction } from "@hearsay/experiments/lab/index";
 import { expect, test } from "vitest";
 import type { Frame, Request } from "../simulator/protocol.ts";
 import { Lab } from "./lab.ts";
@@ -80,22 +80,48 @@ test("while one moment is computed, only the latest other one is remembered", ()
   expect(sent()).toEqual([]);
 });
 
-test("a new pool repeats the last action, unless that healed the network or a tour begins", () => {
+test("a new pool repeats the last action, unless a tour begins", () => {
   const { lab, sent } = open();
   const kill = { type: "kill", member: 3 } as const;
   lab.act(kill);
-  lab.act({ type: "heal" });
   sent();
   lab.change({ members: 10 });
   const settings = { ...defaultSettings, members: 10 };
-  expect(sent()).toEqual([
-    { type: "start", settings, script: [{ at: 1000, action: kill }] },
-    { type: "seek", to: 1000 },
-  ]);
+  expect(sent()).toEqual([{ type: "start", settings, script: [{ at: 1000, action: kill }] }]);
   lab.change({ seed: 2 }, false);
   expect(sent()).toEqual([{ type: "start", settings: { ...settings, seed: 2 }, script: [] }]);
   lab.change({ seed: 3 });
-  expect(sent()).toHaveLength(1);
+  expect(sent()).toMatchObject([{ script: [] }]);
+});
+
+test.each<[LabAction, LabAction]>([
+  [
+    { type: "kill", member: 3 },
+    { type: "restart", member: 3 },
+  ],
+  [
+    { type: "crash", member: 3 },
+    { type: "restart", member: 3 },
+  ],
+  [{ type: "cut", members: [0, 1] }, { type: "heal" }],
+])("a new pool repeats %j before %j, with the same time between them", (fault, end) => {
+  const { lab, sent, answer } = open();
+  const other = { type: "kill", member: 4 } as const;
+  // The last action of the script is still to come: the visitor has gone back in time.
+  const script = [
+    { at: 5000, action: fault },
+    { at: 6000, action: other },
+    { at: 20_000, action: fault },
+  ];
+  answer({ now: 12_000, script });
+  lab.act(end);
+  lab.change({ fanout: 6 });
+  expect(sent().at(-1)).toMatchObject({
+    script: [
+      { at: 1000, action: fault },
+      { at: 8000, action: end },
+    ],
+  });
 });
 
 test("a look back keeps the time line, an action ends it there, and a new pool begins a new one", () => {
@@ -109,7 +135,11 @@ test("a look back keeps the time line, an action ends it there, and a new pool b
   lab.act({ type: "kill", member: 1 });
   answer({ now: 1000 });
   expect(lab.reachedMs).toBe(1000);
+  // The old pool still answers a request.
+  lab.tick(16);
   lab.change({});
+  answer({ now: 1016 });
+  answer({ now: 0 });
   expect(lab.reachedMs).toBe(0);
 });
 
@@ -120,7 +150,7 @@ test("messages fly until they arrive, at most 250 at once, and disappear with th
   /** So many messages that take a second. */
   const messages = (count: number) =>
     Float64Array.from(Array.from({ length: count }, (_, i) => [i, 0, 0, 0, 1000]).flat());
-  lab.look();
+  lab.choose(0);
   answer({ messages: messages(300) });
   expect(lab.flights).toHaveLength(250);
   expect(lab.flights[0]!.from).toBe(50);
@@ -134,23 +164,4 @@ test("messages fly until they arrive, at most 250 at once, and disappear with th
   lab.seek(0);
   answer({ messages: messages(5) });
   expect(lab.flights).toEqual([]);
-});
-
-test("the scenario stays until a newer one comes", () => {
-  const { lab, answer } = open();
-  answer({ scenario: "nodes 100" });
-  lab.tick(16);
-  answer();
-  expect(lab.frame?.scenario).toBe("nodes 100");
-});
-
-test.each<[string, (lab: Lab) => void]>([
-  ["a pool", (lab) => lab.change({ crashReports: true })],
-  ["an action", (lab) => lab.act({ type: "accuse", by: 1, member: 2 })],
-])("%s that no scenario can repeat removes the earlier scenario", (_, request) => {
-  const { lab, answer } = open();
-  answer({ scenario: "nodes 100" });
-  request(lab);
-  answer();
-  expect(lab.frame?.scenario).toBeUndefined();
 });

@@ -29,6 +29,8 @@ export class Lab {
   settings: LabSettings = defaultSettings;
   frame: Frame | undefined;
   isPlaying = true;
+  /** The simulator could not be loaded, or has thrown an error. */
+  hasFailed = false;
   /** Virtual time per real time; undefined: chosen by what happens. */
   chosenSpeed: number | undefined;
   flights: Flight[] = [];
@@ -41,8 +43,8 @@ export class Lab {
   readonly #worker: Worker;
   /** Requests without an answer, in their order. */
   #pending: Request[] = [];
-  /** The last action that a new pool repeats. */
-  #last: LabAction | undefined;
+  /** The actions that a new pool repeats. */
+  #repeated: readonly TimedAction[] = [];
   /** The settings of the pool in `frame`. They differ from `settings` while a new pool starts. */
   #shownSettings = defaultSettings;
   #previous: Run | undefined;
@@ -52,7 +54,11 @@ export class Lab {
   constructor(worker: Worker) {
     this.#worker = worker;
     worker.onmessage = ({ data }: MessageEvent<Frame>) => this.#onFrame(data);
-    this.#start([]);
+    worker.onerror = () => {
+      this.hasFailed = true;
+      this.pause();
+    };
+    this.change({});
   }
 
   get speed(): number {
@@ -73,7 +79,7 @@ export class Lab {
 
   /** Whether time stands at the moment of the last `aim`. */
   get hasArrived(): boolean {
-    return this.frame?.goal?.isReached === true && this.#pending.every(({ type }) => /run|look|choose/.test(type));
+    return this.frame?.goal?.isReached === true && this.#pending.every(({ type }) => /run|choose/.test(type));
   }
 
   /** Lets time run up to a moment; undefined: without an end. */
@@ -100,7 +106,7 @@ export class Lab {
   }
 
   act(action: LabAction): void {
-    if (!["heal", "write", "join"].includes(action.type)) this.#last = action;
+    if (action.type !== "write" && action.type !== "join") this.#repeated = repetitionOf(action, this.frame);
     this.#send({ type: "act", action });
     this.play();
   }
@@ -133,24 +139,14 @@ export class Lab {
     this.#send({ type: "choose", member });
   }
 
-  /** Brings the scenario up to date. */
-  look(): void {
-    this.#send({ type: "look" });
-  }
-
   /** Creates a new pool. `again` repeats the last action in it, so that the two can be compared. */
   change(changes: Partial<LabSettings>, again = true): void {
     // A join is not repeated, so a newcomer would never start.
     this.settings = { ...this.settings, hasNewcomer: false, ...changes };
-    if (!again) this.#last = undefined;
-    this.#start(this.#last === undefined ? [] : [{ at: repeatAtMs, action: this.#last }]);
-    if (this.#last !== undefined) this.#send({ type: "seek", to: repeatAtMs });
+    if (!again) this.#repeated = [];
+    this.#nextSeek = undefined;
+    this.#send({ type: "start", settings: this.settings, script: this.#repeated });
     this.play();
-  }
-
-  #start(script: readonly TimedAction[]): void {
-    this.reachedMs = 0;
-    this.#send({ type: "start", settings: this.settings, script });
   }
 
   #send(request: Request): void {
@@ -159,26 +155,44 @@ export class Lab {
   }
 
   #onFrame(frame: Frame): void {
-    const request = this.#pending.shift();
+    const request = this.#pending.shift()!;
     const before = this.frame;
-    if (request?.type === "start") {
+    if (request.type === "start") {
       if (this.runs) this.#previous = runToKeep(this.runs);
       this.#shownSettings = request.settings;
     }
-    if (/start|seek|skip/.test(request?.type ?? "") || before === undefined) this.flights = [];
+    if (/start|seek|skip/.test(request.type) || before === undefined) this.flights = [];
     else {
       const base = { virtual: before.now, picture: this.clock, speed: this.speed };
       this.flights.push(...flightsOf(frame.messages, base));
       if (this.flights.length > mostFlights) this.flights.splice(0, this.flights.length - mostFlights);
     }
-    this.frame = { ...frame, scenario: request?.type === "run" ? before?.scenario : frame.scenario };
+    this.frame = frame;
     if (this.hasArrived) this.#stopsAt = Math.min(this.#stopsAt, this.clock + settleMs);
-    // An action ends what was to come after it.
-    this.reachedMs = request?.type === "act" ? frame.now : Math.max(this.reachedMs, frame.now);
-    if (request?.type === "seek" && this.#nextSeek !== undefined) {
+    // A new pool begins a new timeline, and an action ends what was to come after it.
+    this.reachedMs = /start|act/.test(request.type) ? frame.now : Math.max(this.reachedMs, frame.now);
+    if (request.type === "seek" && this.#nextSeek !== undefined) {
       this.#send({ type: "seek", to: this.#nextSeek });
       this.#nextSeek = undefined;
     }
     this.onChange?.();
   }
+}
+
+/** An action for a new pool. A restart or a healing follows its fault, after the same time as in `frame`. */
+function repetitionOf(action: LabAction, frame: Frame | undefined): TimedAction[] {
+  const { script = [], now = 0 } = frame ?? {};
+  const fault = script.findLast(({ at, action: earlier }) => at <= now && ends(action, earlier));
+  if (fault === undefined) return [{ at: repeatAtMs, action }];
+  return [
+    { at: repeatAtMs, action: fault.action },
+    { at: repeatAtMs + Math.ceil(now) - fault.at, action },
+  ];
+}
+
+function ends(action: LabAction, fault: LabAction): boolean {
+  if (action.type === "heal") return fault.type === "cut" || fault.type === "cut-link";
+  return (
+    action.type === "restart" && (fault.type === "kill" || fault.type === "crash") && fault.member === action.member
+  );
 }

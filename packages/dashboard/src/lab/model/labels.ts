@@ -16,7 +16,7 @@ export function labelsOf({ values, versions, story, script, now, processes }: Fr
     const written = script.flatMap(({ at, action }) => (at <= now && action.type === "write" ? action.value : []));
     return { title: "value of the key", texts: values, newer: written.length > 1 ? written.at(-1) : undefined };
   }
-  if (versions === undefined || story?.subject.kind !== "member") return undefined;
+  if (versions === undefined || story?.subject.kind !== "member" || story.forgot > 0) return undefined;
   const highest = Math.max(...versions);
   return {
     title: `version of member ${story.subject.member}`,

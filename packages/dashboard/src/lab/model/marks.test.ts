@@ -8,7 +8,7 @@ test.each<LabAction>([
   { type: "cut-link", members: [2, 6] },
 ])("after $type, the network can be healed once", (action) => {
   const session = new Session({ ...defaultSettings, members: 8 });
-  const now = () => isCut(frameOf(session, new Float64Array(), false));
+  const now = () => isCut(frameOf(session, new Float64Array()));
   expect(now()).toBe(false);
   session.act(action);
   expect(now()).toBe(true);

@@ -10,14 +10,14 @@ export interface Marks {
   readonly detours: readonly (readonly number[])[];
 }
 
-/** What the stages `knows` and `suspects` mean in each kind of story. */
-export const stageWords = {
-  rumour: ["has the rumour", undefined],
-  join: ["lists the newcomer", undefined],
-  member: ["lists the member as dead", "suspects the member"],
-  pool: ["lists a living peer as dead", "suspects a living peer"],
+/** What the stages `knows`, `suspects` and `forgot` mean in each kind of story. */
+export const stageWords: Readonly<Record<Subject["kind"], readonly string[]>> = {
+  rumour: ["has the rumour"],
+  join: ["lists the newcomer"],
+  member: ["lists the member as dead", "suspects the member", "has forgotten the member"],
+  pool: ["lists a living peer as dead", "suspects a living peer", "has forgotten a living peer"],
   accused: ["healthy, but declared dead", "healthy, but suspected"],
-} as const;
+};
 
 /** Members that know have the colour of the messages that told them. */
 export function knowsColour(story: StoryFrame | undefined): "informed" | "refuted" | "dead" {
@@ -45,14 +45,15 @@ export function marksOf({ mode }: LabSettings, { script, now, story, goal, proce
   const roles = new Map<number, string>();
   const name = (member: number | undefined, role = "") =>
     member === undefined || roles.has(member) || roles.set(member, role);
+  const isPaused = (member: number) => processes[member] === Process.paused;
   if (mode === "central") name(0, "master");
   for (const action of done.slice(-mostActions).reverse()) {
     if (action.type === "write") name(action.member, `wrote ${action.value}`);
-    else if ("member" in action)
-      name(action.member, processes[action.member] === Process.paused ? "paused" : roleWords[action.type]);
+    else if ("member" in action) name(action.member, isPaused(action.member) ? "paused" : roleWords[action.type]);
     if (action.type === "accuse") name(action.by, action.version === undefined ? "lies" : `sent v${action.version}`);
     if (action.type === "join") name(action.via, "seed");
-    if (action.type === "slow") for (const member of action.members) name(member, "slow");
+    if (action.type === "slow")
+      for (const member of action.members) name(member, isPaused(member) ? "slow" : "was slow");
   }
   const { by, helpers = [] } = goal?.relay ?? {};
   name(by, "gets no ack");

@@ -1,4 +1,11 @@
-import { defaultSettings, type LabMode, type LabSettings, type Subject } from "@hearsay/experiments/lab/index";
+import {
+  defaultSettings,
+  type LabMode,
+  type LabSettings,
+  Process,
+  Stage,
+  type Subject,
+} from "@hearsay/experiments/lab/index";
 import { expect, test } from "vitest";
 import type { Frame, StoryFrame } from "../simulator/protocol.ts";
 import { countOf, narrate } from "./narration.ts";
@@ -17,9 +24,8 @@ const theory = { curve: [], planned: { all: 90 }, textbook: {} };
 type Told = readonly [headline: string, count: string, detail: string];
 
 function told(subject: Subject, story: Partial<StoryFrame>, settings: Partial<LabSettings> = {}): Told {
-  const frame = { knows: 0, suspects: 0, milestones: {}, theory: undefined, ...story };
+  const frame = { knows: 0, suspects: 0, forgot: 0, milestones: {}, theory: undefined, ...story };
   const whole: StoryFrame = {
-    id: 1,
     subject,
     startedAt: 0,
     audience: 2000,
@@ -28,14 +34,26 @@ function told(subject: Subject, story: Partial<StoryFrame>, settings: Partial<La
     ...frame,
   };
   const all = { ...defaultSettings, ...settings };
-  const { headline, detail } = narrate(all, { story: whole } as Frame);
-  return [headline, countOf(all, whole).join(" "), detail];
+  const shown = frameWith(whole);
+  if (subject.kind === "accused") for (const one of subject.slow) shown.processes[one] = Process.paused;
+  if ("cause" in subject && subject.cause === "paused" && !whole.milestones.clear) shown.processes[7] = Process.paused;
+  // The members that know come first, and the sides of a cut alternate.
+  shown.stages.fill(Stage.suspects, 0, whole.knows + whole.suspects).fill(Stage.knows, 0, whole.knows);
+  if ("cause" in subject && subject.cause === "cut") shown.sides.set(shown.sides.map((_, one) => one % 2));
+  const { headline, detail } = narrate(all, shown);
+  return [headline, countOf(shown).join(" "), detail];
 }
 
-const slow = "2 members are slow: they receive and answer everything late, and blame the others.";
+function frameWith(story: StoryFrame | undefined): Frame {
+  const bytes = () => new Uint8Array(100);
+  return { story, processes: bytes(), sides: bytes(), stages: bytes() } as Partial<Frame> as Frame;
+}
+
+const slow = "2 members are slow. Slow members receive and answer everything late, and blame the others.";
 const spreads = "The message spreads like a rumour.";
 const waits = "A suspicion waits for some seconds: a member that is alive refutes it.";
-const notDead = "The member is alive, and refutes the suspicion when it runs again.";
+const notDead = "The member is alive, and refutes the suspicion when it learns of it.";
+const noVerdict = "0 of 2,000 members list at least one living peer as dead.";
 const objects = "These members accept the false claim, and pass it on. Member 7 refutes the claim on receiving it.";
 
 test.each<[Subject, Partial<StoryFrame>, Partial<LabSettings>, Told]>([
@@ -46,7 +64,7 @@ test.each<[Subject, Partial<StoryFrame>, Partial<LabSettings>, Told]>([
     [
       "5 of 2,000 members have the rumour.",
       "5 have the rumour",
-      "Member 3 sent the rumour to 3 random members. Each receiver does the same.",
+      "Member 3 sends the rumour to 3 random members at a time. Each receiver does the same.",
     ],
   ],
   [
@@ -66,7 +84,7 @@ test.each<[Subject, Partial<StoryFrame>, Partial<LabSettings>, Told]>([
     [
       "All 2,000 members have the rumour after 95 ms.",
       "2000 have the rumour",
-      "Each member sent the rumour to 3 random members at a time. The expected time was 90 ms.",
+      "Member 3 sends the rumour to 3 random members at a time. Each receiver does the same. The expected time was 90 ms.",
     ],
   ],
   [
@@ -76,7 +94,7 @@ test.each<[Subject, Partial<StoryFrame>, Partial<LabSettings>, Told]>([
     [
       "All 2,000 members have the rumour after 5 rounds.",
       "2000 have the rumour",
-      "Members without the rumour asked 3 random members in each round.",
+      "Every member without the rumour asks 3 random members in each round.",
     ],
   ],
   [
@@ -114,14 +132,18 @@ test.each<[Subject, Partial<StoryFrame>, Partial<LabSettings>, Told]>([
     [
       "Member 7 is declared dead.",
       "3 list member 7 as dead",
-      "3 of 2,000 others know. Each member detects the missing heartbeats by itself.",
+      "3 of 2,000 others know. Each member detects the silence by itself.",
     ],
   ],
   [
     member("killed"),
     { knows: 3 },
     { mode: "central" },
-    ["Member 7 is declared dead.", "3 list member 7 as dead", "3 of 2,000 others know. The master tells them."],
+    [
+      "Member 7 is declared dead.",
+      "3 list member 7 as dead",
+      "3 of 2,000 others know. Only the master can tell the rest.",
+    ],
   ],
   [
     member("killed"),
@@ -139,7 +161,7 @@ test.each<[Subject, Partial<StoryFrame>, Partial<LabSettings>, Told]>([
       "To the others, the pause looks like a death.",
     ],
   ],
-  [member("restarted"), {}, {}, ["Member 7 is back.", "0 list member 7 as dead", "The member joins the pool again."]],
+  [member("restarted"), {}, {}, ["Member 7 is back.", "0 list member 7 as dead", "No other member suspects it."]],
   [member("paused"), { suspects: 1 }, {}, ["1 member suspects member 7.", "1 suspects member 7", notDead]],
   [
     member("paused"),
@@ -148,23 +170,23 @@ test.each<[Subject, Partial<StoryFrame>, Partial<LabSettings>, Told]>([
     [
       "1 member lists member 7 as dead.",
       "1 lists member 7 as dead",
-      "The member learns of the verdict, and refutes it.",
+      "The member refutes the verdict when it learns of it.",
     ],
   ],
   [
     member("paused"),
     { knows: 2 },
     { mode: "central" },
-    ["2 members list member 7 as dead.", "2 list member 7 as dead", "Its next heartbeat corrects this."],
+    ["2 members list member 7 as dead.", "2 list member 7 as dead", "Its heartbeats correct this when they arrive."],
   ],
   [
     member("paused"),
     { milestones: { clear: 5000 } },
     {},
     [
-      "Member 7 is cleared: all others know that it is alive.",
+      "Member 7 is cleared: all others list it as alive.",
       "0 list member 7 as dead",
-      "The recovery took 5 s. The refutation has a higher incarnation number than the suspicion.",
+      "The recovery took 5 s. A refutation has a higher incarnation number than the suspicion.",
     ],
   ],
   [
@@ -172,7 +194,7 @@ test.each<[Subject, Partial<StoryFrame>, Partial<LabSettings>, Told]>([
     { milestones: { clear: 5000 } },
     { mode: "heartbeats" },
     [
-      "Member 7 is cleared: all others know that it is alive.",
+      "Member 7 is cleared: all others list it as alive.",
       "0 list member 7 as dead",
       "The recovery took 5 s. Its heartbeats arrive again.",
     ],
@@ -216,12 +238,12 @@ test.each<[Subject, Partial<StoryFrame>, Partial<LabSettings>, Told]>([
     [
       "2 members suspect member 7.",
       "2 suspect member 7",
-      "An unsigned verdict counts only as a suspicion, which the accused member refutes.",
+      "The claim counts only as a suspicion, which the accused member refutes.",
     ],
   ],
   [
     member("accused"),
-    { milestones: { firstKnows: 10 } },
+    { milestones: { firstSuspects: 10, clear: 90 } },
     {},
     [
       "All members list member 7 as alive again.",
@@ -249,25 +271,42 @@ test.each<[Subject, Partial<StoryFrame>, Partial<LabSettings>, Told]>([
       "The suspected member learns of the suspicion from the others, and refutes it.",
     ],
   ],
-  [pool("cut"), {}, {}, ["The network is cut.", "0 list a living peer as dead", "No member has noticed it yet."]],
+  [
+    pool("cut"),
+    {},
+    {},
+    ["The network is cut.", "0 list a living peer as dead", "No member suspects a living peer yet."],
+  ],
   [
     pool("cut"),
     { knows: 4, suspects: 5 },
     {},
     [
-      "The network is cut. Each side suspects the other one.",
+      "The network is cut. Each side has declared members dead.",
       "4 list a living peer as dead",
-      "4 of 2,000 members list at least one member of the other side as dead. Both sides go on working.",
+      "4 of 2,000 members list at least one living peer as dead. Both sides go on working.",
     ],
+  ],
+  [
+    pool("cut"),
+    { suspects: 1 },
+    {},
+    ["The network is cut. One side suspects living peers.", "1 suspects a living peer", noVerdict],
+  ],
+  [
+    pool("cut"),
+    { suspects: 2 },
+    {},
+    ["The network is cut. Each side suspects living peers.", "2 suspect a living peer", noVerdict],
   ],
   [
     pool("healed"),
     { knows: 4, suspects: 5 },
     {},
     [
-      "The network works again, and the two sides look for each other.",
+      "The network works again, but the lists still differ.",
       "4 list a living peer as dead",
-      "9 of 2,000 members still miss at least one other. One contact is enough to merge the lists.",
+      "9 of 2,000 members miss or suspect a living peer. After a cut, one contact is enough to merge the lists.",
     ],
   ],
   [
@@ -292,7 +331,7 @@ test.each<[Subject, Partial<StoryFrame>, Partial<LabSettings>, Told]>([
     accused,
     { milestones: { firstSuspects: 9 } },
     {},
-    ["All healthy members are cleared.", "0 wrongly declared dead", slow],
+    ["No healthy member is suspected.", "0 wrongly declared dead", slow],
   ],
 ])("%j %j %j", (subject, story, settings, expected) => {
   expect(told(subject, story, settings)).toEqual(expected);
@@ -307,9 +346,9 @@ test.each<[LabMode, string]>([
   ["push-pull", "Every member asks others for rumours. There is none yet."],
 ])("a quiet pool with %s", (mode, detail) => {
   const settings = { ...defaultSettings, mode };
-  expect(narrate(settings, { story: undefined } as Frame)).toEqual({
+  expect(narrate(settings, frameWith(undefined))).toEqual({
     headline: "100 members, and all is quiet.",
     detail,
   });
-  expect(countOf(settings, undefined)).toEqual([100, "members"]);
+  expect(countOf(frameWith(undefined))).toEqual([100, "members"]);
 });

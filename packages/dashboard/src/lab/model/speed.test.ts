@@ -5,12 +5,12 @@ import { autoSpeed, speedText } from "./speed.ts";
 import { spanText, timeText } from "./text.ts";
 
 const story = (subject: Subject, more: Partial<StoryFrame> = {}): StoryFrame => ({
-  id: 1,
   subject,
   startedAt: 1000,
   audience: 9,
   knows: 0,
   suspects: 0,
+  forgot: 0,
   milestones: {},
   cost: { ms: 0, packets: 0, isFinal: false },
   curve: new Float64Array(),
@@ -45,8 +45,19 @@ test.each<[string, LabMode, age: number, StoryFrame | undefined, speed: string]>
 });
 
 test("times as text", () => {
-  const times = [0, 0.42, 9.9, 97.4, 999.4, 999.5, 1840, 99_900, 125_000].map(timeText);
-  expect(times).toEqual(["0 ms", "0.4 ms", "9.9 ms", "97 ms", "999 ms", "1 s", "1.8 s", "99.9 s", "2 min 5 s"]);
+  const times = [0, 0.42, 9.9, 97.4, 999.4, 999.5, 1840, 99_900, 119_700, 125_000].map(timeText);
+  expect(times).toEqual([
+    "0 ms",
+    "0.4 ms",
+    "9.9 ms",
+    "97 ms",
+    "999 ms",
+    "1 s",
+    "1.8 s",
+    "99.9 s",
+    "2 min 0 s",
+    "2 min 5 s",
+  ]);
   const rounds = { ...defaultSettings, mode: "pull", intervalMs: 200 } as const;
   expect([200, 1500].map((ms) => spanText(rounds, ms))).toEqual(["1 round", "7.5 rounds"]);
   expect(spanText(defaultSettings, 200)).toBe("200 ms");

@@ -1,5 +1,5 @@
 /** How fast virtual time passes: slowly while news spreads, which takes a tenth of a second, and quickly while members wait. */
-import { isEpidemic, type LabSettings } from "@hearsay/experiments/lab/index";
+import { endOf, isDeath, isEpidemic, type LabSettings } from "@hearsay/experiments/lab/index";
 import type { StoryFrame } from "../simulator/protocol.ts";
 
 /** Real time for the spread of a piece of news, and for one round of an epidemic in rounds: ms. */
@@ -25,9 +25,8 @@ export function autoSpeed(settings: LabSettings, now: number, story: StoryFrame 
     return age < 2 * spreadMs ? spreadMs / spreadShownMs : 1;
   }
   // The news that a member is dead, or alive after all, spreads like a rumour.
-  const isDeath = subject.cause === "killed" || subject.cause === "crashed";
-  const news = isDeath ? milestones.firstKnows : milestones.firstClear;
-  const isOver = (isDeath ? milestones.all : milestones.clear) !== undefined;
+  const news = isDeath(subject) ? milestones.firstKnows : milestones.firstClear;
+  const isOver = milestones[endOf(subject)] !== undefined;
   // A crash and a lie have their effect within half a second.
   if (/crashed|accused/.test(subject.cause) && !isOver && age < 500) return 2 * slow;
   if (news !== undefined && !isOver && age - news < newsSpreadMs) return slow;

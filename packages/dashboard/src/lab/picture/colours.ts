@@ -6,10 +6,3 @@ export function readColours(): Colours {
   const style = getComputedStyle(document.documentElement);
   return Object.fromEntries(names.map((name) => [name, style.getPropertyValue(`--${name}`).trim()])) as Colours;
 }
-
-/** Calls the listener when the system changes between light and dark. Returns a function that ends this. */
-export function onSchemeChange(listener: () => void): () => void {
-  const dark = matchMedia("(prefers-color-scheme: dark)");
-  dark.addEventListener("change", listener);
-  return () => dark.removeEventListener("change", listener);
-}

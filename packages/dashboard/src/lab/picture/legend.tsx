@@ -17,7 +17,7 @@ interface LegendProps {
 export function Legend({ settings: { mode }, frame }: LegendProps): JSX.Element {
   const story = frame?.story;
   const labels = frame && labelsOf(frame);
-  const [knows, suspects] = story ? stageWords[story.subject.kind] : [];
+  const [knows, suspects, forgot] = story ? stageWords[story.subject.kind] : [];
   const isSwim = mode === "swim";
   const isVerdict = story !== undefined && !isNews(story.subject);
   const isJoin = story?.subject.kind === "join";
@@ -31,21 +31,14 @@ export function Legend({ settings: { mode }, frame }: LegendProps): JSX.Element 
     ["informed", largeDot, labels?.newer && "has the higher version"],
     ["suspect", diamond, isSwim && suspects],
     [knowsColour(story), largeDot, (!labels || story?.knows !== 0) && knows],
+    ["dead faded", smallDot, story?.forgot && forgot],
     ["down", "M3 3l10 10M13 3 3 13", (!labels || labels.texts.includes("")) && "is down"],
     ["down", "M5 3v10M11 3v10", !labels && "is paused"],
   ] as const;
   const members = frame?.values ? values : stages;
+  const question = isEpidemic(mode) ? mode !== "push" && "question" : "heartbeat";
   const messages = [
-    [
-      "muted",
-      isSwim
-        ? frame?.values
-          ? "ping, ack or key"
-          : "ping or ack"
-        : isEpidemic(mode)
-          ? mode !== "push" && "question"
-          : "heartbeat",
-    ],
+    ["muted", isSwim ? (frame?.values ? "ping, ack or key" : "ping or ack") : question],
     ["relay", isJoin ? "join over TCP" : isSwim && isVerdict && "indirect ping"],
     ["informed", story?.subject.kind === "rumour" && "rumour"],
     ["suspect", isSwim && isVerdict && "suspicion"],

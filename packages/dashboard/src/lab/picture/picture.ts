@@ -34,6 +34,9 @@ const pulseMs = 700;
 /** With dots smaller than this, all have the same shape: px. */
 const smallestShape = 2.4;
 
+/** By `Content`. */
+const messageColours = ["muted", "relay", "informed", "suspect", "dead", "refuted"] as const;
+
 export class Picture {
   layout: Layout = { places: new Float32Array(0), spacing: 0 };
   readonly #canvas: HTMLCanvasElement;
@@ -126,8 +129,7 @@ export class Picture {
   #drawFlight({ from, to, content, startsAt, lastsMs, isLost }: Flight, clock: number): void {
     const share = (clock - startsAt) / lastsMs;
     if (share < 0 || share > 1) return;
-    const { places } = this.layout;
-    const [ax, ay, bx, by] = [places[2 * from]!, places[2 * from + 1]!, places[2 * to]!, places[2 * to + 1]!];
+    const [{ x: ax, y: ay }, { x: bx, y: by }] = [this.#placeOf(from), this.#placeOf(to)];
     // The curve bends towards the centre.
     const [cx, cy] = [(ax + bx) * 0.28, (ay + by) * 0.28];
     const at = (t: number): Point => ({
@@ -139,7 +141,7 @@ export class Picture {
     const context = this.#context;
     const isCheck = content === Content.check;
     context.globalAlpha = (isCheck ? 0.5 : 0.95) * (isLost ? 1 - share : 1);
-    context.strokeStyle = context.fillStyle = this.#colourOf(content);
+    context.strokeStyle = context.fillStyle = this.colours[messageColours[content]];
     context.lineWidth = isCheck ? 1 : 1.8;
     context.beginPath();
     const tail = Math.max(0, reached - 0.22);
@@ -151,30 +153,8 @@ export class Picture {
     }
     context.stroke();
     if (isLost && share > 0.6) this.#cross(head, 4);
-    else if (!isCheck) {
-      context.beginPath();
-      context.arc(head.x, head.y, 2.6, 0, 2 * Math.PI);
-      context.fill();
-    }
+    else if (!isCheck) this.#circle(head, 2.6).fill();
     context.globalAlpha = 1;
-  }
-
-  #colourOf(content: Content): string {
-    const { colours } = this;
-    switch (content) {
-      case Content.check:
-        return colours.muted;
-      case Content.relay:
-        return colours.relay;
-      case Content.rumour:
-        return colours.informed;
-      case Content.suspicion:
-        return colours.suspect;
-      case Content.death:
-        return colours.dead;
-      case Content.alive:
-        return colours.refuted;
-    }
   }
 
   get #radius(): number {
@@ -208,7 +188,7 @@ export class Picture {
     const radius = this.#radius;
     const context = this.#context;
     const { colours } = this;
-    const stageColours = [colours.idle, colours.suspect, colours[knowsColour(frame.story)]];
+    const stageColours = [colours.idle, colours.suspect, colours[knowsColour(frame.story)], colours.dead];
     for (let member = 0; member < frame.stages.length; member++) {
       const point = this.#placeOf(member);
       const process = frame.processes[member];
@@ -220,9 +200,7 @@ export class Picture {
         context.strokeStyle = stageColours[stage!]!;
         context.globalAlpha = 1 - age;
         context.lineWidth = 2;
-        context.beginPath();
-        context.arc(point.x, point.y, radius * (1 + 1.6 * age), 0, 2 * Math.PI);
-        context.stroke();
+        this.#circle(point, radius * (1 + 1.6 * age)).stroke();
         context.globalAlpha = 1;
       }
       if (process === Process.dead) {
@@ -233,7 +211,9 @@ export class Picture {
         this.#labelledDot(point, label, stage, stageColours[stage!]!);
       } else {
         context.fillStyle = stageColours[stage!]!;
+        context.globalAlpha = stage === Stage.forgot ? 0.35 : 1;
         this.#dot(point, this.#labels ? radius / 2 : radius, stage);
+        context.globalAlpha = 1;
         if (process === Process.paused) this.#bars(point, radius);
       }
     }
@@ -275,6 +255,12 @@ export class Picture {
     context.fill();
   }
 
+  #circle({ x, y }: Point, radius: number): CanvasRenderingContext2D {
+    this.#context.beginPath();
+    this.#context.arc(x, y, radius, 0, 2 * Math.PI);
+    return this.#context;
+  }
+
   #bars({ x, y }: Point, radius: number): void {
     const context = this.#context;
     const height = Math.max(8, radius * 1.5);
@@ -312,13 +298,11 @@ export class Picture {
       this.#text(text, x, y);
     };
     if (selected !== undefined && selected < sides.length) {
-      const { x, y } = this.#placeOf(selected);
+      const point = this.#placeOf(selected);
       context.strokeStyle = this.colours.ink;
       context.lineWidth = 2;
-      context.beginPath();
-      context.arc(x, y, radius + 5, 0, 2 * Math.PI);
-      context.stroke();
-      if (!marks.roles.has(selected)) write(String(selected), { x, y }, outside, false);
+      this.#circle(point, radius + 5).stroke();
+      if (!marks.roles.has(selected)) write(String(selected), point, outside, false);
     }
     for (const [member, role] of marks.roles) {
       const point = this.#placeOf(member);
@@ -330,10 +314,8 @@ export class Picture {
     const depths = Array.from(sides, (_, member) => this.#placeOf(member)).map(
       ({ x, y }) => x * across.x + y * across.y,
     );
-    const [near, far] = [0, 1].map((side) => depths.filter((_, member) => sides[member] === side)) as [
-      number[],
-      number[],
-    ];
+    const near = depths.filter((_, member) => sides[member] === 0);
+    const far = depths.filter((_, member) => sides[member] === 1);
     const middle = (Math.max(...near) + Math.min(...far)) / 2;
     const end = (along: number) => ({
       x: middle * across.x - along * across.y,

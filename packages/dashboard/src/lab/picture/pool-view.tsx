@@ -8,11 +8,11 @@ import { useEffect, useRef } from "preact/hooks";
 import { placeForKey } from "../../slider-keys.ts";
 import type { Lab } from "../model/lab.ts";
 import { labelsOf, tallyOf } from "../model/labels.ts";
-import { marksOf } from "../model/marks.ts";
+import { marksOf, stageWords } from "../model/marks.ts";
 import { countOf } from "../model/narration.ts";
 import { countText } from "../model/text.ts";
 import type { Frame } from "../simulator/protocol.ts";
-import { onSchemeChange, readColours } from "./colours.ts";
+import { readColours } from "./colours.ts";
 import { Picture } from "./picture.ts";
 import { cutOff, memberAt, type Point } from "./ring-layout.ts";
 
@@ -43,22 +43,17 @@ export function PoolView({ lab, selected, onSelect, onCut }: PoolViewProps): JSX
       lab.tick(now - last);
       last = now;
       const { frame, flights, clock } = lab;
-      const scene = {
-        flights,
-        clock,
-        selected: chosen.current,
-        cut: line.current,
-        isCalm: calm.matches,
-        isStopped: !lab.isPlaying,
-      };
-      if (frame !== undefined) drawn.draw({ frame, marks: marksOf(lab.settings, frame), ...scene });
+      const looks = { selected: chosen.current, cut: line.current, isCalm: calm.matches, isStopped: !lab.isPlaying };
+      if (frame !== undefined) drawn.draw({ frame, marks: marksOf(lab.settings, frame), flights, clock, ...looks });
       request = requestAnimationFrame(draw);
     };
     request = requestAnimationFrame(draw);
-    const stop = onSchemeChange(() => (drawn.colours = readColours()));
+    const dark = matchMedia("(prefers-color-scheme: dark)");
+    const recolour = () => (drawn.colours = readColours());
+    dark.addEventListener("change", recolour);
     return () => {
       cancelAnimationFrame(request);
-      stop();
+      dark.removeEventListener("change", recolour);
     };
   }, [lab]);
 
@@ -97,7 +92,7 @@ export function PoolView({ lab, selected, onSelect, onCut }: PoolViewProps): JSX
     event.preventDefault();
     onSelect(member < 0 ? undefined : member);
   };
-  const [count, counted] = countOf(settings, frame?.story);
+  const [count, counted] = frame ? countOf(frame) : [];
   const labels = frame && labelsOf(frame);
   return (
     <div class="stage">
@@ -123,7 +118,7 @@ export function PoolView({ lab, selected, onSelect, onCut }: PoolViewProps): JSX
           {labels ? (
             tallyOf(labels.texts).map(([text, members]) => <strong key={text}>{`${members} × ${text}`}</strong>)
           ) : (
-            <strong>{countText(count)}</strong>
+            <strong>{count !== undefined && countText(count)}</strong>
           )}
           <span>{labels?.title ?? counted}</span>
         </div>
@@ -135,8 +130,9 @@ export function PoolView({ lab, selected, onSelect, onCut }: PoolViewProps): JSX
 function memberText(frame: Frame | undefined, member: number): string {
   const process = frame?.processes[member];
   const state = process === Process.dead ? "dead" : process === Process.paused ? "paused" : "running";
-  const stage = frame?.stages[member];
-  const view = stage === Stage.knows ? ", informed" : stage === Stage.suspects ? ", suspects another member" : "";
+  const stages: readonly number[] = [Stage.knows, Stage.suspects, Stage.forgot];
+  const words = frame?.story && stageWords[frame.story.subject.kind][stages.indexOf(frame.stages[member]!)];
+  const view = words ? `, ${words}` : "";
   const labels = frame && labelsOf(frame);
   const label = labels?.texts[member] ? `, ${labels.title}: ${labels.texts[member]}` : "";
   return `member ${member}, ${state}${view}${label}`;

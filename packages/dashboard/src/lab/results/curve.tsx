@@ -67,11 +67,13 @@ export function Curve({ run, previous, now }: Runs & { readonly now: number }): 
 
 /** Explains the colours of the curve. */
 export function CurveKey({ run, previous }: Runs): JSX.Element {
-  const { subject, theory } = run.story;
-  const [knows, suspects] = stageWords[subject.kind];
+  const { subject, theory, milestones } = run.story;
+  const [knows, suspects, forgot] = stageWords[subject.kind];
+  // A verdict from before the run may have been forgotten already.
+  const mayHaveForgotten = forgot && (run.story.forgot > 0 || milestones.firstKnows === 0);
   const before = previous && hasOnlySuspicions(previous.story) ? "previous suspicions" : "previous run";
   const lines = [
-    [knowsColour(run.story), knows],
+    [knowsColour(run.story), mayHaveForgotten ? `${knows}, or ${forgot}` : knows],
     ["suspect", suspects],
     ["theory", theory && "expected"],
     ["previous", previous && `${before}: ${differenceText(previous, run)}`],

@@ -1,78 +1,72 @@
 /** The figures of a story: its measured and expected times, and its cost in packets. */
-import { endOf, hasHearsayNodes, isEpidemic, type LabSettings, type Milestones } from "@hearsay/experiments/lab/index";
+import {
+  endOf,
+  hasHearsayNodes,
+  isDeath,
+  isEpidemic,
+  type LabMode,
+  type Milestones,
+  type Subject,
+} from "@hearsay/experiments/lab/index";
 import type { JSX } from "preact";
 import { isNews, knowsColour } from "../model/marks.ts";
-import { isDeath } from "../model/narration.ts";
 import { differenceText, type Run, type Runs, timeUnitOf } from "../model/runs.ts";
 import { countText, spanText, timeText } from "../model/text.ts";
-import type { Frame, StoryFrame } from "../simulator/protocol.ts";
+import type { Frame } from "../simulator/protocol.ts";
 
 const ofRumour = { half: "Half know", most: "99 % know", all: "All know" };
 const ofDeath = { firstSuspects: "First suspicion", firstKnows: "First verdict", all: "All know" };
-const ofReturn = {
-  firstSuspects: "First suspicion",
-  firstClear: "First refutation arrives",
-  clear: "All have the refutation",
-};
+const ofReturn = { firstSuspects: "First suspicion", firstClear: "First correction", clear: "All cleared" };
+const ofHealing = { firstClear: "First correction", clear: "All cleared" };
 const ofPool = { firstSuspects: "First suspicion", firstKnows: "First false verdict", clear: "All cleared" };
 
-/** Where the expected times come from. */
-const sources: Readonly<Record<string, string>> = {
-  Planner: "Planner: calculated by hearsay plan.",
-  Recurrence: "Recurrence: calculated round by round.",
-};
-const textbook = "Textbook: members send only once in each gossip interval.";
+/** The title of the expected times, and where they come from. */
+function sourceOf(mode: LabMode): readonly [title: string, note?: string] {
+  if (isEpidemic(mode)) return ["Recurrence", "Recurrence: calculated round by round."];
+  return mode === "swim" ? ["Planner", "Planner: calculated by hearsay plan."] : ["Expected"];
+}
 
-export function Figures({
-  settings,
-  story,
-}: {
-  readonly settings: LabSettings;
-  readonly story: StoryFrame;
-}): JSX.Element {
-  const { subject, milestones, theory } = story;
-  const rows: Partial<Record<keyof Milestones, string>> = isNews(subject)
-    ? ofRumour
-    : subject.kind !== "member"
-      ? ofPool
-      : isDeath(subject)
-        ? ofDeath
-        : ofReturn;
-  const hasRounds = Object.keys(theory?.textbook ?? {}).length > 0;
-  const planner = isEpidemic(settings.mode) ? "Recurrence" : settings.mode === "swim" ? "Planner" : "Expected";
-  const notes = [
-    theory && sources[planner],
-    hasRounds && (isEpidemic(settings.mode) ? "Textbook: an approximation by a formula." : textbook),
-  ].filter(Boolean);
+/** The head of a table whose further columns have numbers. */
+function head(first: string, ...titles: readonly string[]): JSX.Element {
+  return (
+    <thead>
+      <tr>
+        <th scope="col">{first}</th>
+        {titles.map((title) => (
+          <th key={title} scope="col" class="number">
+            {title}
+          </th>
+        ))}
+      </tr>
+    </thead>
+  );
+}
+
+function rowsOf(subject: Subject): Partial<Record<keyof Milestones, string>> {
+  if (isNews(subject)) return ofRumour;
+  if (subject.kind === "member") return isDeath(subject) ? ofDeath : ofReturn;
+  return subject.kind === "pool" && subject.cause === "healed" ? ofHealing : ofPool;
+}
+
+export function Figures({ settings, story: { subject, milestones, theory } }: Run): JSX.Element {
+  const [title, source] = sourceOf(settings.mode);
+  const columns: Record<string, Milestones> = { Measured: milestones };
+  if (theory) columns[title] = theory.planned;
+  if (theory?.textbook.all !== undefined) columns.Textbook = theory.textbook;
+  const textbook = isEpidemic(settings.mode)
+    ? "an approximation by a formula"
+    : "members send only once in each gossip interval";
+  const notes = [theory && source, columns.Textbook && `Textbook: ${textbook}.`].filter(Boolean);
   const cell = (ms: number | undefined) => <td class="number">{ms === undefined ? "–" : spanText(settings, ms)}</td>;
   return (
     <>
       <table class="figures">
-        <thead>
-          <tr>
-            <th scope="col">Time until</th>
-            <th scope="col" class="number">
-              Measured
-            </th>
-            {theory && (
-              <th scope="col" class="number">
-                {planner}
-              </th>
-            )}
-            {hasRounds && (
-              <th scope="col" class="number">
-                Textbook
-              </th>
-            )}
-          </tr>
-        </thead>
+        {head("Time until", ...Object.keys(columns))}
         <tbody>
-          {(Object.entries(rows) as [keyof Milestones, string][]).map(([key, title]) => (
+          {(Object.entries(rowsOf(subject)) as [keyof Milestones, string][]).map(([key, title]) => (
             <tr key={key}>
               <th scope="row">{title}</th>
-              {cell(milestones[key])}
-              {theory && cell(theory.planned[key])}
-              {hasRounds && cell(theory?.textbook[key])}
+              {Object.values(columns).map((times) => cell(times[key]))}
             </tr>
           ))}
         </tbody>
@@ -104,16 +98,12 @@ export function Costs({ run, previous }: Runs): JSX.Element {
   return (
     <>
       <table class="figures costs">
-        <thead>
-          <tr>
-            <th scope="col">{endOf(story.subject) === "all" ? "Until all know" : "Until cleared"}</th>
-            {["Time", "Packets", `Per ${unit.name}`].map((title) => (
-              <th key={title} scope="col" class="number">
-                {title}
-              </th>
-            ))}
-          </tr>
-        </thead>
+        {head(
+          endOf(story.subject) === "all" ? "Until all know" : "Until cleared",
+          "Time",
+          "Packets",
+          `Per ${unit.name}`,
+        )}
         <tbody>
           {row(run, knowsColour(story), previous ? differenceText(run, previous) : "this run")}
           {previous && row(previous, "previous", differenceText(previous, run))}

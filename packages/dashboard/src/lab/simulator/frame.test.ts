@@ -2,16 +2,16 @@ import { defaultSettings, Session } from "@hearsay/experiments/lab/index";
 import { expect, test } from "vitest";
 import { frameOf, listFrame } from "./frame.ts";
 
-const look = (session: Session, withScenario = false) => frameOf(session, new Float64Array(), withScenario);
+const look = (session: Session) => frameOf(session, new Float64Array());
 
 test("a pool with a master has an expected time for each death but those that the master no longer sees", () => {
   const session = new Session({ ...defaultSettings, mode: "central", members: 10, intervalMs: 1000 });
   const theories = [7, 0, 9].map((member) => {
     session.act({ type: "kill", member });
-    const { theory, id } = look(session).story!;
+    const { theory } = look(session).story!;
     session.run(1000);
-    // A story keeps its theory and its number.
-    expect(look(session).story).toMatchObject({ id, theory });
+    // A story keeps its theory.
+    expect(look(session).story).toMatchObject({ theory });
     return theory?.planned.all;
   });
   expect(theories).toEqual([6000, 6000, undefined]);
@@ -30,7 +30,7 @@ test("a long curve has at most some hundred points, and its last one", () => {
   expect([knows, suspects]).toEqual([1, 2]);
 });
 
-test("a frame stays as it is while the session goes on, and has the scenario only on request", () => {
+test("a frame stays as it is while the session goes on", () => {
   const session = new Session({ ...defaultSettings, members: 5 });
   session.act({ type: "infect", member: 0 });
   const frame = look(session);
@@ -38,8 +38,7 @@ test("a frame stays as it is while the session goes on, and has the scenario onl
   session.run(1000);
   session.act({ type: "cut", members: [0, 1] });
   expect(frame).toEqual(before);
-  expect(frame.scenario).toBeUndefined();
-  expect(look(session, true).scenario).toContain("partition 0,1");
+  expect(look(session).scenario).toContain("partition 0,1");
 });
 
 test("a long list begins with its changed row, also if the member is chosen after the change", () => {

@@ -3,6 +3,7 @@ import {
   type ListRow,
   Process,
   type Session,
+  Stage,
   type StoryPoint,
   type Theory,
   theoryOf,
@@ -19,23 +20,23 @@ const mostRows = 100;
 type Story = NonNullable<Session["story"]>;
 
 /** Theories take some milliseconds, and do not change during a story. */
-const theories = new WeakMap<Story, { readonly id: number; readonly theory: Theory | undefined }>();
-let stories = 0;
+const theories = new WeakMap<Story, Theory | undefined>();
 
-export function frameOf(session: Session, messages: Float64Array, withScenario: boolean): Frame {
-  const { settings, story, now } = session;
+export function frameOf(session: Session, messages: Float64Array): Frame {
+  const { settings, story, stages, now } = session;
   return {
     now,
     processes: Uint8Array.from({ length: settings.members }, (_, member) => session.process(member)),
     sides: session.sides.slice(),
-    stages: story === undefined ? new Uint8Array(settings.members) : story.stages.slice(),
+    stages,
+    reputations: story ? undefined : session.reputations,
     values: session.values,
     versions: versionsOf(session),
     messages,
-    story: story && storyFrame(session, story),
+    story: story && storyFrame(session, story, stages),
     earlier: session.earlier.map(({ subject, milestones }) => ({ subject, milestones })),
     script: session.script.slice(),
-    scenario: withScenario ? session.scenario() : undefined,
+    scenario: session.scenario(),
   };
 }
 
@@ -62,22 +63,19 @@ function versionsOf({ lists, story, settings: { members } }: Session): number[] 
   return Array.from({ length: members }, (_, observer) => lists.row(observer, member).version);
 }
 
-function storyFrame(session: Session, story: Story): StoryFrame {
+function storyFrame(session: Session, story: Story, stages: Uint8Array): StoryFrame {
   const { subject, startedAt, audience, milestones, points } = story;
-  let known = theories.get(story);
-  if (known === undefined) {
-    const isMasterDead = session.process(0) === 1;
-    known = { id: ++stories, theory: theoryOf(session.settings, subject, isMasterDead) };
-    theories.set(story, known);
-  }
+  if (!theories.has(story))
+    theories.set(story, theoryOf(session.settings, subject, session.process(0) === Process.dead));
   const { knows, suspects } = points.at(-1)!;
   return {
-    ...known,
+    theory: theories.get(story),
     subject,
     startedAt,
     audience,
     knows,
     suspects,
+    forgot: stages.filter((stage) => stage === Stage.forgot).length,
     milestones: { ...milestones },
     cost: story.costAt(session.now),
     firstBy: { ...story.firstBy },

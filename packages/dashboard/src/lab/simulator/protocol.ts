@@ -14,7 +14,7 @@ import type {
 } from "@hearsay/experiments/lab/index";
 
 export type Request =
-  /** Creates a pool, with actions that are carried out at their times. */
+  /** Creates a pool, and runs it up to the last action of the script. */
   | { readonly type: "start"; readonly settings: LabSettings; readonly script: readonly TimedAction[] }
   /** Lets virtual time pass: `ms`, or less if this takes longer than `budgetMs` of real time. */
   | { readonly type: "run"; readonly ms: number; readonly budgetMs: number }
@@ -26,13 +26,9 @@ export type Request =
   /** Computes the state at another time of the same session. */
   | { readonly type: "seek"; readonly to: number }
   /** The following frames have the list of this member. */
-  | { readonly type: "choose"; readonly member: number | undefined }
-  /** Asks for a frame, which then has the scenario. */
-  | { readonly type: "look" };
+  | { readonly type: "choose"; readonly member: number | undefined };
 
 export interface StoryFrame {
-  /** Differs between the stories of a session. */
-  readonly id: number;
   readonly subject: Subject;
   /** Virtual time: ms. */
   readonly startedAt: number;
@@ -40,6 +36,8 @@ export interface StoryFrame {
   readonly audience: number;
   readonly knows: number;
   readonly suspects: number;
+  /** Number of the knowing members that have removed the dead peer from their list. */
+  readonly forgot: number;
   readonly milestones: Milestones;
   readonly cost: Cost;
   /** The first member at each stage. */
@@ -63,6 +61,8 @@ export interface Frame {
   readonly processes: Uint8Array;
   readonly sides: Uint8Array;
   readonly stages: Uint8Array;
+  /** By member: the worst view that another member has of it, as a `Stage`. Only before the first story. */
+  readonly reputations?: Uint8Array | undefined;
   /** By member: its value of the shared key, while the session follows that key. */
   readonly values?: readonly string[] | undefined;
   /** By member: its version of the story's member. Only in small pools. */
@@ -78,7 +78,7 @@ export interface Frame {
   /** After a request `aim`. */
   readonly goal?: { readonly isReached: boolean; readonly relay: Relay | undefined } | undefined;
   readonly script: readonly TimedAction[];
-  /** The session as a scenario file, if there is one. Undefined in answers to `run`. */
+  /** The session as a scenario file, if there is one. */
   readonly scenario: string | undefined;
 }
 

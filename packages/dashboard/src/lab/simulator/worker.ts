@@ -18,11 +18,12 @@ let chosen: number | undefined;
 let done = Promise.resolve();
 /** One request after another: the first one for a pool of complete nodes has to wait for its code. */
 port.onmessage = ({ data }) => {
-  done = done.then(() => answer(data));
+  // The page learns of a reported error, but not of a rejected promise.
+  done = done.then(() => answer(data)).catch((error) => reportError(error));
 };
 
 async function answer(data: Request): Promise<void> {
-  if (data.type === "start") session = open(await create(data.settings, data.script));
+  if (data.type === "start") session = seek(await create(data.settings, data.script), data.script.at(-1)?.at ?? 0);
   if (session === undefined) throw new Error("the first request must be `start`");
   if (data.type === "run") runFor(session, data.ms, data.budgetMs, goal);
   else if (data.type === "start") goal = undefined;
@@ -32,7 +33,7 @@ async function answer(data: Request): Promise<void> {
   else if (data.type === "seek") session = seek(session, data.to);
   else if (data.type === "choose") chosen = data.member;
   const list = chosen === undefined ? undefined : listFrame(session, chosen);
-  const frame = frameOf(session, messages.take(), data.type !== "run");
+  const frame = frameOf(session, messages.take());
   port.postMessage({ ...frame, list, goal: goal && { isReached: goal.isReached, relay: goal.relay } });
 }
 
@@ -42,18 +43,14 @@ async function create(settings: LabSettings, script: readonly TimedAction[]): Pr
   return new Session(settings, script, hearsayModel);
 }
 
-function open(next: Session): Session {
-  next.onMessage = (from, to, content, sentAt, arrivesAt) => {
-    messages.add(from, to, content, sentAt, arrivesAt);
-    goal?.onMessage(from, to, content);
-  };
-  return next;
-}
-
 /** Time runs in one direction only: an earlier state is computed from the start. */
 function seek(from: Session, to: number): Session {
   const next = to < from.now ? from.again() : from;
   next.onMessage = undefined;
   if (to > next.now) next.run(to - next.now);
-  return open(next);
+  next.onMessage = (sender, receiver, content, sentAt, arrivesAt) => {
+    messages.add(sender, receiver, content, sentAt, arrivesAt);
+    goal?.onMessage(sender, receiver, content);
+  };
+  return next;
 }

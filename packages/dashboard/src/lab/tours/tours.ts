@@ -7,7 +7,7 @@ import {
   type Moment,
   Stage,
 } from "@hearsay/experiments/lab/index";
-import { countText, timeText } from "../model/text.ts";
+import { countText, listText, timeText } from "../model/text.ts";
 import type { Frame } from "../simulator/protocol.ts";
 
 interface TourStep {
@@ -50,7 +50,7 @@ const packets = ({ story }: Frame) => `${countText(story!.cost.packets)} packets
 const first = ({ story }: Frame, stage: Stage) => `member ${story!.firstBy![stage]}`;
 const having = ({ values }: Frame, value: string) => values!.filter((one) => one === value).length;
 const asking = ({ goal }: Frame) =>
-  `Member ${goal!.relay!.by} has received no ack, and asks members ${new Intl.ListFormat("en-GB").format(goal!.relay!.helpers.toSorted((a, b) => a - b).map(String))} for indirect pings.`;
+  `Member ${goal!.relay!.by} has received no ack, and asks members ${listText(goal!.relay!.helpers)} for indirect pings.`;
 
 const inPoolOf = (members: number, text: string, remark: string): TourStep => ({
   text,
