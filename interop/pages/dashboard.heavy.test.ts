@@ -12,6 +12,20 @@ import { type Agent, type AgentOptions, launch, Pool, program, runCli } from "..
 const TOKEN = "sesame";
 const encrypt = "T9jncgl9mbLus+baTTa7q7nPSUrXwbDi2dhbtqir37s=";
 const nextKey = "AAECAwQFBgcICQoLDA0ODxAREhMUFRYXGBkaGxwdHh8=";
+/** The title of the panel that has each verb. */
+const PANELS: Readonly<Record<string, string>> = {
+  "Send event": "User event",
+  "Send query": "Query",
+  "Change tag": "Tags of",
+  "Remove tag": "Tags of",
+  "Force leave": "Failed member",
+  Join: "Join",
+  "Write key": "Write a shared key",
+  "Delete key": "Write a shared key",
+  "Install key": "Encryption keys",
+  "Use key": "Encryption keys",
+  "Remove key": "Encryption keys",
+};
 const names = ["alice", "bob", "carol", "dave", "erin"];
 
 describe.skipIf(!hasChromium)("the dashboard", () => {
@@ -37,6 +51,8 @@ esac
     const port = new URL(url).port;
     const flags = [
       "-event-handler=query:load=echo load of $SERF_SELF_NAME",
+      "-event-handler=query:disk=echo Size Used; echo 20G 5G",
+      "-event-handler=query:partial=if [ $SERF_SELF_NAME = bob ]; then echo only bob; fi",
       `-rollout=app=${app}`,
       ...(isFirst ? ["-devices", `-http-addr=127.0.0.1:${port}`, `-http-token=${TOKEN}`] : []),
     ];
@@ -157,22 +173,33 @@ esac
 
   /** Fills the fields of a form, and confirms. */
   async function act({ page }: Visit, verb: string, fields: Readonly<Record<string, string>>, warning: string) {
-    const form = page.getByRole("region").filter({ has: page.getByRole("button", { name: `${verb} …` }) });
+    const form = page.getByRole("region").filter({ has: page.getByRole("heading", { name: PANELS[verb]! }) });
     for (const [name, value] of Object.entries(fields)) await form.getByRole("textbox", { name }).fill(value);
     await form.getByRole("button", { name: `${verb} …` }).click();
     const dialog = page.getByRole("dialog");
     await dialog.getByText(warning).waitFor();
     await dialog.getByRole("button", { name: verb }).click();
+    expect(await form.evaluate((panel) => panel.contains(document.activeElement))).toBe(true);
     return form.getByRole("status");
   }
+
+  /** Lets queries stay open until all members have answered. The default deadline is only three seconds. */
+  const extendQueries = ({ page }: Visit) =>
+    page.route("**/v1/queries", (route) =>
+      route.continue({ postData: { ...route.request().postDataJSON(), timeoutMs: 600_000 } }),
+    );
 
   test("user events and queries reach the members", async () => {
     await visiting("Actions", {}, async (visit) => {
       await act(visit, "Send event", { Name: "deploy", Payload: "v7" }, '5 members will receive the event "deploy"');
       await expect.poll(() => agent("bob").output).toContain("deploy");
+      await extendQueries(visit);
       const result = await act(visit, "Send query", { Name: "load" }, "run it and answer");
       await result.getByText("5 of 5 members received it, 5 answered.").waitFor();
       await result.getByText("load of carol").waitFor();
+      await act(visit, "Send query", { Name: "disk" }, "run it and answer");
+      await result.getByText("5 answered.").waitFor();
+      expect(await result.locator("pre").first().textContent()).toBe("Size Used\n20G 5G\n");
     });
   });
 
@@ -182,6 +209,10 @@ esac
       const tag = await act(visit, "Change tag", { Tag: "version", Value: "7" }, "alice will have the tag version=7");
       await tag.getByText("Set version=7.").waitFor();
       await page.getByText("Now: role=web, version=7.").waitFor();
+      for (const Tag of ["rack", "hs"]) {
+        await act(visit, "Remove tag", { Tag, Value: "" }, "alice will lose the tag");
+        await tag.getByText(`Nothing was changed: alice has no tag "${Tag}"`).waitFor();
+      }
       const { address } = agent("dave");
       await agent("dave").kill();
       await headline(visit, "1 of 5 members has failed");
@@ -190,7 +221,7 @@ esac
       await headline(visit, "All 4 members are alive");
       const returned = await start("dave", { address, join: [] });
       const joined = await act(visit, "Join", { Address: returned.gossip }, "alice will exchange its member list");
-      await joined.getByText("Joined 1 member.").waitFor();
+      await joined.getByText("Exchanged the member list with 1 member.").waitFor();
       await headline(visit, "All 5 members are alive");
     });
   });
@@ -214,7 +245,15 @@ esac
       const { page } = visit;
       const rows = (title: string) => expect.poll(() => rowsOf(page, title));
       await page.getByRole("button", { name: "Edit feature/search" }).click();
-      const written = await act(visit, "Write key", { Value: '{"on":true}' }, '"old", written by bob');
+      const written = await act(visit, "Write key", { Value: "1.10" }, '"1.10"');
+      await written.getByText("Wrote feature/search.").waitFor();
+      expect((await command("state get -shared feature/search"))[0]).toEqual(["1.10"]);
+      await act(visit, "Delete key", { Value: "" }, '"1.10", written by alice');
+      await written.getByText("Deleted feature/search.").waitFor();
+      await act(visit, "Write key", { Key: "..", Value: "1" }, "will be written");
+      await written.getByText('Nothing was changed: a browser cannot send the names "." and ".."').waitFor();
+      await page.getByRole("checkbox", { name: "Parse as JSON" }).check();
+      await act(visit, "Write key", { Key: "feature/search", Value: '{"on":true}' }, "The key does not exist.");
       await written.getByText("Wrote feature/search.").waitFor();
       const [value] = (await command("state get -shared feature/search"))[0]!;
       expect(value).toBe('{"on":true}');
@@ -278,7 +317,11 @@ esac
       await page.getByLabel("Token").fill(token);
       await page.getByRole("button", { name: "Connect" }).click();
     };
-    await connect("wrong");
+    for (const token of ["wrong", "ы3скуе", `“${TOKEN}”`, `${TOKEN}\u200b`]) {
+      await connect(token);
+      await page.getByText("The agent rejected this token.").waitFor();
+      await page.reload();
+    }
     await page.getByText("The agent rejected this token.").waitFor();
     expect(await visit.findings()).toEqual([]);
     await connect(TOKEN);
@@ -298,6 +341,91 @@ esac
     await start("alice", { address });
     await headline(visit, "All 5 members are alive");
     await note.waitFor();
+  });
+
+  test("a listener gets the messages that were published while the tab was hidden or the agent was away", async () => {
+    await using visit = await Visit.open(`${url}#token=${TOKEN}`);
+    const { page } = visit;
+    const hide = (value: boolean) =>
+      page.evaluate((value) => {
+        Object.defineProperty(document, "hidden", { value, configurable: true });
+        document.dispatchEvent(new Event("visibilitychange"));
+      }, value);
+    const shows = (...texts: string[]) =>
+      expect.poll(() => page.locator(".messages pre").allTextContents()).toEqual(texts);
+    await page.getByRole("link", { name: "Data" }).click();
+    await page.getByRole("textbox", { name: "Channel" }).fill("jobs");
+    await page.getByRole("button", { name: "Listen", exact: true }).last().click();
+    await page.getByText("Listening to jobs").waitFor();
+    await command("channel publish jobs one", "bob");
+    await shows("one");
+    await hide(true);
+    await page.getByText("The agent is not connected.").waitFor();
+    await command("channel publish jobs two", "bob");
+    await hide(false);
+    await shows("two", "one");
+    const { address } = agent("alice");
+    await agent("alice").kill();
+    await headline(visit, "No connection to alice");
+    const published = command("channel publish jobs three", "carol");
+    await start("alice", { address });
+    await published;
+    await shows("three", "two", "one");
+  });
+
+  test("a query is incomplete if the agent dies, and the keys are listed when the agent is back", async () => {
+    await using visit = await Visit.open(`${url}#token=${TOKEN}`);
+    const { page } = visit;
+    await headline(visit, "All 5 members are alive");
+    await page.getByRole("link", { name: "Actions" }).click();
+    await extendQueries(visit);
+    const result = await act(visit, "Send query", { Name: "partial" }, "run it and answer");
+    await result.getByText("only bob").waitFor();
+    const { address } = agent("alice");
+    await agent("alice").kill();
+    await result.getByText("answered. This result is incomplete").waitFor();
+    await page.getByRole("link", { name: "Members" }).click();
+    await page.getByRole("link", { name: "Actions" }).click();
+    await start("alice", { address });
+    await page.getByRole("combobox", { name: "Step" }).selectOption("2. Encrypt with it");
+    await page.getByRole("option", { name: "in use" }).waitFor({ state: "attached" });
+  });
+
+  test("at 320 px, no view is wider than the screen, and no name is cut off", async () => {
+    await using visit = await Visit.open(`${url}#token=${TOKEN}`, { viewport: { width: 320, height: 640 } });
+    const { page } = visit;
+    await page.route("**/v1/members", async (route) => {
+      const { members } = await (await route.fetch()).json();
+      const pod = { ...members[0], name: "payments-api-7f9c8d6b54-x7k2p" };
+      await route.fulfill({ json: { members: [...members, pod] } });
+    });
+    await page.reload();
+    await headline(visit, /6 members/);
+    for (const link of await page.getByRole("navigation").getByRole("link").all()) {
+      await link.click();
+      await link.and(page.locator("[aria-current]")).waitFor();
+      expect(await page.evaluate(() => document.documentElement.scrollWidth), page.url()).toBe(320);
+    }
+    await page.getByRole("link", { name: "Members" }).click();
+    const cell = page.getByRole("rowheader", { name: "x7k2p" });
+    expect(
+      await cell.evaluate((cell: HTMLElement) => [cell.scrollWidth - cell.clientWidth, cell.offsetHeight]),
+    ).toEqual([0, 37]);
+  });
+
+  test("the ring shows short names whole", async () => {
+    await using visit = await Visit.open(`${url}#token=${TOKEN}`);
+    const { page } = visit;
+    await page.route("**/v1/members", async (route) => {
+      const { members } = await (await route.fetch()).json();
+      await route.fulfill({ json: { members: ["alice", "gamma", "WWWWW"].map((name) => ({ ...members[0], name })) } });
+    });
+    await page.addInitScript(`
+      window.drawn = [];
+      CanvasRenderingContext2D.prototype.fillText = (text) => drawn.push(text);
+    `);
+    await page.reload();
+    await expect.poll(() => page.evaluate("drawn")).toEqual(expect.arrayContaining(["alice", "gamma", "WWWWW"]));
   });
 
   test("on a phone, the bar keeps its height when the connection is lost", async () => {
@@ -320,17 +448,17 @@ esac
       const { page } = visit;
       const step = page.getByRole("combobox", { name: "Step" });
       const done = (result: Locator) => result.getByText("Done on all members").waitFor();
-      await done(await act(visit, "Change keys", { "New key": nextKey }, "able to decrypt with the new key"));
+      await done(await act(visit, "Install key", { "New key": nextKey }, "able to decrypt with the new key"));
       const keys = page.getByRole("combobox", { name: "Key", exact: true });
       await step.selectOption("2. Encrypt with it");
       await expect.poll(() => keys.getByRole("option").count()).toBe(2);
       await keys.selectOption(await keys.getByRole("option").filter({ hasNotText: "in use" }).textContent());
-      await done(await act(visit, "Change keys", {}, "All members will encrypt with the key"));
+      await done(await act(visit, "Use key", {}, "All members will encrypt with the key"));
       await step.selectOption("3. Remove the old key");
       await expect.poll(() => keys.getByRole("option").filter({ hasText: "in use" }).count()).toBe(1);
       await keys.selectOption(await keys.getByRole("option").filter({ hasNotText: "in use" }).textContent());
       // The device of an earlier test still has the old key.
-      const result = await act(visit, "Change keys", {}, "All members will forget the key");
+      const result = await act(visit, "Remove key", {}, "All members will forget the key");
       await result.getByText("no key was removed").waitFor();
       expect(visit.problems.splice(0)).toEqual([expect.stringContaining("409")]);
       expect(await keys.getByRole("option").count()).toBe(2);

@@ -80,9 +80,10 @@ describe.skipIf(!nginx || !hasChromium)("behind nginx", () => {
       await form.getByRole("textbox", { name: "Key" }).fill("config/web");
       await form.getByRole("textbox", { name: "Value" }).fill(value);
       await form.getByRole("button", { name: "Write key …" }).click();
-      await page.getByRole("dialog").getByRole("button", { name: "Write key" }).click();
     };
+    await form.getByRole("checkbox", { name: "Parse as JSON" }).check();
     await write('{"on":true}');
+    await page.getByRole("dialog").getByRole("button", { name: "Write key" }).click();
     await form.getByText("Wrote config/web.").waitFor();
     expect(visit.problems).toEqual([]);
     await write("1234567890123456789");

@@ -49,7 +49,7 @@ export const activity = {
 
 const answers: Readonly<Record<string, unknown>> = {
   "GET v1/members": { members },
-  "GET v1/self": { name: "web-1" },
+  "GET v1/self": members[0],
   "GET v1/activity": activity,
   "GET v1/survey": {
     findings: [{ member: "web-20", ageMs: 0, outcome: { latenessMs: 1, warnings: [], omitted: 0 } }],
@@ -194,6 +194,8 @@ const answers: Readonly<Record<string, unknown>> = {
     ],
   },
   "GET v1/keys": {
+    error: "",
+    messages: {},
     keys: [
       { fingerprint: "1a2b3c", members: 7, primary: 7 },
       { fingerprint: "4d5e6f", members: 1, primary: 0 },
@@ -202,7 +204,7 @@ const answers: Readonly<Record<string, unknown>> = {
   "POST v1/keys": { ok: true, error: "", fingerprint: "778899" },
   "POST v1/keys/4d5e6f/use": { ok: false, error: "2 of 7 members do not have it", fingerprint: "4d5e6f" },
   "DELETE v1/keys/1a2b3c": { ok: true, error: "", fingerprint: "1a2b3c" },
-  "POST v1/join": { contacted: 1 },
+  "POST v1/join": { contacted: 1, failures: [] },
 };
 
 export class FakeAgent {
@@ -220,8 +222,12 @@ export class FakeAgent {
   readonly refused = new Set<string>();
   /** The members of the next list. */
   members = members;
-  /** Answers of this agent alone, by path. */
+  /** Answers of this agent alone, by path. For a change, the method precedes the path. */
   readonly own = new Map<string, unknown>();
+  /** Paths whose answer never comes. */
+  readonly stalled = new Set<string>();
+  /** Ends the stream of the held query. */
+  endQuery = () => {};
   #seconds = 0;
   #stream: ReadableStreamDefaultController<Uint8Array> | undefined;
   #comments: ReturnType<typeof setInterval> | undefined;
@@ -232,7 +238,7 @@ export class FakeAgent {
     { method = "GET", headers = {}, body, signal }: RequestInit,
   ): Promise<Response> => {
     if (this.isDown) throw new TypeError("fetch failed");
-    if (this.isFrozen) return new Promise(() => {});
+    if (this.isFrozen || this.stalled.has(path)) return new Promise(() => {});
     const sent = (headers as Readonly<Record<string, string>>).authorization;
     if (this.token !== "" && sent !== `Bearer ${this.token}`) {
       const code = sent === undefined ? "TOKEN_MISSING" : "TOKEN_WRONG";
@@ -248,7 +254,7 @@ export class FakeAgent {
     if (path === "v1/stats/history") return Response.json({ samples: [0, 1, 2, 3].map(statsOf) });
     if (path.startsWith("v1/channels/")) return new Response('event: message\ndata: {"from":"db-1","value":[1]}\n\n');
     if (path === "v1/members") return Response.json({ members: this.members });
-    const answer = answers[`${method} ${path}`];
+    const answer = this.own.get(`${method} ${path}`) ?? answers[`${method} ${path}`];
     if (answer !== undefined) return Response.json(answer);
     if (method !== "GET") return new Response(null, { status: 204 });
     return Response.json({ code: "UNKNOWN", message: `no member has this name` }, { status: 404 });
@@ -264,6 +270,7 @@ export class FakeAgent {
   holdQuery(): (type: string, data: object) => void {
     let answers: ReadableStreamDefaultController<Uint8Array>;
     this.#held = new ReadableStream({ start: (controller) => void (answers = controller) });
+    this.endQuery = () => answers.close();
     return (type, data) =>
       answers.enqueue(new TextEncoder().encode(`event: ${type}\ndata: ${JSON.stringify(data)}\n\n`));
   }
@@ -296,6 +303,7 @@ export class FakeAgent {
       ["ack", { from: "web-1" }],
       ["ack", { from: "db-1" }],
       ["answer", { from: "db-1", payload: "0.7" }],
+      ["done", { acks: 2, answers: 1 }],
     ] as const;
     return events.map(([type, data]) => `event: ${type}\ndata: ${JSON.stringify(data)}\n\n`).join("");
   }

@@ -10,8 +10,8 @@ import type { Polled } from "./api/poll.ts";
 import { useDashboard } from "./common/dashboard.ts";
 import { Mark } from "./common/mark.tsx";
 import { showTextPlainly } from "./common/plain-text.ts";
-import { type Route, useRoute, VIEWS, type ViewName } from "./common/route.ts";
-import { countText, short } from "./common/text.ts";
+import { type Route, useRoute, VIEWS } from "./common/route.ts";
+import { capitalised, countText, short } from "./common/text.ts";
 import { usePolled } from "./common/use-polled.ts";
 import { PoolDataView } from "./data/data-view.tsx";
 import { FlowView } from "./flow/flow-view.tsx";
@@ -28,19 +28,9 @@ showTextPlainly();
 
 const ICON = new URL("../../icon.svg", import.meta.url).href;
 
-const TITLES: Readonly<Record<ViewName, string>> = {
-  map: "Map",
-  members: "Members",
-  activity: "Activity",
-  data: "Data",
-  versions: "Versions",
-  flow: "Flow",
-  actions: "Actions",
-};
-
 export function App(): JSX.Element {
   const dashboard = useDashboard();
-  const { link, isOfProgram } = dashboard;
+  const { link, pool, isOfProgram } = dashboard;
   const views = VIEWS.filter((view) => !isOfProgram || view !== "actions");
   const wanted = useRoute();
   const route: Route = views.includes(wanted.view) ? wanted : { view: "map" };
@@ -56,7 +46,7 @@ export function App(): JSX.Element {
         <nav class="views" aria-label="Views">
           {views.map((view) => (
             <a key={view} href={`#${view}`} aria-current={route.view === view ? "page" : undefined}>
-              {TITLES[view]}
+              {capitalised(view)}
             </a>
           ))}
         </nav>
@@ -70,7 +60,8 @@ export function App(): JSX.Element {
           {link.state.type === "live" && <Warnings health={health} />}
           {route.view !== "versions" && <RolloutAlerts />}
           <main class={link.state.type === "live" ? undefined : "outdated"}>
-            <View route={route} activity={activity} health={health} />
+            {/* A loaded list has at least the agent itself. Before that, the views would describe an empty pool. */}
+            {pool.members.length > 0 && <View route={route} activity={activity} health={health} />}
           </main>
           <footer>
             How does gossip work? <a href="lab.html">Try it in the lab</a>
@@ -125,6 +116,8 @@ function Verdict({ health }: { readonly health: readonly MemberHealth[] }): JSX.
   const verdict = verdictOf(pool, link.state, dashboard.now(), dashboard.isOfProgram);
   const { look, headline, detail } = withHealth(verdict, health);
   const counts = pool.count();
+  const always = pool.members.length > 0 ? ["alive", "suspect", "failed"] : [];
+  const shown = LOOKS.filter((one) => counts[one] > 0 || always.includes(one));
   return (
     <section class={`verdict ${look}`} aria-label="State of the pool">
       <div>
@@ -134,14 +127,12 @@ function Verdict({ health }: { readonly health: readonly MemberHealth[] }): JSX.
         <p>{detail}</p>
       </div>
       <ul class="counts">
-        {LOOKS.filter((one) => counts[one] > 0 || one === "alive" || one === "suspect" || one === "failed").map(
-          (one) => (
-            <li key={one} class={counts[one] === 0 ? "none" : ""}>
-              <Mark look={one} />
-              <strong>{countText(counts[one])}</strong> {LOOK_WORDS[one]}
-            </li>
-          ),
-        )}
+        {shown.map((one) => (
+          <li key={one} class={counts[one] === 0 ? "none" : ""}>
+            <Mark look={one} />
+            <strong>{countText(counts[one])}</strong> {LOOK_WORDS[one]}
+          </li>
+        ))}
       </ul>
     </section>
   );

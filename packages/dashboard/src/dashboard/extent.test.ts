@@ -55,8 +55,8 @@ test("the map follows the tags of the members, and shows zones as soon as there 
 });
 
 test.each([
-  // The names take 40 px at each side. One of them has no space between its neighbours.
-  [40, 39, 246],
+  // The names take 43 px at each side.
+  [40, 40, 243],
   [41, 0, 286],
 ])("on a ring of %i members, %i have their names, and the radius is %i px", async (size, names, radius) => {
   const agent = new FakeAgent();
@@ -144,8 +144,8 @@ test("after a change of the keys, the menu has the present ones", async () => {
     await browser.press("Actions");
     await browser.enter("New key", "c2VjcmV0", "Encryption keys");
     agent.own.set("v1/keys", { keys: [{ fingerprint: "778899", members: 7, primary: 0 }] });
-    await browser.press("Change keys …", "Encryption keys");
-    await browser.press("Change keys", "Encryption keys");
+    await browser.press("Install key …", "Encryption keys");
+    await browser.press("Install key", "Encryption keys");
     await browser.enter("Step", "use", "Encryption keys");
     expect(browser.section("Encryption keys").textContent).toContain("778899: on 7 members");
   });

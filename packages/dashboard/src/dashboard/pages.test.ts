@@ -116,16 +116,16 @@ test("all views and actions", async () => {
     await act("User event", "Send event", { Name: "deploy", Payload: "v3" });
     await act("Query", "Send query", { Name: "load", Payload: "5m" });
     await act("Tags of web-1", "Change tag", { Tag: "role", Value: "db" });
-    await act("Tags of web-1", "Change tag", { Value: "" });
+    await act("Tags of web-1", "Remove tag", { Value: "" });
     await act("Failed member", "Force leave", {});
     await act("Failed member", "Force leave", { Member: "queue-100", "Remove it": true });
     await act("Join", "Join", { Address: "10.0.0.7" });
-    await act("Encryption keys", "Change keys", { "New key": "c2VjcmV0" });
-    await act("Encryption keys", "Change keys", { Step: "use", Key: "4d5e6f" });
-    await act("Encryption keys", "Change keys", { Step: "remove", Key: "1a2b3c" });
+    await act("Encryption keys", "Install key", { "New key": "c2VjcmV0" });
+    await act("Encryption keys", "Use key", { Step: "use", Key: "4d5e6f" });
+    await act("Encryption keys", "Remove key", { Step: "remove", Key: "1a2b3c" });
     await browser.press("Data");
-    await act("Write a shared key", "Write key", { Key: "a/b", Value: '{"x":1234567890123456789}' });
-    await act("Write a shared key", "Write key", { Value: "" });
+    await act("Write a shared key", "Write key", { Key: "a/b", Value: '{"x":1.10}', "Parse as JSON": true });
+    await act("Write a shared key", "Delete key", { Value: "" });
     await browser.press("Actions");
 
     agent.stop();

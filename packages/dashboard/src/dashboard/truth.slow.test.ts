@@ -120,6 +120,7 @@ test("the search applies to all data, and rows lead to their panels", async () =
     expect(all(browser.section("Write a shared key"), "input")).toMatchObject([
       { value: "a/b" },
       { value: '{"on":true}' },
+      { checked: true },
     ]);
     await browser.press("Listen", "Channels at");
     expect(browser.section("Listen to a channel").textContent).toContain(

@@ -78,7 +78,7 @@ test("an action that is cancelled or refused changes nothing, and says so", asyn
     expect(result().textContent).toBe("Not confirmed: it may still be done");
     agent.refusal = undefined;
     await browser.press("Join", "Connect this pool");
-    expect(result().textContent).toBe("Joined 1 member.");
+    expect(result().textContent).toBe("Exchanged the member list with 1 member.");
     expect(result().getAttribute("class")).toBe("result");
   });
 });
@@ -92,17 +92,22 @@ test("a query shows its answers as they arrive, and no second one starts meanwhi
     await browser.enter("Name", "load", part);
     await browser.press("Send query …", part);
     await browser.press("Send query", part);
-    expect(browser.section(part).textContent).toContain("0 of 2 members received it, 0 answered so far …");
+    expect(browser.section(part).textContent).toContain("0 of 3 members received it, 0 answered so far …");
     expect(all(browser.section(part), "fieldset")[0]).toMatchObject({ disabled: true });
     expect(browser.section(part).textContent).toContain("Working …");
     send("ack", { from: "db-1" });
     send("ack", { from: "db-1" });
     send("answer", { from: "db-1", payloadBase64: "AAEC" });
     await browser.wait();
-    expect(browser.section(part).textContent).toContain("1 of 2 members received it, 1 answered so far …db-1AAEC");
+    expect(browser.section(part).textContent).toContain(
+      "1 of 3 members received it, 1 answered so far …db-1AAEC (base64)",
+    );
     send("problem", { message: "the agent is leaving" });
+    agent.endQuery();
     await browser.wait();
-    expect(browser.section(part).textContent).toContain("Not confirmed: the agent is leaving");
+    expect(browser.section(part).textContent).toContain(
+      "1 answered. This result is incomplete: the agent is leaving.db-1",
+    );
     expect(all(browser.section(part), "fieldset")[0]).toMatchObject({ disabled: false });
   });
 });
@@ -131,11 +136,11 @@ test("a link with a token lets the visitor act at once, and another link starts 
 test("actions without a subject say why they are impossible", async () => {
   const agent = new FakeAgent();
   agent.members = members.slice(0, 2);
-  agent.refused.add("v1/keys");
+  agent.own.set("v1/keys", { keys: [], error: "2/2 nodes reported failure", messages: { "web-1": "No keyring" } });
   await visiting(agent, async (browser) => {
     await browser.press("Actions");
     expect(browser.section("Failed member").textContent).toContain("No member has failed.");
-    expect(browser.section("Encryption keys").textContent).toContain("This pool is not encrypted.");
+    expect(browser.section("Encryption keys").textContent).toContain("No keys to change: No keyring");
     for (const part of ["Failed member", "Encryption keys"])
       expect(all(browser.section(part), "fieldset")[0]).toMatchObject({ disabled: true });
   });
@@ -156,12 +161,12 @@ test("the list of events shows one kind, and stands still when it is stopped", a
     expect(events()).toEqual([
       "load query from db-1",
       "restart user event",
-      "deploy user event: AAEC",
+      "deploy user event: AAEC (base64)",
       "web-20 failed",
     ]);
     for (const [kind, shown] of [
       ["member changes", ["web-20 failed"]],
-      ["user events", ["restart user event", "deploy user event: AAEC"]],
+      ["user events", ["restart user event", "deploy user event: AAEC (base64)"]],
       ["queries", ["load query from db-1"]],
     ] as const) {
       await browser.enter("Show", kind);

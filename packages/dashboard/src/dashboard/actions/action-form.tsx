@@ -3,21 +3,16 @@ import "./actions.css";
 import type { ComponentChildren, JSX } from "preact";
 import { useRef, useState } from "preact/hooks";
 import { ApiError } from "../api/client.ts";
-
-/** Properties of every action. */
-export interface ActionProps {
-  /** Why no action is possible now. */
-  readonly obstacle: string | undefined;
-}
+import { useDashboard } from "../common/dashboard.ts";
 
 interface ConfirmedProps {
   /** The verb on both buttons, such as "Send event". */
   readonly verb: string;
   /** The fields. */
   readonly children?: ComponentChildren;
-  /** Why the action is impossible now. */
+  /** Why the action is impossible, although the agent is connected. */
   readonly obstacle?: string | undefined;
-  /** What will happen, in one or two sentences. */
+  /** What will happen, in one or two sentences. An `ApiError` refuses the action before the dialog opens. */
   consequence(): ComponentChildren | Promise<ComponentChildren>;
   /** Does it, and returns the result in one sentence. `report` shows intermediate results. */
   run(report: (result: ComponentChildren) => void): Promise<ComponentChildren>;
@@ -35,48 +30,53 @@ interface ActionFormProps extends ConfirmedProps {
 
 /** An action on a panel of its own. */
 export function ActionForm({ title, about, ...action }: ActionFormProps): JSX.Element {
+  const isPossible = useDashboard().obstacle === undefined;
   return (
-    <section class="panel action" aria-label={title}>
+    <section class="panel action" aria-label={title} tabIndex={-1}>
       <h2>{title}</h2>
       <p class="muted">{about}</p>
       <Confirmed {...action} />
-      {action.obstacle && <p class="muted small">{action.obstacle}</p>}
+      {isPossible && action.obstacle && <p class="muted small">{action.obstacle}</p>}
     </section>
   );
 }
 
+/** A form with its dialog. The nearest ancestor with a `tabIndex` gets the focus after a confirmation. */
 export function Confirmed({ verb, children, obstacle, consequence, run }: ConfirmedProps): JSX.Element {
+  const isBlocked = (useDashboard().obstacle ?? obstacle) !== undefined;
   const dialog = useRef<HTMLDialogElement>(null);
   /** The dialog carries out what it has described, even if the fields have changed while it was prepared. */
-  const [asked, setAsked] = useState<{ readonly warning: ComponentChildren; readonly run: typeof run }>();
+  const [asked, setAsked] = useState<Pick<ConfirmedProps, "verb" | "run"> & { readonly warning: ComponentChildren }>();
   const [result, setResult] = useState<Result>();
   const [isBusy, setBusy] = useState(false);
+  const fail = (error: unknown) => {
+    if (!(error instanceof ApiError)) throw error;
+    // Without an answer, or after an error of the agent or a proxy, the change may have been made.
+    const outcome = error.status >= 400 && error.status < 500 ? "Nothing was changed" : "Not confirmed";
+    setResult({ isProblem: true, content: `${outcome}: ${error.message}` });
+  };
   const ask = async (event: Event) => {
     event.preventDefault();
-    setAsked({ run, warning: await consequence() });
+    setResult(undefined);
+    setAsked({ verb, run, warning: await consequence() });
     dialog.current?.showModal();
   };
   const act = async () => {
     dialog.current!.close();
+    // The form's button cannot keep the focus: it is disabled now, and may be gone after the change.
+    dialog.current!.parentElement!.closest<HTMLElement>("[tabindex]")!.focus({ preventScroll: true });
     setBusy(true);
-    setResult(undefined);
     const report = (content: ComponentChildren) => setResult({ isProblem: false, content });
-    try {
-      report(await asked!.run(report));
-    } catch (error) {
-      if (!(error instanceof ApiError)) throw error;
-      // Without an answer, or after an error of the agent or a proxy, the change may have been made.
-      const outcome = error.status >= 400 && error.status < 500 ? "Nothing was changed" : "Not confirmed";
-      setResult({ isProblem: true, content: `${outcome}: ${error.message}` });
-    } finally {
-      setBusy(false);
-    }
+    await asked!
+      .run(report)
+      .then(report, fail)
+      .finally(() => setBusy(false));
   };
   const id = `action-${verb.toLowerCase().replaceAll(" ", "-")}`;
   return (
     <>
-      <form onSubmit={ask}>
-        <fieldset disabled={obstacle !== undefined || isBusy}>
+      <form onSubmit={(event) => ask(event).catch(fail)}>
+        <fieldset disabled={isBlocked || isBusy}>
           {children}
           <button type="submit">{isBusy ? "Working …" : `${verb} …`}</button>
         </fieldset>
@@ -85,45 +85,17 @@ export function Confirmed({ verb, children, obstacle, consequence, run }: Confir
         {result?.content}
       </div>
       <dialog ref={dialog} aria-labelledby={`${id}-question`}>
-        <h2 id={`${id}-question`}>{verb}?</h2>
+        <h2 id={`${id}-question`}>{asked?.verb ?? verb}?</h2>
         <div class="warning">{asked?.warning}</div>
         <div class="buttons">
           <button type="button" onClick={() => dialog.current!.close()}>
             Cancel
           </button>
           <button type="button" class="primary" onClick={act}>
-            {verb}
+            {asked?.verb ?? verb}
           </button>
         </div>
       </dialog>
     </>
-  );
-}
-
-interface FieldProps {
-  readonly title: string;
-  readonly value: string;
-  readonly isOptional?: boolean;
-  readonly placeholder?: string;
-  onValue(value: string): void;
-}
-
-export function Field({ title, value, isOptional = false, placeholder, onValue }: FieldProps): JSX.Element {
-  return (
-    <label>
-      <span>
-        {title}
-        {isOptional && <span class="muted"> (optional)</span>}
-      </span>
-      <input
-        type="text"
-        autocomplete="off"
-        spellcheck={false}
-        required={!isOptional}
-        placeholder={placeholder}
-        value={value}
-        onInput={(event) => onValue(event.currentTarget.value)}
-      />
-    </label>
   );
 }

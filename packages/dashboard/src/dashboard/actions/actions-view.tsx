@@ -6,19 +6,17 @@ import { ChangeTags, ForceLeave, Join } from "./membership.tsx";
 import { AskQuery, SendEvent } from "./messages.tsx";
 
 export function ActionsView(): JSX.Element {
-  const reason = useDashboard().obstacle;
-  // The note gives the reason once for all forms.
-  const obstacle = reason && "";
+  const { obstacle } = useDashboard();
   return (
     <>
-      {reason && <p class="note">{reason}</p>}
+      {obstacle && <p class="note">{obstacle}</p>}
       <div class="actions">
-        <SendEvent obstacle={obstacle} />
-        <AskQuery obstacle={obstacle} />
-        <ChangeTags obstacle={obstacle} />
-        <ForceLeave obstacle={obstacle} />
-        <Join obstacle={obstacle} />
-        <RotateKeys obstacle={obstacle} />
+        <SendEvent />
+        <AskQuery />
+        <ChangeTags />
+        <ForceLeave />
+        <Join />
+        <RotateKeys />
       </div>
     </>
   );

@@ -1,9 +1,11 @@
 /** Rotates the encryption keys of the pool: install a new key, use it, remove the old one. Keys are shown by their fingerprints. */
 import type { JSX } from "preact";
-import { useEffect, useState } from "preact/hooks";
+import { useState } from "preact/hooks";
 import { useDashboard } from "../common/dashboard.ts";
+import { Field, Select } from "../common/fields.tsx";
 import { plural } from "../common/text.ts";
-import { ActionForm, type ActionProps, Field } from "./action-form.tsx";
+import { usePolled } from "../common/use-polled.ts";
+import { ActionForm } from "./action-form.tsx";
 
 interface PoolKey {
   readonly fingerprint: string;
@@ -15,6 +17,10 @@ interface PoolKey {
 
 interface KeyList {
   readonly keys: readonly PoolKey[];
+  /** Empty if all live members have listed their keys. */
+  readonly error: string;
+  /** By member: why it has listed no keys. */
+  readonly messages: Readonly<Record<string, string>>;
   /** Only in a pool with gateways. `keys`: number of devices by fingerprint. */
   readonly devices?: { readonly keys: Readonly<Record<string, number>>; readonly incomplete: readonly string[] };
 }
@@ -24,6 +30,8 @@ interface KeyAnswer {
   readonly ok: boolean;
   readonly error: string;
   readonly warning?: string;
+  /** Failed members, which have missed the step. */
+  readonly failed?: readonly string[];
 }
 
 type Step = "install" | "use" | "remove";
@@ -34,6 +42,8 @@ const STEPS: Readonly<Record<Step, string>> = {
   remove: "3. Remove the old key",
 };
 
+const VERBS: Readonly<Record<Step, string>> = { install: "Install key", use: "Use key", remove: "Remove key" };
+
 const CONSEQUENCES: Readonly<Record<Step, (key: string) => string>> = {
   install: () => "All members will be able to decrypt with the new key. They continue to encrypt with the current key.",
   use: (key) =>
@@ -42,19 +52,35 @@ const CONSEQUENCES: Readonly<Record<Step, (key: string) => string>> = {
     `All members will forget the key ${key}. A member that still encrypts with this key will be cut off.`,
 };
 
-function devicesText(devices: KeyList["devices"], fingerprint: string): string {
-  if (devices === undefined) return "";
-  return `, ${plural(devices.keys[fingerprint] ?? 0, "device")}${devices.incomplete.length > 0 ? " or more" : ""}`;
+function keyText({ fingerprint, members, primary }: PoolKey, { devices }: KeyList): string {
+  const text = `${fingerprint}: on ${plural(members, "member")}${primary > 0 ? ", in use" : ""}`;
+  if (devices === undefined) return text;
+  return `${text}, ${plural(devices.keys[fingerprint] ?? 0, "device")}${devices.incomplete.length > 0 ? " or more" : ""}`;
 }
 
-export function RotateKeys({ obstacle }: ActionProps): JSX.Element {
-  const { api } = useDashboard();
-  const [{ keys, devices }, setList] = useState<KeyList>({ keys: [] });
+function outcomeText({ ok, error, fingerprint, warning, failed = [] }: KeyAnswer): string {
+  const but = failed.length > 0 ? ` except ${plural(failed.length, "failed member")}` : "";
+  const outcome = ok
+    ? `Done on all members${but}: ${fingerprint}.`
+    : `Not completed on all members: ${error}. Repeat this step.`;
+  return warning === undefined ? outcome : `${outcome} Warning: ${warning}.`;
+}
+
+export function RotateKeys(): JSX.Element {
+  const dashboard = useDashboard();
+  const { api, pool } = dashboard;
+  const [stepsDone, setStepsDone] = useState(0);
+  // Each load is a query to all members, so the list is loaded only after a connection and after a step.
+  const { answer: list, problem, isOld } = usePolled<KeyList>(dashboard, "v1/keys", undefined, stepsDone);
+  const keys = list?.keys ?? [];
+  const obstacle = () => {
+    if (problem !== undefined) return `The keys are not known: ${problem}`;
+    if (list === undefined || isOld) return "Loading the keys …";
+    return keys.length === 0 ? `No keys to change: ${list.messages[pool.self] ?? list.error}` : undefined;
+  };
   const [step, setStep] = useState<Step>("install");
   const [newKey, setNewKey] = useState("");
   const [chosen, choose] = useState("");
-  const load = () => api.json<KeyList>("v1/keys").then(setList, () => {});
-  useEffect(() => void load(), []);
   const key = keys.some(({ fingerprint }) => fingerprint === chosen) ? chosen : (keys[0]?.fingerprint ?? "");
   const requests: Readonly<Record<Step, () => Promise<KeyAnswer>>> = {
     install: () => api.json("v1/keys", { method: "POST", body: { key: newKey } }),
@@ -65,42 +91,27 @@ export function RotateKeys({ obstacle }: ActionProps): JSX.Element {
     <ActionForm
       title="Encryption keys"
       about="A new key replaces the old one in three steps. After each step, check that all members have completed it."
-      verb="Change keys"
-      obstacle={obstacle ?? (keys.length === 0 ? "This pool is not encrypted." : undefined)}
+      verb={VERBS[step]}
+      obstacle={obstacle()}
       consequence={() => CONSEQUENCES[step](key)}
-      run={async () => {
-        const { ok, error, fingerprint, warning } = await requests[step]();
-        await load();
-        const outcome = ok
-          ? `Done on all members: ${fingerprint}.`
-          : `Not completed on all members: ${error}. Repeat this step.`;
-        return warning === undefined ? outcome : `${outcome} Warning: ${warning}.`;
-      }}
+      run={() =>
+        requests[step]()
+          .then(outcomeText)
+          .finally(() => setStepsDone(stepsDone + 1))
+      }
     >
-      <label>
-        Step
-        <select value={step} onChange={(event) => setStep(event.currentTarget.value as Step)}>
-          {Object.entries(STEPS).map(([value, title]) => (
-            <option key={value} value={value}>
-              {title}
-            </option>
-          ))}
-        </select>
-      </label>
+      <Select<Step> title="Step" value={step} options={Object.entries(STEPS)} onValue={setStep} />
       {step === "install" ? (
         <Field title="New key" value={newKey} onValue={setNewKey} placeholder="output of hearsay keygen" />
       ) : (
-        <label>
-          Key
-          <select value={key} onChange={(event) => choose(event.currentTarget.value)}>
-            {keys.map(({ fingerprint, members, primary }) => (
-              <option key={fingerprint} value={fingerprint}>
-                {`${fingerprint}: on ${plural(members, "member")}${primary > 0 ? ", in use" : ""}${devicesText(devices, fingerprint)}`}
-              </option>
-            ))}
-          </select>
-        </label>
+        <Select
+          title="Key"
+          value={key}
+          options={keys.map((one) => [one.fingerprint, keyText(one, list!)])}
+          onValue={choose}
+        />
       )}
+      {keys.length > 0 && list?.error && <p class="problem">{`The list of keys is incomplete: ${list.error}.`}</p>}
     </ActionForm>
   );
 }

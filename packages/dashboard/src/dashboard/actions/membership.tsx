@@ -1,11 +1,14 @@
 /** Actions on members: the tags of the agent, removing a failed member, and joining another pool. */
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
+import { refusal } from "../api/client.ts";
+import type { Member } from "../api/types.ts";
 import { useDashboard } from "../common/dashboard.ts";
+import { Checkbox, Field, Select } from "../common/fields.tsx";
 import { plural, short } from "../common/text.ts";
-import { ActionForm, type ActionProps, Field } from "./action-form.tsx";
+import { ActionForm } from "./action-form.tsx";
 
-export function ChangeTags({ obstacle }: ActionProps): JSX.Element {
+export function ChangeTags(): JSX.Element {
   const { api, pool } = useDashboard();
   const [tag, setTag] = useState("");
   const [value, setValue] = useState("");
@@ -16,14 +19,16 @@ export function ChangeTags({ obstacle }: ActionProps): JSX.Element {
     <ActionForm
       title={`Tags of ${short(pool.self)}`}
       about={`Tags tell all members what an agent does. An empty value removes the tag. ${now}`}
-      verb="Change tag"
-      obstacle={obstacle}
+      verb={tag !== "" && value === "" ? "Remove tag" : "Change tag"}
       consequence={() =>
         value === ""
           ? `${pool.self} will lose the tag "${tag}". Programs that choose members by this tag will no longer find it.`
           : `${pool.self} will have the tag ${tag}=${value}. Programs that choose members by tags may start or stop using it.`
       }
       run={async () => {
+        // The agent accepts the removal of any tag, and ignores it for one that is missing or reserved.
+        if (value === "" && !Object.hasOwn((await api.json<Member>("v1/self")).tags, tag))
+          throw refusal(`${pool.self} has no tag "${tag}"`);
         await api.json("v1/tags", { method: "PATCH", body: { [tag]: value === "" ? null : value } });
         return value === "" ? `Removed ${tag}.` : `Set ${tag}=${value}.`;
       }}
@@ -34,7 +39,7 @@ export function ChangeTags({ obstacle }: ActionProps): JSX.Element {
   );
 }
 
-export function ForceLeave({ obstacle }: ActionProps): JSX.Element {
+export function ForceLeave(): JSX.Element {
   const { api, pool } = useDashboard();
   const failed = pool.members.filter(({ status }) => status === "failed").map(({ name }) => name);
   const [chosen, choose] = useState("");
@@ -45,34 +50,23 @@ export function ForceLeave({ obstacle }: ActionProps): JSX.Element {
       title="Failed member"
       about="Tell all members that a failed member will not return."
       verb="Force leave"
-      obstacle={obstacle ?? (failed.length === 0 ? "No member has failed." : undefined)}
+      obstacle={failed.length === 0 ? "No member has failed." : undefined}
       consequence={() =>
         `${isPruned ? `All members will remove ${short(name)} from their lists` : `All members will list ${short(name)} as left`} and stop trying to reach it. If the member is still running, it will refute this and be listed as alive again.`
       }
       run={async () => {
+        if (pool.member(name)?.status !== "failed") throw refusal(`${name} is no longer listed as failed`);
         await api.json(`v1/members/${encodeURIComponent(name)}/force-leave?prune=${isPruned}`, { method: "POST" });
-        return `${name} has left.`;
+        return `Announced that ${name} has left.`;
       }}
     >
-      <label>
-        Member
-        <select value={name} onChange={(event) => choose(event.currentTarget.value)}>
-          {failed.map((one) => (
-            <option key={one} value={one}>
-              {short(one)}
-            </option>
-          ))}
-        </select>
-      </label>
-      <label class="check">
-        <input type="checkbox" checked={isPruned} onChange={(event) => prune(event.currentTarget.checked)} />
-        Remove it from all lists
-      </label>
+      <Select title="Member" value={name} options={failed.map((one) => [one, short(one)])} onValue={choose} />
+      <Checkbox title="Remove it from all lists" value={isPruned} onValue={prune} />
     </ActionForm>
   );
 }
 
-export function Join({ obstacle }: ActionProps): JSX.Element {
+export function Join(): JSX.Element {
   const { api, pool } = useDashboard();
   const [address, setAddress] = useState("");
   return (
@@ -80,14 +74,14 @@ export function Join({ obstacle }: ActionProps): JSX.Element {
       title="Join"
       about="Connect this pool with another member, by its gossip address."
       verb="Join"
-      obstacle={obstacle}
       consequence={() =>
         `${pool.self} will exchange its member list with ${address}. If that is a member of another pool, both pools become one, with all their members.`
       }
       run={async () => {
         const body = { addresses: [address] };
-        const { contacted } = await api.json<JoinAnswer>("v1/join", { method: "POST", body });
-        return `Joined ${plural(contacted, "member")}.`;
+        const { contacted, failures } = await api.json<JoinAnswer>("v1/join", { method: "POST", body });
+        const failed = failures.map(({ address, error }) => ` ${address} failed: ${error}.`);
+        return `Exchanged the member list with ${plural(contacted, "member")}.${failed.join("")}`;
       }}
     >
       <Field title="Address" value={address} onValue={setAddress} placeholder="10.0.0.7:7946" />
@@ -97,4 +91,6 @@ export function Join({ obstacle }: ActionProps): JSX.Element {
 
 interface JoinAnswer {
   readonly contacted: number;
+  /** A host name can have several addresses. */
+  readonly failures: readonly { readonly address: string; readonly error: string }[];
 }

@@ -1,14 +1,17 @@
 /** Actions that send messages to all members: user events and queries. */
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
-import { ApiError } from "../api/client.ts";
 import type { Payload } from "../api/types.ts";
 import { useDashboard } from "../common/dashboard.ts";
-import { Pairs } from "../common/pairs.tsx";
-import { plural } from "../common/text.ts";
-import { ActionForm, type ActionProps, Field } from "./action-form.tsx";
+import { Field } from "../common/fields.tsx";
+import { payloadText, plural, short } from "../common/text.ts";
+import type { Pool } from "../pool/pool.ts";
+import { ActionForm } from "./action-form.tsx";
 
-export function SendEvent({ obstacle }: ActionProps): JSX.Element {
+/** Includes suspected and flapping members: they get messages, too. */
+const recipients = ({ members }: Pool): number => members.filter(({ status }) => status === "alive").length;
+
+export function SendEvent(): JSX.Element {
   const { api, pool } = useDashboard();
   const [name, setName] = useState("");
   const [payload, setPayload] = useState("");
@@ -17,9 +20,8 @@ export function SendEvent({ obstacle }: ActionProps): JSX.Element {
       title="User event"
       about="A message to all members, for their event handlers."
       verb="Send event"
-      obstacle={obstacle}
       consequence={() =>
-        `${plural(pool.count().alive, "member")} will receive the event "${name}" and run the handlers that they have for it. An event cannot be recalled.`
+        `${plural(recipients(pool), "member")} will receive the event "${name}" and run the handlers that they have for it. An event cannot be recalled.`
       }
       run={async () => {
         await api.json("v1/events", { method: "POST", body: { name, payload } });
@@ -36,7 +38,7 @@ interface Answer extends Payload {
   readonly from: string;
 }
 
-export function AskQuery({ obstacle }: ActionProps): JSX.Element {
+export function AskQuery(): JSX.Element {
   const { api, pool } = useDashboard();
   const [name, setName] = useState("");
   const [payload, setPayload] = useState("");
@@ -45,27 +47,30 @@ export function AskQuery({ obstacle }: ActionProps): JSX.Element {
       title="Query"
       about="A question to all members. Their handlers answer it."
       verb="Send query"
-      obstacle={obstacle}
       consequence={() =>
-        `${plural(pool.count().alive, "member")} will receive the query "${name}". Those with a handler for it run it and answer.`
+        `${plural(recipients(pool), "member")} will receive the query "${name}". Those with a handler for it run it and answer.`
       }
       run={async (report) => {
+        const members = recipients(pool);
         const acks = new Set<string>();
         const answers: Answer[] = [];
-        const view = (isOver: boolean) => (
-          <Answers acks={acks.size} answers={answers} members={pool.count().alive} isOver={isOver} />
+        const view = (end: string) => (
+          <>
+            <p>{`${acks.size} of ${plural(members, "member")} received it, ${answers.length} answered${end}`}</p>
+            {answers.map(answerView)}
+          </>
         );
-        report(view(false));
-        for await (const { type, data } of await api.stream("v1/queries", {
-          method: "POST",
-          body: { name, payload },
-        })) {
+        report(view(" so far …"));
+        const events = await api.stream("v1/queries", { method: "POST", body: { name, payload } });
+        let problem = "the connection to the agent was lost";
+        for await (const { type, data } of events) {
+          if (type === "done") return view(".");
           if (type === "ack") acks.add((data as Answer).from);
           else if (type === "answer") answers.push(data as Answer);
-          else if (type === "problem") throw new ApiError(500, "", (data as { message: string }).message);
-          report(view(false));
+          else if (type === "problem") problem = (data as { message: string }).message;
+          report(view(" so far …"));
         }
-        return view(true);
+        return view(`. This result is incomplete: ${problem}.`);
       }}
     >
       <Field title="Name" value={name} onValue={setName} placeholder="load" />
@@ -74,23 +79,10 @@ export function AskQuery({ obstacle }: ActionProps): JSX.Element {
   );
 }
 
-interface AnswersProps {
-  readonly acks: number;
-  readonly answers: readonly Answer[];
-  readonly members: number;
-  readonly isOver: boolean;
-}
-
-function Answers({ acks, answers, members, isOver }: AnswersProps): JSX.Element {
-  return (
-    <>
-      <p>
-        {`${acks} of ${plural(members, "member")} received it, ${answers.length} answered`}
-        {isOver ? "." : " so far …"}
-      </p>
-      {answers.length > 0 && (
-        <Pairs pairs={answers.map(({ from, payload, payloadBase64 }) => [from, payload ?? payloadBase64])} />
-      )}
-    </>
-  );
-}
+const answerView = (answer: Answer) => (
+  <div key={answer.from}>
+    <strong>{short(answer.from)}</strong>
+    {/* biome-ignore lint/a11y/noNoninteractiveTabindex: the keyboard must be able to scroll a wide answer */}
+    <pre tabIndex={0}>{payloadText(answer)}</pre>
+  </div>
+);

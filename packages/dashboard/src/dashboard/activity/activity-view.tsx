@@ -8,13 +8,12 @@ import { useDashboard } from "../common/dashboard.ts";
 import { MemberLink, marked } from "../common/mark.tsx";
 import { Pairs } from "../common/pairs.tsx";
 import { Table, troubleFirst } from "../common/table.tsx";
-import { bytesText, countText, millisecondsText, perSecond, short } from "../common/text.ts";
+import { bytesText, countText, KEY_LETTERS, millisecondsText, perSecond, short } from "../common/text.ts";
 import { quantile } from "../flow/samples.ts";
 import type { MemberHealth } from "./health.ts";
 import { HealthTable } from "./health-view.tsx";
 import { Jobs, troubleOfJob } from "./jobs-view.tsx";
 
-const NAME_LETTERS = 64;
 /** Fewer misses in a minute do not mark a cache as cold. */
 const COLD_MISSES = 20;
 
@@ -115,7 +114,7 @@ function Channels({ features, rated }: Figures): JSX.Element {
       rows={channels?.subscribed ?? []}
       none={isUsed ? "No subscription." : undefined}
       cells={(row) => [
-        marked(short(row.name, NAME_LETTERS), isSlowReader(row) && "slow reader"),
+        marked(short(row.name, KEY_LETTERS), isSlowReader(row) && "slow reader"),
         countText(row.subscriptions),
         rated((at) => (at === features ? row.delivered : named(at.channels?.subscribed, row)?.delivered)),
         ...[row.unread, row.missed].map(countText),
@@ -147,7 +146,7 @@ function Requests({ features: { requests }, rated }: Figures): JSX.Element {
         head={["Handler", "#Calls", "#Mean", "#99 %", "#Running", "#Oldest"]}
         rows={handlers.toSorted((a, b) => (slowMsOf(b) ?? 0) - (slowMsOf(a) ?? 0) || b.sumMs - a.sumMs)}
         cells={(row) => [
-          marked(short(row.name, NAME_LETTERS), slowMsOf(row) !== undefined && "slow"),
+          marked(short(row.name, KEY_LETTERS), slowMsOf(row) !== undefined && "slow"),
           rated((at) => sumOf(named(at.requests?.handlers, row)?.counts ?? [])),
           timeText(row.sumMs / sumOf(row.counts)),
           slowestText(quantile(limitsMs, row.counts, 0.99)),
@@ -235,7 +234,7 @@ function Caches({ features, rated }: Figures): JSX.Element {
       head={["Cache", "#Reads", "#Hit ratio, last minute", "#Evicted", "#Size"]}
       rows={troubleFirst(cachesOf(features), isCold)}
       cells={(row) => [
-        marked(short(row.name, NAME_LETTERS), isCold(row) && "cold"),
+        marked(short(row.name, KEY_LETTERS), isCold(row) && "cold"),
         rated((at) => named(cachesOf(at), row)?.reads),
         hitRatioText(row),
         countText(row.evictions),

@@ -3,9 +3,7 @@ import type { Activity } from "@hearsay/agent/http/activity/schema";
 import type { JSX } from "preact";
 import { MemberLink, marked } from "../common/mark.tsx";
 import { Table, troubleFirst } from "../common/table.tsx";
-import { clipped, countText, short, timeText } from "../common/text.ts";
-
-const NAME_LETTERS = 64;
+import { clipped, countText, KEY_LETTERS, short, timeText } from "../common/text.ts";
 
 const dateText = (ms: number | undefined) => (ms === undefined ? "" : timeText(new Date(ms)));
 
@@ -29,7 +27,7 @@ export function Jobs({ features: { ring = [], schedule = [] } }: Pick<Activity, 
         const status = statusOf(name);
         const { owner = here?.owner, success, failure, nextTick } = status ?? {};
         return [
-          marked(short(name, NAME_LETTERS), troubleOfJob(status)),
+          marked(short(name, KEY_LETTERS), troubleOfJob(status)),
           owner === undefined ? "none" : <MemberLink name={owner} />,
           dateText(success?.endedAt),
           failure ? `${dateText(failure.endedAt)}: ${clipped(failure.message)}` : "",

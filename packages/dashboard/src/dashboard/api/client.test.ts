@@ -39,6 +39,24 @@ test.each<[ApiRequest, string, object]>([
   expect(fetch).toHaveBeenCalledWith("v1/x", expected);
 });
 
+test.each(["ы3скуе", "“sesame”", "sesame\u200b", "ses\name", "s".repeat(20_000)])(
+  "a token that no header can hold is a wrong token, and no outage (%#)",
+  async (token) => {
+    vi.stubGlobal("fetch", () => Promise.reject(new TypeError("invalid header")));
+    const api = new Api();
+    api.token = token;
+    await expect(api.json("v1/x")).rejects.toMatchObject({ status: 401, code: "TOKEN_WRONG" });
+  },
+);
+
+test("a path that the browser would shorten is refused, and other dots are sent", async () => {
+  vi.stubGlobal("fetch", async () => new Response("{}"));
+  for (const path of ["v1/shared/.?scope=zone", "v1/channels/..", "v1/members/../force-leave"])
+    await expect(new Api().json(path)).rejects.toMatchObject({ status: 400, code: "NOT_SENT" });
+  for (const path of ["v1/shared/...", "v1/shared/.env", "v1/shared/a%2F..", "v1/shared?prefix=.."])
+    expect(await new Api().json(path)).toEqual({});
+});
+
 test("the browser keeps the token until it is set to none", () => {
   new Api().token = "sesame";
   expect(new Api().token).toBe("sesame");

@@ -15,10 +15,13 @@ export class ApiError extends Error {
   }
 }
 
+/** The error of a request that the page itself refuses to send. */
+export const refusal = (reason: string): ApiError => new ApiError(400, "NOT_SENT", reason);
+
 export interface ApiRequest {
   readonly method?: "GET" | "POST" | "PUT" | "PATCH" | "DELETE";
-  /** Sent as JSON. A string is JSON already. */
-  readonly body?: unknown;
+  /** Sent as JSON. */
+  readonly body?: object;
   readonly signal?: AbortSignal;
   /** For streams: the id of the last event that the page has seen. */
   readonly lastEventId?: string | undefined;
@@ -32,6 +35,10 @@ export interface ServerEvent {
 }
 
 const TOKEN_ITEM = "hearsay-token";
+/** Tokens are printable ASCII. `fetch` fails for other characters as it does in an outage, and servers refuse longer headers. */
+const POSSIBLE_TOKEN = /^[!-~]{0,8000}$/;
+/** The browser removes these segments from a path (URL Standard, section 4.1), also if they are percent-encoded. */
+const DOT_SEGMENT = /\/\.\.?(\/|\?|$)/;
 
 export class Api {
   /** The time of the agent's clock minus that of the browser's clock: ms. Up to a second too low. */
@@ -50,7 +57,7 @@ export class Api {
 
   set token(token: string) {
     if (token === "") sessionStorage.removeItem(TOKEN_ITEM);
-    else sessionStorage.setItem(TOKEN_ITEM, token);
+    else sessionStorage.setItem(TOKEN_ITEM, token.trim());
   }
 
   /** @param path relative to the page, so that a proxy may serve the agent below any path */
@@ -74,16 +81,13 @@ export class Api {
   }
 
   async #fetch(path: string, { method = "GET", body, signal, lastEventId }: ApiRequest): Promise<Response> {
+    if (!POSSIBLE_TOKEN.test(this.token)) throw new ApiError(401, "TOKEN_WRONG", "the token is not valid");
+    if (DOT_SEGMENT.test(path)) throw refusal('a browser cannot send the names "." and ".."; use the command line');
     const headers: Record<string, string> = {};
     if (this.token !== "") headers.authorization = `Bearer ${this.token}`;
     if (lastEventId !== undefined) headers["last-event-id"] = lastEventId;
     if (body !== undefined) headers["content-type"] = "application/json";
-    const request = {
-      method,
-      headers,
-      ...(body === undefined ? {} : { body: typeof body === "string" ? body : JSON.stringify(body) }),
-      ...(signal && { signal }),
-    };
+    const request = { method, headers, ...(body && { body: JSON.stringify(body) }), ...(signal && { signal }) };
     const response = await fetch(path, request).catch(unreachable);
     const date = Date.parse(response.headers.get("date") ?? "");
     if (!Number.isNaN(date)) this.clockOffsetMs = date - Date.now();

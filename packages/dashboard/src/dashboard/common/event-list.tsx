@@ -6,6 +6,7 @@ import { Mark, MemberLink } from "./mark.tsx";
 import { clipped, short, timeText } from "./text.ts";
 
 export function EventList({ events }: { readonly events: readonly PoolEvent[] }): JSX.Element {
+  if (events.length === 0) return <p class="muted">None yet.</p>;
   return (
     <ol class="events">
       {events.map((event) => {

@@ -3,7 +3,7 @@ import type { Look } from "../pool/look.ts";
 import type { PoolEvent } from "../pool/pool.ts";
 import { short } from "./text.ts";
 
-const WORDS: Readonly<Record<string, readonly [text: string, look?: Look]>> = {
+export const EVENT_WORDS: Readonly<Record<string, readonly [text: string, look?: Look]>> = {
   "member-join": ["joined", "alive"],
   "member-leave": ["left", "left"],
   "member-failed": ["failed", "failed"],
@@ -13,16 +13,11 @@ const WORDS: Readonly<Record<string, readonly [text: string, look?: Look]>> = {
   "member-refuted": ["refuted the suspicion", "alive"],
 };
 
-interface EventWords {
-  readonly text: string;
-  readonly look: Look | undefined;
-}
-
-export function eventWords({ type, detail }: PoolEvent): EventWords {
-  if (type === "notice") return { text: detail, look: undefined };
-  if (type === "user-event") return { text: detail === "" ? "user event" : `user event: ${detail}`, look: undefined };
-  if (type === "query") return { text: `query from ${short(detail)}`, look: undefined };
-  if (type === "member-update" && detail !== "") return { text: `has ${detail}`, look: undefined };
-  const [text, look] = WORDS[type] ?? [type];
+export function eventWords({ type, detail }: PoolEvent): { readonly text: string; readonly look?: Look | undefined } {
+  if (type === "notice") return { text: detail };
+  if (type === "user-event") return { text: detail === "" ? "user event" : `user event: ${detail}` };
+  if (type === "query") return { text: `query from ${short(detail)}` };
+  if (type === "member-update" && detail !== "") return { text: `has ${detail}` };
+  const [text, look] = EVENT_WORDS[type] ?? [type];
   return { text: type === "member-suspect" && detail !== "" ? `${text} by ${short(detail)}` : text, look };
 }

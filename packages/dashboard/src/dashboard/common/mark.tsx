@@ -34,11 +34,17 @@ export function MemberLink({ name }: { readonly name: string }): JSX.Element {
 }
 
 /** The shape with its word. */
-export function Status({ look }: { readonly look: Look }): JSX.Element {
+export function Status({
+  look,
+  word = LOOK_WORDS[look],
+}: {
+  readonly look: Look;
+  readonly word?: string;
+}): JSX.Element {
   return (
     <span class="status">
       <Mark look={look} />
-      {LOOK_WORDS[look]}
+      {word}
     </span>
   );
 }
@@ -46,12 +52,6 @@ export function Status({ look }: { readonly look: Look }): JSX.Element {
 /** The first cell of a row, with a mark and a word if the row needs attention. */
 export const marked = (name: JSX.Element | string, trouble: string | false) => (
   <>
-    {name}{" "}
-    {trouble && (
-      <span class="status">
-        <Mark look="suspect" />
-        {trouble}
-      </span>
-    )}
+    {name} {trouble && <Status look="suspect" word={trouble} />}
   </>
 );

@@ -2,10 +2,9 @@
 import { useEffect, useState } from "preact/hooks";
 
 export const VIEWS = ["map", "members", "activity", "data", "versions", "flow", "actions"] as const;
-export type ViewName = (typeof VIEWS)[number];
 
 export interface Route {
-  readonly view: ViewName;
+  readonly view: (typeof VIEWS)[number];
   /** The member or roll-out whose page is open. */
   readonly name?: string;
 }

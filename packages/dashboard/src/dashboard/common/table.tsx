@@ -69,11 +69,3 @@ export function Table<T>({ title, head, rows, problem, none, children, cells }: 
     </section>
   );
 }
-
-export function Search({ onValue, ...field }: { placeholder: string; value: string; onValue(value: string): void }) {
-  return (
-    <label class="search">
-      Search <input type="search" {...field} onInput={(event) => onValue(event.currentTarget.value)} />
-    </label>
-  );
-}

@@ -1,4 +1,5 @@
 /** Numbers, times and durations as text. */
+import type { Payload } from "../api/types.ts";
 
 /** `10.0.0.1:7946` or `[fd00::1]:7946`, as the commands accept it. */
 export const addressText = ({ address, port }: { readonly address: string; readonly port: number }): string =>
@@ -11,8 +12,12 @@ export const perSecond = (rate: number): string => `${rate < 10 ? rate.toFixed(1
 /** `1 member`, `5 members`. */
 export const plural = (count: number, noun: string): string => `${countText(count)} ${noun}${count === 1 ? "" : "s"}`;
 
+export const capitalised = (text: string): string => text.charAt(0).toUpperCase() + text.slice(1);
+
 /** Longest name that is shown in full: characters. */
-const NAME_LETTERS = 32;
+export const NAME_LETTERS = 32;
+/** The same for the names of keys, channels and jobs in tables. */
+export const KEY_LETTERS = 64;
 
 /** A long name without its middle. Host names often differ at the start, names of pods at the end. */
 export function short(name: string, most = NAME_LETTERS): string {
@@ -24,6 +29,9 @@ export function short(name: string, most = NAME_LETTERS): string {
 
 /** A long value without its end. */
 export const clipped = (text: string, most = 200): string => (text.length > most ? `${text.slice(0, most)}…` : text);
+
+export const payloadText = ({ payload = "", payloadBase64 }: Payload): string =>
+  payloadBase64 === undefined ? payload : `${payloadBase64} (base64)`;
 
 /** Six significant digits, as `hearsay aggregate` prints them. */
 export const numberText = (value: number): string => String(Number(value.toPrecision(6)));

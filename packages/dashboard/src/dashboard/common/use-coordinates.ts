@@ -9,9 +9,8 @@ export interface Coordinate {
   readonly rttMs?: number;
 }
 
-const NONE: readonly Coordinate[] = [];
-
-export function useCoordinates(dashboard: Dashboard, isNeeded = true): readonly Coordinate[] {
+/** Undefined while the agent has not answered. */
+export function useCoordinates(dashboard: Dashboard, isNeeded = true): readonly Coordinate[] | undefined {
   const path = isNeeded ? "v1/coordinates" : undefined;
-  return usePolled<{ coordinates: Coordinate[] }>(dashboard, path, 10_000).answer?.coordinates ?? NONE;
+  return usePolled<{ coordinates: Coordinate[] }>(dashboard, path, 10_000).answer?.coordinates;
 }

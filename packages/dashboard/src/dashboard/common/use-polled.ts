@@ -6,10 +6,24 @@ import type { Dashboard } from "./dashboard.ts";
 
 /** Time until a refused request is repeated: ms. Most refusals last, for example if replicated state is off. */
 const REFUSED_MS = 30_000;
+/** The same for a request without an answer: ms. */
+const UNANSWERED_MS = 2000;
 
-/** @param path of the API; undefined: nothing is needed now. A program's page has one interval for all paths. */
-export function usePolled<T>(dashboard: Dashboard, path: string | undefined, everyMs: number): Polled<T> {
-  const [latest, setLatest] = useState<Polled<T> & { readonly path?: string }>({});
+/**
+ * A program's page has one interval for all paths.
+ * @param path of the API; undefined: nothing is needed now
+ * @param everyMs undefined: the data is loaded only after each connection, and for each `version`
+ * @param version a change loads the data at once. Until then, the result has `isOld`.
+ */
+export function usePolled<T>(
+  dashboard: Dashboard,
+  path: string | undefined,
+  everyMs?: number,
+  version?: number,
+): Polled<T> & { readonly isOld?: boolean } {
+  const [latest, setLatest] = useState<Polled<T> & { readonly path?: string; readonly version?: number | undefined }>(
+    {},
+  );
   const isLive = dashboard.link.state.type === "live";
   const { poll } = dashboard.api;
   useEffect(() => (path === undefined ? undefined : poll?.add(path)), [poll, path]);
@@ -25,16 +39,17 @@ export function usePolled<T>(dashboard: Dashboard, path: string | undefined, eve
       });
       if (isOver) return;
       const hasFailed = result instanceof ApiError;
-      setLatest(hasFailed ? { path, problem: result.message } : { path, answer: result, before });
+      setLatest(hasFailed ? { path, version, problem: result.message } : { path, version, answer: result, before });
       before = hasFailed ? undefined : result;
-      timer = window.setTimeout(load, hasFailed && result.status !== 0 ? REFUSED_MS : everyMs);
+      const waitMs = !hasFailed ? everyMs : result.status === 0 ? UNANSWERED_MS : REFUSED_MS;
+      if (waitMs !== undefined) timer = window.setTimeout(load, waitMs);
     };
     void load();
     return () => {
       isOver = true;
       clearTimeout(timer);
     };
-  }, [dashboard, poll, path, everyMs, isLive]);
+  }, [dashboard, poll, path, everyMs, version, isLive]);
   if (poll) return (poll.results.get(path ?? "") ?? {}) as Polled<T>;
-  return latest.path === path ? latest : {};
+  return latest.path === path ? { ...latest, isOld: latest.version !== version } : {};
 }

@@ -4,17 +4,17 @@ import type { ComponentChildren, JSX } from "preact";
 import { useRef, useState } from "preact/hooks";
 import type { Aggregate, ChannelUse, Counter, Devices } from "../api/types.ts";
 import { useDashboard } from "../common/dashboard.ts";
+import { Search, Select } from "../common/fields.tsx";
 import { Mark, MemberLink } from "../common/mark.tsx";
-import { Search, Table } from "../common/table.tsx";
-import { ageText, countText, numberText, plural, short } from "../common/text.ts";
+import { Table } from "../common/table.tsx";
+import { ageText, countText, KEY_LETTERS, numberText, plural, short } from "../common/text.ts";
 import { usePolled } from "../common/use-polled.ts";
-import { type KeyPage, typedValueText, useStateKeys, valueText } from "../common/use-state-keys.ts";
+import { type KeyPage, partialText, typedValueText, useStateKeys, valueText } from "../common/use-state-keys.ts";
 import { Listen } from "./listen.tsx";
-import { type Draft, type SharedKey, WriteKey } from "./write-key.tsx";
+import { type Draft, draftOf, type SharedKey, WriteKey } from "./write-key.tsx";
 
 const EVERY_MS = 2000;
-const KEY_LETTERS = 64;
-const PARTIAL = "The page shows and searches only the first 1 MiB. “hearsay state list” shows all keys.";
+const SCOPES = Object.entries({ zone: "this zone", region: "this region", all: "all zones" });
 
 export function PoolDataView(): JSX.Element {
   const dashboard = useDashboard();
@@ -22,7 +22,7 @@ export function PoolDataView(): JSX.Element {
   const ofAgent = (path: string) => (isOfProgram ? undefined : path);
   const [search, setSearch] = useState("");
   const [scope, setScope] = useState("zone");
-  const [draft, setDraft] = useState<Draft>({ key: "", value: "" });
+  const [draft, setDraft] = useState<Draft>({ key: "", value: "", isJson: false });
   const [channel, setChannel] = useState("");
   const side = useRef<HTMLDivElement>(null);
   const shared = usePolled<KeyPage<SharedKey>>(dashboard, `v1/shared?scope=${scope}`, EVERY_MS);
@@ -37,7 +37,7 @@ export function PoolDataView(): JSX.Element {
     rows?.filter((row) => words.every((word) => textOf(row).toLowerCase().includes(word)));
   const none = (text: string, command: string) =>
     words.length > 0 ? "No match." : isOfProgram ? undefined : `${text} “hearsay ${command}”.`;
-  const partial = (page: KeyPage<unknown> | undefined) => page?.next && <p class="note">{PARTIAL}</p>;
+  const partial = (page: KeyPage<unknown> | undefined) => page?.next && <p class="note">{partialText(page)}</p>;
   /** A button that passes a row to one of the panels. */
   const button = (verb: string, name: string, panel: number, act: () => void): ComponentChildren => {
     const onClick = () => {
@@ -52,9 +52,7 @@ export function PoolDataView(): JSX.Element {
       )
     );
   };
-  const isEmpty = [shared.answer?.entries, counters.answer?.counters, own.answer && own.entries].every(
-    (rows) => rows?.length === 0,
-  );
+  const isEmpty = [shared.answer?.entries, counters.answer?.counters, own.entries].every((rows) => rows?.length === 0);
   const self = short(pool.self);
   return (
     <div class={isOfProgram ? undefined : "data"}>
@@ -62,14 +60,7 @@ export function PoolDataView(): JSX.Element {
         <div class="choices">
           <Search placeholder="name, value or member" value={search} onValue={setSearch} />
           {dashboard.can("l") && (
-            <label>
-              Shared keys, counters and channels of{" "}
-              <select value={scope} onChange={(event) => setScope(event.currentTarget.value)}>
-                <option value="zone">this zone</option>
-                <option value="region">this region</option>
-                <option value="all">all zones</option>
-              </select>
-            </label>
+            <Select title="Shared keys, counters and channels of" value={scope} options={SCOPES} onValue={setScope} />
           )}
         </div>
         {isOfProgram && isEmpty && <p class="muted">No keys or counters.</p>}
@@ -85,8 +76,7 @@ export function PoolDataView(): JSX.Element {
               <code key="value">{typedValueText(row)}</code>,
               `${ageText(dashboard.now() - Date.parse(row.time))} ago by ${short(row.writer)}`,
               // The form cannot hold bytes, and would offer to delete the key.
-              row.value !== undefined &&
-                button("Edit", row.key, 0, () => setDraft({ key: row.key, value: JSON.stringify(row.value) })),
+              row.value !== undefined && button("Edit", row.key, 0, () => setDraft(draftOf(row))),
             ].slice(0, isOfProgram ? 3 : 4)
           }
         >
@@ -168,7 +158,7 @@ export function PoolDataView(): JSX.Element {
         <Table
           title="Keys of members"
           head={["Key", "Member", "Value"]}
-          rows={found(own.answer && own.entries, (row) => `${row.key} ${valueText(row)} ${row.member}`)}
+          rows={found(own.entries, (row) => `${row.key} ${valueText(row)} ${row.member}`)}
           problem={own.problem}
           none={none("None. A member writes its own keys with", "state set KEY VALUE")}
           cells={(row) => [

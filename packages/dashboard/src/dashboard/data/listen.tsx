@@ -1,9 +1,9 @@
 /** Subscribes to a channel, and shows its latest messages as `hearsay channel listen` prints them. */
 import type { JSX } from "preact";
-import { useEffect, useState } from "preact/hooks";
-import { Field } from "../actions/action-form.tsx";
+import { useEffect, useMemo, useState } from "preact/hooks";
 import { useDashboard } from "../common/dashboard.ts";
-import { short } from "../common/text.ts";
+import { Field } from "../common/fields.tsx";
+import { clipped, short } from "../common/text.ts";
 import { valueText } from "../common/use-state-keys.ts";
 
 interface ListenProps {
@@ -23,21 +23,27 @@ export function Listen({ channel, scope, onChannel }: ListenProps): JSX.Element 
   const [typed, setTyped] = useState("");
   const [status, setStatus] = useState("");
   const [lines, setLines] = useState<readonly (readonly [from: string, text: string])[]>([]);
+  /** A subscription continues at this position after the page was hidden or the agent was away. */
+  const position = useMemo<{ lastEventId?: string }>(() => ({}), [channel, scope]);
   useEffect(() => {
     setStatus("");
     if (channel === "" || obstacle !== undefined) return;
     const ending = new AbortController();
     const { signal } = ending;
     const listen = async () => {
-      setLines([]);
+      if (position.lastEventId === undefined) setLines([]);
       setStatus("Subscribing …");
-      const events = await api.stream(`v1/channels/${encodeURIComponent(channel)}?scope=${scope}`, { signal });
-      setStatus(`Listening to ${short(channel)}. Newest first:`);
+      const events = await api.stream(`v1/channels/${encodeURIComponent(channel)}?scope=${scope}`, {
+        signal,
+        ...position,
+      });
+      setStatus(`Listening to ${short(channel)}. The latest ${MOST_MESSAGES} messages, newest first:`);
       for await (const event of events) {
+        if (event.id !== undefined) position.lastEventId = event.id;
         const data = event.data as Received;
         const add = (from: string, text: string) =>
           setLines((old) => [[from, text], ...old.slice(0, MOST_MESSAGES - 1)]);
-        if (event.type === "message") add(short(data.from), valueText(data));
+        if (event.type === "message") add(short(data.from), clipped(valueText(data)));
         else if (event.type === "missed") add("Missed", data.reason);
         else if (event.type === "problem") return data.message;
       }
@@ -47,7 +53,7 @@ export function Listen({ channel, scope, onChannel }: ListenProps): JSX.Element 
       .catch((error: Error) => error.message)
       .then((reason) => signal.aborted || setStatus(`Not listening: ${reason}`));
     return () => ending.abort();
-  }, [api, channel, scope, obstacle]);
+  }, [api, channel, scope, obstacle, position]);
   const toggle = (event: Event) => {
     event.preventDefault();
     onChannel(channel === "" ? typed : "");
@@ -67,7 +73,7 @@ export function Listen({ channel, scope, onChannel }: ListenProps): JSX.Element 
       <ol class="messages">
         {lines.map(([from, text], i) => (
           <li key={i}>
-            <strong>{from}</strong> {text}
+            <strong>{from}</strong> <pre>{text}</pre>
           </li>
         ))}
       </ol>

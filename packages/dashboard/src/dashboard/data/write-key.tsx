@@ -1,9 +1,12 @@
 /** Changes a replicated key that all members share. */
+import { roundedInteger } from "@hearsay/agent/rounded-integer";
 import type { JSX } from "preact";
-import { ActionForm, Field } from "../actions/action-form.tsx";
+import { ActionForm } from "../actions/action-form.tsx";
+import { refusal } from "../api/client.ts";
 import { useDashboard } from "../common/dashboard.ts";
+import { Checkbox, Field } from "../common/fields.tsx";
 import { Pairs } from "../common/pairs.tsx";
-import { clipped, short } from "../common/text.ts";
+import { short } from "../common/text.ts";
 import { type KeyPage, type StateKey, typedValueText } from "../common/use-state-keys.ts";
 
 export interface SharedKey extends Omit<StateKey, "member"> {
@@ -14,6 +17,13 @@ export interface SharedKey extends Omit<StateKey, "member"> {
 export interface Draft {
   readonly key: string;
   readonly value: string;
+  readonly isJson: boolean;
+}
+
+/** The field has one line, and an empty field deletes the key. So it holds other strings as JSON. */
+export function draftOf({ key, value }: SharedKey): Draft {
+  const isLine = typeof value === "string" && /^.+$/.test(value);
+  return { key, value: isLine ? value : JSON.stringify(value), isJson: !isLine };
 }
 
 interface WriteKeyProps {
@@ -22,8 +32,9 @@ interface WriteKeyProps {
   onDraft(draft: Draft): void;
 }
 
-export function WriteKey({ scope, draft: { key, value }, onDraft }: WriteKeyProps): JSX.Element {
-  const { api, obstacle } = useDashboard();
+export function WriteKey({ scope, draft, onDraft }: WriteKeyProps): JSX.Element {
+  const { api } = useDashboard();
+  const { key, value, isJson } = draft;
   /** Read anew, because the table may be seconds old or lack this key. A key is the first of those that begin with it. */
   const present = () =>
     api.json<KeyPage<SharedKey>>(`v1/shared?scope=${scope}&prefix=${encodeURIComponent(key)}`).then(
@@ -35,15 +46,14 @@ export function WriteKey({ scope, draft: { key, value }, onDraft }: WriteKeyProp
     <ActionForm
       title="Write a shared key"
       about="An empty value deletes the key."
-      verb="Write key"
-      obstacle={obstacle}
+      verb={key !== "" && value === "" ? "Delete key" : "Write key"}
       consequence={async () => (
         <>
           {`The key "${key}" will be ${value === "" ? "deleted" : "written"} on all members.`}
           <Pairs
             pairs={[
               ["Old value", await present()],
-              ["New value", value === "" ? "None" : clipped(asJson(value))],
+              ["New value", value === "" ? "None" : typedValueText({ value: storedValue(draft) })],
             ]}
           />
         </>
@@ -51,28 +61,25 @@ export function WriteKey({ scope, draft: { key, value }, onDraft }: WriteKeyProp
       run={async () => {
         const path = `v1/shared/${encodeURIComponent(key)}?scope=${scope}`;
         if (value === "") await api.json(path, { method: "DELETE" });
-        else await api.json(path, { method: "PUT", body: `{"value":${asJson(value)}}` });
+        else await api.json(path, { method: "PUT", body: { value: storedValue(draft) } });
         return value === "" ? `Deleted ${key}.` : `Wrote ${key}.`;
       }}
     >
-      <Field title="Key" value={key} onValue={(key) => onDraft({ key, value })} placeholder="feature/new-search" />
-      <Field
-        title="Value"
-        value={value}
-        onValue={(value) => onDraft({ key, value })}
-        isOptional
-        placeholder="JSON or text"
-      />
+      <Field title="Key" value={key} onValue={(key) => onDraft({ ...draft, key })} placeholder="feature/new-search" />
+      <Field title="Value" value={value} onValue={(value) => onDraft({ ...draft, value })} isOptional />
+      <Checkbox title="Parse as JSON" value={isJson} onValue={(isJson) => onDraft({ ...draft, isJson })} />
     </ActionForm>
   );
 }
 
-/** JSON stays as it was typed, because parsing rounds large integers. Other text becomes a string. */
-function asJson(text: string): string {
+/** The value to store, by the rule of `hearsay state set` and its flag `-json`. @throws ApiError */
+function storedValue({ value, isJson }: Draft): unknown {
+  if (!isJson) return value;
+  const rounded = roundedInteger(value);
+  if (rounded !== undefined) throw refusal(rounded);
   try {
-    JSON.parse(text);
-    return text;
-  } catch {
-    return JSON.stringify(text);
+    return JSON.parse(value);
+  } catch (error) {
+    throw refusal(`the value is not valid JSON: ${(error as Error).message}`);
   }
 }

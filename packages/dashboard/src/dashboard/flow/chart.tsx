@@ -25,7 +25,8 @@ interface ChartProps {
 const WIDTH = 320;
 const HEIGHT = 96;
 
-export function Chart({ title, lines, samples, least, pointer, onPointer, text }: ChartProps): JSX.Element {
+export function Chart({ title, lines, samples: all, least, pointer, onPointer, text }: ChartProps): JSX.Element {
+  const samples = all.filter((sample) => lines.every(({ value }) => !Number.isNaN(sample[value])));
   const most = niceMaximum(Math.max(least, ...samples.flatMap((sample) => lines.map(({ value }) => sample[value]))));
   const start = (samples.at(-1)?.time ?? 0) - SPAN_MS;
   const share = (time: number) => (time - start) / SPAN_MS;

@@ -5,6 +5,7 @@ import { useMemo, useState } from "preact/hooks";
 import type { Stats } from "../api/types.ts";
 import { useDashboard } from "../common/dashboard.ts";
 import { EventList } from "../common/event-list.tsx";
+import { Select } from "../common/fields.tsx";
 import { bytesText, countText, millisecondsText, perSecond, short } from "../common/text.ts";
 import { usePolled } from "../common/use-polled.ts";
 import type { PoolEvent } from "../pool/pool.ts";
@@ -25,6 +26,7 @@ export function FlowView(): JSX.Element {
   const samples = useMemo(() => samplesOf(answer?.samples ?? []), [answer]);
   const [pointer, onPointer] = useState<number>();
   const common = { samples, pointer, onPointer };
+  const kinds = Object.keys(KINDS).slice(0, dashboard.isOfProgram ? 2 : undefined);
   const [kind, setKind] = useState("all events");
   /** The events at the moment when the user stopped the list. */
   const [stopped, setStopped] = useState<readonly PoolEvent[]>();
@@ -92,21 +94,12 @@ export function FlowView(): JSX.Element {
         <h2 id="events-title">Events</h2>
         {dashboard.isOfProgram && <p class="muted small">A program’s page shows no user events and no queries.</p>}
         <div class="choices">
-          <label>
-            Show{" "}
-            <select value={kind} onChange={(event) => setKind(event.currentTarget.value)}>
-              {Object.keys(KINDS)
-                .slice(0, dashboard.isOfProgram ? 2 : undefined)
-                .map((name) => (
-                  <option key={name}>{name}</option>
-                ))}
-            </select>
-          </label>
+          <Select title="Show" value={kind} options={kinds.map((name) => [name])} onValue={setKind} />
           <button type="button" onClick={() => setStopped(stopped ? undefined : pool.events)}>
             {stopped ? "Continue" : "Pause the list"}
           </button>
         </div>
-        {events.length === 0 ? <p class="muted">None yet.</p> : <EventList events={events} />}
+        <EventList events={events} />
       </section>
     </div>
   );

@@ -50,7 +50,7 @@ test("round trips count only since the last sample", () => {
   // Ten probes below 1 ms before, ten from 1 to 2 ms since.
   const later = { ...statsAfter(4, 10), probes: { limitsMs: [1, 2, 5], counts: [10, 10, 0, 0] } };
   expect(samplesOf([statsAfter(0, 10), statsAfter(2, 10), later])).toMatchObject([
-    { packetsSent: 0, probeMedianMs: 0 },
+    { packetsSent: 0, probeMedianMs: Number.NaN },
     { probeMedianMs: 1.5 },
   ]);
 });

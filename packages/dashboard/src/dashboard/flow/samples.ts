@@ -16,6 +16,7 @@ export interface Sample {
   readonly memberQueue: number;
   readonly eventQueue: number;
   readonly queryQueue: number;
+  /** Both are NaN before the first answered probe. */
   readonly probeMedianMs: number;
   readonly probeSlowMs: number;
   readonly healthScore: number;
@@ -48,8 +49,8 @@ function sampleOf(now: Stats, before: Stats, seconds: number, last: Sample | und
     eventQueue: now.queues.event,
     queryQueue: now.queues.query,
     // Without a probe in this interval, the last value still holds.
-    probeMedianMs: quantile(limitsMs, counts, 0.5) ?? last?.probeMedianMs ?? 0,
-    probeSlowMs: quantile(limitsMs, counts, 0.99) ?? last?.probeSlowMs ?? 0,
+    probeMedianMs: quantile(limitsMs, counts, 0.5) ?? last?.probeMedianMs ?? Number.NaN,
+    probeSlowMs: quantile(limitsMs, counts, 0.99) ?? last?.probeSlowMs ?? Number.NaN,
     healthScore: now.healthScore,
   };
 }

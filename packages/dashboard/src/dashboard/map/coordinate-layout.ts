@@ -15,9 +15,10 @@ const POWER_STEPS = 30;
 
 export function coordinateLayout(
   members: readonly Member[],
-  coordinates: readonly Coordinate[],
+  known: readonly Coordinate[] | undefined,
   { width, height }: Size,
 ): Layout {
+  const coordinates = known ?? [];
   const flat = project(coordinates.map(({ vec }) => vec));
   const places = new Map(coordinates.map(({ member }, i) => [member, flat[i]!]));
   const reach = Math.max(1e-6, ...flat.map(([x, y]) => Math.max(Math.abs(x) / width, Math.abs(y) / (height - LINE))));
@@ -36,7 +37,8 @@ export function coordinateLayout(
       placed++;
     }
   }
-  const labels = missing === 0 ? [] : [{ x: 0, y: height - LINE, text: `without a coordinate · ${missing}` }];
+  const text = known ? `without a coordinate · ${missing}` : "coordinates not known";
+  const labels = missing === 0 ? [] : [{ x: 0, y: height - LINE, text }];
   const radius = Math.min(9, Math.max(1.5, 120 / Math.sqrt(members.length + 1)));
   // Coordinates are in seconds.
   return { places: result, radius, nameWidth: members.length <= MOST_NAMES ? 150 : 0, labels, pxPerMs: scale / 1000 };
@@ -45,7 +47,10 @@ export function coordinateLayout(
 /** The first two principal components of the vectors, around their centre. */
 function project(vectors: readonly (readonly number[])[]): readonly (readonly [x: number, y: number])[] {
   const dimensions = vectors[0]?.length ?? 0;
-  const mean = Array.from({ length: dimensions }, (_, d) => sum(vectors, (vector) => vector[d]!) / vectors.length);
+  const mean = Array.from(
+    { length: dimensions },
+    (_, d) => vectors.reduce((sum, vector) => sum + vector[d]!, 0) / vectors.length,
+  );
   const centred = vectors.map((vector) => vector.map((value, d) => value - mean[d]!));
   const first = mainDirection(centred);
   const rest = centred.map((vector) => without(vector, first));
@@ -70,13 +75,7 @@ function mainDirection(vectors: readonly (readonly number[])[]): readonly number
   return direction;
 }
 
-const sum = <T>(items: readonly T[], value: (item: T) => number): number =>
-  items.reduce((all, item) => all + value(item), 0);
-const dot = (a: readonly number[], b: readonly number[]): number =>
-  sum(
-    a.map((value, d) => value * b[d]!),
-    (x) => x,
-  );
+const dot = (a: readonly number[], b: readonly number[]): number => a.reduce((sum, value, d) => sum + value * b[d]!, 0);
 const without = (vector: readonly number[], direction: readonly number[]): readonly number[] => {
   const share = dot(vector, direction);
   return vector.map((value, d) => value - share * direction[d]!);

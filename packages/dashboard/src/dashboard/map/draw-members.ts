@@ -1,6 +1,6 @@
 /** Draws the members and their names, all of them or only those that have changed. */
 import { lookOf } from "../pool/look.ts";
-import { drawNames } from "./draw-names.ts";
+import { drawNames, FONT } from "./draw-names.ts";
 import { drawMark, drawPixel, isTiny, isTrouble, pixelSize } from "./marks.ts";
 import { clear, type Scene } from "./scene.ts";
 
@@ -12,7 +12,7 @@ export function drawMembers(context: CanvasRenderingContext2D, scene: Scene): vo
   for (const isOnTop of [false, true])
     for (let i = 0; i < members.length; i++)
       if (isTrouble(lookOf(members[i]!)) === isOnTop) drawMember(context, scene, i);
-  context.font = "12px system-ui, sans-serif";
+  context.font = FONT;
   context.textBaseline = "middle";
   context.fillStyle = tokens.muted;
   context.textAlign = "left";

@@ -47,3 +47,13 @@ test.each<[string, Layout, least: number]>([
     expect(hidden).toEqual([]);
   }
 });
+
+test("on a phone, long names at the sides of the ring are drawn, with the ends that tell them apart", () => {
+  const pods = ["a", "b", "c", "d"].map((end) => ({ ...members[0]!, name: `payments-api-7f9c8d6b54-${end}` }));
+  const phone = { width: 288, height: 352 };
+  const names: string[] = [];
+  const canvas = { ...context, fillText: (text: string) => names.push(text) };
+  const scene = { members: pods, layout: ringLayout(4, phone, 70), size: phone, tokens: {} };
+  drawNames(canvas as unknown as CanvasRenderingContext2D, scene as unknown as Scene);
+  expect(names).toEqual(["pay…4-a", "pay…4-b", "pay…4-c", "pay…4-d"]);
+});

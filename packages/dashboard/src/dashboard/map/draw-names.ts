@@ -1,10 +1,12 @@
 /** Draws the names of the members. A name that would overlap a point or a more important name is left out. */
+import type { Member } from "../api/types.ts";
 import { plainText } from "../common/plain-text.ts";
-import { short } from "../common/text.ts";
+import { NAME_LETTERS, short } from "../common/text.ts";
 import { type Look, lookOf } from "../pool/look.ts";
 import type { Box } from "./layout.ts";
 import type { Scene } from "./scene.ts";
 
+export const FONT = "12px system-ui, sans-serif";
 const IMPORTANCE: readonly Look[] = ["failed", "flapping", "suspect", "leaving", "alive", "left", "gone"];
 /** Height of a name, and its distance from its point: px. */
 const HEIGHT = 14;
@@ -48,12 +50,14 @@ export function drawNames(context: CanvasRenderingContext2D, { members, layout, 
     const sides = ring ? [[Math.cos(angle), Math.sin(angle)] as const] : groups ? SIDES.slice(0, 1) : SIDES;
     const boxes = sides.map(([dx, dy]) => {
       // The box touches a circle around the point with its nearest edge or corner.
-      const [shiftX, shiftY] = [dx, dy].map((share) => (Math.max(-1, Math.min(1, 4 * share)) - 1) / 2) as [
-        number,
-        number,
-      ];
+      const shift = (share: number) => (Math.max(-1, Math.min(1, 4 * share)) - 1) / 2;
       const reach = (dx * dy === 0 ? 1 : 1.3) * radius + GAP;
-      return { left: x + dx * reach + shiftX * width, top: y + dy * reach + shiftY * HEIGHT, width, height: HEIGHT };
+      return {
+        left: x + dx * reach + shift(dx) * width,
+        top: y + dy * reach + shift(dy) * HEIGHT,
+        width,
+        height: HEIGHT,
+      };
     });
     const box = boxes.find(isFree);
     if (box === undefined) continue;
@@ -62,9 +66,16 @@ export function drawNames(context: CanvasRenderingContext2D, { members, layout, 
   }
 }
 
+/** The space that the longest name needs: px. */
+export function widestName(members: readonly Member[]): number {
+  const context = document.createElement("canvas").getContext("2d")!;
+  context.font = FONT;
+  return Math.max(0, ...members.map(({ name }) => context.measureText(plainText(short(name))).width));
+}
+
 /** The name as the page shows it, without its middle if it is wider than `width` (px). */
 export function fitting(context: Pick<CanvasRenderingContext2D, "measureText">, name: string, width: number): string {
-  for (let letters = Math.min(name.length, 32); ; letters--) {
+  for (let letters = Math.min(name.length, NAME_LETTERS); ; letters--) {
     const text = plainText(short(name, letters));
     if (letters <= 3 || context.measureText(text).width <= width) return text;
   }

@@ -2,7 +2,7 @@
 import type { JSX } from "preact";
 import type { Member } from "../api/types.ts";
 import { Mark } from "../common/mark.tsx";
-import { countText, short } from "../common/text.ts";
+import { countText, NAME_LETTERS, short } from "../common/text.ts";
 import { LOOK_WORDS, type Look, lookOf } from "../pool/look.ts";
 import type { Box, Group } from "./layout.ts";
 
@@ -10,6 +10,9 @@ interface GroupLabelsProps {
   readonly groups: readonly (Group & Box)[];
   readonly members: readonly Member[];
 }
+
+/** About 8 px for a letter, and 40 px for the count. The style sheet would cut a title at its end, where zones and versions differ. */
+const lettersIn = (width: number): number => Math.min(NAME_LETTERS, Math.floor((width - 40) / 8));
 
 export function GroupLabels({ groups, members }: GroupLabelsProps): JSX.Element {
   const countOf = (items: readonly number[], look: Look) =>
@@ -19,7 +22,8 @@ export function GroupLabels({ groups, members }: GroupLabelsProps): JSX.Element 
     <ul class="groups" aria-label="Groups">
       {groups.map(({ title, items, left, top, width, height }, i) => (
         <li key={i} style={{ left: px(left), top: px(top), width: px(width), height: px(height) }}>
-          <strong>{short(title)}</strong> {countText(items.length - countOf(items, "left") - countOf(items, "gone"))}
+          <strong>{short(title, lettersIn(width))}</strong>{" "}
+          {countText(items.length - countOf(items, "left") - countOf(items, "gone"))}
           {(["suspect", "flapping", "failed"] as const).map((look) => {
             const count = countOf(items, look);
             return (

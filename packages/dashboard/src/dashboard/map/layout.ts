@@ -42,6 +42,8 @@ export interface Size {
 /** Space around the ring, and for names above and below it: px. */
 const MARGIN = 14;
 const NAME_HEIGHT = 26;
+/** A name at the side begins this far beyond the margin: px. */
+const NAME_GAP = 8;
 /** Largest distance between neighbours, unless all members fit on one row: px. */
 const MOST_SPACING = 25;
 /** Share of the radius that the rows may fill. */
@@ -49,8 +51,8 @@ const DEPTH = 0.6;
 
 /** @param nameWidth space for names at both sides of the ring: px */
 export function ringLayout(count: number, { width, height }: Size, nameWidth: number): Layout {
-  const nameHeight = nameWidth > 0 ? NAME_HEIGHT : 0;
-  const outer = Math.max(50, Math.min(width / 2 - nameWidth, height / 2 - nameHeight) - MARGIN);
+  const [across, down] = nameWidth > 0 ? [nameWidth + NAME_GAP, NAME_HEIGHT] : [0, 0];
+  const outer = Math.max(50, Math.min(width / 2 - across, height / 2 - down) - MARGIN);
   const { rows, spacing } = ringRows(count, outer, nameWidth > 0);
   const places = new Float32Array(2 * count);
   for (const [i, [angle, distance]] of ringSpots(count, outer, rows, spacing).entries()) {

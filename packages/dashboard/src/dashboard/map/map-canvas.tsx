@@ -11,6 +11,7 @@ import type { Pool } from "../pool/pool.ts";
 import { useMedia, useSize } from "./browser-hooks.ts";
 import type { Colouring, Tokens } from "./colours.ts";
 import { coordinateLayout } from "./coordinate-layout.ts";
+import { widestName } from "./draw-names.ts";
 import { GroupLabels } from "./group-labels.tsx";
 import { groupLayout } from "./group-layout.ts";
 import { type Layout, memberAt, ringLayout, type Size } from "./layout.ts";
@@ -139,13 +140,13 @@ function textOf(pool: Pool, place: number): string {
 }
 
 /** Computes new places only after a change of the members, their tags, their coordinates or the size. */
-function useLayout(pool: Pool, placeBy: PlaceBy, coordinates: readonly Coordinate[], size: Size): Layout {
+function useLayout(pool: Pool, placeBy: PlaceBy, coordinates: readonly Coordinate[] | undefined, size: Size): Layout {
   return useMemo(() => {
     const { members } = pool;
     if (placeBy === "zone") return groupLayout(members, "zone", size);
     if (placeBy === "coordinates") return coordinateLayout(members, coordinates, size);
     if (placeBy.startsWith("tag:")) return groupLayout(members, placeBy.slice("tag:".length), size);
-    const longest = members.length > MOST_NAMES ? 0 : Math.max(0, ...members.map(({ name }) => name.length));
-    return ringLayout(members.length, size, Math.min(140, size.width / 5, 8 * longest));
+    const nameWidth = members.length > MOST_NAMES ? 0 : widestName(members);
+    return ringLayout(members.length, size, Math.min(140, size.width / 5, nameWidth));
   }, [pool, pool.shape, placeBy, coordinates, size]);
 }

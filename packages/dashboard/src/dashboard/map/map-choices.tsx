@@ -1,6 +1,7 @@
 /** The menus of the map: where its points are, and what their colours mean. */
 import type { JSX } from "preact";
 import { useMemo } from "preact/hooks";
+import { Select } from "../common/fields.tsx";
 import { short } from "../common/text.ts";
 import type { StateKey } from "../common/use-state-keys.ts";
 import type { Pool } from "../pool/pool.ts";
@@ -26,35 +27,23 @@ export function MapChoices({ pool, stateKeys, ...props }: MapChoicesProps): JSX.
   // JSON documents and bytes make no legend.
   const simple = stateKeys.filter(({ value }) => value !== undefined && typeof value !== "object");
   const keys = [...new Set(simple.map(({ key }) => key))].slice(0, MOST_CHOICES);
-  const optionOf = (tag: string) => (
-    <option key={tag} value={`tag:${tag}`}>
-      tag {short(tag)}
-    </option>
-  );
+  const optionOf = (tag: string) => [`tag:${tag}`, `tag ${short(tag)}`];
+  const places = [
+    ["ring", "name, on a ring"],
+    ...(tags.includes("zone") ? [["zone"]] : []),
+    ["coordinates", "round-trip time"],
+    ...tags.filter((tag) => tag !== "zone").map(optionOf),
+  ];
+  const colours = [
+    ["status"],
+    ["health", "failure detector"],
+    ...tags.map(optionOf),
+    ...keys.map((key) => [`state:${key}`, `state key ${short(key)}`]),
+  ];
   return (
     <div class="choices">
-      <label>
-        Place by{" "}
-        <select value={props.placeBy} onChange={(event) => props.onPlaceBy(event.currentTarget.value)}>
-          <option value="ring">name, on a ring</option>
-          {tags.includes("zone") && <option value="zone">zone</option>}
-          <option value="coordinates">round-trip time</option>
-          {tags.filter((tag) => tag !== "zone").map(optionOf)}
-        </select>
-      </label>
-      <label>
-        Colour by{" "}
-        <select value={props.colourBy} onChange={(event) => props.onColourBy(event.currentTarget.value)}>
-          <option value="status">status</option>
-          <option value="health">failure detector</option>
-          {tags.map(optionOf)}
-          {keys.map((key) => (
-            <option key={key} value={`state:${key}`}>
-              state key {short(key)}
-            </option>
-          ))}
-        </select>
-      </label>
+      <Select title="Place by" value={props.placeBy} options={places} onValue={props.onPlaceBy} />
+      <Select title="Colour by" value={props.colourBy} options={colours} onValue={props.onColourBy} />
     </div>
   );
 }

@@ -7,7 +7,7 @@ import { EventList } from "../common/event-list.tsx";
 import { Mark } from "../common/mark.tsx";
 import { memberAddress } from "../common/route.ts";
 import { addressText, countText, numberText, short } from "../common/text.ts";
-import { useStateKeys, valueText } from "../common/use-state-keys.ts";
+import { partialText, useStateKeys, valueText } from "../common/use-state-keys.ts";
 import { LOOK_WORDS, lookOf } from "../pool/look.ts";
 import { useMedia } from "./browser-hooks.ts";
 import { colouring, readTokens } from "./colours.ts";
@@ -22,7 +22,8 @@ export function MapView(): JSX.Element {
   const { pool } = dashboard;
   const isDark = useMedia("(prefers-color-scheme: dark)");
   const tokens = useMemo(readTokens, [isDark]);
-  const stateKeys = useStateKeys(dashboard, "").entries;
+  const { entries: stateKeys = [], answer, problem } = useStateKeys(dashboard, "");
+  const gap = problem === undefined ? partialText(answer) : `The keys are not known: ${problem}`;
   const [colourBy, setColourBy] = useState("status");
   const [chosenPlace, setPlaceBy] = useState<string>();
   const hasZones = useMemo(
@@ -51,6 +52,7 @@ export function MapView(): JSX.Element {
           onPlaceBy={setPlaceBy}
           onColourBy={setColourBy}
         />
+        {gap && colourBy.startsWith("state:") && <p class="note">{gap}</p>}
         {(colours.legend.length > 0 || least) && (
           <ul class="legend">
             {least && most && (
@@ -94,11 +96,7 @@ export function MapView(): JSX.Element {
       </div>
       <section class="latest" aria-labelledby="latest-title">
         <h2 id="latest-title">Latest events</h2>
-        {pool.events.length === 0 ? (
-          <p class="muted">None yet.</p>
-        ) : (
-          <EventList events={pool.events.slice(0, SHOWN_EVENTS)} />
-        )}
+        <EventList events={pool.events.slice(0, SHOWN_EVENTS)} />
       </section>
     </div>
   );

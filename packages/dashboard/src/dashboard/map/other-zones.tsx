@@ -14,7 +14,8 @@ interface Zones {
 
 export function OtherZones(): JSX.Element | null {
   const dashboard = useDashboard();
-  const { answer } = usePolled<Zones>(dashboard, dashboard.can("l") ? "v1/zones" : undefined, 5000);
+  const { answer, problem } = usePolled<Zones>(dashboard, dashboard.can("l") ? "v1/zones" : undefined, 5000);
+  if (problem !== undefined) return <p class="problem">The other zones are not known: {problem}</p>;
   const others = answer?.zones.filter(({ name }) => name !== answer.zone) ?? [];
   if (answer === undefined || others.length + answer.lost.length === 0) return null;
   return (

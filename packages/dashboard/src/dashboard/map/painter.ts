@@ -2,7 +2,7 @@
  * Draws the map on two canvases: the members, and above them what happens now. It draws only after changes, so that a quiet pool
  * costs nothing, and single changes in a large pool cost no more than their own points.
  */
-import type { Look } from "../pool/look.ts";
+import { EVENT_WORDS } from "../common/event-words.ts";
 import type { Change } from "../pool/pool.ts";
 import { drawEffects, EFFECT_MS, type Effect } from "./draw-effects.ts";
 import { drawChanged, drawMembers } from "./draw-members.ts";
@@ -10,15 +10,6 @@ import type { Scene } from "./scene.ts";
 
 /** Bound for the effects drawn at once. */
 const MAX_EFFECTS = 300;
-
-/** The look that the effect of an event has. Other events have none. */
-const EFFECT_LOOKS: Readonly<Record<string, Look>> = {
-  "member-join": "alive",
-  "member-refuted": "alive",
-  "member-suspect": "suspect",
-  "member-failed": "failed",
-  "member-leave": "left",
-};
 
 export class Painter {
   readonly #members: CanvasRenderingContext2D;
@@ -46,7 +37,7 @@ export class Painter {
   /** Draws a change of one member as it happens. */
   play({ type }: Change, member: number, from: number): void {
     if (member < 0) return;
-    const look = EFFECT_LOOKS[type];
+    const [, look] = EVENT_WORDS[type] ?? [];
     this.#changed.add(member);
     if (look !== undefined) {
       if (this.#effects.length >= MAX_EFFECTS) this.#effects.shift();

@@ -14,7 +14,10 @@ export interface Choice {
   readonly isDescending: boolean;
 }
 
-export function chosen(members: readonly Member[], choice: Choice, rtts: ReadonlyMap<string, number>): Member[] {
+/** By member: ms. */
+type RoundTrips = ReadonlyMap<string, number | undefined>;
+
+export function chosen(members: readonly Member[], choice: Choice, rtts: RoundTrips): Member[] {
   const words = choice.text.toLowerCase().split(/\s+/).filter(Boolean);
   const found = members.filter(
     (member) => (choice.look === "all" || lookOf(member) === choice.look) && hasWords(member, words),
@@ -39,7 +42,7 @@ function hasWords({ name, address, port, tags }: Member, words: readonly string[
   return words.every((word) => text.includes(word));
 }
 
-function keyOf(column: Column, rtts: ReadonlyMap<string, number>): (member: Member) => string | number {
+function keyOf(column: Column, rtts: RoundTrips): (member: Member) => string | number {
   switch (column) {
     case "name":
       return ({ name }) => name;

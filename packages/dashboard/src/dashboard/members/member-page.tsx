@@ -1,19 +1,19 @@
 /** One member: why it has its status, with the evidence of the failure detector as a time line, and its tags. */
 import type { JSX } from "preact";
-import { useEffect, useState } from "preact/hooks";
-import { ApiError } from "../api/client.ts";
 import type { Evidence, Explanation } from "../api/types.ts";
 import { useDashboard } from "../common/dashboard.ts";
 import { Status } from "../common/mark.tsx";
 import { Pairs } from "../common/pairs.tsx";
 import { activityAddress, rolloutAddress } from "../common/route.ts";
-import { addressText, clipped, millisecondsText, short, timeText } from "../common/text.ts";
+import { addressText, capitalised, clipped, millisecondsText, short, timeText } from "../common/text.ts";
 import { useCoordinates } from "../common/use-coordinates.ts";
 import { usePolled } from "../common/use-polled.ts";
-import { typedValueText, useStateKeys } from "../common/use-state-keys.ts";
+import { partialText, typedValueText, useStateKeys } from "../common/use-state-keys.ts";
 import { healthOf } from "../map/colours.ts";
 import { lookOf } from "../pool/look.ts";
 import { troubleOf, useRollouts } from "../versions/rollout.ts";
+
+const NO_EVIDENCE = "Nothing yet. Answered pings are recorded only while a member is in doubt.";
 
 export function MemberPage({ name }: { readonly name: string }): JSX.Element {
   const dashboard = useDashboard();
@@ -21,8 +21,10 @@ export function MemberPage({ name }: { readonly name: string }): JSX.Element {
   const member = pool.member(name);
   // A new event about the member: there is new evidence, too.
   const latest = pool.events.find(({ subject }) => subject === name)?.number;
-  const explanation = useExplanation(name, `${latest} ${dashboard.link.state.type}`);
-  const rttMs = useCoordinates(dashboard).find(({ member: owner }) => owner === name)?.rttMs;
+  const why = usePolled<Explanation>(dashboard, `v1/members/${encodeURIComponent(name)}`, undefined, latest);
+  const coordinates = useCoordinates(dashboard);
+  const rttMs = coordinates?.find(({ member: owner }) => owner === name)?.rttMs;
+  const roundTrip = rttMs === undefined ? "not measured" : `${millisecondsText(rttMs)} from ${short(pool.self)}`;
   const { entries: keys, answer, problem } = useStateKeys(dashboard, `?member=${encodeURIComponent(name)}`);
   return (
     <article class="member">
@@ -32,20 +34,17 @@ export function MemberPage({ name }: { readonly name: string }): JSX.Element {
       <h2>
         {short(name)} {member && <Status look={lookOf(member)} />}
       </h2>
-      {explanation instanceof ApiError ? (
-        <p class="problem">{explanation.message}</p>
-      ) : (
-        explanation && <p class="prose">{sentence(explanation.summary)}</p>
-      )}
+      {why.problem !== undefined && <p class="problem">{why.problem}</p>}
+      {why.answer && <p class="prose">{`${capitalised(why.answer.summary)}.`}</p>}
       {dashboard.isOfProgram && <a href={activityAddress(name)}>Activity of this member</a>}
       <RolloutTroubles name={name} />
       <div class="columns">
         <section aria-labelledby="evidence-title">
           <h3 id="evidence-title">Why: what {short(pool.self)} has observed</h3>
-          {explanation instanceof ApiError || !explanation?.evidence.length ? (
-            <p class="muted">Nothing yet. Answered pings are recorded only while a member is in doubt.</p>
+          {why.answer?.evidence.length ? (
+            <TimeLine evidence={why.answer.evidence} />
           ) : (
-            <TimeLine evidence={explanation.evidence} />
+            <p class="muted">{why.answer ? NO_EVIDENCE : "Not known."}</p>
           )}
         </section>
         {member && (
@@ -57,7 +56,7 @@ export function MemberPage({ name }: { readonly name: string }): JSX.Element {
                 ["Address", addressText(member)],
                 ["Status since", timeText(new Date(member.since))],
                 ["Failure detector", healthOf(member)],
-                ["Round trip", name === pool.self ? "this member" : roundTrip(rttMs, pool.self)],
+                ["Round trip", name === pool.self ? "this member" : coordinates ? roundTrip : "not known"],
                 ["Incarnation", member.incarnation],
                 ["Program", member.capabilities === "" ? "Serf" : "Hearsay"],
               ]}
@@ -69,7 +68,8 @@ export function MemberPage({ name }: { readonly name: string }): JSX.Element {
               <Pairs pairs={Object.entries(member.tags)} />
             )}
             <h3>State</h3>
-            {keys.length === 0 ? (
+            {answer?.next && <p class="note">{partialText(answer)}</p>}
+            {!keys?.length ? (
               <p class="muted">{answer ? noKeysText(member.status) : `Not known: ${problem ?? "no answer yet"}.`}</p>
             ) : (
               <Pairs pairs={keys.map((entry) => [entry.key, typedValueText(entry)])} />
@@ -107,9 +107,6 @@ function RolloutTroubles({ name }: { readonly name: string }): JSX.Element {
   );
 }
 
-const roundTrip = (ms: number | undefined, self: string): string =>
-  ms === undefined ? "not measured" : `${millisecondsText(ms)} from ${short(self)}`;
-
 /** Evidence that speaks against the member, and for it. */
 const AGAINST = /^(ping-unanswered|probe-failed|indirect-nack|stream-ping-failed|silent|refused|conflict)$/;
 const SUSPICION = /^(suspected|confirmed)$/;
@@ -142,24 +139,3 @@ function TimeLine({ evidence }: { readonly evidence: readonly Evidence[] }): JSX
 }
 
 const stepText = (ms: number): string => (ms < 1000 ? `${ms} ms` : millisecondsText(ms));
-
-const sentence = (clause: string): string => `${clause.charAt(0).toUpperCase()}${clause.slice(1)}.`;
-
-/** Loads the explanation again when `version` changes. */
-function useExplanation(name: string, version: string): Explanation | ApiError | undefined {
-  const dashboard = useDashboard();
-  const { api } = dashboard;
-  const path = `v1/members/${encodeURIComponent(name)}`;
-  const polled = usePolled<Explanation>(dashboard, api.poll && path, 0);
-  const [answer, setAnswer] = useState<Explanation | ApiError>();
-  useEffect(() => {
-    if (api.poll) return;
-    const aborting = new AbortController();
-    api
-      .json<Explanation>(path, { signal: aborting.signal })
-      .catch((error: unknown) => (error instanceof ApiError ? error : undefined))
-      .then((result) => !aborting.signal.aborted && result && setAnswer(result));
-    return () => aborting.abort();
-  }, [api, path, version]);
-  return polled.problem === undefined ? (polled.answer ?? answer) : new ApiError(0, "", polled.problem);
-}

@@ -4,11 +4,11 @@ import type { JSX } from "preact";
 import { useMemo, useState } from "preact/hooks";
 import type { Member } from "../api/types.ts";
 import { useDashboard } from "../common/dashboard.ts";
+import { Search, Select } from "../common/fields.tsx";
 import { MemberLink, Status } from "../common/mark.tsx";
-import { Search } from "../common/table.tsx";
 import { addressText, ageText, countText, millisecondsText } from "../common/text.ts";
 import { useCoordinates } from "../common/use-coordinates.ts";
-import { LOOK_WORDS, LOOKS, type Look, lookOf } from "../pool/look.ts";
+import { LOOK_WORDS, lookOf } from "../pool/look.ts";
 import { type Choice, COLUMNS, type Column, chosen } from "./filter.ts";
 
 const ROW_PX = 37;
@@ -27,10 +27,7 @@ export function MembersView(): JSX.Element {
   const dashboard = useDashboard();
   const { pool } = dashboard;
   const coordinates = useCoordinates(dashboard);
-  const rtts = useMemo(
-    () => new Map(coordinates.flatMap(({ member, rttMs }) => (rttMs === undefined ? [] : [[member, rttMs]]))),
-    [coordinates],
-  );
+  const rtts = useMemo(() => new Map(coordinates?.map(({ member, rttMs }) => [member, rttMs])), [coordinates]);
   const [choice, setChoice] = useState<Choice>({ text: "", look: "all", column: "name", isDescending: false });
   const [top, setTop] = useState(0);
 
@@ -49,20 +46,12 @@ export function MembersView(): JSX.Element {
           value={choice.text}
           onValue={(text) => setChoice({ ...choice, text })}
         />
-        <label>
-          Status{" "}
-          <select
-            value={choice.look}
-            onChange={(event) => setChoice({ ...choice, look: event.currentTarget.value as Look | "all" })}
-          >
-            <option value="all">all</option>
-            {LOOKS.map((look) => (
-              <option key={look} value={look}>
-                {LOOK_WORDS[look]}
-              </option>
-            ))}
-          </select>
-        </label>
+        <Select
+          title="Status"
+          value={choice.look}
+          options={[["all"], ...Object.entries(LOOK_WORDS)]}
+          onValue={(look) => setChoice({ ...choice, look })}
+        />
         <p role="status">
           {members.length === pool.members.length
             ? countText(members.length)

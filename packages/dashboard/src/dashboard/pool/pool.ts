@@ -1,5 +1,6 @@
 /** The members of the pool as the agent sees them, kept up to date by its events. */
 import type { Member, MemberChange, Query, UserEvent } from "../api/types.ts";
+import { payloadText } from "../common/text.ts";
 import { LOOKS, type Look, lookOf } from "./look.ts";
 
 /** One event in the list of the latest ones. */
@@ -97,8 +98,8 @@ export class Pool {
     this.onChange(isPast ? undefined : { type, name, from });
   }
 
-  userEvent({ time, name, payload, payloadBase64 }: UserEvent): void {
-    this.#list("user-event", new Date(time), name, payload ?? payloadBase64 ?? "");
+  userEvent({ time, name, ...payload }: UserEvent): void {
+    this.#list("user-event", new Date(time), name, payloadText(payload));
     this.onChange(undefined);
   }
 

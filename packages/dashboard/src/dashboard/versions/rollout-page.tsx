@@ -2,9 +2,9 @@
 import "./versions.css";
 import type { JSX } from "preact";
 import { Confirmed } from "../actions/action-form.tsx";
-import { ApiError } from "../api/client.ts";
+import { refusal } from "../api/client.ts";
 import { useDashboard } from "../common/dashboard.ts";
-import { Mark, MemberLink } from "../common/mark.tsx";
+import { Mark, MemberLink, Status } from "../common/mark.tsx";
 import { rolloutAddress } from "../common/route.ts";
 import { Table } from "../common/table.tsx";
 import { ageText, clipped, countText, short, timeText } from "../common/text.ts";
@@ -73,12 +73,12 @@ function Details({ rollout }: { readonly rollout: Rollout }): JSX.Element {
   const send = async (change: string) => {
     const { rollouts } = await api.json<{ rollouts: Rollout[] }>("v1/rollouts");
     if (!rollouts.some((one) => one.name === name && one.time === rollout.time))
-      throw new ApiError(409, "REPLACED", `another roll-out has replaced ${title}`);
+      throw refusal(`another roll-out has replaced ${title}`);
     return api.json<undefined>(`v1/rollouts/${encodeURIComponent(name)}`, { method: "POST", body: { change } });
   };
   return (
     <>
-      <div class="rollout-head">
+      <div class="rollout-head" tabIndex={-1}>
         <div>
           <h2>{title}</h2>
           <p>
@@ -88,12 +88,7 @@ function Details({ rollout }: { readonly rollout: Rollout }): JSX.Element {
         <div class="changes">
           {CHANGES.filter(([, , phases]) => phases.test(phase)).map(([change, verb, , consequence]) => (
             <div key={change}>
-              <Confirmed
-                verb={verb}
-                obstacle={obstacle}
-                consequence={() => `${title}: ${consequence}`}
-                run={() => send(change)}
-              />
+              <Confirmed verb={verb} consequence={() => `${title}: ${consequence}`} run={() => send(change)} />
             </div>
           ))}
         </div>
@@ -162,13 +157,7 @@ function StageBar({ rollout }: { readonly rollout: Rollout }): JSX.Element {
   );
 }
 
-function FindingsTable({
-  title,
-  findings,
-}: {
-  readonly title: string;
-  readonly findings: Findings | undefined;
-}): JSX.Element {
+function FindingsTable({ title, findings }: { title: string; findings: Findings | undefined }): JSX.Element {
   return (
     <Table
       title={title}
@@ -177,10 +166,7 @@ function FindingsTable({
       none="No members or devices."
       cells={({ name, isDevice, state, text }) => [
         isDevice ? `${short(name)} (device)` : <MemberLink key="name" name={name} />,
-        <span key="state" class="status">
-          <Mark look={STATE_LOOKS[state]} />
-          {state}
-        </span>,
+        <Status key="state" look={STATE_LOOKS[state]} word={state} />,
         clipped(text, 500),
       ]}
     >
