@@ -2,7 +2,6 @@
 
 import type { Column, Plot, Report, Table } from "@hearsay/sim/report/report";
 import { figure } from "../tools/phrases.ts";
-import type { SettingReader } from "../tools/read-settings.ts";
 import type { Sample } from "./aggregate-sample.ts";
 
 /** One condition of the experiment, such as packet loss or churn. */
@@ -18,7 +17,6 @@ export interface Condition {
  * Estimates that programs would get, compared with the current values. Members whose estimate states a large error are ignored.
  */
 interface Served {
-  readonly at: number;
   /** Members without such an estimate. */
   readonly without: number;
   readonly worst: number;
@@ -43,9 +41,10 @@ export const goodError = 0.05;
 const rowEvery = 5;
 const tiny = { style: "exponent", digits: 1 } as const;
 
+type Values = Readonly<Record<"nodes" | "roundMs" | "epochRounds" | "drift" | "detectMs", number>>;
+
 export class AggregateOutput {
   readonly #report: Report;
-  readonly #roundMs: number;
   readonly #epochRounds: number;
   readonly #goals: Table;
   readonly #courses: Table;
@@ -55,11 +54,10 @@ export class AggregateOutput {
   readonly #long: Plot;
   #startedAt = 0;
 
-  constructor(report: Report, read: SettingReader, conditions: readonly Condition[]) {
+  constructor(report: Report, settings: Values, conditions: readonly Condition[]) {
     this.#report = report;
-    this.#roundMs = read.number("roundMs");
-    this.#epochRounds = read.number("epochRounds");
-    const nodes = read.number("nodes");
+    this.#epochRounds = settings.epochRounds;
+    const { nodes } = settings;
     this.#goals = report.table(
       "goals",
       `${nodes} members: rounds until all estimates are within 1 % and 1e-6`,
@@ -75,7 +73,7 @@ export class AggregateOutput {
     this.#mean = report.plot("mean", `The worst of ${nodes} members: mean`, { title: "rounds" }, log);
     this.#count = report.plot("count", `The worst of ${nodes} members: count`, { title: "rounds" }, log);
     this.#long = report.plot("long", `The mean over epochs: ${conditions.at(-1)!.name}`, { title: "seconds" }, log);
-    this.#explain(read);
+    this.#explain(settings);
   }
 
   /** Adds the latest sample of a course. */
@@ -158,10 +156,10 @@ export class AggregateOutput {
     });
   }
 
-  #explain(read: SettingReader): void {
-    const drift = Number((100 * read.number("drift")).toFixed(2));
+  #explain(settings: Values): void {
+    const drift = Number((100 * settings.drift).toFixed(2));
     this.#report.notes.push(
-      `A round takes ${this.#roundMs / 1000} s, and each member starts one exchange per round. Values are log-normal: the 99th ` +
+      `A round takes ${settings.roundMs / 1000} s, and each member starts one exchange per round. Values are log-normal: the 99th ` +
         'percentile is ten times the median. Errors are relative to the true value. "Worst" is the largest error of any member, ' +
         '"typical" the root mean square.',
       "Until the count is exact, a quantile can be off by a rank. In a small pool, the 99th percentile then has a large error, " +
@@ -169,7 +167,7 @@ export class AggregateOutput {
       "The true value of an epoch includes members that have crashed since it began. Drift: the difference between that value and " +
         "the average of all estimates. Lost exchanges and crashed members cause it.",
       `Churn is the share of members that crash and are replaced in each epoch of ${this.#epochRounds} rounds. The others learn ` +
-        `of a crash after ${read.number("detectMs") / 1000} s. New members wait for the next epoch. All values grow by ${drift} % ` +
+        `of a crash after ${settings.detectMs / 1000} s. New members wait for the next epoch. All values grow by ${drift} % ` +
         "per minute.",
       "Reading: the result that a program gets. It comes from the current epoch once the estimated error is below 1 %, or else " +
         `from the last epoch if that error is below ${100 * goodError} %. It is compared with the current values, so its error is ` +

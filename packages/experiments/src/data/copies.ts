@@ -6,28 +6,34 @@
 
 import { SerfError } from "@hearsay/serf";
 import { ExtendedPool } from "@hearsay/sim/pools/extended-pool";
-import { advance, type Experiment, type Progress, type Settings } from "@hearsay/sim/report/experiment";
+import { advance, type Progress, type Steps } from "@hearsay/sim/report/experiment";
 import type { Report, Row } from "@hearsay/sim/report/report";
 import type { Packet } from "@hearsay/sim/world/fidelity";
 import { lanLatency } from "@hearsay/sim/world/latency";
 import { ObjectPacket } from "@hearsay/sim/world/object-codec";
 import { duration, groups, range, shortfall, withLargest } from "../tools/phrases.ts";
-import { median, seconds, worst } from "../tools/quantile.ts";
-import { runSeed, SettingReader } from "../tools/read-settings.ts";
+import { seconds } from "../tools/quantile.ts";
+import { defineExperiment, runSeed, setting, type ValuesOf } from "../tools/read-settings.ts";
+import { Tracker } from "../tools/tracker.ts";
+import { sendEvents } from "../tools/user-events.ts";
 
-export const copies: Experiment = {
+const declared = {
+  nodes: setting.integers("pool sizes", "30,300", [2, 10_000]),
+  loss: setting.list("shares of packets lost", "0,0.05", [0, 0.5]),
+  serf: setting.share("share of members that are Serf agents", 0, [0, 1]),
+  events: setting.integer("single events, one after another", 20, [1, 10_000]),
+  burst: setting.integer("events of one member at once", 500, [0, 100_000]),
+  payloadBytes: setting.integer("size of an event's payload", 100, [8, 400]),
+};
+
+type Values = ValuesOf<typeof declared>;
+
+export const copies = defineExperiment({
   name: "copies",
   summary: "copies, bytes and times of user events, with gossip and with the broadcast tree",
-  settings: [
-    { name: "nodes", help: "pool sizes", kind: "list", whole: true, default: "30,300", min: 2, max: 10_000 },
-    { name: "loss", help: "shares of packets lost", kind: "list", default: "0,0.05", min: 0, max: 0.5 },
-    { name: "serf", help: "share of members that are Serf agents", kind: "share", default: 0, min: 0, max: 1 },
-    { name: "events", help: "single events, one after another", kind: "integer", default: 20, min: 1, max: 10_000 },
-    { name: "burst", help: "events of one member at once", kind: "integer", default: 500, min: 0, max: 100_000 },
-    { name: "payloadBytes", help: "size of an event's payload", kind: "integer", default: 100, min: 8, max: 400 },
-  ],
+  settings: declared,
   run,
-};
+});
 
 /** Time for a single event: ms. Gossip is silent again after that. */
 const eventMs = 1500;
@@ -39,19 +45,7 @@ const longestBurstMs = 120_000;
 /** Begins the payload of an event. These bytes occur in no other message. */
 const marker = [0xf7, 0xf8, 0xf7];
 
-interface Outcome {
-  /** Per event and member. */
-  readonly copies: number;
-  readonly packets: number;
-  readonly bytes: number;
-  readonly halfMs: readonly number[];
-  readonly allMs: readonly number[];
-  readonly missing: number;
-  readonly burst: { readonly ms: number | undefined; readonly copies: number; readonly bytes: number };
-}
-
-function* run(report: Report, settings: Settings): Generator<Progress, void, void> {
-  const read = new SettingReader(copies, settings);
+function* run(report: Report, settings: Values): Generator<Progress, void, void> {
   const table = report.table("copies", "User events: cost per member, and delivery time", [
     { key: "nodes", title: "nodes" },
     { key: "loss", title: "loss, %", digits: 1 },
@@ -68,35 +62,18 @@ function* run(report: Report, settings: Settings): Generator<Progress, void, voi
     { key: "burstBytes", title: "burst, bytes per node and event", digits: 0 },
   ]);
   report.notes.push(
-    `Costs are those of one event, without the traffic at rest. Burst: ${read.number("burst")} events of one member as fast as it ` +
+    `Costs are those of one event, without the traffic at rest. Burst: ${settings.burst} events of one member as fast as it ` +
       "accepts them, until all members have all of them.",
   );
-  const rows = read
-    .list("nodes")
-    .flatMap((nodes) =>
-      read.list("loss").flatMap((loss) => (["gossip", "tree"] as const).map((way) => ({ nodes, loss, way }))),
-    );
-  for (const [i, { nodes, loss, way }] of rows.entries()) {
+  const rows = settings.nodes.flatMap((nodes) =>
+    settings.loss.flatMap((loss) => (["gossip", "tree"] as const).map((way) => ({ nodes, loss, way }))),
+  );
+  const tracker = new Tracker(rows.length);
+  const lengthMs = settleMs + restMs + (settings.events + 1) * eventMs;
+  for (const { nodes, loss, way } of rows) {
     const doing = `${nodes} nodes, ${way}, ${100 * loss} % loss`;
-    const outcome = yield* measure(read, report.seed, nodes, loss, way === "tree", (share) => ({
-      share: (i + share) / rows.length,
-      doing,
-    }));
-    table.rows.push({
-      nodes,
-      loss: 100 * loss,
-      way,
-      copies: outcome.copies,
-      packets: outcome.packets,
-      bytes: outcome.bytes,
-      halfMs: median(outcome.halfMs),
-      allMs: median(outcome.allMs),
-      worstMs: worst(outcome.allMs),
-      missing: outcome.missing,
-      burstS: seconds(outcome.burst.ms ?? null),
-      burstCopies: outcome.burst.copies,
-      burstBytes: outcome.burst.bytes,
-    });
+    const steps = measure(settings, report.seed, nodes, loss, way === "tree");
+    table.rows.push({ nodes, loss: 100 * loss, way, ...(yield* tracker.follow(doing, steps, lengthMs)) });
   }
   report.conclusions.push(...conclusions(table.rows));
 }
@@ -112,15 +89,8 @@ function conclusions(rows: readonly Row[]): string[] {
   ];
 }
 
-function* measure(
-  read: SettingReader,
-  seed: number,
-  nodes: number,
-  loss: number,
-  usesTree: boolean,
-  progress: (share: number) => Progress,
-): Generator<Progress, Outcome, void> {
-  const serfs = Math.round(nodes * read.number("serf"));
+function* measure(settings: Values, seed: number, nodes: number, loss: number, usesTree: boolean): Steps<Row> {
+  const serfs = Math.round(nodes * settings.serf);
   const sent = { packets: 0, bytes: 0, copies: 0 };
   const pool = new ExtendedPool({
     seed: runSeed(seed, `copies ${nodes} ${loss}`),
@@ -139,30 +109,16 @@ function* measure(
     sent.packets++;
     sent.bytes += bytes;
   };
-  yield* advance(world, settleMs, (share) => progress(0.1 * share));
+  yield* advance(world, settleMs);
   const before = { ...sent };
-  yield* advance(world, restMs, (share) => progress(0.1 + 0.1 * share));
+  yield* advance(world, restMs);
   const atRest = { packets: (sent.packets - before.packets) / restMs, bytes: (sent.bytes - before.bytes) / restMs };
 
-  const payload = new Uint8Array(read.number("payloadBytes"));
+  const payload = new Uint8Array(settings.payloadBytes);
   payload.set(marker);
-  const events = read.number("events");
-  const halfMs: number[] = [];
-  const allMs: number[] = [];
-  let missing = 0;
+  const { events } = settings;
   let start = { ...sent };
-  for (let i = 0; i < events; i++) {
-    const startedAt = world.now;
-    const times: number[] = [];
-    world.onEvent = (_node, event, now) => {
-      if (event.type === "user-event" && event.name === `${i}`) times.push(now - startedAt);
-    };
-    world.act(pool.nodes[(i * 7) % nodes]!, (machine, now) => machine.userEvent(`${i}`, payload, false, now));
-    yield* advance(world, eventMs, (share) => progress(0.2 + (0.4 * (i + share)) / events));
-    missing += nodes - times.length;
-    halfMs.push(times[(nodes >> 1) - 1] ?? Number.NaN);
-    if (times.length === nodes) allMs.push(times.at(-1)!);
-  }
+  const times = yield* sendEvents(pool, events, payload, eventMs);
   const per = events * nodes;
   const single = {
     copies: (sent.copies - start.copies) / per,
@@ -171,7 +127,7 @@ function* measure(
   };
 
   start = { ...sent };
-  const burst = read.number("burst");
+  const { burst } = settings;
   const startedAt = world.now;
   let left = burst;
   let received = 0;
@@ -189,21 +145,17 @@ function* measure(
       }
     });
     world.run(10);
-    yield progress(0.6 + 0.4 * (received / (burst * nodes)));
+    yield 10;
   }
-  const burstMs = received === burst * nodes ? lastAt - startedAt : undefined;
-  yield* advance(world, eventMs, () => progress(1));
+  const burstMs = received === burst * nodes ? lastAt - startedAt : null;
+  yield* advance(world, eventMs);
   const lasted = world.now - startedAt;
   return {
     ...single,
-    halfMs,
-    allMs,
-    missing,
-    burst: {
-      ms: burstMs,
-      copies: (sent.copies - start.copies) / (burst * nodes),
-      bytes: (sent.bytes - start.bytes - atRest.bytes * lasted) / (burst * nodes),
-    },
+    ...times,
+    burstS: seconds(burstMs),
+    burstCopies: (sent.copies - start.copies) / (burst * nodes),
+    burstBytes: (sent.bytes - start.bytes - atRest.bytes * lasted) / (burst * nodes),
   };
 }
 

@@ -1,10 +1,8 @@
 /** The table and the plot of the `counter` experiment. */
 
-import type { Column, Plot, Report, Table } from "@hearsay/sim/report/report";
+import type { Column, Plot, Report, Row, Table } from "@hearsay/sim/report/report";
 import { duration, total } from "../tools/phrases.ts";
-import { seconds } from "../tools/quantile.ts";
-import type { SettingReader } from "../tools/read-settings.ts";
-import type { CounterPool, Verdict } from "./counter-pool.ts";
+import type { CounterPool } from "./counter-pool.ts";
 
 /** One combination of faults. */
 export interface Trouble {
@@ -16,26 +14,17 @@ export interface Trouble {
   readonly gone: boolean;
 }
 
-export interface Outcome extends Verdict {
-  /** Time from the last add until all members have the same values: ms; undefined when the limit was reached. */
-  readonly agreedMs: number | undefined;
-  /** Bytes that a member sends per second: during the adds, and after all agree. */
-  readonly busyBytes: number;
-  readonly restBytes: number;
-  readonly lives: number;
-  readonly folded: number;
-  readonly tableBytes: number;
-}
+type Values = Readonly<Record<"nodes" | "addsPerSecond" | "counters" | "detectMs" | "runMs" | "roundMs", number>>;
 
 export class CounterOutput {
   readonly #report: Report;
   readonly #table: Table;
   readonly #plot: Plot;
 
-  constructor(report: Report, read: SettingReader) {
+  constructor(report: Report, settings: Values) {
     this.#report = report;
-    const nodes = read.number("nodes");
-    const rate = nodes * read.number("addsPerSecond");
+    const { nodes } = settings;
+    const rate = nodes * settings.addsPerSecond;
     this.#table = report.table("counter", `${nodes} members, ${rate} adds per second in total`, columns);
     this.#plot = report.plot(
       "behind",
@@ -47,28 +36,17 @@ export class CounterOutput {
       "Exact: on every living member, each counter equals the sum of all adds except the lost ones. Lost: acknowledged by a " +
         "process that was killed before it had sent or stored the add. With a disk, a process stores each add before acknowledging " +
         "it, so only members that never return can lose adds.",
-      `Each add changes one of ${read.number("counters")} counters by -200 to 799. The partition separates even and odd members ` +
+      `Each add changes one of ${settings.counters} counters by -200 to 799. The partition separates even and odd members ` +
         "for a quarter of the run. Permanent failures happen during the partition, if there is one, and are known after " +
-        `${read.number("detectMs") / 1000} s.`,
-      `Converged: the time from the last add, at ${read.number("runMs") / 1000} s, until all living members agree. A member asks ` +
-        `two others every ${read.number("roundMs") / 1000} s. Process records: one for each process that has ever added. Each ` +
+        `${settings.detectMs / 1000} s.`,
+      `Converged: the time from the last add, at ${settings.runMs / 1000} s, until all living members agree. A member asks ` +
+        `two others every ${settings.roundMs / 1000} s. Process records: one for each process that has ever added. Each ` +
         "member compacts the records of failed members independently. File: the size of the saved state.",
     );
   }
 
-  add({ name }: Trouble, outcome: Outcome): void {
-    this.#table.rows.push({
-      trouble: name,
-      adds: outcome.adds,
-      exact: outcome.exact ? "yes" : outcome.agreed ? "NO" : "NO, members differ",
-      lost: outcome.lost,
-      agreedS: seconds(outcome.agreedMs ?? null),
-      busyBytes: outcome.busyBytes,
-      restBytes: outcome.restBytes,
-      lives: outcome.lives,
-      folded: outcome.folded,
-      tableBytes: outcome.tableBytes,
-    });
+  add(row: Row): void {
+    this.#table.rows.push(row);
   }
 
   conclude(): void {

@@ -4,81 +4,38 @@
  * sent are lost with it, and are reported separately.
  */
 
-import { advance, advanceUntil, type Experiment, type Progress, type Settings } from "@hearsay/sim/report/experiment";
-import type { Report } from "@hearsay/sim/report/report";
-import { runSeed, SettingReader } from "../tools/read-settings.ts";
-import { CounterOutput, type Outcome, type Trouble } from "./counter-output.ts";
+import { advance, advanceUntil, type Progress, type Steps } from "@hearsay/sim/report/experiment";
+import type { Report, Row } from "@hearsay/sim/report/report";
+import { seconds } from "../tools/quantile.ts";
+import { defineExperiment, runSeed, setting, type ValuesOf } from "../tools/read-settings.ts";
+import { Tracker } from "../tools/tracker.ts";
+import { CounterOutput, type Trouble } from "./counter-output.ts";
 import { CounterPool } from "./counter-pool.ts";
 
-export const counter: Experiment = {
+const declared = {
+  nodes: setting.integer("members; all of them add", 50, [4, 2_000]),
+  counters: setting.integer("different counters", 5, [1, 1_000]),
+  addsPerSecond: setting.number("adds by each member", 2, [0.01, 1_000]),
+  runMs: setting.duration("length of the phase with adds", 120_000, [20_000, 3_600_000]),
+  loss: setting.share("packets lost, where some are", 0.1, [0, 0.5]),
+  duplicates: setting.share("packets that come twice, where some are lost", 0.1, [0, 1]),
+  kills: setting.integer("writers killed and started anew, where some are", 10, [1, 1_000]),
+  downMs: setting.duration("from a writer's kill to its next start", 3_000, [0, 600_000]),
+  gone: setting.integer("members that die for good, where some do", 2, [1, 100]),
+  detectMs: setting.duration("from a kill until the others know", 10_000, [0, 600_000]),
+  roundMs: setting.duration("interval between a member's sync requests", 1_000, [50, 60_000]),
+  limitMs: setting.duration("longest wait for agreement", 120_000, [1_000, 3_600_000]),
+};
+
+type Values = ValuesOf<typeof declared>;
+
+export const counter = defineExperiment({
   name: "counter",
   summary:
     "counters that all add to, with loss, a partition, killed writers and deaths for good: are they exact, and when",
-  settings: [
-    { name: "nodes", help: "members; all of them add", kind: "integer", default: 50, min: 4, max: 2_000 },
-    { name: "counters", help: "different counters", kind: "integer", default: 5, min: 1, max: 1_000 },
-    { name: "addsPerSecond", help: "adds by each member", kind: "number", default: 2, min: 0.01, max: 1_000 },
-    {
-      name: "runMs",
-      help: "length of the phase with adds",
-      kind: "duration",
-      default: 120_000,
-      min: 20_000,
-      max: 3_600_000,
-    },
-    { name: "loss", help: "packets lost, where some are", kind: "share", default: 0.1, min: 0, max: 0.5 },
-    {
-      name: "duplicates",
-      help: "packets that come twice, where some are lost",
-      kind: "share",
-      default: 0.1,
-      min: 0,
-      max: 1,
-    },
-    {
-      name: "kills",
-      help: "writers killed and started anew, where some are",
-      kind: "integer",
-      default: 10,
-      min: 1,
-      max: 1_000,
-    },
-    {
-      name: "downMs",
-      help: "from a writer's kill to its next start",
-      kind: "duration",
-      default: 3_000,
-      min: 0,
-      max: 600_000,
-    },
-    { name: "gone", help: "members that die for good, where some do", kind: "integer", default: 2, min: 1, max: 100 },
-    {
-      name: "detectMs",
-      help: "from a kill until the others know",
-      kind: "duration",
-      default: 10_000,
-      min: 0,
-      max: 600_000,
-    },
-    {
-      name: "roundMs",
-      help: "interval between a member's sync requests",
-      kind: "duration",
-      default: 1_000,
-      min: 50,
-      max: 60_000,
-    },
-    {
-      name: "limitMs",
-      help: "longest wait for agreement",
-      kind: "duration",
-      default: 120_000,
-      min: 1_000,
-      max: 3_600_000,
-    },
-  ],
+  settings: declared,
   run,
-};
+});
 
 const calm = { loss: false, split: false, kills: false, disk: false, gone: false };
 const troubles: readonly Trouble[] = [
@@ -91,18 +48,13 @@ const troubles: readonly Trouble[] = [
   { ...calm, name: "all of it, with a disk", loss: true, split: true, kills: true, disk: true, gone: true },
 ];
 
-function* run(report: Report, settings: Settings): Generator<Progress, void, void> {
-  const read = new SettingReader(counter, settings);
-  const output = new CounterOutput(report, read);
-  for (const [i, trouble] of troubles.entries()) {
-    const progress = (share: number): Progress => ({
-      share: (i + share) / troubles.length,
-      doing: `${read.number("nodes")} members, trouble: ${trouble.name}`,
-    });
-    output.add(
-      trouble,
-      yield* measure(read, trouble, runSeed(report.seed, `counter ${trouble.name}`), progress, output),
-    );
+function* run(report: Report, settings: Values): Generator<Progress, void, void> {
+  const output = new CounterOutput(report, settings);
+  const tracker = new Tracker(troubles.length);
+  for (const trouble of troubles) {
+    const doing = `${settings.nodes} members, trouble: ${trouble.name}`;
+    const steps = measure(settings, trouble, runSeed(report.seed, `counter ${trouble.name}`), output);
+    output.add(yield* tracker.follow(doing, steps, settings.runMs + restMs));
   }
   output.conclude();
 }
@@ -119,37 +71,28 @@ const restMs = 30_000;
 /** Interval of the plotted points: ms. */
 const drawMs = 1_000;
 
-function* measure(
-  read: SettingReader,
-  trouble: Trouble,
-  seed: number,
-  progress: (share: number) => Progress,
-  output: CounterOutput,
-): Generator<Progress, Outcome, void> {
-  const pool = poolOf(read, trouble, seed);
+function* measure(settings: Values, trouble: Trouble, seed: number, output: CounterOutput): Steps<Row> {
+  const pool = poolOf(settings, trouble, seed);
   const { world } = pool;
-  const nodes = read.number("nodes");
-  const runMs = read.number("runMs");
-  plan(pool, read, trouble);
+  const { nodes, runMs } = settings;
+  plan(pool, settings, trouble);
   for (let at = 0; at < runMs; at += drawMs) {
-    yield* advance(world, Math.min(drawMs, runMs - at), () => progress((0.8 * at) / runMs));
+    yield* advance(world, Math.min(drawMs, runMs - at));
     output.draw(trouble, world.now, pool);
   }
   const busyBytes = pool.bytes / nodes / (runMs / 1000);
-  const agreedMs = yield* advanceUntil(
-    world,
-    () => pool.agreed(),
-    read.number("limitMs"),
-    50,
-    () => progress(0.8),
-  );
+  const agreedMs = yield* advanceUntil(world, () => pool.agreed(), settings.limitMs, 50);
   output.draw(trouble, world.now, pool);
   const before = pool.bytes;
-  yield* advance(world, restMs, (share) => progress(0.9 + 0.1 * share));
+  yield* advance(world, restMs);
   const { kept, compacted } = pool.generations();
+  const { adds, exact, agreed, lost } = pool.verdict();
   return {
-    ...pool.verdict(),
-    agreedMs,
+    trouble: trouble.name,
+    adds,
+    exact: exact ? "yes" : agreed ? "NO" : "NO, members differ",
+    lost,
+    agreedS: seconds(agreedMs ?? null),
     busyBytes,
     restBytes: (pool.bytes - before) / pool.living.length / (restMs / 1000),
     lives: kept,
@@ -158,42 +101,42 @@ function* measure(
   };
 }
 
-function poolOf(read: SettingReader, { loss, disk }: Trouble, seed: number): CounterPool {
+function poolOf(settings: Values, { loss, disk }: Trouble, seed: number): CounterPool {
   return new CounterPool({
     seed,
-    nodes: read.number("nodes"),
-    counters: read.number("counters"),
-    loss: loss ? read.number("loss") : 0,
-    duplicates: loss ? read.number("duplicates") : 0,
-    detectMs: read.number("detectMs"),
+    nodes: settings.nodes,
+    counters: settings.counters,
+    loss: loss ? settings.loss : 0,
+    duplicates: loss ? settings.duplicates : 0,
+    detectMs: settings.detectMs,
     disk,
-    settings: { roundMs: read.number("roundMs") },
+    settings: { roundMs: settings.roundMs },
   });
 }
 
 /** Schedules all adds and faults. */
-function plan(pool: CounterPool, read: SettingReader, { split, kills, gone }: Trouble): void {
+function plan(pool: CounterPool, settings: Values, { split, kills, gone }: Trouble): void {
   const { world } = pool;
-  const runMs = read.number("runMs");
-  planAdds(pool, read);
+  const { runMs } = settings;
+  planAdds(pool, settings);
   if (split) {
     world.at(splitFrom * runMs, () => pool.split());
     world.at(splitTo * runMs, () => world.heal());
   }
-  if (kills) planKills(pool, read);
+  if (kills) planKills(pool, settings);
   if (!gone) return;
   // Take members from the end of the list; those that are killed and restarted are at its beginning.
-  for (let i = 1; i <= Math.min(read.number("gone"), read.number("nodes") - 2); i++) {
-    const index = read.number("nodes") - i;
+  for (let i = 1; i <= Math.min(settings.gone, settings.nodes - 2); i++) {
+    const index = settings.nodes - i;
     world.at(goneAt * runMs, () => pool.kill(index));
-    world.at(goneAt * runMs + read.number("detectMs"), () => pool.giveUp(index, collectMs));
+    world.at(goneAt * runMs + settings.detectMs, () => pool.giveUp(index, collectMs));
   }
 }
 
-function planAdds(pool: CounterPool, read: SettingReader): void {
-  const nodes = read.number("nodes");
-  const everyMs = 1000 / read.number("addsPerSecond");
-  const runMs = read.number("runMs");
+function planAdds(pool: CounterPool, settings: Values): void {
+  const { nodes } = settings;
+  const everyMs = 1000 / settings.addsPerSecond;
+  const { runMs } = settings;
   for (let index = 0; index < nodes; index++) {
     const addOne = (at: number): void => {
       if (at > runMs) return;
@@ -206,13 +149,13 @@ function planAdds(pool: CounterPool, read: SettingReader): void {
   }
 }
 
-function planKills(pool: CounterPool, read: SettingReader): void {
+function planKills(pool: CounterPool, settings: Values): void {
   const { world } = pool;
-  const kills = read.number("kills");
-  const others = Math.max(1, read.number("nodes") - read.number("gone") - 1);
+  const { kills } = settings;
+  const others = Math.max(1, settings.nodes - settings.gone - 1);
   for (let i = 0; i < kills; i++) {
-    const at = ((i + 0.5) / kills) * 0.9 * read.number("runMs");
+    const at = ((i + 0.5) / kills) * 0.9 * settings.runMs;
     world.at(at, () => pool.kill(i % others));
-    world.at(at + read.number("downMs"), () => pool.restart(i % others));
+    world.at(at + settings.downMs, () => pool.restart(i % others));
   }
 }

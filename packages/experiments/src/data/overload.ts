@@ -3,76 +3,39 @@
  * with a limited number of deltas can carry, then for a while much faster, then as before. Measures how stale copies
  * become and how soon they recover, for different orders of deltas in full packets, and with flow control.
  */
+
 import type { DeltaOrder } from "@hearsay/features/state/protocol/config/config";
-import { advance, type Experiment, type Progress, type Settings } from "@hearsay/sim/report/experiment";
+import { advance, type Progress, type Steps } from "@hearsay/sim/report/experiment";
 import type { Report } from "@hearsay/sim/report/report";
-import { runSeed, SettingReader } from "../tools/read-settings.ts";
+import { logNormal } from "@hearsay/sim/world/latency";
+import { defineExperiment, runSeed, setting, type ValuesOf } from "../tools/read-settings.ts";
+import { Tracker } from "../tools/tracker.ts";
 import { OverloadOutput, type OverloadSample } from "./overload-output.ts";
 import { OverloadPool } from "./overload-pool.ts";
 
-export const overload: Experiment = {
+const declared = {
+  nodes: setting.integer("members", 128, [2, 512]),
+  keys: setting.integer("keys of each member", 64, [1, 1024]),
+  packetWrites: setting.integer("deltas in a packet at most", 100, [1, 1000]),
+  load: setting.number("normal write rate, as a share of what packets can carry", 0.55, [0.01, 10]),
+  factor: setting.number("write rate during the overload, as a multiple of the normal rate", 2, [1, 100]),
+  normalMs: setting.duration("time before the overload", 10_000, [1000, 3_600_000]),
+  overloadMs: setting.duration("length of the overload", 20_000, [1000, 3_600_000]),
+  afterMs: setting.duration("time after the overload", 40_000, [0, 3_600_000]),
+  syncIntervalMs: setting.duration("interval between a member's rounds of anti-entropy", 1000, [50, 60_000]),
+  latencyMs: setting.number("median of one packet's delay (log-normal), ms", 0.5, [0.01, 1000]),
+};
+
+type Values = ValuesOf<typeof declared>;
+
+export const overload = defineExperiment({
   name: "overload",
   summary:
     "members write faster than packets can carry, for a while: staleness by order of deltas, and with flow control",
-  settings: [
-    { name: "nodes", help: "members", kind: "integer", default: 128, min: 2, max: 512 },
-    { name: "keys", help: "keys of each member", kind: "integer", default: 64, min: 1, max: 1024 },
-    { name: "packetWrites", help: "deltas in a packet at most", kind: "integer", default: 100, min: 1, max: 1000 },
-    {
-      name: "load",
-      help: "normal write rate, as a share of what packets can carry",
-      kind: "number",
-      default: 0.55,
-      min: 0.01,
-      max: 10,
-    },
-    {
-      name: "factor",
-      help: "write rate during the overload, as a multiple of the normal rate",
-      kind: "number",
-      default: 2,
-      min: 1,
-      max: 100,
-    },
-    {
-      name: "normalMs",
-      help: "time before the overload",
-      kind: "duration",
-      default: 10_000,
-      min: 1000,
-      max: 3_600_000,
-    },
-    {
-      name: "overloadMs",
-      help: "length of the overload",
-      kind: "duration",
-      default: 20_000,
-      min: 1000,
-      max: 3_600_000,
-    },
-    { name: "afterMs", help: "time after the overload", kind: "duration", default: 40_000, min: 0, max: 3_600_000 },
-    {
-      name: "syncIntervalMs",
-      help: "interval between a member's rounds of anti-entropy",
-      kind: "duration",
-      default: 1000,
-      min: 50,
-      max: 60_000,
-    },
-    {
-      name: "latencyMs",
-      help: "median of one packet's delay (log-normal), ms",
-      kind: "number",
-      default: 0.5,
-      min: 0.01,
-      max: 1000,
-    },
-  ],
+  settings: declared,
   run,
-};
+});
 
-/** Standard deviation of the logarithm of delays, as in `lanLatency`. */
-const latencySigma = 0.4;
 /** Interval between two measurements of the copies: ms. */
 const sampleMs = 1000;
 /** Packets are limited by the number of deltas, not by bytes: this has space for them and for a list of all owners. */
@@ -91,52 +54,48 @@ const variants: readonly Variant[] = [
   { name: "depth, flow control", order: "depth", hasFlow: true },
 ];
 
-function* run(report: Report, settings: Settings): Generator<Progress, void, void> {
-  const read = new SettingReader(overload, settings);
-  const phases = [read.number("normalMs"), read.number("overloadMs"), read.number("afterMs")] as const;
-  const nodes = read.number("nodes");
-  const syncIntervalMs = read.number("syncIntervalMs");
-  const capacity = (2 * read.number("packetWrites") * 1000) / (nodes * syncIntervalMs);
-  const rates = { capacity, normal: read.number("load") * capacity, factor: read.number("factor") };
+function* run(report: Report, settings: Values): Generator<Progress, void, void> {
+  const phases = [settings.normalMs, settings.overloadMs, settings.afterMs] as const;
+  const { nodes, syncIntervalMs } = settings;
+  const capacity = (2 * settings.packetWrites * 1000) / (nodes * syncIntervalMs);
+  const rates = { capacity, normal: settings.load * capacity, factor: settings.factor };
   const output = new OverloadOutput(report, { variants: variants.map(({ name }) => name), nodes, phases, ...rates });
-  for (const [i, variant] of variants.entries()) {
-    const progress = (share: number) => ({ share: (i + share) / variants.length, doing: variant.name });
-    yield* measure(read, variant, runSeed(report.seed, "overload"), rates, phases, output, progress);
+  const tracker = new Tracker(variants.length);
+  for (const variant of variants) {
+    const steps = measure(settings, variant, runSeed(report.seed, "overload"), rates.normal, phases, output);
+    yield* tracker.follow(variant.name, steps, phases[0] + phases[1] + phases[2]);
   }
   output.conclude();
 }
 
 function* measure(
-  read: SettingReader,
+  settings: Values,
   variant: Variant,
   seed: number,
-  { normal, factor }: { readonly normal: number; readonly factor: number },
+  normal: number,
   phases: readonly number[],
   output: OverloadOutput,
-  progress: (share: number) => Progress,
-): Generator<Progress, void, void> {
-  const pool = poolOf(read, variant, seed);
-  const total = phases.reduce((sum, ms) => sum + ms, 0);
+): Steps {
+  const pool = poolOf(settings, variant, seed);
   output.begin(variant.name, variant.hasFlow);
   for (const [phase, ms] of phases.entries()) {
-    pool.setRate(phase === 1 ? normal * factor : normal);
+    pool.setRate(phase === 1 ? normal * settings.factor : normal);
     const end = pool.now + ms;
     while (pool.now < end) {
-      yield* advance(pool, Math.min(sampleMs, end - pool.now), () => progress(pool.now / total));
+      yield* advance(pool, Math.min(sampleMs, end - pool.now));
       output.add(sampleOf(pool, phase));
     }
   }
   output.end();
 }
 
-function poolOf(read: SettingReader, { order, hasFlow }: Variant, seed: number): OverloadPool {
-  const maxPacketWrites = read.number("packetWrites");
-  const syncIntervalMs = read.number("syncIntervalMs");
+function poolOf(settings: Values, { order, hasFlow }: Variant, seed: number): OverloadPool {
+  const { packetWrites: maxPacketWrites, syncIntervalMs } = settings;
   return new OverloadPool({
     seed,
-    nodes: read.number("nodes"),
-    keys: read.number("keys"),
-    latency: { kind: "lognormal", medianMs: read.number("latencyMs"), sigma: latencySigma },
+    nodes: settings.nodes,
+    keys: settings.keys,
+    latency: logNormal(settings.latencyMs),
     config: {
       order,
       maxPacketWrites,
@@ -144,7 +103,7 @@ function poolOf(read: SettingReader, { order, hasFlow }: Variant, seed: number):
       mode: "push-pull",
       gossipNodes: 0,
       maxPacketBytes: packetBytes,
-      maxKeysPerOwner: read.number("keys"),
+      maxKeysPerOwner: settings.keys,
       streamThresholdBytes: Number.POSITIVE_INFINITY,
       // At most as fast as one packet per round, as in the paper.
       flow: hasFlow ? { maxRate: Math.max(10, (maxPacketWrites * 1000) / syncIntervalMs) } : undefined,

@@ -3,10 +3,11 @@
 import type { Rng } from "@hearsay/core";
 import type { Column, Plot, Report, Table } from "@hearsay/sim/report/report";
 import { type Epidemic, roundsToShare, runEpidemic, theoryRounds, uninformedCurve } from "../spread/epidemic.ts";
+import { shareMs } from "../spread/spread-pool.ts";
 import { duration, figure, range, shortfall, withLargest } from "../tools/phrases.ts";
 import { mean, median, worst } from "../tools/quantile.ts";
 import { type FullState, fullState, memberlistIntervalMs } from "./full-state.ts";
-import { type Change, changeShareMs, type MapKind, type StatePoint, type StateWork } from "./state-measure.ts";
+import type { Change, MapKind, StatePoint, StateWork } from "./state-measure.ts";
 
 /** Number of runs of each synchronous epidemic. */
 const epidemicRuns = 30;
@@ -240,7 +241,7 @@ export class StateOutput {
 }
 
 function changeRow(changes: readonly Change[], nodes: number) {
-  const ms = (share: number) => changes.flatMap((change) => changeShareMs(change, nodes, share) ?? []);
+  const ms = (share: number) => changes.flatMap((change) => shareMs(change, nodes, share) ?? []);
   return {
     halfMs: median(ms(0.5)),
     mostMs: median(ms(0.99)),

@@ -3,7 +3,6 @@
 import type { Plot, Report, Table } from "@hearsay/sim/report/report";
 import { duration, range, shortfall, total } from "../tools/phrases.ts";
 import { median, seconds, worst } from "../tools/quantile.ts";
-import type { SettingReader } from "../tools/read-settings.ts";
 import type { Differences, WriteCounts } from "./state-writes.ts";
 
 export interface SplitOutcome {
@@ -23,35 +22,37 @@ export interface SplitOutcome {
   readonly later: Differences;
 }
 
+type Values = Readonly<Record<"nodes" | "withinMs" | "watchMs", number>>;
+
 export class StatePartitionOutput {
   readonly #report: Report;
   readonly #table: Table;
   readonly #plot: Plot;
-  readonly #withinMs: number;
-  readonly #watchMs: number;
-  readonly #nodes: number;
+  readonly #settings: Values;
 
-  constructor(report: Report, read: SettingReader) {
+  constructor(report: Report, settings: Values) {
     this.#report = report;
-    this.#withinMs = read.number("withinMs");
-    this.#watchMs = read.number("watchMs");
-    this.#nodes = read.number("nodes");
-    this.#table = report.table("splits", `${this.#nodes} members split in two while both sides write, then healed`, [
-      { key: "splitS", title: "split, s" },
-      { key: "runs", title: "runs" },
-      { key: "writes", title: "writes" },
-      { key: "deletions", title: "deletions" },
-      { key: "contested", title: "keys changed on both sides" },
-      { key: "givenUpPercent", title: "declared dead, %", digits: 1 },
-      { key: "membersS", title: "members merged, s", digits: 1 },
-      { key: "equalS", title: "data converged, s", digits: 1 },
-      { key: "equalWorstS", title: "converged, worst, s", digits: 1 },
-      { key: "unequal", title: "runs not converged" },
-      { key: "wrong", title: "stale keys" },
-      { key: "missing", title: "lost keys" },
-      { key: "resurrected", title: "resurrected keys" },
-      { key: "kibPerNode", title: "KiB per node", digits: 1 },
-    ]);
+    this.#settings = settings;
+    this.#table = report.table(
+      "splits",
+      `${this.#settings.nodes} members split in two while both sides write, then healed`,
+      [
+        { key: "splitS", title: "split, s" },
+        { key: "runs", title: "runs" },
+        { key: "writes", title: "writes" },
+        { key: "deletions", title: "deletions" },
+        { key: "contested", title: "keys changed on both sides" },
+        { key: "givenUpPercent", title: "declared dead, %", digits: 1 },
+        { key: "membersS", title: "members merged, s", digits: 1 },
+        { key: "equalS", title: "data converged, s", digits: 1 },
+        { key: "equalWorstS", title: "converged, worst, s", digits: 1 },
+        { key: "unequal", title: "runs not converged" },
+        { key: "wrong", title: "stale keys" },
+        { key: "missing", title: "lost keys" },
+        { key: "resurrected", title: "resurrected keys" },
+        { key: "kibPerNode", title: "KiB per node", digits: 1 },
+      ],
+    );
     this.#plot = report.plot(
       "heal",
       "From healing until all have the same",
@@ -89,9 +90,9 @@ export class StatePartitionOutput {
 
   #judge(run: string, { equalMs, found, later, differed }: SplitOutcome): void {
     const { failures } = this.#report;
-    const within = this.#withinMs / 1000;
+    const within = this.#settings.withinMs / 1000;
     if (equalMs === undefined) failures.push(`${run}: the members had not converged by the deadline`);
-    else if (equalMs > this.#withinMs)
+    else if (equalMs > this.#settings.withinMs)
       failures.push(`${run}: convergence took ${equalMs / 1000} s, but the limit is ${within} s`);
     if (!differed) failures.push(`${run}: the two sides of the partition never diverged, so nothing was tested`);
     const times = [
@@ -108,7 +109,7 @@ export class StatePartitionOutput {
   conclude(): void {
     const { rows } = this.#table;
     this.#report.conclusions.push(
-      `After a split of ${range(rows, "splitS")} s heals, the data of ${this.#nodes} members takes ${duration(rows, "equalS", "s")} to converge (medians).`,
+      `After a split of ${range(rows, "splitS")} s heals, the data of ${this.#settings.nodes} members takes ${duration(rows, "equalS", "s")} to converge (medians).`,
       ...shortfall(rows, "unequal", "Runs that did not converge"),
       `The comparison with the last writes finds ${total(rows, "wrong")} stale keys, ${total(rows, "missing")} lost keys and ` +
         `${total(rows, "resurrected")} resurrected keys.`,
@@ -118,10 +119,10 @@ export class StatePartitionOutput {
   explain(): void {
     this.#report.notes.push(
       "During the partition, both sides write and delete shared keys and own keys at random times. Data converged: all maps have " +
-        `equal hashes on all nodes. Each key on each node is then compared with the last write, and again ${this.#watchMs / 1000} s ` +
+        `equal hashes on all nodes. Each key on each node is then compared with the last write, and again ${this.#settings.watchMs / 1000} s ` +
         "later. Keys are counted over all nodes and runs.",
       "Membership uses SWIM with the LAN profile. The traffic is that of replicated state alone.",
-      `A run fails if the data needs more than ${this.#withinMs / 1000} s after healing to converge, or differs from the last ` +
+      `A run fails if the data needs more than ${this.#settings.withinMs / 1000} s after healing to converge, or differs from the last ` +
         "writes.",
     );
   }

@@ -6,100 +6,62 @@
 import { Rng } from "@hearsay/core";
 import { shortestDeviceGateMs, usualDeviceGateMs } from "@hearsay/fleet/rollouts/protocol/device-gate";
 import { isStages } from "@hearsay/fleet/rollouts/protocol/plan";
-import { type Experiment, type Progress, SettingError, type Settings } from "@hearsay/sim/report/experiment";
+import { type Progress, SettingError } from "@hearsay/sim/report/experiment";
 import type { Plot, Report, Table } from "@hearsay/sim/report/report";
 import { figure } from "../tools/phrases.ts";
 import { mean, worst } from "../tools/quantile.ts";
-import { runSeed, SettingReader } from "../tools/read-settings.ts";
+import { defineExperiment, runSeed, setting, type ValuesOf } from "../tools/read-settings.ts";
 import { DeviceRollout, type DeviceRolloutOptions } from "./device-rollout.ts";
 
 const minute = 60_000;
 const hour = 60 * minute;
 const megabyte = 1e6;
 
-export const firmware: Experiment = {
+const declared = {
+  devices: setting.integer("devices", 2000, [100, 1_000_000]),
+  imageBytes: setting.integer("size of the image", 20_000_000, [1, 100_000_000]),
+  periodMs: setting.duration("time from one wake-up of a device to the next", 10 * minute, [minute, 24 * hour]),
+  awakeMs: setting.duration("time awake in each period", minute, [10_000, hour]),
+  powered: setting.share("share of the devices on mains power; only these send chunks to others", 0.2, [0, 1]),
+  churn: setting.share("share of the devices that are replaced by new ones in an hour", 0.01, [0, 0.5]),
+  loss: setting.share("share of packets lost", 0.02, [0, 0.5]),
+  linkBytes: setting.integer(
+    "speed of a device's link in each direction, bytes a second",
+    125_000,
+    [1000, 1_000_000_000],
+  ),
+  stages: setting.list("shares of the devices in the stages of the roll-out", "0.01,1", [0.001, 1]),
+  gateMs: setting.duration(
+    "how long a stage must be healthy, or unhealthy, before the next step",
+    usualDeviceGateMs(10 * minute),
+    [minute, usualDeviceGateMs(24 * hour)],
+  ),
+  failing: setting.share("share of the devices on which the bad image fails", 0.2, [0.06, 1]),
+};
+
+type Values = ValuesOf<typeof declared>;
+
+export const firmware = defineExperiment({
   name: "firmware",
   summary:
     "a firmware image for devices that sleep nine minutes in ten: time, bytes, and a bad image that stops at the canaries",
-  settings: [
-    { name: "devices", help: "devices", kind: "integer", default: 2000, min: 100, max: 1_000_000 },
-    { name: "imageBytes", help: "size of the image", kind: "integer", default: 20_000_000, min: 1, max: 100_000_000 },
-    {
-      name: "periodMs",
-      help: "time from one wake-up of a device to the next",
-      kind: "duration",
-      default: 10 * minute,
-      min: minute,
-      max: 24 * hour,
-    },
-    { name: "awakeMs", help: "time awake in each period", kind: "duration", default: minute, min: 10_000, max: hour },
-    {
-      name: "powered",
-      help: "share of the devices on mains power; only these send chunks to others",
-      kind: "share",
-      default: 0.2,
-      min: 0,
-      max: 1,
-    },
-    {
-      name: "churn",
-      help: "share of the devices that are replaced by new ones in an hour",
-      kind: "share",
-      default: 0.01,
-      min: 0,
-      max: 0.5,
-    },
-    { name: "loss", help: "share of packets lost", kind: "share", default: 0.02, min: 0, max: 0.5 },
-    {
-      name: "linkBytes",
-      help: "speed of a device's link in each direction, bytes a second",
-      kind: "integer",
-      default: 125_000,
-      min: 1000,
-      max: 1_000_000_000,
-    },
-    {
-      name: "stages",
-      help: "shares of the devices in the stages of the roll-out",
-      kind: "list",
-      default: "0.01,1",
-      min: 0.001,
-      max: 1,
-    },
-    {
-      name: "gateMs",
-      help: "how long a stage must be healthy, or unhealthy, before the next step",
-      kind: "duration",
-      default: usualDeviceGateMs(10 * minute),
-      min: minute,
-      max: usualDeviceGateMs(24 * hour),
-    },
-    {
-      name: "failing",
-      help: "share of the devices on which the bad image fails",
-      kind: "share",
-      default: 0.2,
-      min: 0.06,
-      max: 1,
-    },
-  ],
+  settings: declared,
   run,
-};
+});
 
 /** Longest simulated time: ms. */
 const longestMs = 48 * hour;
 /** Share of the devices that ends the run. */
 const enough = 0.99;
 
-function* run(report: Report, settings: Settings): Generator<Progress, void, void> {
-  const read = new SettingReader(firmware, settings);
-  const options = optionsOf(read);
+function* run(report: Report, settings: Values): Generator<Progress, void, void> {
+  const options = optionsOf(settings);
   const { devices, periodMs, awakeMs, powered } = options;
   const output = new Output(report, options);
   report.notes.push(
     "A device fetches the image when its stage has begun. Copies: bytes of chunks that the publisher has sent, divided by the size of the image.",
   );
-  for (const [i, failing] of [0, read.number("failing")].entries()) {
+  for (const [i, failing] of [0, settings.failing].entries()) {
     const image = failing === 0 ? "good" : "bad";
     const rollout = new DeviceRollout({ ...options, failing }, new Rng(runSeed(report.seed, "firmware")));
     const { fleet } = rollout;
@@ -130,29 +92,15 @@ function* run(report: Report, settings: Settings): Generator<Progress, void, voi
   output.conclude();
 }
 
-function optionsOf(read: SettingReader): Omit<DeviceRolloutOptions, "failing"> {
-  const periodMs = read.number("periodMs");
-  const awakeMs = read.number("awakeMs");
-  const stages = read.list("stages");
+function optionsOf(settings: Values): Omit<DeviceRolloutOptions, "failing"> {
+  const { devices, imageBytes, periodMs, awakeMs, powered, churn, loss, linkBytes, stages, gateMs } = settings;
   if (awakeMs > periodMs) throw new SettingError("awake must not exceed the period");
   if (!isStages(stages) || stages.at(-1) !== 1)
     throw new SettingError("stages must be increasing fractions that end with 1");
-  const gateMs = read.number("gateMs");
   if (gateMs < shortestDeviceGateMs(periodMs))
     throw new SettingError(`gate must be at least ${shortestDeviceGateMs(periodMs) / 1000} s, four periods`);
-  return {
-    devices: read.number("devices"),
-    periodMs,
-    awakeMs,
-    size: read.number("imageBytes"),
-    powered: read.number("powered"),
-    churn: read.number("churn"),
-    loss: read.number("loss"),
-    linkBytes: read.number("linkBytes"),
-    publisherBytes: 12_500_000,
-    stages,
-    gateMs,
-  };
+  const links = { loss, linkBytes, publisherBytes: 12_500_000 };
+  return { ...links, devices, periodMs, awakeMs, size: imageBytes, powered, churn, stages, gateMs };
 }
 
 /** Nearly all devices run the image, or none any more. */

@@ -5,66 +5,40 @@
  */
 
 import { Rng } from "@hearsay/core";
-import type { Experiment, Progress, Settings } from "@hearsay/sim/report/experiment";
+import type { Progress } from "@hearsay/sim/report/experiment";
 import type { Report, Row } from "@hearsay/sim/report/report";
 import { range, withLargest } from "../tools/phrases.ts";
 import { mean, worst } from "../tools/quantile.ts";
-import { runSeed, SettingReader } from "../tools/read-settings.ts";
+import { defineExperiment, runSeed, setting, type ValuesOf } from "../tools/read-settings.ts";
 import { viewDefaults } from "./partial-views.ts";
 import { type Overlay, overlayOf, ViewsPool } from "./views-pool.ts";
 
-export const views: Experiment = {
+const declared = {
+  nodes: setting.integer("members", 10_000, [10, 100_000]),
+  failed: setting.list("shares of the members that fail", "0.1,0.2,0.3,0.4,0.5,0.6,0.7,0.8,0.9,0.95", [0, 0.99]),
+  broadcasts: setting.integer("broadcasts after the failure", 100, [1, 10_000]),
+  rounds: setting.integer("exchanges of peers before the failure", 50, [0, 1000]),
+  tree: setting.flag("send broadcasts through a tree (Plumtree), not over all links", false),
+  active: setting.integer("most neighbours of a member", viewDefaults.activeSize, [2, 100]),
+  passive: setting.integer("most replacements that a member knows", viewDefaults.passiveSize, [1, 1000]),
+};
+
+type Values = ValuesOf<typeof declared>;
+
+export const views = defineExperiment({
   name: "views",
   summary:
     "partial views (HyParView): the members that broadcasts reach after 10 to 95 % of the pool have failed at once",
-  settings: [
-    { name: "nodes", help: "members", kind: "integer", default: 10_000, min: 10, max: 100_000 },
-    {
-      name: "failed",
-      help: "shares of the members that fail",
-      kind: "list",
-      default: "0.1,0.2,0.3,0.4,0.5,0.6,0.7,0.8,0.9,0.95",
-      min: 0,
-      max: 0.99,
-    },
-    { name: "broadcasts", help: "broadcasts after the failure", kind: "integer", default: 100, min: 1, max: 10_000 },
-    { name: "rounds", help: "exchanges of peers before the failure", kind: "integer", default: 50, min: 0, max: 1000 },
-    {
-      name: "tree",
-      help: "send broadcasts through a tree (Plumtree), not over all links",
-      kind: "flag",
-      default: false,
-    },
-    {
-      name: "active",
-      help: "most neighbours of a member",
-      kind: "integer",
-      default: viewDefaults.activeSize,
-      min: 2,
-      max: 100,
-    },
-    {
-      name: "passive",
-      help: "most replacements that a member knows",
-      kind: "integer",
-      default: viewDefaults.passiveSize,
-      min: 1,
-      max: 1000,
-    },
-  ],
+  settings: declared,
   run,
-};
+});
 
 /** Broadcasts in the plot of the recovery. */
 const plotted = 10;
 
-function* run(report: Report, settings: Settings): Generator<Progress, void, void> {
-  const read = new SettingReader(views, settings);
-  const nodes = read.number("nodes");
-  const rounds = read.number("rounds");
-  const broadcasts = read.number("broadcasts");
-  const shares = read.list("failed");
-  const sizes = { ...viewDefaults, activeSize: read.number("active"), passiveSize: read.number("passive") };
+function* run(report: Report, settings: Values): Generator<Progress, void, void> {
+  const { nodes, rounds, broadcasts, failed: shares } = settings;
+  const sizes = { ...viewDefaults, activeSize: settings.active, passiveSize: settings.passive };
   const rng = new Rng(runSeed(report.seed, "views"));
 
   const pool = new ViewsPool(sizes, false, rng);
@@ -105,7 +79,7 @@ function* run(report: Report, settings: Settings): Generator<Progress, void, voi
     return { active, passive };
   });
   for (const [i, share] of shares.entries()) {
-    const rest = new ViewsPool(sizes, read.flag("tree"), rng, known);
+    const rest = new ViewsPool(sizes, settings.tree, rng, known);
     const order = shuffled(nodes, rng);
     const failed = Math.min(nodes - 1, Math.round(share * nodes));
     rest.fail(order.slice(0, failed));

@@ -18,16 +18,9 @@ test("reaches a time that rounding never quite reaches", () => {
     const world = clock(1e5 / 3 + i * 17.77);
     const start = world.now;
     let steps = 0;
-    for (const _ of advance(world, ms, (share) => ({ share, doing: "" }))) expect(++steps).toBeLessThan(10);
+    for (const _ of advance(world, ms)) expect(++steps).toBeLessThan(10);
     expect(world.now - start).toBeCloseTo(ms, 5);
     steps = 0;
-    for (const _ of advanceUntil(
-      world,
-      () => false,
-      ms,
-      77.7,
-      (share) => ({ share, doing: "" }),
-    ))
-      expect(++steps).toBeLessThan(30);
+    for (const _ of advanceUntil(world, () => false, ms, 77.7)) expect(++steps).toBeLessThan(30);
   }
 });

@@ -8,7 +8,7 @@
 
 import { type Machine, Rng, type SwimEvent } from "@hearsay/core";
 import type { ExtendedEvent } from "@hearsay/sim/pools/hearsay-machine";
-import { advance, advanceUntil, type Experiment, type Progress, type Settings } from "@hearsay/sim/report/experiment";
+import { advance, advanceUntil, type Progress, type Steps } from "@hearsay/sim/report/experiment";
 import type { Report, Table } from "@hearsay/sim/report/report";
 import type { Network } from "@hearsay/sim/world/network";
 import type { Place, SimNode } from "@hearsay/sim/world/sim-node";
@@ -17,14 +17,16 @@ import { hearsayPool, machinesSetting, memberlistPool } from "../tools/machines.
 import { duration, groups, shortfall, total } from "../tools/phrases.ts";
 import { type Observer, sent, sizesSeen, viewsAgree, type WatchedPool, watchPool } from "../tools/pool-watch.ts";
 import { mean, median, seconds } from "../tools/quantile.ts";
-import { runSeed, SettingReader } from "../tools/read-settings.ts";
+import { defineExperiment, runSeed, setting, type ValuesOf } from "../tools/read-settings.ts";
+import { drawn } from "../tools/slow-members.ts";
+import { Tracker } from "../tools/tracker.ts";
 import { type Detector, detectorTitles } from "./detector-pool.ts";
 
 /** A fault of the faulty members: its start, and changes while it lasts. */
 interface Fault {
   readonly title: string;
-  begin<M extends Machine<E>, E>(world: World<M, E>, faulty: readonly SimNode<M, E>[], read: SettingReader): void;
-  tick?(faulty: readonly Place[], elapsedMs: number, read: SettingReader): void;
+  begin<M extends Machine<E>, E>(world: World<M, E>, faulty: readonly SimNode<M, E>[], lossShare: number): void;
+  tick?(faulty: readonly Place[], elapsedMs: number, flipMs: number): void;
   /** The fault is permanent: the others should agree that these members are dead. */
   readonly final?: boolean;
   /** `named`: it runs only if it is chosen by its name. `compared`: it also runs when detectors are compared. */
@@ -57,80 +59,51 @@ const faults: Readonly<Record<string, Fault>> = {
   "egress-loss": {
     title: "most outgoing packets lost",
     only: "compared",
-    begin: (world, faulty, read) => setLoss(world, faulty, 0, read.number("lossShare")),
+    begin: (world, faulty, share) => setLoss(world, faulty, 0, share),
   },
   egress: { title: "egress lost", begin: (world, faulty) => setLoss(world, faulty, 0, 1) },
   loss: {
     title: "most packets lost",
-    begin: (world, faulty, read) => setLoss(world, faulty, read.number("lossShare"), read.number("lossShare")),
+    begin: (world, faulty, share) => setLoss(world, faulty, share, share),
   },
   "flip-flop": {
     title: "ingress flip-flops",
     begin: (world, faulty) => setLoss(world, faulty, 1, 0),
-    tick(faulty, elapsedMs, read) {
-      const isCut = Math.floor(elapsedMs / read.number("flipMs")) % 2 === 0;
+    tick(faulty, elapsedMs, flipMs) {
+      const isCut = Math.floor(elapsedMs / flipMs) % 2 === 0;
       for (const node of faulty) node.ingressLoss = isCut ? 1 : 0;
     },
   },
 };
 
-export const asymmetric: Experiment = {
+const declared = {
+  nodes: setting.integer("members", 1000, [10, 10_000]),
+  fault: setting.choice("one fault instead of all; process-crash and tcp-resets run only if chosen here", "all", [
+    "all",
+    ...Object.keys(faults),
+  ]),
+  faultyShare: setting.share("share of members with the fault", 0.01, [0, 0.5]),
+  faultForMs: setting.duration("length of the fault", 80_000, [10_000, 3_600_000]),
+  flipMs: setting.duration("flip-flop links: length of each cut, and of the pause after it", 20_000, [1000, 600_000]),
+  lossShare: setting.share("packets lost, in and out, where most are lost", 0.8, [0, 1]),
+  healMs: setting.duration("longest wait for agreement afterwards", 120_000, [1000, 3_600_000]),
+  repeat: setting.integer("runs of each fault; the tables sum them up", 1, [1, 100]),
+  machines: machinesSetting,
+  detector: setting.choice(
+    "failure detector; cut and both need complete Hearsay nodes, and also measure the time and the packets",
+    "swim",
+    ["swim", "cut", "both"],
+  ),
+};
+
+type Values = ValuesOf<typeof declared>;
+
+export const asymmetric = defineExperiment({
   name: "asymmetric",
   summary: "crashes, one-way loss and flip-flop links at 1 % of the members: who is removed, who flaps, sizes seen",
-  settings: [
-    { name: "nodes", help: "members", kind: "integer", default: 1000, min: 10, max: 10_000 },
-    {
-      name: "fault",
-      help: "one fault instead of all; process-crash and tcp-resets run only if chosen here",
-      kind: "text",
-      default: "all",
-      choices: ["all", ...Object.keys(faults)],
-    },
-    { name: "faultyShare", help: "share of members with the fault", kind: "share", default: 0.01, min: 0, max: 0.5 },
-    { name: "faultForMs", help: "length of the fault", kind: "duration", default: 80_000, min: 10_000, max: 3_600_000 },
-    {
-      name: "flipMs",
-      help: "flip-flop links: length of each cut, and of the pause after it",
-      kind: "duration",
-      default: 20_000,
-      min: 1000,
-      max: 600_000,
-    },
-    {
-      name: "lossShare",
-      help: "packets lost, in and out, where most are lost",
-      kind: "share",
-      default: 0.8,
-      min: 0,
-      max: 1,
-    },
-    {
-      name: "healMs",
-      help: "longest wait for agreement afterwards",
-      kind: "duration",
-      default: 120_000,
-      min: 1000,
-      max: 3_600_000,
-    },
-    {
-      name: "repeat",
-      help: "runs of each fault; the tables sum them up",
-      kind: "integer",
-      default: 1,
-      min: 1,
-      max: 100,
-    },
-    machinesSetting,
-    {
-      name: "detector",
-      help: "failure detector; cut and both need complete Hearsay nodes, and also measure the time and the packets",
-      kind: "text",
-      choices: ["swim", "cut", "both"],
-      default: "swim",
-    },
-  ],
+  settings: declared,
   run,
-};
+});
 
 const settleMs = 5000;
 /**
@@ -139,45 +112,34 @@ const settleMs = 5000;
 const sampleMs = 200;
 const drawMs = 1000;
 
-function* run(report: Report, settings: Settings): Generator<Progress, void, void> {
-  const read = new SettingReader(asymmetric, settings);
-  const wanted = read.text("fault");
-  const detector = read.text("detector");
-  const detectors: readonly Detector[] = detector === "both" ? ["swim", "cut"] : [detector as Detector];
+function* run(report: Report, settings: Values): Generator<Progress, void, void> {
+  const { fault: wanted, detector } = settings;
+  const detectors: readonly Detector[] = detector === "both" ? ["swim", "cut"] : [detector];
   const cases = Object.entries(faults)
     .filter(([key, { only }]) => {
       if (wanted !== "all") return wanted === key;
-      return only === undefined || (only === "compared" && comparesDetectors(read));
+      return only === undefined || (only === "compared" && comparesDetectors(settings));
     })
     .flatMap(([name, fault]) => detectors.map((each) => ({ name, fault, detector: each })));
-  const repeat = read.number("repeat");
-  const output = new Output(report, read);
-  const total = cases.length * repeat;
-  let done = 0;
+  const { repeat } = settings;
+  const output = new Output(report, settings);
+  const tracker = new Tracker(cases.length * repeat);
   for (const { name, fault, detector } of cases) {
-    const outcomes: Outcome[] = [];
-    for (let i = 0; i < repeat; i++) {
-      const before = done++;
-      const progress = (share: number): Progress => ({
-        share: (before + share) / total,
-        doing: `${fault.title}, ${detector}, run ${i + 1} of ${repeat}`,
-      });
-      const seed = runSeed(report.seed, `asymmetric ${name} ${i}`);
-      const options = { seed, nodes: read.number("nodes") };
-      outcomes.push(
-        read.text("machines") === "hearsay" || comparesDetectors(read)
-          ? yield* strike(hearsayPool(options, { detector }), fault, read, seed, progress)
-          : yield* strike(memberlistPool(options), fault, read, seed, progress),
-      );
-      output.draw(name, fault, detector, outcomes, i);
-    }
+    const start = (i: number) => {
+      const options = { seed: runSeed(report.seed, `asymmetric ${name} ${i}`), nodes: settings.nodes };
+      return settings.machines === "hearsay" || comparesDetectors(settings)
+        ? strike(hearsayPool(options, { detector }), fault, settings, options.seed)
+        : strike(memberlistPool(options), fault, settings, options.seed);
+    };
+    const outcomes = yield* tracker.repeat(`${fault.title}, ${detector}`, repeat, start, settings.faultForMs + 20_000);
+    output.draw(name, fault, detector, outcomes[0]!);
     output.add(fault, detector, outcomes);
   }
   output.conclude();
 }
 
-function comparesDetectors(read: SettingReader): boolean {
-  return read.text("detector") !== "swim";
+function comparesDetectors(settings: Values): boolean {
+  return settings.detector !== "swim";
 }
 
 /** History of one member in the lists of the healthy members. */
@@ -222,40 +184,31 @@ type WatchedMachine<E> = Machine<E> & Observer["machine"];
 function* strike<M extends WatchedMachine<E>, E extends WatchedEvent>(
   pool: WatchedPool<M, E> & { living(): readonly SimNode<M, E>[] },
   fault: Fault,
-  read: SettingReader,
+  settings: Values,
   seed: number,
-  progress: (share: number) => Progress,
-): Generator<Progress, Outcome, void> {
+): Steps<Outcome> {
   const { world } = pool;
-  const count = Math.max(1, Math.round(pool.nodes.length * read.number("faultyShare")));
-  const faulty = drawn(pool.nodes, count, new Rng(seed).fork("faulty"));
-  const isFaulty = new Set(faulty.map(({ index }) => index));
+  const count = Math.max(1, Math.round(pool.nodes.length * settings.faultyShare));
+  const isFaulty = drawn(pool.nodes.length, count, new Rng(seed).fork("faulty"));
+  const faulty = pool.nodes.filter(({ index }) => isFaulty.has(index));
   const healthy = pool.nodes.filter(({ index }) => !isFaulty.has(index));
-  yield* advance(world, settleMs, (share) => progress(0.05 * share));
+  yield* advance(world, settleMs);
 
   const observations = watchFates(pool, isFaulty, healthy.length / 2);
   const packetsBefore = sent(healthy).packets;
-  fault.begin(world, faulty, read);
+  fault.begin(world, faulty, settings.lossShare);
   const samples: { atMs: number; sizes: number[] }[] = [];
-  const faultForMs = read.number("faultForMs");
+  const { faultForMs } = settings;
   for (let elapsed = 0; elapsed < faultForMs; elapsed += sampleMs) {
-    fault.tick?.(faulty, elapsed, read);
-    yield* advance(world, Math.min(sampleMs, faultForMs - elapsed), (share) =>
-      progress(0.05 + (0.65 * (elapsed + share * sampleMs)) / (faultForMs + sampleMs)),
-    );
+    fault.tick?.(faulty, elapsed, settings.flipMs);
+    yield* advance(world, Math.min(sampleMs, faultForMs - elapsed));
     samples.push({ atMs: elapsed + sampleMs, sizes: sizesSeen(healthy) });
   }
   const faultyGone = faulty.filter(({ index }) => observations[index]!.holders.size > healthy.length / 2).length;
   const outcome = summary(observations, isFaulty, healthy.length, samples);
   const packetsPerSecond = ((sent(healthy).packets - packetsBefore) * 1000) / (healthy.length * faultForMs);
   if (fault.final !== true) world.heal();
-  const agreedMs = yield* advanceUntil(
-    world,
-    () => viewsAgree(pool),
-    read.number("healMs"),
-    200,
-    (share) => progress(0.7 + 0.3 * share),
-  );
+  const agreedMs = yield* advanceUntil(world, () => viewsAgree(pool), settings.healMs, 200);
   return { ...outcome, faultyGone, agreedMs, packetsPerSecond };
 }
 
@@ -319,21 +272,15 @@ function setLoss(world: { readonly network: Network }, nodes: readonly Place[], 
   world.network.uneven();
 }
 
-function drawn<N extends Place>(nodes: readonly N[], count: number, rng: Rng): N[] {
-  const chosen = new Set<N>();
-  while (chosen.size < count) chosen.add(nodes[rng.below(nodes.length)]!);
-  return [...chosen].sort((a, b) => a.index - b.index);
-}
-
 class Output {
   readonly #report: Report;
   readonly #table: Table;
   readonly #distinct;
   readonly #comparesDetectors: boolean;
 
-  constructor(report: Report, read: SettingReader) {
+  constructor(report: Report, settings: Values) {
     this.#report = report;
-    this.#comparesDetectors = comparesDetectors(read);
+    this.#comparesDetectors = comparesDetectors(settings);
     this.#table = report.table("asymmetric", "Views of the healthy members during the fault", [
       { key: "fault", title: "fault" },
       ...(this.#comparesDetectors ? [{ key: "detector", title: "detector" }] : []),
@@ -364,13 +311,13 @@ class Output {
     );
     report.notes.push(
       "Removed: more than half of the healthy members declared the member dead at some time. Returns: how often an average " +
-        `healthy member saw it come back during the ${read.number("faultForMs") / 1000} s of the fault.`,
+        `healthy member saw it come back during the ${settings.faultForMs / 1000} s of the fault.`,
       "Pool sizes count alive and suspect members, sampled five times per second on the healthy members. The plots show the " +
         "extremes of each second. Counts are sums over all runs. The time to converge is a median, and starts when the fault is " +
         "healed; crashes are not healed.",
-      `Ingress or egress lost: ${(read.number("faultyShare") * 100).toFixed(1)} % of the members lose all packets and streams in ` +
-        `that direction. Most packets lost: ${read.number("lossShare") * 100} % in both directions. Flip-flop: all ingress is lost ` +
-        `for ${read.number("flipMs") / 1000} s, then works for as long.`,
+      `Ingress or egress lost: ${(settings.faultyShare * 100).toFixed(1)} % of the members lose all packets and streams in ` +
+        `that direction. Most packets lost: ${settings.lossShare * 100} % in both directions. Flip-flop: all ingress is lost ` +
+        `for ${settings.flipMs / 1000} s, then works for as long.`,
       "Members do not agree on views, so a member with a one-way fault can be dead for one peer and alive for another. A service " +
         "with consistent views, such as Rapid, would show one pool size at a time.",
     );
@@ -417,15 +364,13 @@ class Output {
   }
 
   /** Draws the first run of each fault. */
-  draw(name: string, fault: Fault, detector: Detector, outcomes: readonly Outcome[], repetition: number): void {
-    if (repetition > 0) return;
+  draw(name: string, fault: Fault, detector: Detector, { samples }: Outcome): void {
     const plot = this.#report.plot(
       `sizes-${name}`,
       `Cluster sizes seen by healthy members: ${fault.title}`,
       { title: "seconds since the fault began" },
       { title: "members" },
     );
-    const { samples } = outcomes[0]!;
     const prefix = this.#comparesDetectors ? `${detectorTitles[detector]}, ` : "";
     for (let i = 0; i < samples.length; i += drawMs / sampleMs) {
       const group = samples.slice(i, i + drawMs / sampleMs).map(({ sizes }) => sizes);

@@ -7,65 +7,35 @@
 
 import { lanConfig, Rng } from "@hearsay/core";
 import { type SwimNode, SwimPool } from "@hearsay/sim/pools/swim-pool";
-import { advance, advanceUntil, type Experiment, type Progress, type Settings } from "@hearsay/sim/report/experiment";
+import { advance, advanceUntil, type Progress, type Steps } from "@hearsay/sim/report/experiment";
 import type { Plot, Report, Table } from "@hearsay/sim/report/report";
 import { duration, figure, range, shortfall } from "../tools/phrases.ts";
 import { type Load, sent, viewsAgree } from "../tools/pool-watch.ts";
 import { mean, median, seconds, worst } from "../tools/quantile.ts";
-import { runSeed, SettingReader } from "../tools/read-settings.ts";
+import { defineExperiment, runSeed, setting, type ValuesOf } from "../tools/read-settings.ts";
+import { Tracker } from "../tools/tracker.ts";
 import { churnCapacity, updatesPerChange } from "./churn-capacity.ts";
 
-export const churn: Experiment = {
+const declared = {
+  nodes: setting.integer("members; new ones replace those that end", 128, [8, 5000]),
+  stableShare: setting.share("share of members that stay; their member lists are measured", 0.5, [0.05, 0.95]),
+  rates: setting.list("members replaced per second", "0.5,2,5,10,20,40", [0.01, 1000]),
+  crashShare: setting.share("replaced members that crash instead of leaving", 0.5, [0, 1]),
+  runMs: setting.duration("how long each rate goes on", 30_000, [5000, 3_600_000]),
+  settleMs: setting.duration("longest wait for agreement afterwards", 300_000, [0, 3_600_000]),
+  metaBytes: setting.integer("meta of each member", 0, [0, 512]),
+  gossipNodes: setting.integer("fan-out", lanConfig.gossipNodes, [1, 20]),
+  repeat: setting.integer("runs of each rate", 1, [1, 100]),
+};
+
+type Values = ValuesOf<typeof declared>;
+
+export const churn = defineExperiment({
   name: "churn",
   summary: "members come, leave and crash at a rate: errors of views, load, and the rate at which queues grow for ever",
-  settings: [
-    {
-      name: "nodes",
-      help: "members; new ones replace those that end",
-      kind: "integer",
-      default: 128,
-      min: 8,
-      max: 5000,
-    },
-    {
-      name: "stableShare",
-      help: "share of members that stay; their member lists are measured",
-      kind: "share",
-      default: 0.5,
-      min: 0.05,
-      max: 0.95,
-    },
-    {
-      name: "rates",
-      help: "members replaced per second",
-      kind: "list",
-      default: "0.5,2,5,10,20,40",
-      min: 0.01,
-      max: 1000,
-    },
-    {
-      name: "crashShare",
-      help: "replaced members that crash instead of leaving",
-      kind: "share",
-      default: 0.5,
-      min: 0,
-      max: 1,
-    },
-    { name: "runMs", help: "how long each rate goes on", kind: "duration", default: 30_000, min: 5000, max: 3_600_000 },
-    {
-      name: "settleMs",
-      help: "longest wait for agreement afterwards",
-      kind: "duration",
-      default: 300_000,
-      min: 0,
-      max: 3_600_000,
-    },
-    { name: "metaBytes", help: "meta of each member", kind: "integer", default: 0, min: 0, max: 512 },
-    { name: "gossipNodes", help: "fan-out", kind: "integer", default: lanConfig.gossipNodes, min: 1, max: 20 },
-    { name: "repeat", help: "runs of each rate", kind: "integer", default: 1, min: 1, max: 100 },
-  ],
+  settings: declared,
   run,
-};
+});
 
 /** Intervals at which queues are measured, and at which member lists are compared with the truth: ms. */
 const queueEveryMs = 1000;
@@ -100,44 +70,31 @@ interface Outcome {
   readonly agreedMs: number | undefined;
 }
 
-function* run(report: Report, settings: Settings): Generator<Progress, void, void> {
-  const read = new SettingReader(churn, settings);
-  const rates = read.list("rates");
-  const repeat = read.number("repeat");
-  const output = new Output(report, read);
-  const total = rates.length * repeat;
-  let done = 0;
+function* run(report: Report, settings: Values): Generator<Progress, void, void> {
+  const { rates, repeat } = settings;
+  const output = new Output(report, settings);
+  const tracker = new Tracker(rates.length * repeat);
   for (const rate of rates) {
-    const outcomes: Outcome[] = [];
-    for (let i = 0; i < repeat; i++) {
-      const before = done++;
-      const doing = `${rate} endings and newcomers a second, run ${i + 1} of ${repeat}`;
-      const progress = (share: number): Progress => ({ share: (before + share) / total, doing });
-      outcomes.push(yield* measure(read, rate, runSeed(report.seed, `churn ${rate} ${i}`), progress));
-    }
-    output.add(rate, outcomes);
+    const doing = `${rate} endings and newcomers a second`;
+    const start = (i: number) => measure(settings, rate, runSeed(report.seed, `churn ${rate} ${i}`));
+    output.add(rate, yield* tracker.repeat(doing, repeat, start, settings.runMs + 20_000));
   }
   output.conclude();
 }
 
-function* measure(
-  read: SettingReader,
-  rate: number,
-  seed: number,
-  progress: (share: number) => Progress,
-): Generator<Progress, Outcome, void> {
-  const nodes = read.number("nodes");
-  const config = { gossipNodes: read.number("gossipNodes") };
-  const pool = new SwimPool({ seed, size: 100_000, fidelity: "objects", metaBytes: read.number("metaBytes"), config });
+function* measure(settings: Values, rate: number, seed: number): Steps<Outcome> {
+  const { nodes } = settings;
+  const config = { gossipNodes: settings.gossipNodes };
+  const pool = new SwimPool({ seed, size: 100_000, fidelity: "objects", metaBytes: settings.metaBytes, config });
   pool.addConverged(nodes);
   const { world } = pool;
   const rng = new Rng(seed).fork("churn");
-  const stable = pool.nodes.slice(0, Math.max(1, Math.min(nodes - 1, Math.round(nodes * read.number("stableShare")))));
-  const changing = new Changes(pool, stable, rng, read.number("crashShare"));
-  yield* advance(world, 5000, (share) => progress(0.02 * share));
+  const stable = pool.nodes.slice(0, Math.max(1, Math.min(nodes - 1, Math.round(nodes * settings.stableShare))));
+  const changing = new Changes(pool, stable, rng, settings.crashShare);
+  yield* advance(world, 5000);
 
   const before = sent(pool.nodes);
-  const runMs = read.number("runMs");
+  const { runMs } = settings;
   const queues: [number, number][] = [];
   const missing: number[] = [];
   const stale: number[] = [];
@@ -151,7 +108,7 @@ function* measure(
   };
   world.at(began + (-1000 / rate) * Math.log(1 - rng.float()), next);
   for (let elapsed = 0; elapsed < runMs; elapsed += queueEveryMs) {
-    yield* advance(world, Math.min(queueEveryMs, runMs - elapsed), () => progress(0.02 + (0.8 * elapsed) / runMs));
+    yield* advance(world, Math.min(queueEveryMs, runMs - elapsed));
     const lengths = stable.map(({ machine }) => machine.queueLength("member"));
     queues.push([world.now - began, mean(lengths) ?? 0]);
     longest = Math.max(longest, worst(lengths) ?? 0);
@@ -163,24 +120,12 @@ function* measure(
   const after = sent(pool.nodes);
   const third = (from: number, to: number) =>
     mean(queues.filter(([at]) => at > from * runMs && at <= to * runMs).map(([, length]) => length)) ?? 0;
-  yield* advance(world, leaveMs, () => progress(0.82));
-  const limitMs = read.number("settleMs");
+  yield* advance(world, leaveMs);
+  const { settleMs: limitMs } = settings;
   const ended = world.now;
-  const nearMs = yield* advanceUntil(
-    world,
-    () => nearlyAgreed(pool),
-    limitMs,
-    200,
-    (share) => progress(0.82 + 0.1 * share),
-  );
+  const nearMs = yield* advanceUntil(world, () => nearlyAgreed(pool), limitMs, 200);
   const restMs = Math.max(0, limitMs - (world.now - ended));
-  const agreedMs = yield* advanceUntil(
-    world,
-    () => viewsAgree(pool),
-    restMs,
-    200,
-    (share) => progress(0.92 + 0.08 * share),
-  );
+  const agreedMs = yield* advanceUntil(world, () => viewsAgree(pool), restMs, 200);
   return {
     changes: changing.count,
     queueMiddle: third(1 / 3, 2 / 3),
@@ -281,12 +226,11 @@ class Output {
   readonly #lengths: Plot;
   readonly #capacity: number;
 
-  constructor(report: Report, read: SettingReader) {
+  constructor(report: Report, settings: Values) {
     this.#report = report;
-    const nodes = read.number("nodes");
-    const crashShare = read.number("crashShare");
-    const pool = new SwimPool({ seed: 0, size: 100_000, config: { gossipNodes: read.number("gossipNodes") } });
-    const capacity = churnCapacity(pool, nodes, read.number("metaBytes"), crashShare);
+    const { nodes, crashShare } = settings;
+    const pool = new SwimPool({ seed: 0, size: 100_000, config: { gossipNodes: settings.gossipNodes } });
+    const capacity = churnCapacity(pool, nodes, settings.metaBytes, crashShare);
     this.#capacity = capacity.changesPerSecond;
     this.#table = report.table("churn", `Churn among ${nodes} members`, [
       { key: "rate", title: "replaced per second", digits: 1 },

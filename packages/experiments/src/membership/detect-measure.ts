@@ -3,18 +3,16 @@
  */
 import { Rng, suspicionMinMs } from "@hearsay/core";
 import type { ExtendedNode, ExtendedPool } from "@hearsay/sim/pools/extended-pool";
-import { advance, advanceUntil, type Progress } from "@hearsay/sim/report/experiment";
+import { advance, advanceUntil, type Steps } from "@hearsay/sim/report/experiment";
 import { counted, sent, watchPool } from "../tools/pool-watch.ts";
-import type { SettingReader } from "../tools/read-settings.ts";
 import { drawn, slowDown } from "../tools/slow-members.ts";
+import type { Values } from "./detect-settings.ts";
 import { type Detector, detectorPool } from "./detector-pool.ts";
 
 /** Time for gossip and health scores to reach their steady state at this loss: periods. */
 const settlePeriods = 20;
 /** Time for the result to spread after the longest suspicion: ms. */
 const spareMs = 60_000;
-/** Share of a run's progress at the start of the crashes. */
-const quietShare = 0.7;
 
 export interface Case {
   readonly detector: Detector;
@@ -55,36 +53,30 @@ export class Measured {
 }
 
 /** Makes one run and adds its results to `into`. */
-export function* measure(
-  read: SettingReader,
-  { detector, nodes, loss, slow }: Case,
-  seed: number,
-  into: Measured,
-  progress: (share: number) => Progress,
-): Generator<Progress, void, void> {
-  const period = read.number("probeIntervalMs");
-  const config = { probeIntervalMs: period, probeTimeoutMs: period / 2, streamPings: read.flag("streamPings") };
-  const pool = detectorPool(read, { seed, nodes, detector, network: { loss }, config });
-  const crashes = Math.max(1, Math.min(read.number("crashes"), Math.floor(nodes / 8)));
+export function* measure(settings: Values, { detector, nodes, loss, slow }: Case, seed: number, into: Measured): Steps {
+  const { probeIntervalMs: period } = settings;
+  const config = { probeIntervalMs: period, probeTimeoutMs: period / 2, streamPings: settings.streamPings };
+  const pool = detectorPool(settings, { seed, nodes, detector, network: { loss }, config });
+  const crashes = Math.max(1, Math.min(settings.crashes, Math.floor(nodes / 8)));
   const troubled = Array.from(drawn(nodes, slow + crashes, new Rng(seed).fork("crashes")));
   const victims = new Map(troubled.slice(0, crashes).map((index) => [index, newCrash()]));
   const slowOnes = new Set(troubled.slice(crashes));
   const slowness = {
-    durationMs: read.number("slowForMs"),
-    intervalMs: read.number("wellForMs"),
-    standsStill: read.text("slowKind") === "process",
+    durationMs: settings.slowForMs,
+    intervalMs: settings.wellForMs,
+    standsStill: settings.slowKind === "process",
   };
   const longest = suspicionMinMs(pool.config.suspicionMult, nodes, period) * pool.config.suspicionMaxTimeoutMult;
   const limitMs = longest + 10 * period + spareMs;
   const settleMs = settlePeriods * period;
-  const lengthMs = settleMs + read.number("quietMs") + crashes * period + limitMs;
+  const lengthMs = settleMs + settings.quietMs + crashes * period + limitMs;
   if (slowOnes.size > 0) {
     const members = pool.nodes.filter(({ index }) => slowOnes.has(index));
     slowDown(pool.world, members, slowness, pool.world.now + lengthMs);
   }
-  yield* watchQuiet(pool, slowOnes, settleMs, read.number("quietMs"), into, progress);
-  const host = read.text("crashOf") === "host";
-  yield* crash(pool, victims, slowOnes, host, period, limitMs, into, progress);
+  yield* watchQuiet(pool, slowOnes, settleMs, settings.quietMs, into);
+  const host = settings.crashOf === "host";
+  yield* crash(pool, victims, slowOnes, host, period, limitMs, into);
 }
 
 /** The period without crashes. */
@@ -94,8 +86,7 @@ function* watchQuiet(
   settleMs: number,
   quietMs: number,
   into: Measured,
-  progress: (share: number) => Progress,
-): Generator<Progress, void, void> {
+): Steps {
   const declared = new Set<number>();
   const declaredByWell = new Set<number>();
   watchPool(pool, {
@@ -104,12 +95,11 @@ function* watchQuiet(
       if (!slowOnes.has(observer.index)) declaredByWell.add(subject);
     },
   });
-  const share = (ms: number) => (quietShare * ms) / (settleMs + quietMs);
-  yield* advance(pool.world, settleMs, (done) => progress(share(done * settleMs)));
+  yield* advance(pool.world, settleMs);
   const before = totals(pool);
   declared.clear();
   declaredByWell.clear();
-  yield* advance(pool.world, quietMs, (done) => progress(share(settleMs + done * quietMs)));
+  yield* advance(pool.world, quietMs);
   const after = totals(pool);
   const well = (members: ReadonlySet<number>) => [...members].filter((index) => !slowOnes.has(index)).length;
   into.quiet.push({
@@ -151,8 +141,7 @@ function* crash(
   period: number,
   limitMs: number,
   into: Measured,
-  progress: (share: number) => Progress,
-): Generator<Progress, void, void> {
+): Steps {
   const { world } = pool;
   const open = watchCrashes(pool, victims, slowOnes);
   for (const [index, victim] of victims) {
@@ -162,15 +151,9 @@ function* crash(
       if (isWitness(observer, victims, slowOnes) && holdsDead(pool, observer, index))
         victim.holders.add(observer.index);
     world.crash(pool.nodes[index]!, { host });
-    yield* advance(world, period, () => progress(quietShare));
+    yield* advance(world, period);
   }
-  yield* advanceUntil(
-    world,
-    () => open() === 0,
-    limitMs,
-    period / 10,
-    (share) => progress(quietShare + (1 - quietShare) * share),
-  );
+  yield* advanceUntil(world, () => open() === 0, limitMs, period / 10);
   into.missed += open();
   for (const { at, suspect, dead, everyone } of victims.values()) {
     if (everyone < 0) continue;

@@ -7,59 +7,35 @@
 import type { SwimConfig } from "@hearsay/core";
 import type { PhiSettings } from "@hearsay/features/detectors/protocol/phi/phi-config";
 import { ExtendedPool } from "@hearsay/sim/pools/extended-pool";
-import type { Setting } from "@hearsay/sim/report/experiment";
 import type { NetworkConditions } from "@hearsay/sim/world/network";
-import type { SettingReader } from "../tools/read-settings.ts";
+import { setting, type ValuesOf } from "../tools/read-settings.ts";
 
 export type Detector = "swim" | "phi" | "cut";
 
 export const detectorTitles: Readonly<Record<Detector, string>> = { swim: "SWIM", phi: "phi", cut: "cut" };
 
-/** Settings shared by all experiments that compare detectors. 0 and "default" mean a pool's own default. */
-export const detectorSettings: readonly Setting[] = [
-  {
-    name: "detector",
-    help: "failure detector: failed probes (swim), missing heartbeats (phi), or both in turn",
-    kind: "text",
-    choices: ["both", "swim", "phi"],
-    default: "both",
-  },
-  {
-    name: "phiModel",
-    help: "distribution of the intervals between heartbeats",
-    kind: "text",
-    choices: ["default", "normal", "exponential"],
-    default: "default",
-  },
-  {
-    name: "phiThreshold",
-    help: "suspect a member at this phi; 0: the default",
-    kind: "number",
-    default: 0,
-    min: 0,
-    max: 1000,
-  },
-  {
-    name: "phiFloorMs",
-    help: "least standard deviation of the intervals; 0: the default",
-    kind: "duration",
-    default: 0,
-    min: 0,
-    max: 60_000,
-  },
-  {
-    name: "phiPauseMs",
-    help: "silence that never leads to a suspicion, ms; -1: the default",
-    kind: "number",
-    default: -1,
-    min: -1,
-    max: 600_000,
-  },
-];
+export const detectorSetting = setting.choice(
+  "failure detector: failed probes (swim), missing heartbeats (phi), or both in turn",
+  "both",
+  ["both", "swim", "phi"],
+);
 
-export function detectorsOf(read: SettingReader): Detector[] {
-  const chosen = read.text("detector");
-  return chosen === "both" ? ["swim", "phi"] : [chosen as Detector];
+/** Settings shared by all experiments that compare detectors. 0 and "default" mean a pool's own default. */
+export const phiSettings = {
+  phiModel: setting.choice("distribution of the intervals between heartbeats", "default", [
+    "default",
+    "normal",
+    "exponential",
+  ]),
+  phiThreshold: setting.number("suspect a member at this phi; 0: the default", 0, [0, 1000]),
+  phiFloorMs: setting.duration("least standard deviation of the intervals; 0: the default", 0, [0, 60_000]),
+  phiPauseMs: setting.number("silence that never leads to a suspicion, ms; -1: the default", -1, [-1, 600_000]),
+};
+
+type Values = ValuesOf<typeof phiSettings>;
+
+export function detectorsOf(chosen: Detector | "both"): Detector[] {
+  return chosen === "both" ? ["swim", "phi"] : [chosen];
 }
 
 interface DetectorPoolOptions {
@@ -71,8 +47,8 @@ interface DetectorPoolOptions {
 }
 
 /** The pool starts converged. The nodes learn the intervals of each other's heartbeats in the first seconds. */
-export function detectorPool(read: SettingReader, { nodes, detector, ...options }: DetectorPoolOptions): ExtendedPool {
-  const phi = phiOf(read);
+export function detectorPool(settings: Values, { nodes, detector, ...options }: DetectorPoolOptions): ExtendedPool {
+  const phi = phiOf(settings);
   const pool = new ExtendedPool({
     ...options,
     size: nodes,
@@ -83,15 +59,11 @@ export function detectorPool(read: SettingReader, { nodes, detector, ...options 
   return pool;
 }
 
-function phiOf(read: SettingReader): Partial<PhiSettings> {
-  const model = read.text("phiModel");
-  const threshold = read.number("phiThreshold");
-  const floorMs = read.number("phiFloorMs");
-  const pauseMs = read.number("phiPauseMs");
+function phiOf({ phiModel: model, phiThreshold, phiFloorMs, phiPauseMs }: Values): Partial<PhiSettings> {
   return {
-    ...(model === "normal" || model === "exponential" ? { model } : {}),
-    ...(threshold > 0 ? { suspectPhi: threshold } : {}),
-    ...(floorMs > 0 ? { minDeviationMs: floorMs } : {}),
-    ...(pauseMs >= 0 ? { acceptablePauseMs: pauseMs } : {}),
+    ...(model !== "default" ? { model } : {}),
+    ...(phiThreshold > 0 ? { suspectPhi: phiThreshold } : {}),
+    ...(phiFloorMs > 0 ? { minDeviationMs: phiFloorMs } : {}),
+    ...(phiPauseMs >= 0 ? { acceptablePauseMs: phiPauseMs } : {}),
   };
 }

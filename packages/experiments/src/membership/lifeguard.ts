@@ -13,15 +13,17 @@
  * two run on complete nodes, which exchange heartbeats, the others on `Swim` alone unless `--machines` says otherwise. `--full` runs the paper's 9 C x 8 D x
  * 8 I, ten times each; the default is a small part of that, which shows the differences in about a minute.
  */
+
 import { type ExperimentConfig, type Machine, Rng, type SwimEvent } from "@hearsay/core";
 import type { ExtendedEvent } from "@hearsay/sim/pools/hearsay-machine";
-import { advance, type Experiment, type Progress, SettingError, type Settings } from "@hearsay/sim/report/experiment";
+import { advance, type Progress, SettingError, type Steps } from "@hearsay/sim/report/experiment";
 import type { Report } from "@hearsay/sim/report/report";
 import { hearsayPool, machinesSetting, memberlistPool } from "../tools/machines.ts";
 import { sent, type WatchedPool, watchPool } from "../tools/pool-watch.ts";
-import { runSeed, SettingReader } from "../tools/read-settings.ts";
+import { defineExperiment, runSeed, setting, type ValuesOf } from "../tools/read-settings.ts";
 import { drawn, slowDown } from "../tools/slow-members.ts";
-import { type Detector, detectorPool, detectorSettings, detectorsOf } from "./detector-pool.ts";
+import { Tracker } from "../tools/tracker.ts";
+import { type Detector, detectorPool, detectorSetting, detectorsOf, phiSettings } from "./detector-pool.ts";
 import { LifeguardOutput, LifeguardTally } from "./lifeguard-output.ts";
 
 /** Parameters of the paper: C, and D and I in ms. */
@@ -60,48 +62,31 @@ export const configurations: Readonly<Record<string, Configuration>> = {
 
 const most = 3_600_000;
 
-export const lifeguard: Experiment = {
+const declared = {
+  detector: { ...detectorSetting, default: "swim" },
+  full: setting.flag("the paper's size: half a day", false),
+  nodes: setting.integer("members", 128, [8, 2000]),
+  slow: setting.integers("C: members slow at once", "4,12,24", [1, 1000]),
+  durationMs: setting.list("D: length of a slow phase, Interval runs", "16384", [1, most]),
+  intervalMs: setting.list("I: length of the normal phase after it", "64", [1, most]),
+  thresholdMs: setting.list("D of Threshold runs", "32768", [1, most]),
+  repeat: setting.integer("runs of each", 1, [1, 1000]),
+  runMs: setting.duration("length of an Interval run", 120_000, [1000, most]),
+  quiesceMs: setting.duration("undisturbed before each run", 15_000, [0, most]),
+  suspicionMult: setting.integer("alpha", 5, [1, 100]),
+  suspicionMaxTimeoutMult: setting.integer("beta, where LHA-Suspicion is on", 6, [1, 100]),
+  ...phiSettings,
+  machines: machinesSetting,
+};
+
+type Values = ValuesOf<typeof declared>;
+
+export const lifeguard = defineExperiment({
   name: "lifeguard",
   summary: "the Lifeguard paper's experiments: false positives, latencies and load with slow members, part by part",
-  settings: [
-    { ...detectorSettings[0]!, default: "swim" },
-    { name: "full", help: "the paper's size: half a day", kind: "flag", default: false },
-    { name: "nodes", help: "members", kind: "integer", default: 128, min: 8, max: 2000 },
-    { name: "slow", help: "C: members slow at once", kind: "list", whole: true, default: "4,12,24", min: 1, max: 1000 },
-    {
-      name: "durationMs",
-      help: "D: length of a slow phase, Interval runs",
-      kind: "list",
-      default: "16384",
-      min: 1,
-      max: most,
-    },
-    {
-      name: "intervalMs",
-      help: "I: length of the normal phase after it",
-      kind: "list",
-      default: "64",
-      min: 1,
-      max: most,
-    },
-    { name: "thresholdMs", help: "D of Threshold runs", kind: "list", default: "32768", min: 1, max: most },
-    { name: "repeat", help: "runs of each", kind: "integer", default: 1, min: 1, max: 1000 },
-    { name: "runMs", help: "length of an Interval run", kind: "duration", default: 120_000, min: 1000, max: most },
-    { name: "quiesceMs", help: "undisturbed before each run", kind: "duration", default: 15_000, min: 0, max: most },
-    { name: "suspicionMult", help: "alpha", kind: "integer", default: 5, min: 1, max: 100 },
-    {
-      name: "suspicionMaxTimeoutMult",
-      help: "beta, where LHA-Suspicion is on",
-      kind: "integer",
-      default: 6,
-      min: 1,
-      max: 100,
-    },
-    ...detectorSettings.slice(1),
-    machinesSetting,
-  ],
+  settings: declared,
   run,
-};
+});
 
 /** Time after the slow phase of a Threshold run, for pending suspicions and gossip: ms. */
 const afterMs = 30_000;
@@ -114,29 +99,25 @@ interface Cell {
   readonly repetition: number;
 }
 
-function* run(report: Report, settings: Settings): Generator<Progress, void, void> {
-  const read = new SettingReader(lifeguard, settings);
-  const nodes = read.number("nodes");
-  const cells = cellsOf(read).filter(({ slow }) => slow < nodes);
+function* run(report: Report, settings: Values): Generator<Progress, void, void> {
+  const { nodes } = settings;
+  const cells = cellsOf(settings).filter(({ slow }) => slow < nodes);
   if (cells.length === 0) throw new SettingError(`slow must be at most ${nodes - 1} with ${nodes} nodes`);
-  const detectors = detectorsOf(read);
+  const detectors = detectorsOf(settings.detector);
   const chosen = Object.entries(configurations).filter(([, { detector }]) => detectors.includes(detector));
   const output = new LifeguardOutput(
     report,
     chosen.map(([name]) => name),
   );
   // The time of a run is proportional to the time that it simulates.
-  const cost = (cell: Cell) => read.number("quiesceMs") + lengthMs(cell, read.number("runMs"));
-  const total = cells.reduce((sum, cell) => sum + cost(cell), 0) * chosen.length;
-  let spent = 0;
+  const cost = (cell: Cell) => settings.quiesceMs + lengthMs(cell, settings.runMs);
+  const tracker = new Tracker(cells.reduce((sum, cell) => sum + cost(cell), 0) * chosen.length);
   for (const cell of cells) {
     for (const [name, configuration] of chosen) {
       const doing = `${cell.kind}: ${name}, C ${cell.slow}, D ${cell.durationMs} ms, I ${cell.intervalMs} ms`;
-      const progress = (share: number): Progress => ({ share: (spent + share * cost(cell)) / total, doing });
       const tally = new LifeguardTally();
       const seed = runSeed(report.seed, `lifeguard ${Object.values(cell).join(" ")}`);
-      yield* play(read, cell, configuration, seed, tally, progress);
-      spent += cost(cell);
+      yield* tracker.follow(doing, play(settings, cell, configuration, seed, tally), cost(cell), cost(cell));
       output.add(name, cell.kind, cell.slow, tally);
     }
     output.write();
@@ -146,46 +127,44 @@ function* run(report: Report, settings: Settings): Generator<Progress, void, voi
 
 /** One run: a phase without slow members, then a phase with them. */
 function* play(
-  read: SettingReader,
+  settings: Values,
   cell: Cell,
   { detector, config }: Configuration,
   seed: number,
   tally: LifeguardTally,
-  progress: (share: number) => Progress,
-): Generator<Progress, void, void> {
-  const quiesceMs = read.number("quiesceMs");
-  const disturbedMs = lengthMs(cell, read.number("runMs"));
-  const total = quiesceMs + disturbedMs;
+): Steps {
+  const { quiesceMs } = settings;
+  const disturbedMs = lengthMs(cell, settings.runMs);
   const options = {
     seed,
-    nodes: read.number("nodes"),
+    nodes: settings.nodes,
     config: {
       ...config,
-      suspicionMult: read.number("suspicionMult"),
-      suspicionMaxTimeoutMult: config.suspicionMaxTimeoutMult === 1 ? 1 : read.number("suspicionMaxTimeoutMult"),
+      suspicionMult: settings.suspicionMult,
+      suspicionMaxTimeoutMult: config.suspicionMaxTimeoutMult === 1 ? 1 : settings.suspicionMaxTimeoutMult,
     },
   };
   const run = function* <M extends Named<E>, E extends WatchedEvent>(pool: WatchedPool<M, E>) {
-    yield* advance(pool.world, quiesceMs, (share) => progress((share * quiesceMs) / total));
-    yield* disturb(pool, cell, seed, disturbedMs, tally, (share) =>
-      progress((quiesceMs + share * disturbedMs) / total),
-    );
+    yield* advance(pool.world, quiesceMs);
+    yield* disturb(pool, cell, seed, disturbedMs, tally);
   };
-  if (detector === "phi") yield* run(detectorPool(read, { ...options, detector }));
-  else if (read.text("machines") === "hearsay") yield* run(hearsayPool(options));
+  if (detector === "phi") yield* run(detectorPool(settings, { ...options, detector }));
+  else if (settings.machines === "hearsay") yield* run(hearsayPool(options));
   else yield* run(memberlistPool(options));
 }
 
-function cellsOf(read: SettingReader): Cell[] {
-  const full = read.flag("full");
-  const slows = full ? paper.slow : read.list("slow");
-  const durations = full ? paper.durationMs : read.list("durationMs");
-  const intervals = full ? paper.intervalMs : read.list("intervalMs");
-  const thresholds = full ? paper.durationMs : read.list("thresholdMs");
+function cellsOf(settings: Values): Cell[] {
+  const {
+    slow: slows,
+    durationMs: durations,
+    intervalMs: intervals,
+    thresholdMs,
+    repeat,
+  } = settings.full ? { ...paper, thresholdMs: paper.durationMs } : settings;
   const cells: Cell[] = [];
-  for (let repetition = 0; repetition < (full ? paper.repeat : read.number("repeat")); repetition++) {
+  for (let repetition = 0; repetition < repeat; repetition++) {
     for (const slow of slows) {
-      for (const durationMs of thresholds) {
+      for (const durationMs of thresholdMs) {
         cells.push({ kind: "threshold", slow, durationMs, intervalMs: 0, repetition });
       }
       for (const durationMs of durations) {
@@ -210,8 +189,7 @@ function* disturb<M extends Named<E>, E extends WatchedEvent>(
   seed: number,
   length: number,
   tally: LifeguardTally,
-  progress: (share: number) => Progress,
-): Generator<Progress, void, void> {
+): Steps {
   const { world } = pool;
   const slow = drawn(pool.nodes.length, cell.slow, new Rng(seed).fork("slow members"));
   const healthyCount = pool.nodes.length - slow.size;
@@ -242,7 +220,7 @@ function* disturb<M extends Named<E>, E extends WatchedEvent>(
   const members = pool.nodes.filter(({ index }) => slow.has(index));
   const intervalMs = cell.kind === "threshold" ? length : cell.intervalMs;
   slowDown(world, members, { durationMs: cell.durationMs, intervalMs }, began + length);
-  yield* advance(world, length, progress);
+  yield* advance(world, length);
   const after = sent(pool.nodes);
   tally.packets = after.packets - before.packets;
   tally.bytes = after.bytes - before.bytes;

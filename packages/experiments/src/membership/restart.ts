@@ -7,68 +7,42 @@
 import { lanConfig, retransmitLimit, type SwimEvent } from "@hearsay/core";
 import type { ExtendedEvent } from "@hearsay/sim/pools/hearsay-machine";
 import type { JoiningMachine, MachineOptions, Pool } from "@hearsay/sim/pools/pool";
-import { advance, advanceUntil, type Experiment, type Progress, type Settings } from "@hearsay/sim/report/experiment";
+import { advance, advanceUntil, type Progress, type Steps } from "@hearsay/sim/report/experiment";
 import type { Plot, Report, Table } from "@hearsay/sim/report/report";
 import type { SimNode } from "@hearsay/sim/world/sim-node";
 import { hearsayPool, machinesSetting, memberlistPool } from "../tools/machines.ts";
 import { duration, groups, range, shortfall } from "../tools/phrases.ts";
 import { type Observer, sent, viewsAgree, watchPool } from "../tools/pool-watch.ts";
 import { mean, median, seconds, worst } from "../tools/quantile.ts";
-import { runSeed, SettingReader } from "../tools/read-settings.ts";
+import { defineExperiment, runSeed, setting, type ValuesOf } from "../tools/read-settings.ts";
+import { Tracker } from "../tools/tracker.ts";
 
 const hour = 3_600_000;
 
-export const restart: Experiment = {
+const declared = {
+  nodes: setting.integer("members", 96, [4, 10_000]),
+  batches: setting.integers("processes restarted at once", "1,4,16", [1, 1000]),
+  pauseMs: setting.duration("from one batch's return to the next", 5000, [0, hour]),
+  downMs: setting.duration("how long a process is away", 2000, [1, hour]),
+  stop: setting.choice(
+    "how processes end: by a leave, killed, or by a planned stop without a leave (term); both: the first two",
+    "both",
+    ["both", "leave", "kill", "term"],
+  ),
+  seeds: setting.integer("members that others join through", 3, [1, 100]),
+  repeat: setting.integer("runs of each", 3, [1, 1000]),
+  settleMs: setting.duration("longest wait for agreement at the end", 300_000, [1000, hour]),
+  machines: machinesSetting,
+};
+
+type Values = ValuesOf<typeof declared>;
+
+export const restart = defineExperiment({
   name: "restart",
   summary: "a rolling restart of a whole pool: false deaths, events at each member, time until all agree",
-  settings: [
-    { name: "nodes", help: "members", kind: "integer", default: 96, min: 4, max: 10_000 },
-    {
-      name: "batches",
-      help: "processes restarted at once",
-      kind: "list",
-      whole: true,
-      default: "1,4,16",
-      min: 1,
-      max: 1000,
-    },
-    {
-      name: "pauseMs",
-      help: "from one batch's return to the next",
-      kind: "duration",
-      default: 5000,
-      min: 0,
-      max: hour,
-    },
-    { name: "downMs", help: "how long a process is away", kind: "duration", default: 2000, min: 1, max: hour },
-    {
-      name: "stop",
-      help: "how processes end: by a leave, killed, or by a planned stop without a leave (term); both: the first two",
-      kind: "text",
-      default: "both",
-      choices: ["both", "leave", "kill", "term"],
-    },
-    {
-      name: "seeds",
-      help: "members that others join through",
-      kind: "integer",
-      default: 3,
-      min: 1,
-      max: 100,
-    },
-    { name: "repeat", help: "runs of each", kind: "integer", default: 3, min: 1, max: 1000 },
-    {
-      name: "settleMs",
-      help: "longest wait for agreement at the end",
-      kind: "duration",
-      default: 300_000,
-      min: 1000,
-      max: hour,
-    },
-    machinesSetting,
-  ],
+  settings: declared,
   run,
-};
+});
 
 interface Outcome {
   /** Deaths in member lists of members whose process was running. */
@@ -93,32 +67,22 @@ const leaveMs = 2000;
 const rejoinMs = 1000;
 const settleMs = 5000;
 
-function* run(report: Report, settings: Settings): Generator<Progress, void, void> {
-  const read = new SettingReader(restart, settings);
-  const stops = read.text("stop") === "both" ? (["leave", "kill"] as const) : [read.text("stop") as Stop];
-  const batches = read.list("batches");
-  const repeat = read.number("repeat");
-  const nodes = read.number("nodes");
-  const output = new Output(report, read);
+function* run(report: Report, settings: Values): Generator<Progress, void, void> {
+  const stops = settings.stop === "both" ? (["leave", "kill"] as const) : [settings.stop];
+  const { batches, repeat, nodes } = settings;
+  const output = new Output(report, settings);
   const cost = (batch: number) => Math.ceil(nodes / batch) + 10;
-  const total = batches.reduce((sum, batch) => sum + cost(batch), 0) * stops.length * repeat;
-  let spent = 0;
+  const tracker = new Tracker(batches.reduce((sum, batch) => sum + cost(batch), 0) * stops.length * repeat);
   for (const stop of stops) {
     for (const batch of batches) {
-      const outcomes: Outcome[] = [];
-      for (let i = 0; i < repeat; i++) {
-        const before = spent;
-        spent += cost(batch);
-        const doing = `${batch} at once, ${stop}, run ${i + 1} of ${repeat}`;
-        const progress = (share: number): Progress => ({ share: (before + share * cost(batch)) / total, doing });
+      const start = (i: number) => {
         const pool = { seed: runSeed(report.seed, `restart ${batch} ${i}`), nodes };
-        outcomes.push(
-          read.text("machines") === "hearsay"
-            ? yield* restartAll(hearsayPool(pool), read, stop, batch, progress)
-            : yield* restartAll(memberlistPool(pool), read, stop, batch, progress),
-        );
-      }
-      output.add(stop, batch, outcomes);
+        return settings.machines === "hearsay"
+          ? restartAll(hearsayPool(pool), settings, stop, batch)
+          : restartAll(memberlistPool(pool), settings, stop, batch);
+      };
+      const lengthMs = settleMs + Math.ceil(nodes / batch) * (leaveMs + settings.downMs + settings.pauseMs);
+      output.add(stop, batch, yield* tracker.repeat(`${batch} at once, ${stop}`, repeat, start, lengthMs, cost(batch)));
     }
   }
   output.conclude();
@@ -130,45 +94,37 @@ type Restarting<E> = JoiningMachine<E> & Observer["machine"];
 
 function* restartAll<M extends Restarting<E>, E extends WatchedEvent, O extends MachineOptions>(
   pool: Pool<M, E, O>,
-  read: SettingReader,
+  settings: Values,
   stop: Stop,
   batch: number,
-  progress: (share: number) => Progress,
-): Generator<Progress, Outcome, void> {
+): Steps<Outcome> {
   const { world } = pool;
   const count = pool.nodes.length;
-  yield* advance(world, settleMs, () => progress(0));
+  yield* advance(world, settleMs);
   const outcome = watchRestarts(pool);
   const before = sent(pool.nodes);
-  const pauseMs = read.number("pauseMs");
+  const { pauseMs } = settings;
   const rounds = Math.ceil(count / batch);
   for (let round = 0; round < rounds; round++) {
-    const part = () => progress((0.9 * round) / rounds);
     const nodes = pool.nodes.slice(round * batch, (round + 1) * batch);
     if (stop === "leave") {
       for (const node of nodes) world.act(node, (machine, now) => machine.leave(now));
-      yield* advance(world, leaveMs, part);
+      yield* advance(world, leaveMs);
     }
     for (const node of nodes) {
       if (stop === "term") world.stop(node);
       else world.crash(node);
     }
-    yield* advance(world, read.number("downMs"), part);
-    for (const node of nodes) comeBack(pool, node, seedsOf(pool.nodes, read.number("seeds")));
+    yield* advance(world, settings.downMs);
+    for (const node of nodes) comeBack(pool, node, seedsOf(pool.nodes, settings.seeds));
     const back = world.now;
-    const agreedMs = yield* advanceUntil(world, () => viewsAgree(pool), pauseMs, 100, part);
+    const agreedMs = yield* advanceUntil(world, () => viewsAgree(pool), pauseMs, 100);
     if (agreedMs === undefined) outcome.unsettled.push(round);
     else outcome.batchMs.push(agreedMs);
     const last = round === rounds - 1;
-    if (!last) yield* advance(world, back + pauseMs - world.now, part);
+    if (!last) yield* advance(world, back + pauseMs - world.now);
     else {
-      const restMs = yield* advanceUntil(
-        world,
-        () => viewsAgree(pool),
-        read.number("settleMs"),
-        100,
-        (share) => progress(0.9 + 0.1 * share),
-      );
+      const restMs = yield* advanceUntil(world, () => viewsAgree(pool), settings.settleMs, 100);
       outcome.agreedMs = restMs === undefined ? undefined : world.now - back;
     }
   }
@@ -249,9 +205,9 @@ class Output {
   readonly #plot: Plot;
   readonly #nodes: number;
 
-  constructor(report: Report, read: SettingReader) {
+  constructor(report: Report, settings: Values) {
     this.#report = report;
-    this.#nodes = read.number("nodes");
+    this.#nodes = settings.nodes;
     this.#table = report.table("restart", `${this.#nodes} processes restarted, batch by batch`, [
       { key: "stop", title: "stopped by" },
       { key: "batch", title: "batch size" },

@@ -29,7 +29,7 @@ test.each<[string, Settings, number]>([
   ["levels", { zones: 100, members: 100, agents: 0 }, 1100],
   ["levels", { zones: 100, members: 100, agents: 100 }, 980],
   ["state", { nodes: "1000,100", keys: 10 }, 1700],
-  ["state-partition", { nodes: 1000, keys: 10, sharedKeys: 0 }, 3500],
+  ["state-partition", { nodes: 1000, keys: 10, sharedKeys: 1 }, 3500],
 ])("%s asks for the memory that %j needs", (name, settings, megabytes) => {
   const experiment = find(name);
   const heap = experiment.heapMb!(settingsOf(experiment, settings));

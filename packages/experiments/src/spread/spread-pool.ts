@@ -4,7 +4,7 @@
  */
 
 import { SwimPool } from "@hearsay/sim/pools/swim-pool";
-import { advance, advanceUntil, type Progress } from "@hearsay/sim/report/experiment";
+import { advance, advanceUntil, type Steps } from "@hearsay/sim/report/experiment";
 import type { Latency } from "@hearsay/sim/world/latency";
 import type { Load } from "../tools/pool-watch.ts";
 
@@ -72,12 +72,12 @@ export class SpreadPool {
   }
 
   /** Runs the pool for a while, so that the machines no longer act in step after their common start. */
-  settle(progress: (share: number) => Progress): Generator<Progress, void, void> {
-    return advance(this.pool.world, settleMs, progress);
+  settle(): Steps {
+    return advance(this.pool.world, settleMs);
   }
 
   /** Sends one broadcast from `source`, and runs until all nodes have it and no node transmits it any more. */
-  *broadcast(source: number, progress: (share: number) => Progress): Generator<Progress, Broadcast, void> {
+  *broadcast(source: number): Steps<Broadcast> {
     const { world } = this.pool;
     const { nodes, gossipIntervalMs } = this.#options;
     this.#current++;
@@ -94,11 +94,11 @@ export class SpreadPool {
     this.#take(source, 0);
     const limitMs = limitRounds * gossipIntervalMs;
     const everyMs = Math.max(1, gossipIntervalMs / 4);
-    yield* advanceUntil(world, () => this.#times.length === nodes, limitMs, everyMs, progress);
+    yield* advanceUntil(world, () => this.#times.length === nodes, limitMs, everyMs);
     // The next broadcast must start with empty queues.
-    yield* advanceUntil(world, () => this.#quiet(), limitMs, gossipIntervalMs, progress);
+    yield* advanceUntil(world, () => this.#quiet(), limitMs, gossipIntervalMs);
     // A node forwards at once only if its last round is more than an interval ago.
-    yield* advance(world, 2 * gossipIntervalMs, progress);
+    yield* advance(world, 2 * gossipIntervalMs);
     const peak = byInterval.reduce((most, load) => (load.packets > most.packets ? load : most));
     return { timesMs: this.#times, hops: this.#hops, copies: this.#copies, peak };
   }
@@ -126,7 +126,7 @@ export class SpreadPool {
 }
 
 /** Time until this share of the nodes had it: ms; undefined if that never happened. */
-export function shareMs(broadcast: Broadcast, nodes: number, share: number): number | undefined {
+export function shareMs(broadcast: Pick<Broadcast, "timesMs">, nodes: number, share: number): number | undefined {
   return broadcast.timesMs[Math.ceil(share * nodes - 1e-9) - 1];
 }
 

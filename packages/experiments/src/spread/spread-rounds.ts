@@ -4,7 +4,9 @@
  */
 
 import type { Rng } from "@hearsay/core";
+import type { Steps } from "@hearsay/sim/report/experiment";
 import type { Plot, Report, Table } from "@hearsay/sim/report/report";
+import { mean, median, worst } from "../tools/quantile.ts";
 import {
   type Epidemic,
   epidemicModes,
@@ -16,7 +18,6 @@ import {
   uninformedCurve,
   waveResidue,
 } from "./epidemic.ts";
-import { largest, mean, median } from "./spread-figures.ts";
 import { type Broadcast, shareMs, uninformedAt } from "./spread-pool.ts";
 
 /** The broadcasts in one simulated pool. */
@@ -72,8 +73,9 @@ export class SpreadRounds {
   }
 
   /** Adds the epidemics for one size. Sizes must be added in ascending order. */
-  addSize(nodes: number): void {
+  *addSize(nodes: number): Steps {
     for (const epidemic of this.#epidemics(nodes)) {
+      yield 0;
       const histories = this.#histories(epidemic);
       const rounds = (share: number) => histories.flatMap((history) => roundsToShare(history, nodes, share) ?? []);
       const everyone = median(rounds(1));
@@ -85,7 +87,7 @@ export class SpreadRounds {
         half: median(rounds(0.5)),
         most: median(rounds(0.99)),
         everyone,
-        worst: largest(rounds(1)),
+        worst: worst(rounds(1)),
         recurrence,
         formula: formulaRounds(epidemic) ?? null,
       });

@@ -2,9 +2,10 @@ import { runWhole, type Settings, settingsOf } from "@hearsay/sim/report/experim
 import { Report, type Table } from "@hearsay/sim/report/report";
 import { lanLatency } from "@hearsay/sim/world/latency";
 import { describe, expect, it } from "vitest";
+import { median } from "../tools/quantile.ts";
+import { ascending } from "../tools/read-settings.ts";
 import { theoryRounds, waveResidue } from "./epidemic.ts";
 import { spread } from "./spread.ts";
-import { median, numberList } from "./spread-figures.ts";
 import { type Broadcast, SpreadPool, type SpreadPoolOptions, shareMs, uninformedAt } from "./spread-pool.ts";
 
 function run(changes: Settings, seed = 1): Report {
@@ -31,10 +32,9 @@ function broadcasts(changes: Partial<SpreadPoolOptions>, count: number): { pool:
     payloadBytes: 16,
     ...changes,
   });
-  const progress = (share: number) => ({ share, doing: "" });
-  finish(pool.settle(progress));
+  finish(pool.settle());
   const results: Broadcast[] = [];
-  for (let i = 0; i < count; i++) results.push(finish(pool.broadcast(i, progress)));
+  for (let i = 0; i < count; i++) results.push(finish(pool.broadcast(i)));
   return { pool, results };
 }
 
@@ -170,8 +170,8 @@ describe("the experiment", () => {
   });
 
   it("refuses an invalid list", () => {
-    expect(() => run({ ...small, nodes: "10,many" })).toThrow("nodes must be comma-separated numbers from 2 to 20000");
-    expect(() => numberList("nodes", "", 1, 10)).toThrow(RangeError);
-    expect(numberList("nodes", "30, 10,30", 1, 100)).toEqual([10, 30]);
+    expect(() => run({ ...small, nodes: "10,many" })).toThrow("nodes must be a number from 2 to 20000");
+    expect(() => run({ ...small, nodes: "" })).toThrow(RangeError);
+    expect(ascending([30, 10, 30])).toEqual([10, 30]);
   });
 });

@@ -4,12 +4,14 @@
  */
 
 import { Rng } from "@hearsay/core";
-import type { Experiment, Progress, Settings } from "@hearsay/sim/report/experiment";
+import type { Progress, Steps } from "@hearsay/sim/report/experiment";
 import type { Report, Row, Table } from "@hearsay/sim/report/report";
-import type { Latency } from "@hearsay/sim/world/latency";
+import { logNormal } from "@hearsay/sim/world/latency";
 import { duration, figure, shortfall } from "../tools/phrases.ts";
 import type { Load } from "../tools/pool-watch.ts";
-import { largest, mean, median, numberList } from "./spread-figures.ts";
+import { mean, median, worst } from "../tools/quantile.ts";
+import { ascending, defineExperiment, setting, sizesOf, type ValuesOf } from "../tools/read-settings.ts";
+import { Tracker } from "../tools/tracker.ts";
 import { type Broadcast, headBytes, SpreadPool, shareMs } from "./spread-pool.ts";
 import { type PoolPoint, SpreadRounds } from "./spread-rounds.ts";
 
@@ -17,148 +19,73 @@ import { type PoolPoint, SpreadRounds } from "./spread-rounds.ts";
 const ladder = [10, 30, 100, 300, 1000, 3000, 10_000];
 /** Largest pool in which fan-out and interval are varied: nodes. */
 const mostVaried = 1000;
-/** Standard deviation of the logarithm of delays, as in `lanLatency`. */
-const latencySigma = 0.4;
 
-export const spread: Experiment = {
+const declared = {
+  nodes: setting.integers(
+    "pool sizes; a single one is measured in detail, with smaller ones for comparison",
+    "10,30,100,300,1000",
+    [2, 20_000],
+  ),
+  gossipNodes: setting.integer("members that a node gossips to in one round (the fan-out)", 3, [1, 20]),
+  gossipIntervalMs: setting.duration("at most one round of gossip in this time", 200, [10, 10_000]),
+  fanouts: setting.integers("fan-outs to compare", "1,2,3,4,6", [1, 20]),
+  intervals: setting.list("gossip intervals to compare, ms", "100,200,500", [10, 10_000]),
+  repeat: setting.integer("broadcasts in each pool", 10, [1, 1000]),
+  loss: setting.share("share of packets lost", 0, [0, 0.9]),
+  latencyMs: setting.number("median of one packet's delay (log-normal), ms", 0.5, [0.01, 10_000]),
+  payloadBytes: setting.integer("size of the message", 64, [headBytes, 1000]),
+  epidemicRuns: setting.integer("seeds for each pure epidemic", 30, [1, 10_000]),
+};
+
+type Values = ValuesOf<typeof declared>;
+
+export const spread = defineExperiment({
   name: "spread",
   summary: "How long news takes to reach 50, 99 and 100 % of a pool, beside the theory of epidemics",
-  settings: [
-    {
-      name: "nodes",
-      help: "pool sizes; a single one is measured in detail, with smaller ones for comparison",
-      kind: "list",
-      whole: true,
-      default: "10,30,100,300,1000",
-      min: 2,
-      max: 20_000,
-    },
-    {
-      name: "gossipNodes",
-      help: "members that a node gossips to in one round (the fan-out)",
-      kind: "integer",
-      default: 3,
-      min: 1,
-      max: 20,
-    },
-    {
-      name: "gossipIntervalMs",
-      help: "at most one round of gossip in this time",
-      kind: "duration",
-      default: 200,
-      min: 10,
-      max: 10_000,
-    },
-    {
-      name: "fanouts",
-      help: "fan-outs to compare",
-      kind: "list",
-      whole: true,
-      default: "1,2,3,4,6",
-      min: 1,
-      max: 20,
-    },
-    {
-      name: "intervals",
-      help: "gossip intervals to compare, ms",
-      kind: "list",
-      default: "100,200,500",
-      min: 10,
-      max: 10_000,
-    },
-    { name: "repeat", help: "broadcasts in each pool", kind: "integer", default: 10, min: 1, max: 1000 },
-    { name: "loss", help: "share of packets lost", kind: "share", default: 0, min: 0, max: 0.9 },
-    {
-      name: "latencyMs",
-      help: "median of one packet's delay (log-normal), ms",
-      kind: "number",
-      default: 0.5,
-      min: 0.01,
-      max: 10_000,
-    },
-    {
-      name: "payloadBytes",
-      help: "size of the message",
-      kind: "integer",
-      default: 64,
-      min: headBytes,
-      max: 1000,
-    },
-    {
-      name: "epidemicRuns",
-      help: "seeds for each pure epidemic",
-      kind: "integer",
-      default: 30,
-      min: 1,
-      max: 10_000,
-    },
-  ],
-  *run(report, settings) {
-    yield* new Spread(report, settings).run();
-  },
-};
+  settings: declared,
+  run: (report, settings) => new Spread(report, settings).run(),
+});
 
 class Spread {
   readonly #report: Report;
+  readonly #settings: Values;
   readonly #sizes: readonly number[];
+  /** Size of the pools in which fan-out and interval are varied. */
+  readonly #varied: number;
   readonly #single: boolean;
-  readonly #fanouts: readonly number[];
-  readonly #intervals: readonly number[];
-  readonly #gossipNodes: number;
-  readonly #gossipIntervalMs: number;
-  readonly #repeat: number;
-  readonly #loss: number;
-  readonly #latency: Latency;
-  readonly #payloadBytes: number;
-  readonly #rounds: SpreadRounds;
   readonly #rng: Rng;
-  /** Nodes simulated up to now, and in total: for the progress. */
-  #done = 0;
-  #total = 1;
+  readonly #tracker: Tracker;
 
-  constructor(report: Report, settings: Settings) {
+  constructor(report: Report, settings: Values) {
     this.#report = report;
+    this.#settings = settings;
     this.#rng = new Rng(report.seed).fork("spread");
-    const given = numberList("nodes", settings.nodes, 2, 20_000);
-    this.#single = given.length === 1;
-    this.#sizes = this.#single ? [...ladder.filter((size) => size < given[0]!), ...given] : given;
-    this.#fanouts = numberList("fanouts", settings.fanouts, 1, 20);
-    this.#intervals = numberList("intervals", settings.intervals, 10, 10_000);
-    this.#gossipNodes = Number(settings.gossipNodes);
-    this.#gossipIntervalMs = Number(settings.gossipIntervalMs);
-    this.#repeat = Number(settings.repeat);
-    this.#loss = Number(settings.loss);
-    this.#latency = { kind: "lognormal", medianMs: Number(settings.latencyMs), sigma: latencySigma };
-    this.#payloadBytes = Number(settings.payloadBytes);
-    this.#rounds = new SpreadRounds(report, this.#rng, this.#gossipNodes, this.#loss, Number(settings.epidemicRuns));
-  }
-
-  get #depth(): number {
-    return this.#sizes.at(-1)!;
+    this.#single = ascending(settings.nodes).length === 1;
+    this.#sizes = sizesOf(settings.nodes, ladder);
+    this.#varied = Math.min(mostVaried, this.#sizes.at(-1)!);
+    const variations = ascending(settings.fanouts).length + ascending(settings.intervals).length;
+    this.#tracker = new Tracker(2 * this.#sizes.reduce((sum, size) => sum + size, 0) + this.#varied * variations);
   }
 
   *run(): Generator<Progress, void, void> {
-    const varied = Math.min(mostVaried, this.#depth);
-    const sum = this.#sizes.reduce((total, size) => total + size, 0);
-    this.#total = 2 * sum + varied * (this.#fanouts.length + this.#intervals.length);
+    const { gossipNodes, loss, epidemicRuns } = this.#settings;
+    const rounds = new SpreadRounds(this.#report, this.#rng, gossipNodes, loss, epidemicRuns);
+    const varied = this.#varied;
     const points = yield* this.#bySize();
-    for (const nodes of this.#sizes) {
-      yield this.#at(0, `epidemics of ${nodes}`);
-      this.#rounds.addSize(nodes);
-      this.#done += nodes;
-    }
-    for (const point of points) this.#rounds.addPool(point);
+    for (const nodes of this.#sizes)
+      yield* this.#tracker.follow(`epidemics of ${nodes}`, rounds.addSize(nodes), 1, nodes);
+    for (const point of points) rounds.addPool(point);
     const deep = points.at(-1)!;
-    this.#rounds.uninformed(deep);
+    rounds.uninformed(deep);
     if (this.#single) this.#broadcasts(deep);
     const { fanouts, intervals } = yield* this.#variations(varied);
     const row = poolRow(deep);
     this.#report.conclusions.push(
       `A broadcast takes ${duration([row], "everyoneMs", "ms")} to reach all ${deep.nodes} nodes (median), ` +
         `and each node receives ${figure(row.copies)} copies.`,
-      this.#rounds.conclusion(deep.nodes),
-      this.#rounds.growthConclusion(),
-      this.#rounds.uninformedConclusion(deep.nodes),
+      rounds.conclusion(deep.nodes),
+      rounds.growthConclusion(),
+      rounds.uninformedConclusion(deep.nodes),
       tradeOff(fanouts, varied, ({ gossipNodes }) => `fan-out ${gossipNodes}`),
       tradeOff(intervals, varied, ({ gossipIntervalMs }) => `an interval of ${gossipIntervalMs} ms`),
       ...shortfall(
@@ -179,34 +106,29 @@ class Spread {
     ]);
     const points: PoolPoint[] = [];
     for (const nodes of this.#sizes) {
-      const point = yield* this.#measure(nodes, this.#gossipNodes, this.#gossipIntervalMs);
+      const point = yield* this.#measure(nodes);
       table.rows.push({ nodes, ...poolRow(point) });
       points.push(point);
     }
     return points;
   }
 
-  *#measure(nodes: number, gossipNodes: number, gossipIntervalMs: number): Generator<Progress, PoolPoint, void> {
+  #measure(nodes: number, changes: Partial<Values> = {}): Generator<Progress, PoolPoint, void> {
+    const { gossipNodes = this.#settings.gossipNodes, gossipIntervalMs = this.#settings.gossipIntervalMs } = changes;
     const doing = `${nodes} nodes, fan-out ${gossipNodes}, every ${gossipIntervalMs} ms`;
-    yield this.#at(0, doing);
+    const steps = this.#broadcast(nodes, gossipNodes, gossipIntervalMs);
+    return this.#tracker.follow(doing, steps, 10 * gossipIntervalMs * this.#settings.repeat, nodes);
+  }
+
+  *#broadcast(nodes: number, gossipNodes: number, gossipIntervalMs: number): Steps<PoolPoint> {
+    const { loss, latencyMs, payloadBytes, repeat } = this.#settings;
+    yield 0;
     const rng = this.#rng.fork(`pool ${nodes} ${gossipNodes} ${gossipIntervalMs}`);
-    const pool = new SpreadPool({
-      seed: rng.uint32(),
-      nodes,
-      gossipNodes,
-      gossipIntervalMs,
-      loss: this.#loss,
-      latency: this.#latency,
-      payloadBytes: this.#payloadBytes,
-    });
-    yield* pool.settle(() => this.#at(0, doing));
+    const network = { loss, latency: logNormal(latencyMs) };
+    const pool = new SpreadPool({ ...network, seed: rng.uint32(), nodes, gossipNodes, gossipIntervalMs, payloadBytes });
+    yield* pool.settle();
     const broadcasts: Broadcast[] = [];
-    for (let i = 0; i < this.#repeat; i++) {
-      broadcasts.push(
-        yield* pool.broadcast(rng.below(nodes), () => this.#at((nodes * (i + 0.5)) / this.#repeat, doing)),
-      );
-    }
-    this.#done += nodes;
+    for (let i = 0; i < repeat; i++) broadcasts.push(yield* pool.broadcast(rng.below(nodes)));
     return { nodes, gossipNodes, gossipIntervalMs, broadcasts };
   }
 
@@ -219,15 +141,11 @@ class Spread {
       { key: "peakBytes", title: "peak bytes/s per node" },
     ];
     const fanouts = this.#report.table("fanouts", `The full protocol, ${nodes} nodes: by fan-out`, columns);
-    for (const gossipNodes of this.#fanouts) {
-      const point = yield* this.#measure(nodes, gossipNodes, this.#gossipIntervalMs);
-      fanouts.rows.push(variationRow(point));
-    }
+    for (const gossipNodes of ascending(this.#settings.fanouts))
+      fanouts.rows.push(variationRow(yield* this.#measure(nodes, { gossipNodes })));
     const intervals = this.#report.table("intervals", `The full protocol, ${nodes} nodes: by gossip interval`, columns);
-    for (const gossipIntervalMs of this.#intervals) {
-      const point = yield* this.#measure(nodes, this.#gossipNodes, gossipIntervalMs);
-      intervals.rows.push(variationRow(point));
-    }
+    for (const gossipIntervalMs of ascending(this.#settings.intervals))
+      intervals.rows.push(variationRow(yield* this.#measure(nodes, { gossipIntervalMs })));
     return { fanouts, intervals };
   }
 
@@ -242,17 +160,8 @@ class Spread {
       { key: "copies", title: "copies per node", digits: 1 },
     ]);
     for (const [i, broadcast] of point.broadcasts.entries()) {
-      const ms = (share: number) => shareMs(broadcast, point.nodes, share) ?? null;
-      const everyoneMs = ms(1);
-      table.rows.push({
-        broadcast: i + 1,
-        halfMs: ms(0.5),
-        mostMs: ms(0.99),
-        everyoneMs,
-        intervals: everyoneMs === null ? null : everyoneMs / point.gossipIntervalMs,
-        hops: broadcast.hops,
-        copies: broadcast.copies / point.nodes,
-      });
+      const { worstMs: _, incomplete: __, ...cells } = poolRow({ ...point, broadcasts: [broadcast] });
+      table.rows.push({ broadcast: i + 1, ...cells });
     }
   }
 
@@ -279,13 +188,9 @@ class Spread {
     if (this.#single) {
       this.#report.notes.push(
         `One size was asked for: the smaller ones are there to show the growth. Fan-out and interval are varied at ` +
-          `${Math.min(mostVaried, this.#depth)} nodes.`,
+          `${this.#varied} nodes.`,
       );
     }
-  }
-
-  #at(nodes: number, doing: string): Progress {
-    return { share: Math.min(1, (this.#done + nodes) / this.#total), doing };
   }
 }
 
@@ -322,7 +227,7 @@ function poolRow({ nodes, gossipIntervalMs, broadcasts }: PoolPoint) {
     halfMs: median(ms(0.5)),
     mostMs: median(ms(0.99)),
     everyoneMs: everyone,
-    worstMs: largest(ms(1)),
+    worstMs: worst(ms(1)),
     intervals: everyone === null ? null : everyone / gossipIntervalMs,
     hops: median(broadcasts.map(({ hops }) => hops)),
     copies: mean(broadcasts.map(({ copies }) => copies / nodes)),

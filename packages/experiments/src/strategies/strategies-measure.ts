@@ -3,7 +3,7 @@
  * loss.
  */
 import type { Rng } from "@hearsay/core";
-import { advance, advanceUntil, type Progress } from "@hearsay/sim/report/experiment";
+import { advance, advanceUntil, type Steps } from "@hearsay/sim/report/experiment";
 import type { TrafficCounters } from "@hearsay/sim/world/sim-node";
 import type { Cluster, StrategyName } from "./cluster.ts";
 
@@ -32,8 +32,6 @@ const staggerIntervals = 0.37;
 /** Time after which an undetected crash is abandoned: intervals. */
 const limitIntervals = 120;
 
-type Doing = (share: number) => Progress;
-
 export interface Cost {
   /** Sent by a node on average, per second. */
   readonly messages: number;
@@ -45,9 +43,9 @@ export interface Cost {
 }
 
 /** Measures the traffic of a healthy cluster for `ms`. A stream counts as two messages of the node that opened it. */
-export function* measureCost(cluster: Cluster, ms: number, doing: Doing): Generator<Progress, Cost, void> {
+export function* measureCost(cluster: Cluster, ms: number): Steps<Cost> {
   const before = cluster.nodes.map(({ traffic }) => ({ ...traffic }));
-  yield* advance(cluster, ms, doing);
+  yield* advance(cluster, ms);
   const seconds = ms / 1000;
   let messages = 0;
   let bytes = 0;
@@ -86,13 +84,7 @@ export interface Crash {
  * Crashes random members except number 0, one shortly after another, and waits until all living members know of all
  * crashes.
  */
-export function* measureCrashes(
-  cluster: Cluster,
-  count: number,
-  intervalMs: number,
-  rng: Rng,
-  doing: Doing,
-): Generator<Progress, Crash[], void> {
+export function* measureCrashes(cluster: Cluster, count: number, intervalMs: number, rng: Rng): Steps<Crash[]> {
   const { length } = cluster.nodes;
   const crashed = new Map<number, { at: number; knows: Float64Array }>();
   cluster.onVerdict = (observer, member, alive, now) => {
@@ -100,7 +92,7 @@ export function* measureCrashes(
     if (crash) crash.knows[observer] = alive ? Number.NaN : now - crash.at;
   };
   // Start at a random point of the heartbeat interval.
-  yield* advance(cluster, rng.float() * intervalMs, () => doing(0));
+  yield* advance(cluster, rng.float() * intervalMs);
   while (crashed.size < count) {
     const member = 1 + rng.below(length - 1);
     if (crashed.has(member)) continue;
@@ -111,11 +103,11 @@ export function* measureCrashes(
     for (const { index, alive } of cluster.nodes) {
       if (alive && !cluster.holdsAlive(index, member)) crash.knows[index] = 0;
     }
-    yield* advance(cluster, staggerIntervals * intervalMs, () => doing(0));
+    yield* advance(cluster, staggerIntervals * intervalMs);
   }
   const living = cluster.nodes.filter(({ alive }) => alive).map(({ index }) => index);
   const known = () => [...crashed.values()].every(({ knows }) => living.every((index) => !Number.isNaN(knows[index]!)));
-  yield* advanceUntil(cluster, known, limitIntervals * intervalMs, intervalMs / 4, doing);
+  yield* advanceUntil(cluster, known, limitIntervals * intervalMs, intervalMs / 4);
   cluster.onVerdict = undefined;
   return [...crashed].map(([member, { knows }]): Crash => {
     const times = living.map((index) => knows[index]!).filter((ms) => !Number.isNaN(ms));
@@ -139,11 +131,7 @@ interface FalseAlarms {
 }
 
 /** Observes a cluster without crashes for `ms`. */
-export function* measureFalseAlarms(
-  cluster: Cluster,
-  ms: number,
-  doing: Doing,
-): Generator<Progress, FalseAlarms, void> {
+export function* measureFalseAlarms(cluster: Cluster, ms: number): Steps<FalseAlarms> {
   const { length } = cluster.nodes;
   const observers = Array.from({ length }, () => new Set<number>());
   const since = new Float64Array(length);
@@ -168,7 +156,7 @@ export function* measureFalseAlarms(
     }
     set.add(observer);
   };
-  yield* advance(cluster, ms, doing);
+  yield* advance(cluster, ms);
   cluster.onVerdict = undefined;
   for (const [member, set] of observers.entries()) if (set.size > 0) end(member);
   return { verdicts, episodes, accused: accused.size, longestMs };

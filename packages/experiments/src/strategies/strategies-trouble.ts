@@ -3,7 +3,7 @@
  * (which members are dead in which views), and the description in words is derived from these measurements alone.
  */
 
-import { advance, advanceUntil, type Progress } from "@hearsay/sim/report/experiment";
+import { advance, advanceUntil, type Steps } from "@hearsay/sim/report/experiment";
 import type { Cluster } from "./cluster.ts";
 
 type FaultName = "node 0 dies" | "link dies" | "one-way link" | "mute";
@@ -45,15 +45,8 @@ const laterCrashes = 3;
 /** Interval at which the end of an episode is checked: ms. */
 const lookMs = 100;
 
-type Doing = (share: number) => Progress;
-
 /** Applies one fault to a running cluster. */
-export function* measureFault(
-  cluster: Cluster,
-  fault: FaultName,
-  faultMs: number,
-  doing: Doing,
-): Generator<Progress, TroubleFacts, void> {
+export function* measureFault(cluster: Cluster, fault: FaultName, faultMs: number): Steps<TroubleFacts> {
   const { length } = cluster.nodes;
   const peer = length - 1;
   let changes = 0;
@@ -71,11 +64,11 @@ export function* measureFault(
         cluster.crash(member);
         crashes.set(member, { at: cluster.now, knows: new Map() });
       }
-      yield* advance(cluster, faultMs, doing);
+      yield* advance(cluster, faultMs);
     }
   } else {
     cutFor(cluster, fault, peer);
-    yield* advance(cluster, faultMs, doing);
+    yield* advance(cluster, faultMs);
   }
   const living = cluster.nodes.filter(({ alive }) => alive).map(({ index }) => index);
   const wrong = wrongVerdicts(cluster, living);
@@ -97,7 +90,7 @@ export function* measureFault(
   cluster.onVerdict = undefined;
   cluster.network.heal(cluster.nodes);
   const right = () => wrongVerdicts(cluster, living).length === 0;
-  const healedMs = wrong.length === 0 ? 0 : yield* advanceUntil(cluster, right, faultMs, lookMs, doing);
+  const healedMs = wrong.length === 0 ? 0 : yield* advanceUntil(cluster, right, faultMs, lookMs);
   return { ...facts, healedMs };
 }
 

@@ -5,10 +5,12 @@
  */
 
 import { Rng, suspicionMinMs } from "@hearsay/core";
-import { advance, type Experiment, type Progress, type Settings } from "@hearsay/sim/report/experiment";
+import { advance, type Progress, type Steps } from "@hearsay/sim/report/experiment";
 import type { Plot, Report } from "@hearsay/sim/report/report";
-import { largest, median, numberList } from "../spread/spread-figures.ts";
 import { duration, figure, shortfall } from "../tools/phrases.ts";
+import { median, worst } from "../tools/quantile.ts";
+import { ascending, defineExperiment } from "../tools/read-settings.ts";
+import { Tracker } from "../tools/tracker.ts";
 import { type Cluster, createCluster, type StrategyName, silenceMs, strategyNames } from "./cluster.ts";
 import {
   type Cost,
@@ -20,7 +22,7 @@ import {
   warmIntervals,
   windowIntervals,
 } from "./strategies-measure.ts";
-import { strategiesSettings } from "./strategies-settings.ts";
+import { strategiesSettings, type Values } from "./strategies-settings.ts";
 import { behaviour, faultNames, measureFault } from "./strategies-trouble.ts";
 
 /** Members per crash in one cluster: at most one in this number crashes. */
@@ -34,18 +36,16 @@ const growth: Readonly<Record<StrategyName, string>> = {
   swim: "grows with N",
 };
 
-export const strategies: Experiment = {
+export const strategies = defineExperiment({
   name: "strategies",
   summary: "Central master, all-to-all heartbeats, gossiped heartbeats and SWIM: cost, detection, mistakes, trouble",
   settings: strategiesSettings,
-  *run(report, settings) {
-    yield* new Strategies(report, settings).run();
-  },
-};
+  run: (report, settings) => new Strategies(report, settings).run(),
+});
 
 class Strategies {
   readonly #report: Report;
-  readonly #settings: Settings;
+  readonly #settings: Values;
   readonly #rng: Rng;
   readonly #names: readonly StrategyName[];
   readonly #sizes: readonly number[];
@@ -53,26 +53,23 @@ class Strategies {
   readonly #intervalMs: number;
   /** For each strategy, the failures after the loss of node 0 that any node has detected, such as "0 of 3". */
   readonly #noticedLater = new Map<StrategyName, string>();
-  /** Estimated number of packets, up to now and in total: for the progress. */
-  #done = 0;
-  readonly #total: number;
-  /** Last progress shown: it must not decrease when a step begins again. */
-  #shown = 0;
+  readonly #tracker: Tracker;
 
-  constructor(report: Report, settings: Settings) {
+  constructor(report: Report, settings: Values) {
     this.#report = report;
     this.#settings = settings;
     this.#rng = new Rng(report.seed).fork("strategies");
-    this.#names = settings.strategy === "all" ? strategyNames : [settings.strategy as StrategyName];
-    this.#sizes = numberList("nodes", settings.nodes, 4, 5000);
-    this.#losses = numberList("losses", settings.losses, 0, 0.9);
-    this.#intervalMs = Number(settings.intervalMs);
-    const { lossNodes, troubleNodes } = this.#sizesOfTrouble;
-    this.#total = this.#names.reduce((total, name) => {
+    this.#names = settings.strategy === "all" ? strategyNames : [settings.strategy];
+    this.#sizes = ascending(settings.nodes);
+    this.#losses = ascending(settings.losses);
+    this.#intervalMs = settings.intervalMs;
+    const { lossNodes, troubleNodes } = this.#settings;
+    const total = this.#names.reduce((all, name) => {
       const sized = this.#sizes.reduce((sum, nodes) => sum + work(name, nodes), 0);
       const watched = this.#losses.length * work(name, lossNodes) + faultNames.length * work(name, troubleNodes);
-      return total + sized + watched;
+      return all + sized + watched;
     }, 0);
+    this.#tracker = new Tracker(total);
   }
 
   *run(): Generator<Progress, void, void> {
@@ -86,7 +83,7 @@ class Strategies {
   // Cost and detection
 
   *#bySize(): Generator<Progress, void, void> {
-    const { report } = this;
+    const report = this.#report;
     const who = [
       { key: "strategy", title: "strategy" },
       { key: "nodes", title: "nodes" },
@@ -119,7 +116,13 @@ class Strategies {
     this.#theory(busiest, known);
     for (const nodes of this.#sizes) {
       for (const strategy of this.#names) {
-        const { costs, crashes } = yield* this.#measure(strategy, nodes);
+        const [doing, steps] = [`${strategy}, ${nodes} nodes`, this.#measure(strategy, nodes)];
+        const { costs, crashes } = yield* this.#tracker.follow(
+          doing,
+          steps,
+          60 * this.#intervalMs,
+          work(strategy, nodes),
+        );
         cost.rows.push({ strategy, nodes, ...costs });
         const first = crashes.flatMap(({ firstMs }) => firstMs ?? []);
         const everyone = crashes.flatMap(({ everyoneMs }) => everyoneMs ?? []);
@@ -128,9 +131,9 @@ class Strategies {
           nodes,
           crashes: crashes.length,
           firstMs: median(first),
-          firstWorstMs: largest(first),
+          firstWorstMs: worst(first),
           everyoneMs: median(everyone),
-          everyoneWorstMs: largest(everyone),
+          everyoneWorstMs: worst(everyone),
           incomplete: crashes.length - everyone.length,
         });
         report.series(busiest, strategy).points.push([nodes, costs.busiestMessages]);
@@ -141,32 +144,26 @@ class Strategies {
   }
 
   /** Runs as many clusters as the crashes need. In the first one, the traffic at rest is measured before. */
-  *#measure(
-    strategy: StrategyName,
-    nodes: number,
-  ): Generator<Progress, { readonly costs: Cost; readonly crashes: readonly Crash[] }, void> {
-    const wanted = Number(this.#settings.crashes);
+  *#measure(strategy: StrategyName, nodes: number): Steps<{ costs: Cost; crashes: Crash[] }> {
+    const wanted = this.#settings.crashes;
     const each = Math.max(1, Math.min(wanted, Math.floor(nodes / membersPerCrash)));
     const clusters = Math.ceil(wanted / each);
-    const doing = this.#doing(work(strategy, nodes), `${strategy}, ${nodes} nodes`);
     const rng = this.#rng.fork(`crashes ${nodes}`);
     const crashes: Crash[] = [];
     let costs: Cost | undefined;
     for (let i = 0; i < clusters; i++) {
-      const progress = () => doing(i / clusters);
-      const cluster = yield* this.#warm(strategy, nodes, rng.fork(`cluster ${i}`).uint32(), 0, progress);
-      costs ??= yield* measureCost(cluster, windowIntervals[strategy] * this.#intervalMs, progress);
+      const cluster = yield* this.#warm(strategy, nodes, rng.fork(`cluster ${i}`).uint32(), 0);
+      costs ??= yield* measureCost(cluster, windowIntervals[strategy] * this.#intervalMs);
       const count = Math.min(each, wanted - crashes.length);
       // All strategies get the same crashes at the same times.
-      crashes.push(...(yield* measureCrashes(cluster, count, this.#intervalMs, rng.fork(`victims ${i}`), progress)));
+      crashes.push(...(yield* measureCrashes(cluster, count, this.#intervalMs, rng.fork(`victims ${i}`))));
     }
-    this.#done += work(strategy, nodes);
     return { costs: costs!, crashes };
   }
 
   #theory(busiest: Plot, known: Plot): void {
-    const { report } = this;
-    const missed = Number(this.#settings.missed);
+    const report = this.#report;
+    const missed = this.#settings.missed;
     for (const nodes of this.#sizes) {
       if (this.#names.includes("all-to-all") || this.#names.includes("central")) {
         const perSecond = 1000 / this.#intervalMs;
@@ -175,7 +172,7 @@ class Strategies {
         report.series(known, "heartbeats, theory", "theory").points.push([nodes, silent]);
       }
       if (!this.#names.includes("swim")) continue;
-      const suspicion = suspicionMinMs(Number(this.#settings.suspicionMult), nodes, this.#intervalMs);
+      const suspicion = suspicionMinMs(this.#settings.suspicionMult, nodes, this.#intervalMs);
       const swim = this.#intervalMs * (Math.LN2 + 1) + suspicion;
       report.series(known, "swim, theory", "theory").points.push([nodes, swim / 1000]);
     }
@@ -184,9 +181,9 @@ class Strategies {
   // False alarms
 
   *#underLoss(): Generator<Progress, void, void> {
-    const { lossNodes, lossMs } = this.#sizesOfTrouble;
+    const { lossNodes, lossMs } = this.#settings;
     const title = `False alarms under packet loss: ${lossNodes} nodes for ${lossMs / 1000} s`;
-    const table = this.report.table("false-alarms", title, [
+    const table = this.#report.table("false-alarms", title, [
       { key: "strategy", title: "strategy" },
       { key: "loss", title: "loss", digits: 3 },
       { key: "verdicts", title: "false verdicts" },
@@ -197,13 +194,14 @@ class Strategies {
     ]);
     for (const loss of this.#losses) {
       for (const strategy of this.#names) {
-        const doing = this.#doing(work(strategy, lossNodes), `${strategy}, ${lossNodes} nodes, loss ${loss}`);
         const seed = this.#rng.fork(`loss ${loss}`).uint32();
-        const cluster = yield* this.#warm(strategy, lossNodes, seed, loss, doing);
-        const { verdicts, episodes, accused, longestMs } = yield* measureFalseAlarms(cluster, lossMs, doing);
+        const doing = `${strategy}, ${lossNodes} nodes, loss ${loss}`;
+        const cluster = yield* this.#tracker.follow(doing, this.#warm(strategy, lossNodes, seed, loss), 1, 0);
+        const steps = measureFalseAlarms(cluster, lossMs);
+        const alarms = yield* this.#tracker.follow(doing, steps, lossMs, work(strategy, lossNodes));
+        const { verdicts, episodes, accused, longestMs } = alarms;
         const perMemberHour = episodes / lossNodes / (lossMs / 3_600_000);
         table.rows.push({ strategy, loss, verdicts, episodes, accused, perMemberHour, longestMs });
-        this.#done += work(strategy, lossNodes);
       }
     }
   }
@@ -211,9 +209,9 @@ class Strategies {
   // Faults
 
   *#inTrouble(): Generator<Progress, void, void> {
-    const { troubleNodes, faultMs } = this.#sizesOfTrouble;
+    const { troubleNodes, faultMs } = this.#settings;
     const title = `Faults: ${troubleNodes} nodes, each fault for ${faultMs / 1000} s`;
-    const table = this.report.table("trouble", title, [
+    const table = this.#report.table("trouble", title, [
       { key: "fault", title: "fault" },
       { key: "strategy", title: "strategy" },
       { key: "wrongMembers", title: "living members declared dead" },
@@ -224,10 +222,11 @@ class Strategies {
     ]);
     for (const fault of faultNames) {
       for (const strategy of this.#names) {
-        const doing = this.#doing(work(strategy, troubleNodes), `${strategy}, ${fault}`);
         const seed = this.#rng.fork(`trouble ${fault}`).uint32();
-        const cluster = yield* this.#warm(strategy, troubleNodes, seed, 0, doing);
-        const facts = yield* measureFault(cluster, fault, faultMs, doing);
+        const doing = `${strategy}, ${fault}`;
+        const cluster = yield* this.#tracker.follow(doing, this.#warm(strategy, troubleNodes, seed, 0), 1, 0);
+        const steps = measureFault(cluster, fault, faultMs);
+        const facts = yield* this.#tracker.follow(doing, steps, faultMs, work(strategy, troubleNodes));
         if (fault === "node 0 dies") {
           const later = facts.crashes.slice(1);
           this.#noticedLater.set(strategy, `${later.filter(({ known }) => known > 0).length} of ${later.length}`);
@@ -241,63 +240,47 @@ class Strategies {
           changes: facts.changes,
           behaviour: behaviour(facts),
         });
-        this.#done += work(strategy, troubleNodes);
       }
     }
   }
 
-  *#warm(
-    strategy: StrategyName,
-    nodes: number,
-    seed: number,
-    loss: number,
-    doing: (share: number) => Progress,
-  ): Generator<Progress, Cluster, void> {
-    const { intervalMs } = this.#settings;
-    const cluster = createCluster({
-      strategy,
-      seed,
-      nodes,
-      network: { loss },
-      intervalMs: Number(intervalMs),
-      missed: Number(this.#settings.missed),
-      phi: Number(this.#settings.phi),
-      suspicionMult: Number(this.#settings.suspicionMult),
-    });
-    yield* advance(cluster, warmIntervals[strategy] * this.#intervalMs, () => doing(0));
+  *#warm(strategy: StrategyName, nodes: number, seed: number, loss: number): Steps<Cluster> {
+    const { intervalMs, missed, phi, suspicionMult } = this.#settings;
+    const cluster = createCluster({ strategy, seed, nodes, network: { loss }, intervalMs, missed, phi, suspicionMult });
+    yield* advance(cluster, warmIntervals[strategy] * this.#intervalMs);
     return cluster;
   }
 
   #conclude(): void {
     const rowsOf = (name: string, strategy: StrategyName) =>
-      this.report.tables.find((table) => table.name === name)!.rows.filter((row) => row.strategy === strategy);
+      this.#report.tables.find((table) => table.name === name)!.rows.filter((row) => row.strategy === strategy);
     for (const strategy of this.#names) {
       const cost = rowsOf("cost", strategy).at(-1)!;
       const detection = rowsOf("detection", strategy).slice(-1);
       const poolMessages = Number(cost.messages) * Number(cost.nodes);
-      this.report.conclusions.push(
+      this.#report.conclusions.push(
         `With ${strategy}, ${cost.nodes} nodes send ${figure(poolMessages)} messages/s together (${growth[strategy]}), and the busiest ` +
           `node handles ${figure(cost.busiestMessages)}. A lost machine takes ${duration(detection, "everyoneMs", "ms")} to be known to all (median).`,
         ...shortfall(detection, "incomplete", "Lost machines that did not become known to all"),
       );
     }
     const noticed = this.#names.map((name) => `${this.#noticedLater.get(name)} with ${name}`);
-    this.report.conclusions.push(
+    this.#report.conclusions.push(
       `Failures detected after the loss of node 0 (the master, if there is one): ${noticed.join(", ")}.`,
     );
     const alarms = this.#names.map((name) => `${rowsOf("false-alarms", name).at(-1)!.episodes} with ${name}`);
-    const { lossNodes, lossMs } = this.#sizesOfTrouble;
-    this.report.conclusions.push(
+    const { lossNodes, lossMs } = this.#settings;
+    this.#report.conclusions.push(
       `False alarms among ${lossNodes} nodes in ${lossMs / 1000} s at ${figure(100 * this.#losses.at(-1)!)} % loss: ${alarms.join(", ")}.`,
     );
   }
 
   #explain(): void {
     const { missed, phi, suspicionMult } = this.#settings;
-    const { troubleNodes } = this.#sizesOfTrouble;
-    const silence = silenceMs(this.#intervalMs, Number(missed)) / 1000;
-    const arrivals = (Number(phi) * Math.LN10).toFixed(1);
-    this.report.notes.push(
+    const { troubleNodes } = this.#settings;
+    const silence = silenceMs(this.#intervalMs, missed) / 1000;
+    const arrivals = (phi * Math.LN10).toFixed(1);
+    this.#report.notes.push(
       "Each crash here is the loss of a whole machine. Hearsay detects a crashed process sooner, because its host refuses connections.",
       `Each node sends one heartbeat or probe every ${this.#intervalMs / 1000} s. Central and all-to-all declare a node dead ` +
         `after a silence of ${silence} s (${missed} missed heartbeats plus half an interval). Gossip does so after ${arrivals} mean ` +
@@ -315,27 +298,6 @@ class Strategies {
         `${troubleNodes - 1} to node 0 are lost. "mute": all packets from node ${troubleNodes - 1} are lost. The outcome describes ` +
         "the verdicts at the end of the fault.",
     );
-  }
-
-  get report(): Report {
-    return this.#report;
-  }
-
-  get #sizesOfTrouble() {
-    const { lossNodes, lossMs, troubleNodes, faultMs } = this.#settings;
-    return {
-      lossNodes: Number(lossNodes),
-      lossMs: Number(lossMs),
-      troubleNodes: Number(troubleNodes),
-      faultMs: Number(faultMs),
-    };
-  }
-
-  #doing(amount: number, doing: string): (share: number) => Progress {
-    return (share) => {
-      this.#shown = Math.min(1, Math.max(this.#shown, (this.#done + amount * share) / this.#total));
-      return { share: this.#shown, doing };
-    };
   }
 }
 

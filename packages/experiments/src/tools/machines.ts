@@ -3,15 +3,13 @@
 import { ExtendedPool } from "@hearsay/sim/pools/extended-pool";
 import type { ExtensionSettings } from "@hearsay/sim/pools/hearsay-machine";
 import { type PoolOptions, SwimPool } from "@hearsay/sim/pools/swim-pool";
-import type { Setting } from "@hearsay/sim/report/experiment";
+import { setting } from "./read-settings.ts";
 
-export const machinesSetting: Setting = {
-  name: "machines",
-  help: "nodes as in raw memberlist pools, or complete Hearsay nodes, which take more time and memory",
-  kind: "text",
-  choices: ["memberlist", "hearsay"],
-  default: "memberlist",
-};
+export const machinesSetting = setting.choice(
+  "nodes as in raw memberlist pools, or complete Hearsay nodes, which take more time and memory",
+  "memberlist",
+  ["memberlist", "hearsay"],
+);
 
 type ConvergedOptions = Pick<PoolOptions, "seed" | "config"> & { readonly nodes: number };
 

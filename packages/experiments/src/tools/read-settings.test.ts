@@ -1,36 +1,42 @@
-import type { Setting } from "@hearsay/sim/report/experiment";
+import { runWhole, type Settings, settingsOf } from "@hearsay/sim/report/experiment";
+import { Report } from "@hearsay/sim/report/report";
 import { expect, it } from "vitest";
-import { runSeed, SettingReader } from "./read-settings.ts";
+import { defineExperiment, runSeed, setting } from "./read-settings.ts";
 
-const settings: Setting[] = [
-  { name: "nodes", help: "", kind: "list", default: "8", min: 2, max: 100 },
-  { name: "stop", help: "", kind: "text", default: "leave", choices: ["leave", "kill"] },
-  { name: "repeat", help: "", kind: "integer", default: 3, min: 1, max: 9 },
-  { name: "full", help: "", kind: "flag", default: false },
-];
+const settings = {
+  nodes: setting.list("", "8", [2, 100]),
+  stop: setting.choice("", "leave", ["leave", "kill"]),
+  repeat: setting.integer("", 3, [1, 9]),
+  full: setting.flag("", false),
+};
+
+/** The values that a run gets. */
+function read(changes: Settings): unknown {
+  let found: unknown;
+  const experiment = defineExperiment({
+    name: "test",
+    summary: "",
+    settings,
+    *run(_, values) {
+      found = { ...values };
+      yield { share: 1, doing: "" };
+    },
+  });
+  runWhole(experiment, new Report("test", 1, {}), settingsOf(experiment, changes));
+  return found;
+}
 
 it("reads lists, numbers, texts and flags", () => {
-  const read = new SettingReader({ settings }, { nodes: "2, 16,100", stop: "kill", full: true });
-  expect(read.list("nodes")).toEqual([2, 16, 100]);
-  expect(read.text("stop")).toBe("kill");
-  expect(read.flag("full")).toBe(true);
-  expect(new SettingReader({ settings }, { nodes: 7 }).list("nodes")).toEqual([7]);
-  expect(new SettingReader({ settings }, { nodes: 7 }).number("nodes")).toBe(7);
+  const values = { nodes: [2, 16, 100], stop: "kill", repeat: 3, full: true };
+  expect(read({ nodes: "2, 16,100", stop: "kill", full: true })).toEqual(values);
+  expect(read({ nodes: 7, repeat: 7 })).toMatchObject({ nodes: [7], repeat: 7 });
 });
 
 it("names the invalid setting", () => {
-  for (const nodes of ["1", "101", "8,,9", "", "x", "8;9", true, null]) {
-    expect(() => new SettingReader({ settings }, { nodes }).list("nodes"), String(nodes)).toThrow(
-      /^nodes must be a number from 2 to 100, received /,
-    );
-  }
-  expect(() => new SettingReader({ settings }, { stop: "die" }).text("stop")).toThrow(
-    'stop must be one of leave, kill, received "die"',
-  );
-  expect(() => new SettingReader({ settings }, { repeat: 1.5 }).number("repeat")).toThrow(
-    "repeat must be an integer from 1 to 9, received 1.5",
-  );
-  expect(() => new SettingReader({ settings }, {}).number("size")).toThrow("unknown setting size");
+  for (const nodes of ["1", "101", "8,,9", "", "x", "8;9", true, null])
+    expect(() => read({ nodes }), String(nodes)).toThrow(/^nodes must be a number from 2 to 100, received /);
+  expect(() => read({ stop: "die" })).toThrow('stop must be one of leave, kill, received "die"');
+  expect(() => read({ repeat: 1.5 })).toThrow("repeat must be an integer from 1 to 9, received 1.5");
 });
 
 it("gives each run its own seed, which is always the same", () => {

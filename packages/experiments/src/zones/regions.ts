@@ -4,26 +4,31 @@
  */
 
 import { LevelsPool } from "@hearsay/sim/pools/levels-pool";
-import { advance, advanceUntil, type Experiment, type Progress, type Settings } from "@hearsay/sim/report/experiment";
+import { advance, advanceUntil, type Progress } from "@hearsay/sim/report/experiment";
 import type { Report, Row } from "@hearsay/sim/report/report";
 import { figure } from "../tools/phrases.ts";
 import { mean, median, seconds, worst } from "../tools/quantile.ts";
-import { runSeed, SettingReader } from "../tools/read-settings.ts";
+import { defineExperiment, runSeed, setting, type ValuesOf } from "../tools/read-settings.ts";
+import { Tracker } from "../tools/tracker.ts";
 
-export const regions: Experiment = {
+const declared = {
+  regions: setting.integer("number of regions", 3, [2, 50]),
+  zones: setting.integer("zones of each region", 4, [1, 100]),
+  members: setting.integer("members of each zone", 10, [2, 1000]),
+  latencyMs: setting.duration("one-way delay within a region", 10, [1, 1000]),
+  farMs: setting.duration("one-way delay between regions", 80, [1, 1000]),
+  restMs: setting.duration("measurement at rest", 120_000, [10_000, 3_600_000]),
+  broadcasts: setting.integer("user events, one after another", 20, [1, 1000]),
+};
+
+type Values = ValuesOf<typeof declared>;
+
+export const regions = defineExperiment({
   name: "regions",
   summary: "regions of several zones: traffic between them, at rest and for an event",
-  settings: [
-    { name: "regions", help: "number of regions", kind: "integer", default: 3, min: 2, max: 50 },
-    { name: "zones", help: "zones of each region", kind: "integer", default: 4, min: 1, max: 100 },
-    { name: "members", help: "members of each zone", kind: "integer", default: 10, min: 2, max: 1000 },
-    { name: "latencyMs", help: "one-way delay within a region", kind: "duration", default: 10, min: 1, max: 1000 },
-    { name: "farMs", help: "one-way delay between regions", kind: "duration", default: 80, min: 1, max: 1000 },
-    { name: "restMs", help: "measurement at rest", kind: "duration", default: 120_000, min: 10_000, max: 3_600_000 },
-    { name: "broadcasts", help: "user events, one after another", kind: "integer", default: 20, min: 1, max: 1000 },
-  ],
+  settings: declared,
   run,
-};
+});
 
 /** One-way delay within a zone: ms. */
 const nearMs = 0.5;
@@ -31,11 +36,8 @@ const broadcastMs = 2000;
 const payloadBytes = 100;
 const limitMs = 180_000;
 
-function* run(report: Report, settings: Settings): Generator<Progress, void, void> {
-  const read = new SettingReader(regions, settings);
-  const count = read.number("regions");
-  const zones = read.number("zones");
-  const members = read.number("members");
+function* run(report: Report, settings: Values): Generator<Progress, void, void> {
+  const { regions: count, zones, members } = settings;
   const table = report.table("regions", `${count} regions of ${zones} zones with ${members} members`, [
     { key: "peers", title: "peers of a bridge" },
     { key: "restKib", title: "at rest, KiB/s between regions", digits: 2 },
@@ -43,13 +45,13 @@ function* run(report: Report, settings: Settings): Generator<Progress, void, voi
     { key: "halfS", title: "half know, s", digits: 2 },
     { key: "allS", title: "all know, s", digits: 2 },
   ]);
-  for (const hasRegions of [false, true])
-    table.rows.push({
-      peers: hasRegions ? "own region first" : "all bridges",
-      ...(yield* measure(report.seed, read, hasRegions, hasRegions ? 0.5 : 0)),
-    });
+  const tracker = new Tracker(2);
+  for (const hasRegions of [false, true]) {
+    const peers = hasRegions ? "own region first" : "all bridges";
+    table.rows.push({ peers, ...(yield* measure(report.seed, settings, hasRegions, tracker)) });
+  }
   report.notes.push(
-    `An event: ${payloadBytes} bytes for all zones; its packets without those at rest, mean of ${read.number("broadcasts")}; median times.`,
+    `An event: ${payloadBytes} bytes for all zones; its packets without those at rest, mean of ${settings.broadcasts}; median times.`,
   );
   report.conclusions.push(...conclusions(table.rows));
 }
@@ -63,20 +65,18 @@ function conclusions(rows: readonly Row[]): string[] {
   ];
 }
 
-/** @param done share of the experiment that is done before */
 function* measure(
   seed: number,
-  read: SettingReader,
+  settings: Values,
   hasRegions: boolean,
-  done: number,
-): Generator<Progress, Readonly<Record<"restKib" | "eventKib" | "halfS" | "allS", number>>, void> {
-  const regionCount = read.number("regions");
-  const members = read.number("members");
-  const zones = regionCount * read.number("zones");
+  tracker: Tracker,
+): Generator<Progress, Row, void> {
+  const { regions: regionCount, members } = settings;
+  const zones = regionCount * settings.zones;
   // The seeds of the upper pool are in the first zones, so neighbouring zones are in different regions.
   const regionOf = (zone: number) => zone % regionCount;
   const delay = (a: number, b: number) =>
-    a === b ? nearMs : read.number(regionOf(a) === regionOf(b) ? "latencyMs" : "farMs");
+    a === b ? nearMs : settings[regionOf(a) === regionOf(b) ? "latencyMs" : "farMs"];
   const places = Array.from({ length: zones }, (_, zone) => zone);
   const size = zones * members;
   const far = { packets: 0, streams: 0 };
@@ -95,21 +95,16 @@ function* measure(
   });
   const { world } = pool;
   const all = [...pool.members()];
-  const doing = (what: string, from: number, to: number) => (part: number) => ({
-    share: done + (from + part * (to - from)) / 2,
-    doing: what,
-  });
   const isSettled = () => all.every(({ levels }) => levels!.overview()?.members === size);
-  yield* advanceUntil(world, isSettled, limitMs, 1000, doing("zones find each other", 0, 0.2));
-  yield* advance(world, 10_000, doing("zones find each other", 0.2, 0.3));
-  const restMs = read.number("restMs");
+  yield* tracker.follow("zones find each other", advanceUntil(world, isSettled, limitMs, 1000), limitMs, 0.2);
+  yield* tracker.follow("zones find each other", advance(world, 10_000), 10_000, 0.1);
+  const { restMs } = settings;
   Object.assign(far, { packets: 0, streams: 0 });
-  yield* advance(world, restMs, doing("at rest", 0.3, 0.6));
+  yield* tracker.follow("at rest", advance(world, restMs), restMs, 0.3);
   const rest = { ...far };
 
   const outcomes: { readonly bytes: number; readonly times: readonly number[] }[] = [];
-  const broadcasts = read.number("broadcasts");
-  const shareAt = (i: number) => 0.6 + (0.4 * i) / broadcasts;
+  const { broadcasts } = settings;
   for (let i = 0; i < broadcasts; i++) {
     const sentAt = world.now;
     const times: number[] = [];
@@ -118,7 +113,7 @@ function* measure(
     };
     far.packets = 0;
     pool.act(all[(i * 7919) % size]!, (levels) => levels.userEvent(`event ${i}`, new Uint8Array(payloadBytes), false));
-    yield* advance(world, broadcastMs, doing("events", shareAt(i), shareAt(i + 1)));
+    yield* tracker.follow("events", advance(world, broadcastMs), broadcastMs, 0.4 / broadcasts);
     if (times.length < size) throw new Error(`event ${i} reached only ${times.length} of ${size} members`);
     // Events travel in packets. The few exchanges by stream in this time would hide them.
     outcomes.push({ bytes: far.packets - (rest.packets / restMs) * broadcastMs, times });

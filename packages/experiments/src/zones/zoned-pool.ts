@@ -1,7 +1,7 @@
 /** A pool in zones with a slow network between them, and the bytes that members of different zones send to each other. */
 import { MessageType, type SwimConfig } from "@hearsay/core";
 import { ExtendedPool } from "@hearsay/sim/pools/extended-pool";
-import type { Progress } from "@hearsay/sim/report/experiment";
+import type { Steps } from "@hearsay/sim/report/experiment";
 import { ObjectPacket } from "@hearsay/sim/world/object-codec";
 
 /** One-way delay within a zone: ms. */
@@ -62,16 +62,16 @@ export class ZonedPool {
   }
 
   /** Starts all members, which know each other. */
-  *start(progress: Progress): Generator<Progress, void, void> {
+  *start(): Steps {
     const { isTagged } = this.#options;
     const options = Array.from({ length: this.size }, (_, i) =>
       isTagged ? { tags: { zone: `zone-${this.zoneOf(i)}` } } : {},
     );
-    for (const _ of this.pool.converge(options)) yield progress;
+    for (const _ of this.pool.converge(options)) yield 0;
   }
 
   /** Bytes between zones while the run goes on. */
-  *bytesIn(run: Generator<Progress, unknown, void>): Generator<Progress, number, void> {
+  *bytesIn(run: Steps<unknown>): Steps<number> {
     const before = this.betweenBytes;
     yield* run;
     return this.betweenBytes - before;

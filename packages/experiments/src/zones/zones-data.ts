@@ -5,9 +5,10 @@ import { Counters } from "@hearsay/features/counters/protocol/extension";
 import { StateExtension } from "@hearsay/features/state/protocol/extension";
 import { AggregatesExtension } from "@hearsay/fleet/aggregates/protocol/extension";
 import { type ExtendedPool, runIn } from "@hearsay/sim/pools/extended-pool";
-import { advance, advanceUntil, type Progress } from "@hearsay/sim/report/experiment";
-import type { Report } from "@hearsay/sim/report/report";
+import { advance, advanceUntil, type Progress, type Steps } from "@hearsay/sim/report/experiment";
+import type { Report, Row } from "@hearsay/sim/report/report";
 import { median, seconds, worst } from "../tools/quantile.ts";
+import type { Tracker } from "../tools/tracker.ts";
 import { ZonedPool, type ZonedPoolOptions } from "./zoned-pool.ts";
 
 const restMs = 60_000;
@@ -72,11 +73,11 @@ const kinds: readonly Kind[] = [
   },
 ];
 
-/** @param from share of the whole run that is over */
+/** Adds a weight of 1 to the progress. */
 export function* measureData(
   report: Report,
   options: (isTagged: boolean) => ZonedPoolOptions,
-  from: number,
+  tracker: Tracker,
 ): Generator<Progress, void, void> {
   const data = report.table(
     "data",
@@ -99,36 +100,35 @@ export function* measureData(
     { key: "countOff", title: "final error of count, %", digits: 5 },
   ]);
   const runs = [false, true].flatMap((isTagged) => [...kinds, undefined].map((kind) => ({ isTagged, kind })));
-  for (const [i, { isTagged, kind }] of runs.entries()) {
+  for (const { isTagged, kind } of runs) {
     const peers = isTagged ? "own zone first" : "all members";
-    const progress = { share: from + ((1 - from) * i) / runs.length, doing: `${kind?.name ?? "aggregate"}, ${peers}` };
+    const doing = `${kind?.name ?? "aggregate"}, ${peers}`;
     const zoned = new ZonedPool({ ...options(isTagged), config: quietDetector });
-    yield* zoned.start(progress);
-    if (kind) data.rows.push({ data: kind.name, peers, ...(yield* changes(zoned, kind, progress)) });
-    else aggregates.rows.push({ peers, ...(yield* epoch(zoned, progress)) });
+    const steps = kind ? changes(zoned, kind) : epoch(zoned);
+    const row = yield* tracker.follow(doing, steps, 4 * restMs, 1 / runs.length);
+    if (kind) data.rows.push({ data: kind.name, peers, ...row });
+    else aggregates.rows.push({ peers, ...row });
   }
 }
 
 const kibPerSecond = (bytes: number, ms: number) => (1000 * bytes) / 1024 / ms;
 
-function* changes(zoned: ZonedPool, kind: Kind, progress: Progress) {
+function* changes(zoned: ZonedPool, kind: Kind): Steps<Row> {
+  yield* zoned.start();
   const { pool, size } = zoned;
   const { world } = pool;
   kind.begin(pool);
-  yield* advance(world, kind.quietMs, () => progress);
-  const rest = yield* zoned.bytesIn(advance(world, restMs, () => progress));
+  yield* advance(world, kind.quietMs);
+  const rest = yield* zoned.bytesIn(advance(world, restMs));
   const times: number[] = [];
-  let bytes = 0;
+  const before = zoned.betweenBytes;
   for (let i = 0; i < repeats; i++) {
-    bytes += yield* zoned.bytesIn(
-      (function* () {
-        const end = world.now + kind.quietMs;
-        const isKnown = kind.change(pool, (i * 7) % size, i);
-        times.push((yield* advanceUntil(world, isKnown, longestMs, 20, () => progress)) ?? Number.POSITIVE_INFINITY);
-        yield* advance(world, end - world.now, () => progress);
-      })(),
-    );
+    const end = world.now + kind.quietMs;
+    const isKnown = kind.change(pool, (i * 7) % size, i);
+    times.push((yield* advanceUntil(world, isKnown, longestMs, 20)) ?? Number.POSITIVE_INFINITY);
+    yield* advance(world, end - world.now);
   }
+  const bytes = zoned.betweenBytes - before;
   return {
     restKib: kibPerSecond(rest, restMs),
     changeKib: (bytes / repeats - (rest * kind.quietMs) / restMs) / 1024,
@@ -141,7 +141,8 @@ function* changes(zoned: ZonedPool, kind: Kind, progress: Progress) {
 const epochMs = 50_000;
 const lateMs = 45_000;
 
-function* epoch(zoned: ZonedPool, progress: Progress) {
+function* epoch(zoned: ZonedPool): Steps<Row> {
+  yield* zoned.start();
   const { pool, size } = zoned;
   const { world, nodes } = pool;
   const loadOf = (index: number) => 100 * (1 + zoned.zoneOf(index)) + (index % 10);
@@ -156,16 +157,16 @@ function* epoch(zoned: ZonedPool, progress: Progress) {
   const off = (key: "mean" | "count", right: number) =>
     100 * Math.max(...estimates().map((estimate) => Math.abs(estimate[key] / right - 1)));
   // Members begin in an epoch that others have begun before.
-  yield* advance(world, 2 * restMs, () => progress);
+  yield* advance(world, 2 * restMs);
   const last = Math.max(...estimates().map((estimate) => estimate.epoch));
   const isNext = () => estimates().every((estimate) => estimate.epoch > last);
-  yield* advanceUntil(world, isNext, longestMs, 100, () => progress);
+  yield* advanceUntil(world, isNext, longestMs, 100);
   const readyMs = Math.max(...estimates().map(({ ageMs }) => ageMs));
   const readyOff = off("mean", truth);
-  yield* advance(world, lateMs - readyMs, () => progress);
+  yield* advance(world, lateMs - readyMs);
   const meanOff = off("mean", truth);
   const countOff = off("count", size);
-  const bytes = yield* zoned.bytesIn(advance(world, epochMs, () => progress));
+  const bytes = yield* zoned.bytesIn(advance(world, epochMs));
   return {
     restKib: kibPerSecond(bytes, epochMs),
     readyS: seconds(readyMs),

@@ -4,54 +4,41 @@
  */
 
 import { pushPullScale } from "@hearsay/core";
-import { advance, advanceUntil, type Experiment, type Progress, type Settings } from "@hearsay/sim/report/experiment";
+import { advance, advanceUntil, type Progress, type Steps } from "@hearsay/sim/report/experiment";
 import type { Report, Row } from "@hearsay/sim/report/report";
 import { duration, figure, shortfall } from "../tools/phrases.ts";
 import { watchPool } from "../tools/pool-watch.ts";
-import { median, seconds, worst } from "../tools/quantile.ts";
-import { runSeed, SettingReader } from "../tools/read-settings.ts";
+import { seconds } from "../tools/quantile.ts";
+import { defineExperiment, runSeed, setting, type ValuesOf } from "../tools/read-settings.ts";
+import { Tracker } from "../tools/tracker.ts";
+import { sendEvents } from "../tools/user-events.ts";
 import { ZonedPool, type ZonedPoolOptions } from "./zoned-pool.ts";
 import { measureData } from "./zones-data.ts";
 
-export const zones: Experiment = {
+const declared = {
+  zones: setting.integer("number of zones", 2, [2, 100]),
+  members: setting.integer("members of each zone", 100, [1, 1000]),
+  latencyMs: setting.duration("one-way delay between zones", 40, [1, 1000]),
+  loss: setting.share("share of all packets that are lost", 0, [0, 0.5]),
+  restMs: setting.duration("measured time without changes", 300_000, [10_000, 3_600_000]),
+  broadcasts: setting.integer("user events, one after another", 20, [1, 1000]),
+};
+
+type Values = ValuesOf<typeof declared>;
+
+export const zones = defineExperiment({
   name: "zones",
   summary: "traffic between zones, and the times of broadcasts and failures, with and without the tag zone",
-  settings: [
-    { name: "zones", help: "number of zones", kind: "integer", default: 2, min: 2, max: 100 },
-    { name: "members", help: "members of each zone", kind: "integer", default: 100, min: 1, max: 1000 },
-    { name: "latencyMs", help: "one-way delay between zones", kind: "duration", default: 40, min: 1, max: 1000 },
-    { name: "loss", help: "share of all packets that are lost", kind: "share", default: 0, min: 0, max: 0.5 },
-    {
-      name: "restMs",
-      help: "measured time without changes",
-      kind: "duration",
-      default: 300_000,
-      min: 10_000,
-      max: 3_600_000,
-    },
-    { name: "broadcasts", help: "user events, one after another", kind: "integer", default: 20, min: 1, max: 1000 },
-  ],
+  settings: declared,
   run,
-};
+});
 
 /** Time for a broadcast: ms. */
 const broadcastMs = 5000;
 const payloadBytes = 100;
 const longestFailureMs = 120_000;
 
-interface Outcome {
-  readonly restBytesPerS: number;
-  /** Bytes between zones for each broadcast. */
-  readonly broadcastBytes: number;
-  readonly halfMs: readonly number[];
-  readonly allMs: readonly number[];
-  readonly missing: number;
-  readonly hostMs: number | undefined;
-  readonly zoneMs: number | undefined;
-}
-
-function* run(report: Report, settings: Settings): Generator<Progress, void, void> {
-  const read = new SettingReader(zones, settings);
+function* run(report: Report, settings: Values): Generator<Progress, void, void> {
   const table = report.table("zones", `Traffic between zones, and times until all members know`, [
     { key: "peers", title: "peers" },
     { key: "restKib", title: "at rest, KiB/s", digits: 2 },
@@ -65,25 +52,17 @@ function* run(report: Report, settings: Settings): Generator<Progress, void, voi
   ]);
   report.notes.push(
     "At rest: the measured time is rounded up to whole push/pull intervals.",
-    `Broadcasts: ${read.number("broadcasts")} user events of ${payloadBytes} bytes; median times. The traffic consists of their copies and announcements, without packet headers.`,
+    `Broadcasts: ${settings.broadcasts} user events of ${payloadBytes} bytes; median times. The traffic consists of their copies and announcements, without packet headers.`,
     "Failed zone: all hosts of one zone fail at the same time; until no other member lists any of them as alive.",
   );
-  for (const [i, isTagged] of [false, true].entries()) {
+  const tracker = new Tracker(2);
+  const lengthMs = settings.restMs + settings.broadcasts * broadcastMs + longestFailureMs;
+  for (const isTagged of [false, true]) {
     const peers = isTagged ? "own zone first" : "all members";
-    const outcome = yield* measure(read, report.seed, isTagged, (share) => ({ share: (i + share) / 4, doing: peers }));
-    table.rows.push({
-      peers,
-      restKib: outcome.restBytesPerS / 1024,
-      broadcastKib: outcome.broadcastBytes / 1024,
-      halfMs: median(outcome.halfMs),
-      allMs: median(outcome.allMs),
-      worstMs: worst(outcome.allMs),
-      missing: outcome.missing,
-      hostS: seconds(outcome.hostMs ?? null),
-      zoneS: seconds(outcome.zoneMs ?? null),
-    });
+    const row = yield* tracker.follow(peers, measure(settings, report.seed, isTagged), lengthMs, 0.5);
+    table.rows.push({ peers, ...row });
   }
-  yield* measureData(report, (isTagged) => poolOptions(read, report.seed, isTagged), 0.5);
+  yield* measureData(report, (isTagged) => poolOptions(settings, report.seed, isTagged), tracker);
   report.conclusions.push(...conclusions(table.rows));
 }
 
@@ -97,70 +76,47 @@ function conclusions(rows: readonly Row[]): string[] {
   ];
 }
 
-function* measure(
-  read: SettingReader,
-  seed: number,
-  isTagged: boolean,
-  progress: (share: number) => Progress,
-): Generator<Progress, Outcome, void> {
-  const zoned = new ZonedPool(poolOptions(read, seed, isTagged));
-  yield* zoned.start(progress(0));
+function* measure(settings: Values, seed: number, isTagged: boolean): Steps<Row> {
+  const zoned = new ZonedPool(poolOptions(settings, seed, isTagged));
+  yield* zoned.start();
   const { pool, size } = zoned;
   const { world } = pool;
 
   // Members that have started together do their push/pulls in waves, so the mean needs whole intervals.
   const intervalMs = pool.config.pushPullIntervalMs * pushPullScale(size);
-  const restMs = Math.ceil(read.number("restMs") / intervalMs) * intervalMs;
+  const restMs = Math.ceil(settings.restMs / intervalMs) * intervalMs;
   // The traffic of the start is not measured.
-  yield* advance(world, pool.config.pushPullIntervalMs, (share) => progress(0.1 * share));
-  const restBytes = yield* zoned.bytesIn(advance(world, restMs, (share) => progress(0.1 + 0.4 * share)));
+  yield* advance(world, pool.config.pushPullIntervalMs);
+  const restBytes = yield* zoned.bytesIn(advance(world, restMs));
 
-  const halfMs: number[] = [];
-  const allMs: number[] = [];
-  let missing = 0;
-  const broadcasts = read.number("broadcasts");
+  const { broadcasts } = settings;
   // Subtracting the traffic at rest would not work: a wave of push/pulls outweighs all broadcasts.
   const userBytesBefore = zoned.userBytes;
-  for (let i = 0; i < broadcasts; i++) {
-    const startedAt = world.now;
-    const times: number[] = [];
-    world.onEvent = (_node, event, now) => {
-      if (event.type === "user-event" && event.name === `${i}`) times.push(now - startedAt);
-    };
-    world.act(pool.nodes[(i * 7) % size]!, (machine, now) =>
-      machine.userEvent(`${i}`, new Uint8Array(payloadBytes), false, now),
-    );
-    const part = () => progress(0.5 + (0.2 * i) / broadcasts);
-    yield* advance(world, broadcastMs, part);
-    missing += size - times.length;
-    halfMs.push(times[(size >> 1) - 1] ?? Number.NaN);
-    if (times.length === size) allMs.push(times.at(-1)!);
-  }
+  const times = yield* sendEvents(pool, broadcasts, new Uint8Array(payloadBytes), broadcastMs);
   const broadcastBytes = (zoned.userBytes - userBytesBefore) / broadcasts;
 
   // Members that list a failed one as alive, by the number of the latter.
   const listing = new Map<number, Set<number>>();
   watchPool(pool, { dead: (observer, subject) => listing.get(subject)?.delete(observer.index) });
-  const fail = function* (failed: readonly number[], from: number) {
+  const fail = function* (failed: readonly number[]) {
     for (const index of failed) world.crash(pool.nodes[index]!, { host: true });
     const living = pool.living().map(({ index }) => index);
     for (const index of failed) listing.set(index, new Set(living));
     const isKnown = () => failed.every((index) => listing.get(index)!.size === 0);
-    return yield* advanceUntil(world, isKnown, longestFailureMs, 100, (share) => progress(from + 0.15 * share));
+    return yield* advanceUntil(world, isKnown, longestFailureMs, 100);
   };
-  const hostMs = yield* fail([size - 1], 0.7);
+  const hostMs = yield* fail([size - 1]);
   const lost = pool.living().flatMap(({ index }) => (zoned.zoneOf(index) === 0 ? [index] : []));
-  const zoneMs = yield* fail(lost, 0.85);
-  return { restBytesPerS: restBytes / (restMs / 1000), broadcastBytes, halfMs, allMs, missing, hostMs, zoneMs };
+  const zoneMs = yield* fail(lost);
+  return {
+    restKib: restBytes / (restMs / 1000) / 1024,
+    broadcastKib: broadcastBytes / 1024,
+    ...times,
+    hostS: seconds(hostMs ?? null),
+    zoneS: seconds(zoneMs ?? null),
+  };
 }
 
-function poolOptions(read: SettingReader, seed: number, isTagged: boolean): ZonedPoolOptions {
-  return {
-    seed: runSeed(seed, "zones"),
-    zones: read.number("zones"),
-    members: read.number("members"),
-    latencyMs: read.number("latencyMs"),
-    loss: read.number("loss"),
-    isTagged,
-  };
+function poolOptions({ zones, members, latencyMs, loss }: Values, seed: number, isTagged: boolean): ZonedPoolOptions {
+  return { seed: runSeed(seed, "zones"), zones, members, latencyMs, loss, isTagged };
 }

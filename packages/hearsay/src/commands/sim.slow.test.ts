@@ -49,10 +49,7 @@ const crash: Experiment = {
     pool.world.crash(pool.nodes[1]!);
     const runMs = Number(settings.runMs);
     for (let second = 0; second * 1000 < runMs; second++) {
-      yield* advance(pool.world, 1000, (share) => ({
-        share: ((second + share) * 1000) / runMs,
-        doing: `second ${second}`,
-      }));
+      for (const _ of advance(pool.world, 1000)) yield { share: pool.world.now / runMs, doing: `second ${second}` };
       const dead = pool.living().filter((node) => pool.view(node, 1)?.state === "dead").length;
       table.rows.push({ atMs: pool.world.now, dead });
       report.series(plot, "measured").points.push([pool.world.now / 1000, dead]);

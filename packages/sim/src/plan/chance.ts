@@ -4,8 +4,8 @@
  * Real losses come in bursts, so these are the best case for a given loss rate.
  */
 import { streamDelayMs } from "@hearsay/core";
-import { normalQuantile } from "../world/latency.ts";
-import { latencySigma, type PlanInputs } from "./inputs.ts";
+import { latencySigma, normalQuantile } from "../world/latency.ts";
+import type { PlanInputs } from "./inputs.ts";
 
 export interface ProbeChances {
   /** Ping and ack arrive before the probe timeout. */

@@ -37,9 +37,6 @@ export interface PlanInputs {
   readonly hostGraceMs?: number;
 }
 
-/** Deviation of the logarithm of a delay, as in the simulator's LAN (`latency.ts`). */
-export const latencySigma = 0.4;
-
 /** Typical one-way delay for each profile: ms. */
 const profileLatencyMs: Readonly<Record<ProfileName, number>> = { lan: 0.5, wan: 40, local: 0.1 };
 

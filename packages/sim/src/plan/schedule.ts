@@ -6,8 +6,7 @@
  * A member may have hundreds of transmissions, but all members have the update after a few rounds. A round is therefore
  * computed only when a requested age reaches it, and covers only the time in which its packets arrive.
  */
-import { normalQuantile } from "../world/latency.ts";
-import { latencySigma } from "./inputs.ts";
+import { latencySigma, normalQuantile } from "../world/latency.ts";
 
 /**
  * As shares of the gossip interval: the time within which the first packets are sent, and the jitter in both directions.

@@ -11,14 +11,23 @@
  * shorter interval, the others only answer, and the result is scaled to the plan's interval. A note in the report says
  * so.
  */
+
 import { pushPullScale, Rng, type SwimConfig } from "@hearsay/core";
 import { SwimPool } from "../pools/swim-pool.ts";
-import { advance, advanceUntil, type Experiment, type Progress, type Settings } from "../report/experiment.ts";
+import {
+  advance,
+  advanceUntil,
+  type Experiment,
+  type Progress,
+  type Settings,
+  type Steps,
+} from "../report/experiment.ts";
 import type { Report, Table } from "../report/report.ts";
+import { logNormal } from "../world/latency.ts";
 import { type Bandwidth, bandwidth } from "./bandwidth.ts";
 import { type Convergence, convergence } from "./convergence.ts";
 import { detection } from "./detection.ts";
-import { latencySigma, type PlanInputs } from "./inputs.ts";
+import type { PlanInputs } from "./inputs.ts";
 import { mistakes } from "./mistakes.ts";
 import { payloadsOf } from "./payloads.ts";
 import { BroadcastTrial, CrashTrial } from "./trials.ts";
@@ -129,7 +138,7 @@ class Verification {
       config,
       metaBytes: meta.length,
       nameOf: (index) => String(index).padStart(nameBytes, "n"),
-      network: { loss, latency: { kind: "lognormal", medianMs: latencyMs, sigma: latencySigma } },
+      network: { loss, latency: logNormal(latencyMs) },
       machine: (options, index) => ({
         ...options,
         processId: index,
@@ -155,10 +164,10 @@ class Verification {
     const { nodes, loss } = this.#inputs;
     const { world } = this.#pool;
     const sample = this.#sampleMs !== undefined;
-    yield* advance(world, warmMs, () => this.#progress("waiting for an even load"));
+    yield* this.#during("waiting for an even load", advance(world, warmMs));
     // Push/pulls of sampled members count from the start of the world: one for each of these members.
     const start = { ...this.#sums(), ...(sample ? { streamBytes: 0, pushPulls: 0 } : {}) };
-    yield* advance(world, windowMs, () => this.#progress("watching the pool at rest"));
+    yield* this.#during("watching the pool at rest", advance(world, windowMs));
     const end = this.#sums();
     const perSecond = (sum: number): number => (sum * 1000) / (nodes * windowMs);
     const packetBytes = perSecond(end.bytes - start.bytes);
@@ -201,15 +210,12 @@ class Verification {
         // rounds.
         const { lifeMs, everyoneBadMs, spread } = this.#news;
         const limitMs = 3 * lifeMs + (everyoneBadMs ?? spread.endMs);
-        yield* advanceUntil(
-          world,
-          () => trial.done,
-          limitMs,
-          5,
-          () => this.#progress(doing),
+        yield* this.#during(
+          doing,
+          advanceUntil(world, () => trial.done, limitMs, 5),
         );
         // Wait until all queues are empty, so that a first packet may again be sent at once.
-        yield* advance(world, this.#quietMs(), () => this.#progress(doing));
+        yield* this.#during(doing, advance(world, this.#quietMs()));
         trial.end();
         const after = this.#sums();
         const restMembersMs = nodes * (world.now - start);
@@ -269,12 +275,9 @@ class Verification {
     const trial = new CrashTrial(this.#pool, this.#chosen(count));
     const limitMs = expected.suspicionMaxMs + 30 * this.#inputs.config.probeIntervalMs;
     try {
-      yield* advanceUntil(
-        world,
-        () => trial.done,
-        limitMs,
-        10,
-        () => this.#progress("waiting for every death to be known"),
+      yield* this.#during(
+        "waiting for every death to be known",
+        advanceUntil(world, () => trial.done, limitMs, 10),
       );
     } finally {
       trial.end();
@@ -302,8 +305,8 @@ class Verification {
     return [...chosen];
   }
 
-  #progress(doing: string): Progress {
-    return { share: Math.min(0.99, this.#pool.world.now / this.#totalMs), doing };
+  *#during(doing: string, steps: Steps<unknown>): Generator<Progress, void, void> {
+    for (const _ of steps) yield { share: Math.min(0.99, this.#pool.world.now / this.#totalMs), doing };
   }
 
   #sums() {

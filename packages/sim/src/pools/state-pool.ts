@@ -31,9 +31,10 @@ export class StatePool {
   readonly world: World<StateMachine, StateEvent>;
   readonly config: StateConfig;
   readonly #pool: Pool<StateMachine, StateEvent, SwimOptions>;
-  readonly #fullStateBytes: number;
+  /** Size of one message with the complete state at the start of the pool: bytes. */
+  readonly fullStateBytes: number;
 
-  /** Yields the progress: 0 … 1. */
+  /** Yields 1 for each node. */
   static *create(options: StatePoolOptions): Generator<number, StatePool, void> {
     const { nodes, contents, swim } = options;
     const config = { ...stateDefaults, ...inheritedGossip(options.swim), ...options.config };
@@ -66,12 +67,7 @@ export class StatePool {
     this.world = pool.world;
     this.config = config;
     this.#pool = pool;
-    this.#fullStateBytes = fullStateBytes;
-  }
-
-  /** Size of one message with the complete state at the start of the pool: bytes. */
-  get fullStateBytes(): number {
-    return this.#fullStateBytes;
+    this.fullStateBytes = fullStateBytes;
   }
 
   get nodes(): readonly StateNode[] {

@@ -76,7 +76,7 @@ export function valueFor(text: string, bytes: number): Uint8Array {
   return value;
 }
 
-/** Yields the progress, 0 … 1: a thousand nodes take a while. */
+/** Yields 1 for each node: a thousand nodes take a while. */
 export function warmStart(options: WarmOptions): Generator<number, Warm, void> {
   return new WarmStart(options).run();
 }
@@ -97,9 +97,9 @@ class WarmStart {
     const everything = this.#collect(states);
     this.#answer = everything;
     this.#reading = decodeStateMessage(everything, config.maxValueBytes, Number.POSITIVE_INFINITY);
-    for (const [i, state] of states.entries()) {
+    for (const state of states) {
       this.#notify(state, everything);
-      yield (i + 1) / states.length;
+      yield 1;
     }
     this.#answer = undefined;
     return { states, fullStateBytes: everything.length };

@@ -73,17 +73,16 @@ export function stepMs(n: number): number {
  */
 const nothingMs = 1e-6;
 
-/** Runs a world for `ms`, in steps. `progress` returns the value to yield after each step, given the share done. */
-export function* advance(
-  world: Steppable,
-  ms: number,
-  progress: (share: number) => Progress,
-): Generator<Progress, void, void> {
+/** A part of a run, which can be stopped after each step. It yields the size of the step, usually in virtual ms. */
+export type Steps<T = void> = Generator<number, T, void>;
+
+/** Runs a world for `ms`, in steps. */
+export function* advance(world: Steppable, ms: number): Steps {
   const start = world.now;
   const step = stepMs(world.nodes.length);
   for (let left = ms; left > nothingMs; left = start + ms - world.now) {
     world.run(Math.min(step, left));
-    yield progress((world.now - start) / ms);
+    yield Math.min(step, left);
   }
 }
 
@@ -93,13 +92,12 @@ export function* advanceUntil(
   done: () => boolean,
   limitMs: number,
   everyMs: number,
-  progress: (share: number) => Progress,
-): Generator<Progress, number | undefined, void> {
+): Steps<number | undefined> {
   const start = world.now;
   while (!done()) {
     if (world.now - start >= limitMs - nothingMs) return undefined;
     world.run(Math.min(everyMs, start + limitMs - world.now));
-    yield progress((world.now - start) / limitMs);
+    yield everyMs;
   }
   return world.now - start;
 }

@@ -13,8 +13,15 @@ export type Latency =
   /** `medianMs[from][to]`: medians between zones, by zone number; `sigma` applies to all of them. */
   | { readonly kind: "zones"; readonly medianMs: readonly (readonly number[])[]; readonly sigma: number };
 
+/** Standard deviation of the logarithm of typical delays. */
+export const latencySigma = 0.4;
+
+export function logNormal(medianMs: number): Latency {
+  return { kind: "lognormal", medianMs, sigma: latencySigma };
+}
+
 /** A data centre: half of the packets take less than 0.5 ms, and none more than 2 ms. */
-export const lanLatency: Latency = { kind: "lognormal", medianMs: 0.5, sigma: 0.4 };
+export const lanLatency = logNormal(0.5);
 
 const quantiles = 1024;
 
