@@ -1,6 +1,7 @@
 /** Records the events of simulated nodes, for tests. */
 import type { Machine } from "@hearsay/core";
-import type { SimNode, World } from "@hearsay/sim";
+import type { SimNode } from "@hearsay/sim/world/sim-node";
+import type { World } from "@hearsay/sim/world/world";
 
 export type Recorded<M extends Machine<E>, E> = SimNode<M, E> & {
   /** Events of the machine, with their time. Tests may clear it. */

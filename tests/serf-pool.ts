@@ -1,8 +1,9 @@
 /** Simulated pools of Serf nodes with the real codec, and helpers for tests. */
 import type { Endpoint, SwimConfig } from "@hearsay/core";
 import type { Serf, SerfConfig, SerfEvent, SerfOptions, Tags } from "@hearsay/serf";
-import type { SimNode, World } from "@hearsay/sim";
 import { SerfPool as Pool } from "@hearsay/sim/testing/serf-pool";
+import type { SimNode } from "@hearsay/sim/world/sim-node";
+import type { World } from "@hearsay/sim/world/world";
 import { type Recorded, record, recorded } from "./recorded.ts";
 
 export type SerfNode = Recorded<Serf, SerfEvent>;

@@ -1,6 +1,6 @@
 /** Raw memberlist pools of `Swim` machines in a simulated world, for scenario tests. */
 import { lanConfig, Rng, Swim, type SwimConfig, type SwimEvent } from "@hearsay/core";
-import { World } from "@hearsay/sim";
+import { World } from "@hearsay/sim/world/world";
 import { type Recorded, record, recorded } from "./recorded.ts";
 
 export type SwimNode = Recorded<Swim, SwimEvent>;

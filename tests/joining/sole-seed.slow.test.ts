@@ -1,7 +1,7 @@
 /** A pool's only seed restarts, and knows no other member. It waits for its pool, which looks for it. Time is virtual. */
 
 import { LocalPort } from "@hearsay/node/port/local-port";
-import { endpointOf } from "@hearsay/sim";
+import { endpointOf } from "@hearsay/sim/pools/pool";
 import type { HearsayNode } from "hearsay";
 import { createTestPool, type TestPool } from "hearsay/testing";
 import { expect, onTestFinished, test, vi } from "vitest";

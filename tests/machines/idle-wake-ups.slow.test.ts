@@ -6,9 +6,9 @@
 
 import type { Endpoint } from "@hearsay/core";
 import type { SerfOptions, Tags } from "@hearsay/serf";
-import { PoolOfSerfs } from "@hearsay/sim";
 import type { ExtendedEvent } from "@hearsay/sim/pools/hearsay-machine";
 import { announcedTags } from "@hearsay/sim/pools/hearsay-machine";
+import { PoolOfSerfs } from "@hearsay/sim/pools/serf-pool";
 import { expect, test } from "vitest";
 import { Facade } from "../facade.ts";
 

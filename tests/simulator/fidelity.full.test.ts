@@ -4,7 +4,8 @@
  * of faults.
  */
 import { Rng, type SwimEvent } from "@hearsay/core";
-import { type FidelityName, type SwimNode, SwimPool } from "@hearsay/sim";
+import { type SwimNode, SwimPool } from "@hearsay/sim/pools/swim-pool";
+import type { FidelityName } from "@hearsay/sim/world/fidelity";
 import { expect, it } from "vitest";
 
 interface History {

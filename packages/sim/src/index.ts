@@ -1,3 +1,5 @@
+/** The public names of the simulator. `hearsay/sim` exports all of them. */
+
 export type { Bandwidth } from "./plan/bandwidth.ts";
 export type { Churn } from "./plan/churn.ts";
 export type { Convergence } from "./plan/convergence.ts";
@@ -11,11 +13,7 @@ export { type Plan, plan } from "./plan/plan.ts";
 export type { Spread } from "./plan/spread.ts";
 export { mostVerified, verification } from "./plan/verify.ts";
 export type { RegionsPlan, ZonesPlan } from "./plan/zones.ts";
-export { addressOf, endpointOf, memberPort } from "./pools/pool.ts";
-export { PoolOfSerfs } from "./pools/serf-pool.ts";
-export { type SwimNode, SwimPool } from "./pools/swim-pool.ts";
 export {
-  advance,
   type Experiment,
   type Progress,
   runWhole,
@@ -41,7 +39,4 @@ export { type Failure, ScenarioResult } from "./scenario/result.ts";
 export { runScenario } from "./scenario/run.ts";
 export type { Command, Link, PoolSettings, Repeat, Scenario } from "./scenario/scenario.ts";
 export { ScenarioError } from "./scenario/syntax.ts";
-export type { FidelityName } from "./world/fidelity.ts";
 export type { NetworkConditions } from "./world/network.ts";
-export { SimNode } from "./world/sim-node.ts";
-export { World } from "./world/world.ts";

@@ -1,6 +1,7 @@
 /** TCP server for Serf's RPC: accepts clients, creates a Session for each, and sends events to all of them. */
 
-import { createServer, type Server, type Socket } from "node:net";
+import { once } from "node:events";
+import { type AddressInfo, createServer, type Server, type Socket } from "node:net";
 import { ConditionLog } from "@hearsay/node/log/condition-log";
 import type { AgentEvent } from "../agent-event.ts";
 import type { RpcHost } from "../operations/host.ts";
@@ -43,9 +44,7 @@ export class RpcServer implements AsyncDisposable {
     this.#server = server;
     this.#operations = operationCommands(host.operations);
     this.#conditions = new ConditionLog(host.log);
-    const bound = server.address();
-    if (bound === null || typeof bound === "string")
-      throw new TypeError("the RPC server is not listening on a TCP port");
+    const bound = server.address() as AddressInfo;
     this.address = bound.address;
     this.port = bound.port;
     this.#unfollow = host.follow((event) => this.#notify(event));
@@ -60,13 +59,7 @@ export class RpcServer implements AsyncDisposable {
       keepAliveInitialDelay: PROBE_MS,
     });
     server.maxConnections = options.maxConnections ?? 256;
-    await new Promise<void>((resolve, reject) => {
-      server.once("error", reject);
-      server.listen({ host: options.host, port: options.port, exclusive: true }, () => {
-        server.off("error", reject);
-        resolve();
-      });
-    });
+    await once(server.listen({ host: options.host, port: options.port, exclusive: true }), "listening");
     const rpc = new RpcServer(server, host);
     server.on("connection", (socket) => rpc.#accept(socket, host, options.token ?? ""));
     const fields = { component: "agent.ipc" };

@@ -3,7 +3,7 @@
 import type { Rng } from "@hearsay/core";
 import type { Column, Plot, Report, Table } from "@hearsay/sim/report/report";
 import { type Epidemic, roundsToShare, runEpidemic, theoryRounds, uninformedCurve } from "../spread/epidemic.ts";
-import { shareMs } from "../spread/spread-pool.ts";
+import { shareMs, uninformedAt } from "../spread/spread-pool.ts";
 import { duration, figure, range, shortfall, withLargest } from "../tools/phrases.ts";
 import { mean, median, worst } from "../tools/quantile.ts";
 import { type FullState, fullState, memberlistIntervalMs } from "./full-state.ts";
@@ -195,7 +195,7 @@ export class StateOutput {
     const { points } = this.#report.series(plot, mode);
     for (let i = 0; i <= mostRounds * pointsInRound; i++) {
       const ms = (i * syncIntervalMs) / pointsInRound;
-      const share = mean(changes.map((change) => 1 - change.timesMs.filter((time) => time <= ms).length / nodes))!;
+      const share = mean(changes.map((change) => uninformedAt(change, nodes, ms)))!;
       if (share <= 0) break;
       points.push([i / pointsInRound, share]);
     }

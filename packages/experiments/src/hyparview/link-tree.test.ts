@@ -1,7 +1,6 @@
 /** The rules of the broadcasts over partial views, message by message. Whole pools are in `partial-views.test.ts`. */
 import { Rng } from "@hearsay/core";
 import { expect, test } from "vitest";
-import { Flood } from "./flood.ts";
 import { LinkTree } from "./link-tree.ts";
 import type { TreeMessage, ViewMessage } from "./messages.ts";
 import { PartialViews, viewDefaults } from "./partial-views.ts";
@@ -24,7 +23,12 @@ function member(active = ["a", "b", "c"]) {
     sent = [];
     return all;
   };
-  return { active, tree: new LinkTree<string>(links, 3, send), flood: new Flood<string>(links, 3, send), take };
+  return {
+    active,
+    tree: new LinkTree<string>(links, 3, send),
+    flood: new LinkTree<string>(links, 3, send, false),
+    take,
+  };
 }
 
 test("a second copy makes its link lazy, a request makes it eager again", () => {

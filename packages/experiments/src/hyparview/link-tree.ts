@@ -8,8 +8,13 @@
  * broken links, so that nothing is repeated.
  */
 import { evictOldest } from "@hearsay/core";
-import type { Links } from "./flood.ts";
 import type { FloodMessage, TreeMessage } from "./messages.ts";
+
+/** The links, as `PartialViews` holds them. */
+interface Links<Peer> {
+  readonly active: readonly Peer[];
+  confirmLink(from: Peer): void;
+}
 
 type Id = FloodMessage["id"];
 
@@ -17,6 +22,7 @@ export class LinkTree<Peer> {
   readonly #links: Links<Peer>;
   readonly #send: (to: Peer, message: TreeMessage) => void;
   readonly #remembered: number;
+  readonly #prunes: boolean;
   /** Neighbours that get only announcements. */
   readonly #lazy = new Set<Peer>();
   /** Broadcasts as this member forwards them, the oldest first. */
@@ -24,8 +30,12 @@ export class LinkTree<Peer> {
   /** The neighbours that have announced a missing broadcast. */
   readonly #missing = new Map<Id, Peer[]>();
 
-  /** @param remembered most broadcasts to keep. One that arrives after it was evicted is delivered again */
-  constructor(links: Links<Peer>, remembered: number, send: (to: Peer, message: TreeMessage) => void) {
+  /**
+   * @param remembered most broadcasts to keep. One that arrives after it was evicted is delivered again
+   * @param prunes false: all links stay eager, so that each broadcast floods the pool and tests every link
+   */
+  constructor(links: Links<Peer>, remembered: number, send: (to: Peer, message: TreeMessage) => void, prunes = true) {
+    this.#prunes = prunes;
     this.#links = links;
     this.#remembered = remembered;
     this.#send = send;
@@ -41,6 +51,7 @@ export class LinkTree<Peer> {
       case "broadcast":
         this.#links.confirmLink(from);
         if (this.#kept.has(message.id)) {
+          if (!this.#prunes) return false;
           this.#lazy.add(from);
           this.#send(from, { type: "prune" });
           return false;

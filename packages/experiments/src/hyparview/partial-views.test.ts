@@ -1,6 +1,5 @@
 import { Rng } from "@hearsay/core";
 import { describe, expect, it } from "vitest";
-import { Flood } from "./flood.ts";
 import { LinkTree } from "./link-tree.ts";
 import type { TreeMessage, ViewMessage } from "./messages.ts";
 import { PartialViews, viewDefaults } from "./partial-views.ts";
@@ -10,7 +9,7 @@ type Message = ViewMessage<number> | TreeMessage;
 /** Members whose messages arrive in random order, but in the order of sending between two of them. */
 class Net {
   readonly views = new Map<number, PartialViews<number>>();
-  readonly #carriers = new Map<number, Flood<number> | LinkTree<number>>();
+  readonly #carriers = new Map<number, LinkTree<number>>();
   readonly #links = new Map<string, { from: number; to: number; messages: Message[] }>();
   readonly #rng: Rng;
   readonly #isTree: boolean;
@@ -32,7 +31,7 @@ class Net {
     };
     const views = new PartialViews<number>(index, viewDefaults, this.#rng, send);
     this.views.set(index, views);
-    this.#carriers.set(index, this.#isTree ? new LinkTree(views, 16, send) : new Flood(views, 16, send));
+    this.#carriers.set(index, new LinkTree(views, 16, send, this.#isTree));
     return views;
   }
 
@@ -55,7 +54,7 @@ class Net {
       this.deliver();
       for (const index of this.views.keys()) {
         const carrier = this.#carriers.get(index)!;
-        if (carrier instanceof LinkTree) carrier.requestMissing();
+        carrier.requestMissing();
       }
     } while (this.#links.size > 0);
   }

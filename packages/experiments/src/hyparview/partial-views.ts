@@ -148,8 +148,8 @@ export class PartialViews<Peer extends number | string> {
     const to = this.#neighbourBut(this.#self, this.#self);
     if (to === undefined) return;
     const { shuffleActive, shufflePassive, activeWalk } = this.#settings;
-    this.#offered = this.#sample(this.#passive, shufflePassive);
-    const peers = [this.#self, ...this.#sample(this.#active, shuffleActive), ...this.#offered];
+    this.#offered = sample(this.#passive, shufflePassive, this.#rng);
+    const peers = [this.#self, ...sample(this.#active, shuffleActive, this.#rng), ...this.#offered];
     this.#send(to, { type: "shuffle", origin: this.#self, peers, ttl: activeWalk });
   }
 
@@ -170,7 +170,7 @@ export class PartialViews<Peer extends number | string> {
       return;
     }
     if (origin === this.#self) return;
-    const reply = this.#sample(this.#passive, peers.length);
+    const reply = sample(this.#passive, peers.length, this.#rng);
     this.#send(origin, { type: "shuffle-reply", peers: reply });
     this.#merge(peers, reply);
   }
@@ -267,17 +267,17 @@ export class PartialViews<Peer extends number | string> {
     }
     return undefined;
   }
+}
 
-  /** Up to `count` different members of a view. */
-  #sample(view: readonly Peer[], count: number): Peer[] {
-    const rest = [...view];
-    for (let i = 0; i < count && i < rest.length; i++) {
-      const other = i + this.#rng.below(rest.length - i);
-      [rest[i], rest[other]] = [rest[other]!, rest[i]!];
-    }
-    rest.length = Math.min(count, rest.length);
-    return rest;
+/** Up to `count` different items, in random order. */
+export function sample<T>(items: readonly T[], count: number, rng: Rng): T[] {
+  const rest = [...items];
+  for (let i = 0; i < count && i < rest.length; i++) {
+    const other = i + rng.below(rest.length - i);
+    [rest[i], rest[other]] = [rest[other]!, rest[i]!];
   }
+  rest.length = Math.min(count, rest.length);
+  return rest;
 }
 
 /** Removes an item; the order of the others may change. */

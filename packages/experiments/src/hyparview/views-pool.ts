@@ -3,7 +3,6 @@
  * sent. A message to a failed member is reported to its sender, as an ended TCP connection is.
  */
 import type { Rng } from "@hearsay/core";
-import { Flood } from "./flood.ts";
 import { LinkTree } from "./link-tree.ts";
 import type { TreeMessage, ViewMessage } from "./messages.ts";
 import { PartialViews, type ViewSettings } from "./partial-views.ts";
@@ -13,7 +12,7 @@ type Known = Pick<PartialViews<number>, "active" | "passive">;
 
 interface Member {
   readonly views: PartialViews<number>;
-  readonly carrier: Flood<number> | LinkTree<number>;
+  readonly carrier: LinkTree<number>;
 }
 
 /** Broadcasts follow each other, so that a copy of an earlier one never arrives. */
@@ -89,17 +88,14 @@ export class ViewsPool {
     const index = this.#members.length;
     const send = (to: number, message: Message) => this.#put(index, to, message);
     const views = new PartialViews(index, this.#settings, this.#rng, send, known);
-    const carrier = this.#isTree
-      ? new LinkTree(views, rememberedBroadcasts, send)
-      : new Flood(views, rememberedBroadcasts, send);
-    const member = { views, carrier };
+    const member = { views, carrier: new LinkTree(views, rememberedBroadcasts, send, this.#isTree) };
     this.#members.push(member);
     return member;
   }
 
   /** The eager links of a tree have delivered all they can. Returns whether messages are on their way. */
   #requestMissing(): boolean {
-    for (const member of this.#members) if (member?.carrier instanceof LinkTree) member.carrier.requestMissing();
+    for (const member of this.#members) member?.carrier.requestMissing();
     return this.#messages.length > 0;
   }
 
@@ -120,7 +116,7 @@ export class ViewsPool {
       case "prune":
       case "announce":
       case "graft":
-        if (carrier instanceof LinkTree) carrier.handle(from, message);
+        carrier.handle(from, message);
         return;
       default:
         views.handle(from, message);

@@ -10,7 +10,7 @@ import type { Report, Row } from "@hearsay/sim/report/report";
 import { range, withLargest } from "../tools/phrases.ts";
 import { mean, worst } from "../tools/quantile.ts";
 import { defineExperiment, runSeed, setting, type ValuesOf } from "../tools/read-settings.ts";
-import { viewDefaults } from "./partial-views.ts";
+import { sample, viewDefaults } from "./partial-views.ts";
 import { type Overlay, overlayOf, ViewsPool } from "./views-pool.ts";
 
 const declared = {
@@ -74,13 +74,10 @@ function* run(report: Report, settings: Values): Generator<Progress, void, void>
     { title: "broadcast" },
     { title: "reached, %" },
   );
-  const known = pool.members.map((member) => {
-    const { active, passive } = member!.views;
-    return { active, passive };
-  });
+  const known = pool.members.map((member) => member!.views);
   for (const [i, share] of shares.entries()) {
     const rest = new ViewsPool(sizes, settings.tree, rng, known);
-    const order = shuffled(nodes, rng);
+    const order = sample([...known.keys()], nodes, rng);
     const failed = Math.min(nodes - 1, Math.round(share * nodes));
     rest.fail(order.slice(0, failed));
     const living = order.slice(failed);
@@ -136,14 +133,4 @@ function addOverlay(report: Report, overlay: Overlay): void {
   report.notes.push(
     "Reached: share of the running members that receive a broadcast. Neighbours of a failed member notice the end of its connection while the first broadcast is on its way.",
   );
-}
-
-/** The numbers below `count` in random order. */
-function shuffled(count: number, rng: Rng): number[] {
-  const order = Array.from({ length: count }, (_, i) => i);
-  for (let i = 0; i < count; i++) {
-    const other = i + rng.below(count - i);
-    [order[i], order[other]] = [order[other]!, order[i]!];
-  }
-  return order;
 }

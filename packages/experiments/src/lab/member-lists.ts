@@ -1,5 +1,5 @@
 /** The member list of each simulated member, read from its machine, with the latest change of each row. */
-import type { Pool } from "@hearsay/sim/scenario/pool";
+import type { Pool } from "@hearsay/sim/scenario/layers";
 import type { SeenState } from "@hearsay/sim/scenario/scenario";
 
 export interface ListEntry {

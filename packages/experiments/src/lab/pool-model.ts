@@ -1,7 +1,8 @@
 /** A lab's pool of protocol machines, driven as a scenario drives them. */
 import { firstExtensionType, MessageType } from "@hearsay/core";
 import { applyFault } from "@hearsay/sim/scenario/faults";
-import type { Pool, UpdateKind, UpdateListener } from "@hearsay/sim/scenario/pool";
+import type { Pool } from "@hearsay/sim/scenario/layers";
+import type { UpdateKind, UpdateListener } from "@hearsay/sim/scenario/pool";
 import type { PoolSettings, SeenState } from "@hearsay/sim/scenario/scenario";
 import type { Packet } from "@hearsay/sim/world/fidelity";
 import { ObjectPacket } from "@hearsay/sim/world/object-codec";

@@ -1,13 +1,6 @@
-/**
- * A pool for comparing failure detectors. Machines, heartbeats and network are the same; only the source of suspicions
- * differs. With "swim" a failed probe leads to a suspicion, and heartbeats are evaluated without effect. With "phi"
- * missing heartbeats lead to a suspicion, and probes only measure. The handling of suspicions and the gossip are the
- * same.
- */
-import type { SwimConfig } from "@hearsay/core";
 import type { PhiSettings } from "@hearsay/features/detectors/protocol/phi/phi-config";
-import { ExtendedPool } from "@hearsay/sim/pools/extended-pool";
-import type { NetworkConditions } from "@hearsay/sim/world/network";
+import type { ExtendedPool } from "@hearsay/sim/pools/extended-pool";
+import { hearsayPool } from "../tools/machines.ts";
 import { setting, type ValuesOf } from "../tools/read-settings.ts";
 
 export type Detector = "swim" | "phi" | "cut";
@@ -38,25 +31,11 @@ export function detectorsOf(chosen: Detector | "both"): Detector[] {
   return chosen === "both" ? ["swim", "phi"] : [chosen];
 }
 
-interface DetectorPoolOptions {
-  readonly seed: number;
-  readonly nodes: number;
-  readonly detector: Detector;
-  readonly network?: NetworkConditions;
-  readonly config?: Partial<SwimConfig>;
-}
+type DetectorPoolOptions = Parameters<typeof hearsayPool>[0] & { readonly detector: Detector };
 
 /** The pool starts converged. The nodes learn the intervals of each other's heartbeats in the first seconds. */
-export function detectorPool(settings: Values, { nodes, detector, ...options }: DetectorPoolOptions): ExtendedPool {
-  const phi = phiOf(settings);
-  const pool = new ExtendedPool({
-    ...options,
-    size: nodes,
-    fidelity: "objects",
-    extensions: () => ({ detector, phi, usesPhi: true }),
-  });
-  pool.addConverged(nodes);
-  return pool;
+export function detectorPool(settings: Values, { detector, ...options }: DetectorPoolOptions): ExtendedPool {
+  return hearsayPool(options, { detector, phi: phiOf(settings), usesPhi: true });
 }
 
 function phiOf({ phiModel: model, phiThreshold, phiFloorMs, phiPauseMs }: Values): Partial<PhiSettings> {

@@ -3,6 +3,7 @@
 import type { Report, Row, Table } from "@hearsay/sim/report/report";
 import { figure } from "../tools/phrases.ts";
 import { quantile, seconds } from "../tools/quantile.ts";
+import { ascending } from "../tools/read-settings.ts";
 
 /** Counts of one run. */
 export class LifeguardTally {
@@ -31,42 +32,21 @@ export class LifeguardTally {
   }
 }
 
-class Sum {
-  runs = 0;
-  events = 0;
-  eventsAtHealthy = 0;
-  declared = 0;
-  declaredAtHealthy = 0;
-  packets = 0;
-  bytes = 0;
-  /** Number of slow members in Threshold runs. */
-  slow = 0;
-  readonly detected: number[] = [];
-  readonly disseminated: number[] = [];
-
-  add(kind: "interval" | "threshold", tally: LifeguardTally): void {
-    if (kind === "threshold") {
-      this.slow += tally.slow;
-      this.detected.push(...tally.detected.values());
-      this.disseminated.push(...tally.disseminated);
-      return;
-    }
-    this.runs++;
-    this.events += tally.events;
-    this.eventsAtHealthy += tally.eventsAtHealthy;
-    this.declared += tally.declared;
-    this.declaredAtHealthy += tally.declaredAtHealthy;
-    this.packets += tally.packets;
-    this.bytes += tally.bytes;
-  }
+interface Run {
+  /** The configuration. */
+  readonly name: string;
+  readonly kind: "interval" | "threshold";
+  readonly tally: LifeguardTally;
 }
+
+type Count = "events" | "eventsAtHealthy" | "declared" | "declaredAtHealthy" | "slow" | "packets" | "bytes";
+
+const sum = (tallies: readonly LifeguardTally[], key: Count) => tallies.reduce((all, tally) => all + tally[key], 0);
 
 export class LifeguardOutput {
   readonly #report: Report;
   readonly #names: readonly string[];
-  readonly #whole = new Map<string, Sum>();
-  /** By C and configuration. */
-  readonly #bySlow = new Map<number, Map<string, Sum>>();
+  readonly #runs: Run[] = [];
   readonly #falses: Table;
   readonly #latencies: Table;
   readonly #load: Table;
@@ -141,27 +121,20 @@ export class LifeguardOutput {
     );
   }
 
-  add(name: string, kind: "interval" | "threshold", slow: number, tally: LifeguardTally): void {
-    let byName = this.#bySlow.get(slow);
-    if (byName === undefined) this.#bySlow.set(slow, (byName = new Map()));
-    for (const sums of [this.#whole, byName]) {
-      let sum = sums.get(name);
-      if (sum === undefined) sums.set(name, (sum = new Sum()));
-      sum.add(kind, tally);
-    }
+  add(run: Run): void {
+    this.#runs.push(run);
+  }
+
+  #tallies(name: string, kind: Run["kind"]): LifeguardTally[] {
+    return this.#runs.filter((run) => run.name === name && run.kind === kind).map(({ tally }) => tally);
   }
 
   /** Updates tables and plots with the results up to now. */
   write(): void {
     for (const table of [this.#falses, this.#latencies, this.#load, this.#concurrency]) table.rows.length = 0;
     for (const plot of this.#plots) plot.series.length = 0;
-    const base = this.#whole.get(this.#names[0]!);
-    if (base === undefined) return;
-    for (const name of this.#names) {
-      const sum = this.#whole.get(name);
-      if (sum !== undefined) this.#writeWhole(name, sum, base);
-    }
-    for (const [slow, sums] of [...this.#bySlow].sort(([a], [b]) => a - b)) this.#writeConcurrency(slow, sums);
+    for (const name of this.#names) this.#writeWhole(name);
+    for (const slow of ascending(this.#runs.map(({ tally }) => tally.slow))) this.#writeConcurrency(slow);
   }
 
   conclude(): void {
@@ -176,56 +149,59 @@ export class LifeguardOutput {
     );
   }
 
-  #writeWhole(configuration: string, sum: Sum, base: Sum): void {
-    if (sum.runs > 0) {
+  #writeWhole(configuration: string): void {
+    const runs = this.#tallies(configuration, "interval");
+    const base = this.#tallies(this.#names[0]!, "interval");
+    const percentOf = (key: Count) => (sum(base, key) === 0 ? null : (100 * sum(runs, key)) / sum(base, key));
+    if (runs.length > 0) {
       this.#falses.rows.push({
         configuration,
-        fp: sum.events,
-        fpPercent: percentOf(sum.events, base.events),
-        fpHealthy: sum.eventsAtHealthy,
-        fpHealthyPercent: percentOf(sum.eventsAtHealthy, base.eventsAtHealthy),
-        declared: sum.declared,
-        declaredHealthy: sum.declaredAtHealthy,
+        fp: sum(runs, "events"),
+        fpPercent: percentOf("events"),
+        fpHealthy: sum(runs, "eventsAtHealthy"),
+        fpHealthyPercent: percentOf("eventsAtHealthy"),
+        declared: sum(runs, "declared"),
+        declaredHealthy: sum(runs, "declaredAtHealthy"),
       });
       this.#load.rows.push({
         configuration,
-        packets: sum.packets,
-        packetsPercent: percentOf(sum.packets, base.packets),
-        mebibytes: sum.bytes / 2 ** 20,
-        bytesPercent: percentOf(sum.bytes, base.bytes),
+        packets: sum(runs, "packets"),
+        packetsPercent: percentOf("packets"),
+        mebibytes: sum(runs, "bytes") / 2 ** 20,
+        bytesPercent: percentOf("bytes"),
       });
     }
-    if (sum.slow === 0) return;
+    const thresholds = this.#tallies(configuration, "threshold");
+    if (thresholds.length === 0) return;
+    const detected = thresholds.flatMap((tally) => [...tally.detected.values()]);
+    const disseminated = thresholds.flatMap((tally) => tally.disseminated);
     this.#latencies.rows.push({
       configuration,
-      slow: sum.slow,
-      detected: sum.detected.length,
-      detectMedianS: seconds(quantile(sum.detected, 0.5)),
-      detect99S: seconds(quantile(sum.detected, 0.99)),
-      detect999S: seconds(quantile(sum.detected, 0.999)),
-      knownMedianS: seconds(quantile(sum.disseminated, 0.5)),
-      known99S: seconds(quantile(sum.disseminated, 0.99)),
-      known999S: seconds(quantile(sum.disseminated, 0.999)),
+      slow: sum(thresholds, "slow"),
+      detected: detected.length,
+      detectMedianS: seconds(quantile(detected, 0.5)),
+      detect99S: seconds(quantile(detected, 0.99)),
+      detect999S: seconds(quantile(detected, 0.999)),
+      knownMedianS: seconds(quantile(disseminated, 0.5)),
+      known99S: seconds(quantile(disseminated, 0.99)),
+      known999S: seconds(quantile(disseminated, 0.999)),
     });
   }
 
-  #writeConcurrency(slow: number, sums: ReadonlyMap<string, Sum>): void {
+  #writeConcurrency(slow: number): void {
     const row: Record<string, number> = { slow };
     for (const name of this.#names) {
-      const sum = sums.get(name);
-      if (sum === undefined || sum.runs === 0) continue;
-      row[keyOf(name, "Fp")] = sum.events;
-      row[keyOf(name, "FpHealthy")] = sum.eventsAtHealthy;
+      const runs = this.#tallies(name, "interval").filter((tally) => tally.slow === slow);
+      if (runs.length === 0) continue;
+      const [events, atHealthy] = [sum(runs, "events"), sum(runs, "eventsAtHealthy")];
+      row[keyOf(name, "Fp")] = events;
+      row[keyOf(name, "FpHealthy")] = atHealthy;
       const [all, healthy] = this.#plots;
-      if (sum.events > 0) this.#report.series(all, name).points.push([slow, sum.events]);
-      if (sum.eventsAtHealthy > 0) this.#report.series(healthy, name).points.push([slow, sum.eventsAtHealthy]);
+      if (events > 0) this.#report.series(all, name).points.push([slow, events]);
+      if (atHealthy > 0) this.#report.series(healthy, name).points.push([slow, atHealthy]);
     }
     if (Object.keys(row).length > 1) this.#concurrency.rows.push(row as Row);
   }
-}
-
-function percentOf(value: number, base: number): number | null {
-  return base === 0 ? null : (100 * value) / base;
 }
 
 /** "LHA-Probe", "Fp" -> "lhaProbeFp". */

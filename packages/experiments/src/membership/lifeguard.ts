@@ -118,7 +118,7 @@ function* run(report: Report, settings: Values): Generator<Progress, void, void>
       const tally = new LifeguardTally();
       const seed = runSeed(report.seed, `lifeguard ${Object.values(cell).join(" ")}`);
       yield* tracker.follow(doing, play(settings, cell, configuration, seed, tally), cost(cell), cost(cell));
-      output.add(name, cell.kind, cell.slow, tally);
+      output.add({ name, kind: cell.kind, tally });
     }
     output.write();
   }

@@ -8,7 +8,7 @@ import { lanConfig, retransmitLimit, type SwimEvent } from "@hearsay/core";
 import type { ExtendedEvent } from "@hearsay/sim/pools/hearsay-machine";
 import type { JoiningMachine, MachineOptions, Pool } from "@hearsay/sim/pools/pool";
 import { advance, advanceUntil, type Progress, type Steps } from "@hearsay/sim/report/experiment";
-import type { Plot, Report, Table } from "@hearsay/sim/report/report";
+import type { Report } from "@hearsay/sim/report/report";
 import type { SimNode } from "@hearsay/sim/world/sim-node";
 import { hearsayPool, machinesSetting, memberlistPool } from "../tools/machines.ts";
 import { duration, groups, range, shortfall } from "../tools/phrases.ts";
@@ -70,7 +70,31 @@ const settleMs = 5000;
 function* run(report: Report, settings: Values): Generator<Progress, void, void> {
   const stops = settings.stop === "both" ? (["leave", "kill"] as const) : [settings.stop];
   const { batches, repeat, nodes } = settings;
-  const output = new Output(report, settings);
+  const table = report.table("restart", `${nodes} processes restarted, batch by batch`, [
+    { key: "stop", title: "stopped by" },
+    { key: "batch", title: "batch size" },
+    { key: "falseDeaths", title: "false death events" },
+    { key: "wronglyDead", title: "members affected" },
+    { key: "trueDeaths", title: "true death events" },
+    { key: "eventsPerNode", title: "events per node", digits: 1 },
+    { key: "joinsPerNode", title: "joins", digits: 1 },
+    { key: "leavesPerNode", title: "leaves", digits: 1 },
+    { key: "suspicionsPerNode", title: "suspicions", digits: 1 },
+    { key: "batchS", title: "batch converged, s", digits: 1 },
+    { key: "batchWorstS", title: "worst batch, s", digits: 1 },
+    { key: "unsettled", title: "batches not converged" },
+    { key: "agreedS", title: "converged after last batch, s", digits: 1 },
+    { key: "disagreed", title: "runs not converged" },
+    { key: "kibPerNode", title: "KiB per node", digits: 1 },
+  ]);
+  const plot = report.plot(
+    "restart",
+    "Events at each member in a rolling restart",
+    { title: "processes restarted at once", scale: "log" },
+    { title: "joins, leaves, deaths and suspicions" },
+  );
+  explain(report, nodes);
+
   const cost = (batch: number) => Math.ceil(nodes / batch) + 10;
   const tracker = new Tracker(batches.reduce((sum, batch) => sum + cost(batch), 0) * stops.length * repeat);
   for (const stop of stops) {
@@ -82,10 +106,21 @@ function* run(report: Report, settings: Values): Generator<Progress, void, void>
           : restartAll(memberlistPool(pool), settings, stop, batch);
       };
       const lengthMs = settleMs + Math.ceil(nodes / batch) * (leaveMs + settings.downMs + settings.pauseMs);
-      output.add(stop, batch, yield* tracker.repeat(`${batch} at once, ${stop}`, repeat, start, lengthMs, cost(batch)));
+      const outcomes = yield* tracker.repeat(`${batch} at once, ${stop}`, repeat, start, lengthMs, cost(batch));
+      const row = rowOf(nodes, stop, batch, outcomes);
+      table.rows.push(row);
+      report.series(plot, stop).points.push([batch, row.eventsPerNode]);
     }
   }
-  output.conclude();
+  const { rows } = table;
+  report.conclusions.push(
+    ...groups(rows, "stop").map(
+      ([stop, some]) =>
+        `In a rolling restart by ${stop}, ${range(some, "wronglyDead")} of ${nodes} members are wrongly declared dead (means). ` +
+        `After the last batch, the member lists take ${duration(some, "agreedS", "s")} to converge (medians).`,
+    ),
+    ...shortfall(rows, "disagreed", "Runs that did not converge"),
+  );
 }
 
 type Stop = "leave" | "kill" | "term";
@@ -199,90 +234,45 @@ function watchRestarts<M extends Restarting<E>, E extends WatchedEvent, O extend
   return outcome;
 }
 
-class Output {
-  readonly #report: Report;
-  readonly #table: Table;
-  readonly #plot: Plot;
-  readonly #nodes: number;
+function rowOf(nodes: number, stop: Stop, batch: number, outcomes: readonly Outcome[]) {
+  const average = (of: (outcome: Outcome) => number) => mean(outcomes.map(of))!;
+  const perNode = (of: (outcome: Outcome) => number) => average(of) / nodes;
+  const agreed = outcomes.flatMap(({ agreedMs }) => agreedMs ?? []);
+  const batchMs = outcomes.flatMap((outcome) => outcome.batchMs);
+  const events = perNode((o) => o.falseDeaths + o.trueDeaths + o.joins + o.leaves + o.suspicions);
+  return {
+    stop,
+    batch,
+    falseDeaths: average(({ falseDeaths }) => falseDeaths),
+    wronglyDead: average(({ wronglyDead }) => wronglyDead.size),
+    trueDeaths: average(({ trueDeaths }) => trueDeaths),
+    eventsPerNode: events,
+    joinsPerNode: perNode(({ joins }) => joins),
+    leavesPerNode: perNode(({ leaves }) => leaves),
+    suspicionsPerNode: perNode(({ suspicions }) => suspicions),
+    batchS: seconds(median(batchMs)),
+    batchWorstS: seconds(worst(batchMs)),
+    unsettled: average(({ unsettled }) => unsettled.length),
+    agreedS: seconds(median(agreed)),
+    disagreed: outcomes.length - agreed.length,
+    kibPerNode: average(({ kibPerNode }) => kibPerNode),
+  };
+}
 
-  constructor(report: Report, settings: Values) {
-    this.#report = report;
-    this.#nodes = settings.nodes;
-    this.#table = report.table("restart", `${this.#nodes} processes restarted, batch by batch`, [
-      { key: "stop", title: "stopped by" },
-      { key: "batch", title: "batch size" },
-      { key: "falseDeaths", title: "false death events" },
-      { key: "wronglyDead", title: "members affected" },
-      { key: "trueDeaths", title: "true death events" },
-      { key: "eventsPerNode", title: "events per node", digits: 1 },
-      { key: "joinsPerNode", title: "joins", digits: 1 },
-      { key: "leavesPerNode", title: "leaves", digits: 1 },
-      { key: "suspicionsPerNode", title: "suspicions", digits: 1 },
-      { key: "batchS", title: "batch converged, s", digits: 1 },
-      { key: "batchWorstS", title: "worst batch, s", digits: 1 },
-      { key: "unsettled", title: "batches not converged" },
-      { key: "agreedS", title: "converged after last batch, s", digits: 1 },
-      { key: "disagreed", title: "runs not converged" },
-      { key: "kibPerNode", title: "KiB per node", digits: 1 },
-    ]);
-    this.#plot = report.plot(
-      "restart",
-      "Events at each member in a rolling restart",
-      { title: "processes restarted at once", scale: "log" },
-      { title: "joins, leaves, deaths and suspicions" },
-    );
-    const transmissions = retransmitLimit(lanConfig.retransmitMult, this.#nodes);
-    const missed = this.#nodes * Math.exp(-transmissions);
-    report.notes.push(
-      "Batches not converged: the pool had not converged when the next batch began. In theory, a broadcast that every member " +
-        `sends ${transmissions} times misses n e^-${transmissions} = ${missed.toPrecision(2)} members on average. These members ` +
-        "wait for their next push/pull.",
-      "A death event is false if the old or the new process of that name was running. This happens when a refutation runs out of " +
-        "transmissions. Converged: every running process lists exactly the running processes.",
-      "Peers do not declare a killed process dead if it returns before the suspicion timeout, because the new process refutes the " +
-        "suspicion. Most joins are new processes learning of the other members.",
-      "Seeds are spread evenly over the members. If one batch contains all seeds and leaves, it returns as a separate pool, " +
-        "because the others do not retry members that have left.",
-      "Joins, leaves and deaths are the events that an application gets; it gets suspicions only in raw pools. Counts are means " +
-        "per member and run, and times are medians.",
-    );
-  }
-
-  conclude(): void {
-    const { rows } = this.#table;
-    this.#report.conclusions.push(
-      ...groups(rows, "stop").map(
-        ([stop, some]) =>
-          `In a rolling restart by ${stop}, ${range(some, "wronglyDead")} of ${this.#nodes} members are wrongly declared dead (means). ` +
-          `After the last batch, the member lists take ${duration(some, "agreedS", "s")} to converge (medians).`,
-      ),
-      ...shortfall(rows, "disagreed", "Runs that did not converge"),
-    );
-  }
-
-  add(stop: string, batch: number, outcomes: readonly Outcome[]): void {
-    const average = (of: (outcome: Outcome) => number) => mean(outcomes.map(of))!;
-    const perNode = (of: (outcome: Outcome) => number) => average(of) / this.#nodes;
-    const agreed = outcomes.flatMap(({ agreedMs }) => agreedMs ?? []);
-    const batchMs = outcomes.flatMap((outcome) => outcome.batchMs);
-    const events = perNode((o) => o.falseDeaths + o.trueDeaths + o.joins + o.leaves + o.suspicions);
-    this.#table.rows.push({
-      stop,
-      batch,
-      falseDeaths: average(({ falseDeaths }) => falseDeaths),
-      wronglyDead: average(({ wronglyDead }) => wronglyDead.size),
-      trueDeaths: average(({ trueDeaths }) => trueDeaths),
-      eventsPerNode: events,
-      joinsPerNode: perNode(({ joins }) => joins),
-      leavesPerNode: perNode(({ leaves }) => leaves),
-      suspicionsPerNode: perNode(({ suspicions }) => suspicions),
-      batchS: seconds(median(batchMs)),
-      batchWorstS: seconds(worst(batchMs)),
-      unsettled: average(({ unsettled }) => unsettled.length),
-      agreedS: seconds(median(agreed)),
-      disagreed: outcomes.length - agreed.length,
-      kibPerNode: average(({ kibPerNode }) => kibPerNode),
-    });
-    this.#report.series(this.#plot, stop).points.push([batch, events]);
-  }
+function explain(report: Report, nodes: number): void {
+  const transmissions = retransmitLimit(lanConfig.retransmitMult, nodes);
+  const missed = nodes * Math.exp(-transmissions);
+  report.notes.push(
+    "Batches not converged: the pool had not converged when the next batch began. In theory, a broadcast that every member " +
+      `sends ${transmissions} times misses n e^-${transmissions} = ${missed.toPrecision(2)} members on average. These members ` +
+      "wait for their next push/pull.",
+    "A death event is false if the old or the new process of that name was running. This happens when a refutation runs out of " +
+      "transmissions. Converged: every running process lists exactly the running processes.",
+    "Peers do not declare a killed process dead if it returns before the suspicion timeout, because the new process refutes the " +
+      "suspicion. Most joins are new processes learning of the other members.",
+    "Seeds are spread evenly over the members. If one batch contains all seeds and leaves, it returns as a separate pool, " +
+      "because the others do not retry members that have left.",
+    "Joins, leaves and deaths are the events that an application gets; it gets suspicions only in raw pools. Counts are means " +
+      "per member and run, and times are medians.",
+  );
 }

@@ -3,9 +3,10 @@
  * first receipt, as Serf does; memberlist and `Swim` leave forwarding to the layer above.
  */
 
-import { SwimPool } from "@hearsay/sim/pools/swim-pool";
+import type { SwimPool } from "@hearsay/sim/pools/swim-pool";
 import { advance, advanceUntil, type Steps } from "@hearsay/sim/report/experiment";
 import type { Latency } from "@hearsay/sim/world/latency";
+import { memberlistPool } from "../tools/machines.ts";
 import type { Load } from "../tools/pool-watch.ts";
 
 export interface SpreadPoolOptions {
@@ -56,14 +57,7 @@ export class SpreadPool {
     const { seed, nodes, gossipNodes, gossipIntervalMs, loss, latency } = options;
     this.#options = options;
     this.#seen = new Uint16Array(nodes);
-    this.pool = new SwimPool({
-      seed,
-      size: nodes,
-      fidelity: "objects",
-      network: { latency, loss },
-      config: { gossipNodes, gossipIntervalMs },
-    });
-    this.pool.addConverged(nodes);
+    this.pool = memberlistPool({ seed, nodes, network: { latency, loss }, config: { gossipNodes, gossipIntervalMs } });
     for (const node of this.pool.nodes) {
       node.onEvent = (event) => {
         if (event.type === "user-message") this.#onMessage(node.index, event.payload);
@@ -131,14 +125,6 @@ export function shareMs(broadcast: Pick<Broadcast, "timesMs">, nodes: number, sh
 }
 
 /** Share of the nodes without it at a time after the start. */
-export function uninformedAt(broadcast: Broadcast, nodes: number, ms: number): number {
-  const { timesMs } = broadcast;
-  let low = 0;
-  let high = timesMs.length;
-  while (low < high) {
-    const middle = (low + high) >>> 1;
-    if (timesMs[middle]! <= ms) low = middle + 1;
-    else high = middle;
-  }
-  return 1 - low / nodes;
+export function uninformedAt({ timesMs }: Pick<Broadcast, "timesMs">, nodes: number, ms: number): number {
+  return 1 - (timesMs.findLastIndex((time) => time <= ms) + 1) / nodes;
 }

@@ -44,7 +44,6 @@ describe.each(strategyNames)("a cluster under %s", (strategy) => {
     pool.crash(7);
     pool.run(25_000);
     expect(notified.sort((a, b) => a - b)).toEqual(numbers(20).filter((i) => i !== 7));
-    for (const observer of notified) expect(pool.since(observer, 7)).toBeGreaterThan(10_000);
   });
 
   it("revokes a verdict when the member is heard from again", () => {

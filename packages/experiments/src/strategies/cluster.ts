@@ -3,12 +3,14 @@
  * verdicts and faults. Every member knows all others from the start and considers them alive. Member 0 is the master of
  * the central strategy, and an ordinary member under the others.
  */
+
 import { type Endpoint, lanConfig, type Machine, Rng, type Swim, type SwimEvent } from "@hearsay/core";
 import { endpointOf } from "@hearsay/sim/pools/pool";
-import { SwimPool } from "@hearsay/sim/pools/swim-pool";
+import type { SwimPool } from "@hearsay/sim/pools/swim-pool";
 import type { Network, NetworkConditions } from "@hearsay/sim/world/network";
 import type { Place } from "@hearsay/sim/world/sim-node";
 import { type RouteListener, World } from "@hearsay/sim/world/world";
+import { memberlistPool } from "../tools/machines.ts";
 import { AllToAll } from "./all-to-all.ts";
 import { Central } from "./central.ts";
 import { GossipHeartbeats } from "./gossip-heartbeats.ts";
@@ -37,26 +39,7 @@ export interface ClusterOptions {
 /** gossip: number of seeds, which are the first members. Cassandra recommends three in a data centre. */
 const seedCount = 3;
 
-export interface Cluster {
-  readonly strategy: StrategyName;
-  readonly network: Network;
-  readonly nodes: readonly Place[];
-  readonly now: number;
-  run(ms: number): void;
-  /** The host goes down and answers nothing any more. */
-  crash(member: number): void;
-  /** Suspends a member's process. */
-  pause(member: number, ms: number): void;
-  /** These members no longer reach the others, until `heal`. */
-  partition(members: readonly number[]): void;
-  heal(): void;
-  onRoute(listener: RouteListener): void;
-  holdsAlive(observer: number, member: number): boolean;
-  /** When the observer's verdict last changed: ms; undefined if it has forgotten the member. */
-  since(observer: number, member: number): number | undefined;
-  /** Called for each changed verdict. */
-  onVerdict: ((observer: number, member: number, alive: boolean, now: number) => void) | undefined;
-}
+export type Cluster = HeartbeatCluster | SwimCluster;
 
 export function createCluster(options: ClusterOptions): Cluster {
   return options.strategy === "swim" ? new SwimCluster(options) : new HeartbeatCluster(options);
@@ -67,18 +50,16 @@ export function silenceMs(intervalMs: number, missed: number): number {
   return (missed + 0.5) * intervalMs;
 }
 
-abstract class WorldCluster<M extends Machine<E>, E> implements Cluster {
-  readonly strategy: StrategyName;
-  onVerdict: Cluster["onVerdict"];
+abstract class WorldCluster<M extends Machine<E>, E> {
+  /** Called for each changed verdict. */
+  onVerdict: ((observer: number, member: number, alive: boolean, now: number) => void) | undefined;
   protected readonly world: World<M, E>;
 
-  constructor(strategy: StrategyName, world: World<M, E>) {
-    this.strategy = strategy;
+  constructor(world: World<M, E>) {
     this.world = world;
   }
 
   abstract holdsAlive(observer: number, member: number): boolean;
-  abstract since(observer: number, member: number): number | undefined;
 
   get network(): Network {
     return this.world.network;
@@ -96,14 +77,17 @@ abstract class WorldCluster<M extends Machine<E>, E> implements Cluster {
     this.world.run(ms);
   }
 
+  /** The host goes down and answers nothing any more. */
   crash(member: number): void {
     this.world.crash(this.world.nodes[member]!, { host: true });
   }
 
+  /** Suspends a member's process. */
   pause(member: number, ms: number): void {
     this.world.stall(this.world.nodes[member]!, ms);
   }
 
+  /** These members no longer reach the others, until `heal`. */
   partition(members: readonly number[]): void {
     this.world.partition(members.map((member) => this.world.nodes[member]!));
   }
@@ -119,8 +103,8 @@ abstract class WorldCluster<M extends Machine<E>, E> implements Cluster {
 
 class HeartbeatCluster extends WorldCluster<HeartbeatMachine, WatchEvent> {
   constructor(options: ClusterOptions) {
-    const { strategy, seed, nodes, network } = options;
-    super(strategy, new World({ seed, fidelity: "bytes", ...(network ? { network } : {}) }));
+    const { seed, nodes, network } = options;
+    super(new World({ seed, fidelity: "bytes", ...(network ? { network } : {}) }));
     const { world } = this;
     const endpoints = Array.from({ length: nodes }, (_, i): Endpoint => endpointOf(i));
     const roster = new Roster(endpoints);
@@ -136,10 +120,6 @@ class HeartbeatCluster extends WorldCluster<HeartbeatMachine, WatchEvent> {
 
   override holdsAlive(observer: number, member: number): boolean {
     return this.world.nodes[observer]!.machine.holdsAlive(member);
-  }
-
-  override since(observer: number, member: number): number {
-    return this.world.nodes[observer]!.machine.since(member);
   }
 }
 
@@ -162,10 +142,9 @@ class SwimCluster extends WorldCluster<Swim, SwimEvent> {
 
   constructor(options: ClusterOptions) {
     const { seed, nodes, network, intervalMs, suspicionMult } = options;
-    const pool = new SwimPool({
+    const pool = memberlistPool({
       seed,
-      size: nodes,
-      fidelity: "objects",
+      nodes,
       ...(network ? { network } : {}),
       config: {
         // The LAN profile, scaled from one probe per second to the interval.
@@ -175,8 +154,7 @@ class SwimCluster extends WorldCluster<Swim, SwimEvent> {
         suspicionMult,
       },
     });
-    pool.addConverged(nodes);
-    super("swim", pool.world);
+    super(pool.world);
     this.#pool = pool;
     const numbers = new Map(Array.from({ length: nodes }, (_, i) => [pool.nameOf(i), i]));
     pool.world.onEvent = (node, event, now) => {
@@ -189,9 +167,5 @@ class SwimCluster extends WorldCluster<Swim, SwimEvent> {
   override holdsAlive(observer: number, member: number): boolean {
     const state = this.#pool.view(this.#pool.nodes[observer]!, member)?.state;
     return state === "alive" || state === "suspect";
-  }
-
-  override since(observer: number, member: number): number | undefined {
-    return this.#pool.view(this.#pool.nodes[observer]!, member)?.since;
   }
 }

@@ -24,8 +24,6 @@ interface GossipHeartbeatsOptions extends HeartbeatOptions {
   readonly seeds: readonly number[];
   /** φ at which a member is declared dead (exponential model). */
   readonly phi: number;
-  /** Number of the process at its address; a higher generation takes precedence over any version. Default 1. */
-  readonly generation?: number;
 }
 
 const Type = { syn: 1, ack: 2, ack2: 3 } as const;
@@ -50,7 +48,6 @@ export class GossipHeartbeats extends HeartbeatMachine {
     this.#seeds = seeds.filter((seed) => seed !== self);
     this.#phi = options.phi;
     this.#generations = new Uint32Array(roster.length).fill(1);
-    this.#generations[self] = options.generation ?? 1;
     this.#versions = new Uint32Array(roster.length);
     this.#arrivals = new Arrivals(roster.length, intervalMs, capIntervals * intervalMs);
   }

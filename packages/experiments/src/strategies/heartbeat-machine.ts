@@ -5,16 +5,9 @@
  *
  * At the start every member considers all others alive and just heard from, as in a pool that has run for a while.
  */
-import {
-  type Codec,
-  type Endpoint,
-  Fifo,
-  type Machine,
-  type Rng,
-  type StreamReply,
-  type StreamRequest,
-  type Transmit,
-} from "@hearsay/core";
+
+import { type Codec, type Endpoint, Fifo, type Machine, type Rng, type Transmit } from "@hearsay/core";
+import { PacketMachine } from "../tools/packet-machine.ts";
 import type { Roster } from "./roster.ts";
 
 /** A changed verdict about a member, which is identified by its number in the roster. */
@@ -44,7 +37,7 @@ interface PacketRef {
   readonly end: number;
 }
 
-export abstract class HeartbeatMachine implements Machine<WatchEvent> {
+export abstract class HeartbeatMachine extends PacketMachine implements Machine<WatchEvent> {
   readonly codec: Codec;
   readonly roster: Roster;
   readonly self: number;
@@ -57,20 +50,19 @@ export abstract class HeartbeatMachine implements Machine<WatchEvent> {
   protected checkAt = Number.POSITIVE_INFINITY;
   protected readonly rng: Rng;
   readonly #dead: Uint8Array;
-  readonly #since: Float64Array;
   readonly #events = new Fifo<WatchEvent>();
   readonly #outbox = new Fifo<PacketRef>();
   #sending: PacketRef | undefined;
   #heartbeatAt = Number.POSITIVE_INFINITY;
 
   constructor(options: HeartbeatOptions) {
+    super();
     this.codec = options.codec;
     this.roster = options.roster;
     this.self = options.self;
     this.intervalMs = options.intervalMs;
     this.rng = options.rng;
     this.#dead = new Uint8Array(options.roster.length);
-    this.#since = new Float64Array(options.roster.length);
   }
 
   // Methods of a strategy
@@ -88,22 +80,15 @@ export abstract class HeartbeatMachine implements Machine<WatchEvent> {
     return this.#dead[member] === 0;
   }
 
-  /** When the verdict about a member last changed: ms. */
-  since(member: number): number {
-    return this.#since[member]!;
-  }
-
   protected declareDead(member: number): void {
     if (this.#dead[member] === 1 || member === this.self) return;
     this.#dead[member] = 1;
-    this.#since[member] = this.now;
     this.#events.push({ type: "member-dead", member });
   }
 
   protected declareAlive(member: number): void {
     if (this.#dead[member] === 0) return;
     this.#dead[member] = 0;
-    this.#since[member] = this.now;
     this.#events.push({ type: "member-alive", member });
   }
 
@@ -119,7 +104,6 @@ export abstract class HeartbeatMachine implements Machine<WatchEvent> {
 
   start(now: number): void {
     this.now = now;
-    this.#since.fill(now);
     // Members start at random times within an interval, so that they do not send in step.
     this.#heartbeatAt = now + this.rng.float() * this.intervalMs;
     this.onStart();
@@ -164,33 +148,4 @@ export abstract class HeartbeatMachine implements Machine<WatchEvent> {
   nextDeadline(): number {
     return Math.min(this.#heartbeatAt, this.checkAt);
   }
-
-  latestDeadline(): number {
-    return this.nextDeadline();
-  }
-
-  /** A refused datagram counts as a lost one. */
-  handleSendFailure(): void {}
-
-  pollStream(): StreamRequest | undefined {
-    return undefined;
-  }
-
-  handleStreamRequest(): StreamReply {
-    this.drops++;
-    return { bytes: undefined };
-  }
-
-  handleStreamRequestError(): StreamReply {
-    this.drops++;
-    return { bytes: undefined };
-  }
-
-  streamPayload(): Uint8Array | undefined {
-    return undefined;
-  }
-
-  handleStreamReply(): void {}
-
-  handleStreamEnd(): void {}
 }

@@ -141,7 +141,6 @@ describe.each(kinds)("a machine of %s", (name, make) => {
     // A member of the central strategy watches only the master.
     expect(dead).toHaveLength(name === "central" ? 1 : 19);
     expect(dead).not.toContain(1);
-    for (const member of dead) expect(machine.since(member)).toBeGreaterThan(5000);
     const notified = new Set<number>();
     for (let event = machine.pollEvent(); event; event = machine.pollEvent()) {
       expect(event.type).toBe("member-dead");
@@ -227,7 +226,6 @@ describe("an exchange of gossip", () => {
     expect(b.holdsAlive(2)).toBe(false);
     b.handlePacket(endpointOf(0), delta(1, 50), 31_001);
     expect(b.holdsAlive(2)).toBe(true);
-    expect(b.since(2)).toBe(31_001);
     b.handlePacket(endpointOf(0), delta(2, 1), 31_002);
     expect(b.version(2)).toBe(1);
     b.handlePacket(endpointOf(0), delta(1, 99), 31_003);

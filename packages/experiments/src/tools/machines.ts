@@ -11,7 +11,7 @@ export const machinesSetting = setting.choice(
   ["memberlist", "hearsay"],
 );
 
-type ConvergedOptions = Pick<PoolOptions, "seed" | "config"> & { readonly nodes: number };
+type ConvergedOptions = Pick<PoolOptions, "seed" | "config" | "network"> & { readonly nodes: number };
 
 export function memberlistPool({ nodes, ...options }: ConvergedOptions): SwimPool {
   const pool = new SwimPool({ ...options, size: nodes, fidelity: "objects" });

@@ -2,9 +2,11 @@
  * Adapter that runs a machine of replicated data as a node of the world: each message travels in its own packet, and
  * peers are nodes by number. Membership is not measured: all nodes share one `SharedMemberList`.
  */
-import type { Codec, Endpoint, Machine, Rng, StreamMessage, StreamReply, StreamRequest, Transmit } from "@hearsay/core";
+
+import type { Codec, Endpoint, Machine, Rng, Transmit } from "@hearsay/core";
 import { addressOf, memberPort } from "@hearsay/sim/pools/pool";
 import { indexOf, NodeEndpoint } from "@hearsay/sim/world/node-endpoint";
+import { PacketMachine } from "./packet-machine.ts";
 
 /** Common interface of the machines of replicated data. */
 interface MessageMachine {
@@ -57,12 +59,13 @@ export class SharedMemberList {
   }
 }
 
-export class TransportAdapter<T extends MessageMachine> implements Machine<never> {
+export class TransportAdapter<T extends MessageMachine> extends PacketMachine implements Machine<never> {
   readonly codec: Codec;
   readonly machine: T;
   readonly #memberList: SharedMemberList;
 
   constructor(machine: T, memberList: SharedMemberList, codec: Codec) {
+    super();
     this.machine = machine;
     this.#memberList = memberList;
     this.codec = codec;
@@ -92,36 +95,8 @@ export class TransportAdapter<T extends MessageMachine> implements Machine<never
     return this.machine.nextDeadline();
   }
 
-  latestDeadline(): number {
-    return this.nextDeadline();
-  }
-
   protected endpointOf(name: string): Endpoint {
     return this.#memberList.endpoints[Number(name.slice(1))]!;
-  }
-
-  // This adapter has no events, and leaves streams to its subclasses.
-
-  handleSendFailure(): void {}
-
-  handleStreamRequest(_from: Endpoint, _message: StreamMessage): StreamReply {
-    return { bytes: undefined };
-  }
-
-  handleStreamRequestError(): StreamReply {
-    return { bytes: undefined };
-  }
-
-  streamPayload(_id: number, _now: number): Uint8Array | undefined {
-    return undefined;
-  }
-
-  handleStreamReply(_id: number, _message: StreamMessage): void {}
-
-  handleStreamEnd(_id: number): void {}
-
-  pollStream(): StreamRequest | undefined {
-    return undefined;
   }
 
   pollEvent(): undefined {

@@ -1,7 +1,7 @@
 /** The option `readyAlone`: which answers of the other seeds let a node become ready without them. */
 import { formatEndpoint } from "@hearsay/core";
 import { reconfigure } from "@hearsay/node/reconfigure";
-import { endpointOf } from "@hearsay/sim";
+import { endpointOf } from "@hearsay/sim/pools/pool";
 import { expect, onTestFinished, test } from "vitest";
 import { createTestPool } from "./test-pool.ts";
 

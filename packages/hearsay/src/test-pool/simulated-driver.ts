@@ -2,7 +2,9 @@
 
 import { reentrantError } from "@hearsay/node/api/errors";
 import type { DriverCounters, DriverOptions, MachineDriver } from "@hearsay/node/network/driver";
-import { memberPort, type SimNode, type World } from "@hearsay/sim";
+import { memberPort } from "@hearsay/sim/pools/pool";
+import type { SimNode } from "@hearsay/sim/world/sim-node";
+import type { World } from "@hearsay/sim/world/world";
 import type { VirtualTime } from "./virtual-time.ts";
 
 /** A protocol machine of any kind. */

@@ -12,8 +12,9 @@ import { checkNames, checkSetting } from "@hearsay/node/options/option-checks";
 import { servesAtOnceKey, skipsDataWaitKey } from "@hearsay/node/options/options";
 import { type Platform, seededPlatform } from "@hearsay/node/platform/platform";
 import { reconfigure } from "@hearsay/node/reconfigure";
-import { addressOf, endpointOf, World } from "@hearsay/sim";
+import { addressOf, endpointOf } from "@hearsay/sim/pools/pool";
 import { parseDuration } from "@hearsay/sim/scenario/syntax";
+import { World } from "@hearsay/sim/world/world";
 import type { HearsayNode, NodeOptions } from "../api.ts";
 import { createNodeOn } from "../node.ts";
 import type {

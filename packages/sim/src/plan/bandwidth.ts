@@ -9,7 +9,7 @@
 import { confirmationsWanted, pushPullScale } from "@hearsay/core";
 import { keepaliveMs } from "@hearsay/features/detectors/protocol/crash/host-watch";
 import { probeChances } from "./chance.ts";
-import { type Figure, type FigureGroup, papers } from "./figure.ts";
+import { type FigureGroup, figuresOf, papers } from "./figure.ts";
 import { health } from "./health.ts";
 import type { PlanInputs } from "./inputs.ts";
 import { type Sizes, sizesOf } from "./sizes.ts";
@@ -149,19 +149,11 @@ function carriers(inputs: PlanInputs): { perSecond: number; gossipShare: number 
 }
 
 export function bandwidthGroup(inputs: PlanInputs, b: Bandwidth): FigureGroup {
-  const figure = (
-    key: string,
-    title: string,
-    value: number,
-    unit: Figure["unit"],
-    formula: string,
-    source: string,
-  ): Figure => ({ key, title, value: Number.isFinite(value) ? value : null, unit, formula, source });
+  const figure = figuresOf(b);
   const figures = [
     figure(
       "probeBytesPerSecond",
       "probes",
-      b.probeBytesPerSecond,
       "bytes/s",
       inputs.loss > 0 ? "(ping + ack + lost share x (relays + stream))/T" : "(ping + ack)/T",
       `${papers.swim} 3.1; wire/src/messages/sizes.ts`,
@@ -169,7 +161,6 @@ export function bandwidthGroup(inputs: PlanInputs, b: Bandwidth): FigureGroup {
     figure(
       "gossipBytesPerSecond",
       "gossip",
-      b.gossipBytesPerSecond,
       "bytes/s",
       "changes/s x updates x transmissions x bytes",
       "core/src/gossip/gossip.ts; core/src/context/broadcast-queue.ts",
@@ -177,7 +168,6 @@ export function bandwidthGroup(inputs: PlanInputs, b: Bandwidth): FigureGroup {
     figure(
       "atRestBytesPerSecond",
       "together, at rest",
-      b.atRestBytesPerSecond,
       "bytes/s",
       inputs.hostGraceMs ? "probes + gossip + keepalives" : "probes + gossip",
       "this plan",
@@ -185,27 +175,12 @@ export function bandwidthGroup(inputs: PlanInputs, b: Bandwidth): FigureGroup {
     figure(
       "pushPullBytesPerSecond",
       "push/pull",
-      b.pushPullBytesPerSecond,
       "bytes/s",
       "2 x list/(interval x scale)",
       "core/src/push-pull/push-pull.ts; core/src/model/formulas.ts pushPullScale",
     ),
-    figure(
-      "totalBytesPerSecond",
-      "all, with push/pull",
-      b.totalBytesPerSecond,
-      "bytes/s",
-      "at rest + push/pull",
-      "this plan",
-    ),
-    figure(
-      "packetsPerSecond",
-      "packets",
-      b.packetsPerSecond,
-      "packets/s",
-      "2/T + lost share x 4 x relays + gossip",
-      `${papers.swim} 3.1`,
-    ),
+    figure("totalBytesPerSecond", "all, with push/pull", "bytes/s", "at rest + push/pull", "this plan"),
+    figure("packetsPerSecond", "packets", "packets/s", "2/T + lost share x 4 x relays + gossip", `${papers.swim} 3.1`),
   ];
   return { key: "traffic", title: "One member sends", figures };
 }

@@ -3,7 +3,7 @@
  * each update several times. At a higher rate of changes, queues grow without limit.
  */
 import { updatesPerChange } from "./bandwidth.ts";
-import type { FigureGroup } from "./figure.ts";
+import { type FigureGroup, figuresOf } from "./figure.ts";
 import type { PlanInputs } from "./inputs.ts";
 import { mistakes } from "./mistakes.ts";
 import { sizesOf } from "./sizes.ts";
@@ -42,35 +42,33 @@ export function churn(inputs: PlanInputs): Churn {
 }
 
 export function churnGroup(c: Churn): FigureGroup {
+  const figure = figuresOf(c);
   const source = "queueing: each update takes m places; core/src/context/broadcast-queue.ts";
   return {
     key: "churn",
     title: "Changes that the pool can carry (half joins, half crashes)",
     figures: [
-      {
-        key: "capacityChangesPerSecond",
-        title: "changes, whole pool",
-        value: c.capacityChangesPerSecond,
-        unit: "per second",
-        formula: "updates/(1 for a join, 2 + confirmations for a crash)",
-        source: "core/src/claims/claims.ts",
-      },
-      {
-        key: "capacityUpdatesPerSecond",
-        title: "updates, whole pool",
-        value: c.capacityUpdatesPerSecond,
-        unit: "per second",
-        formula: "packets/s x updates in a packet/transmissions",
+      figure(
+        "capacityChangesPerSecond",
+        "changes, whole pool",
+        "per second",
+        "updates/(1 for a join, 2 + confirmations for a crash)",
+        "core/src/claims/claims.ts",
+      ),
+      figure(
+        "capacityUpdatesPerSecond",
+        "updates, whole pool",
+        "per second",
+        "packets/s x updates in a packet/transmissions",
         source,
-      },
-      {
-        key: "offeredUpdatesPerSecond",
-        title: "updates asked for",
-        value: c.offeredUpdatesPerSecond,
-        unit: "per second",
-        formula: "churn x updates + 2 x false suspicions",
+      ),
+      figure(
+        "offeredUpdatesPerSecond",
+        "updates asked for",
+        "per second",
+        "churn x updates + 2 x false suspicions",
         source,
-      },
+      ),
     ],
   };
 }

@@ -1,6 +1,6 @@
 /** Time until a user broadcast reaches half, 99 % and all of the members, when each member forwards it on receipt. */
 import { bandwidth } from "./bandwidth.ts";
-import { type FigureGroup, papers } from "./figure.ts";
+import { type FigureGroup, figuresOf, papers } from "./figure.ts";
 import type { PlanInputs } from "./inputs.ts";
 import type { Spread } from "./spread.ts";
 import { broadcastLifeMs, spreadOf, transmitLimit } from "./transmissions.ts";
@@ -45,52 +45,24 @@ export function missedMembers(inputs: PlanInputs): number {
 }
 
 export function convergenceGroup(inputs: PlanInputs, c: Convergence): FigureGroup {
+  const figure = figuresOf(c);
   const recurrence = `push recurrence, ${papers.demers} 1.3, ${papers.pittel}; sim/src/plan/spread.ts`;
   const cost = bandwidth(inputs);
   return {
     key: "convergence",
     title: `By random gossip, a broadcast of ${inputs.broadcastBytes} bytes reaches`,
     figures: [
-      {
-        key: "halfMs",
-        title: "half",
-        value: c.halfMs,
-        unit: "ms",
-        formula: "u' = u e^(-received), by age of the news",
-        source: recurrence,
-      },
-      {
-        key: "ninetyNineMs",
-        title: "99 %",
-        value: c.ninetyNineMs,
-        unit: "ms",
-        formula: "the same",
-        source: recurrence,
-      },
-      {
-        key: "everyoneMs",
-        title: "all members, median",
-        value: c.everyoneMs,
-        unit: "ms",
-        formula: "n u = ln 2",
-        source: recurrence,
-      },
-      {
-        key: "everyoneBadMs",
-        title: "all members, 99 in 100 times",
-        value: c.everyoneBadMs,
-        unit: "ms",
-        formula: "n u = 0.01",
-        source: recurrence,
-      },
-      {
-        key: "missedMembers",
-        title: "members it misses",
-        value: c.missedMembers,
-        unit: "count",
-        formula: "n e^(-m (1 - loss)), m transmissions each",
-        source: `${papers.demers} 1.4 (s = e^-m)`,
-      },
+      figure("halfMs", "half", "ms", "u' = u e^(-received), by age of the news", recurrence),
+      figure("ninetyNineMs", "99 %", "ms", "the same", recurrence),
+      figure("everyoneMs", "all members, median", "ms", "n u = ln 2", recurrence),
+      figure("everyoneBadMs", "all members, 99 in 100 times", "ms", "n u = 0.01", recurrence),
+      figure(
+        "missedMembers",
+        "members it misses",
+        "count",
+        "n e^(-m (1 - loss)), m transmissions each",
+        `${papers.demers} 1.4 (s = e^-m)`,
+      ),
       {
         key: "packets",
         title: "packets in the pool",

@@ -29,6 +29,13 @@ export interface FigureGroup {
   readonly figures: readonly Figure[];
 }
 
+/** Makes figures whose key is also the field of `values` that has their value. */
+export function figuresOf<K extends string>(values: Readonly<Record<K, unknown>>) {
+  return (key: K, title: string, unit: FigureUnit, formula: string, source: string): Figure => {
+    return { key, title, value: values[key] as number | null, unit, formula, source };
+  };
+}
+
 /** Papers, as the sources name them. */
 export const papers = {
   swim: "SWIM (Das, Gupta, Motivala 2002)",

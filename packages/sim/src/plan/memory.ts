@@ -2,7 +2,7 @@
  * Memory of a node with default options and without data, measured with Node.js 20 on Linux. The tests in `tests/planner` measure the
  * heap and array buffers after garbage collections, and compare the resident memory with the results of `bench/crowd.mjs`.
  */
-import type { Figure, FigureGroup } from "./figure.ts";
+import { type Figure, type FigureGroup, figuresOf } from "./figure.ts";
 import type { PlanInputs } from "./inputs.ts";
 
 /** A member's records in SWIM, Serf and the extensions, with its reserved tag: bytes. */
@@ -47,27 +47,20 @@ function residentFigure(m: Memory, moment: keyof typeof residentPerHeapByte, tit
 }
 
 export function memoryGroup(m: Memory): FigureGroup {
+  const figure = figuresOf(m);
   const source = "measured: tests/planner";
   return {
     key: "memory",
     title: "Memory of one member",
     figures: [
-      {
-        key: "perMemberBytes",
-        title: "heap, for each member it knows",
-        value: m.perMemberBytes,
-        unit: "bytes",
-        formula: `${bytesPerMember} + name + ${bytesPerMetaByte} x meta`,
+      figure(
+        "perMemberBytes",
+        "heap, for each member it knows",
+        "bytes",
+        `${bytesPerMember} + name + ${bytesPerMetaByte} x meta`,
         source,
-      },
-      {
-        key: "perNodeBytes",
-        title: "heap, for the whole pool",
-        value: m.perNodeBytes,
-        unit: "bytes",
-        formula: `${bytesPerNode / 1000} kB + n x the same`,
-        source,
-      },
+      ),
+      figure("perNodeBytes", "heap, for the whole pool", "bytes", `${bytesPerNode / 1000} kB + n x the same`, source),
       residentFigure(m, "afterJoin", "resident, after the join"),
       residentFigure(m, "afterChurn", "resident, after much churn"),
     ],

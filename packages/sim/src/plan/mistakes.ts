@@ -10,7 +10,7 @@
 import { suspicionMinMs } from "@hearsay/core";
 import { probeChances } from "./chance.ts";
 import { missedMembers } from "./convergence.ts";
-import { type FigureGroup, papers } from "./figure.ts";
+import { type FigureGroup, figuresOf, papers } from "./figure.ts";
 import { health } from "./health.ts";
 import type { PlanInputs } from "./inputs.ts";
 import { transmitLimit } from "./transmissions.ts";
@@ -64,6 +64,7 @@ export function causeOfMistakes(inputs: PlanInputs): "latencyMs" | "loss" {
 }
 
 export function mistakesGroup({ config }: PlanInputs, m: Mistakes): FigureGroup {
+  const figure = figuresOf(m);
   const health = `${papers.swim} 3.1; ${papers.lifeguard} IV-A; sim/src/plan/health.ts`;
   const unheard = config.buddy ? "(gossip and pings lost)" : "(gossip lost; no buddy system)";
   const probe = `${papers.swim} 3.1`;
@@ -72,54 +73,36 @@ export function mistakesGroup({ config }: PlanInputs, m: Mistakes): FigureGroup 
     key: "mistakes",
     title: "Mistakes about a healthy member, by this loss and latency alone",
     figures: [
-      {
-        key: "packetsFail",
-        title: "a probe's packets all fail",
-        value: m.packetsFail,
-        unit: "share",
-        formula: "(1 - q^2)(1 - q^4)^k, q = 1 - loss, in time",
-        source: probe,
-      },
-      {
-        key: "probeFails",
-        title: "and the stream too: suspected",
-        value: m.probeFails,
-        unit: "share",
-        formula: "x P(no TCP answer in what is left of T)",
-        source: stream,
-      },
-      {
-        key: "suspicionsPerMemberDay",
-        title: "suspected, one member",
-        value: m.suspicionsPerMemberDay,
-        unit: "per day",
-        formula: `one probe a period, less by the probers' health (${config.nacks ? "nacks that miss" : "no nacks"}) x P(it fails)`,
-        source: health,
-      },
-      {
-        key: "suspicionsPerPoolDay",
-        title: "suspected, the whole pool",
-        value: m.suspicionsPerPoolDay,
-        unit: "per day",
-        formula: "n x the same",
-        source: health,
-      },
-      {
-        key: "deathsPerMemberDay",
-        title: "declared dead, one member",
-        value: m.deathsPerMemberDay,
-        unit: "per day",
-        formula: `x (P(suspect receives nothing) ${unheard} + members the refutation misses)`,
-        source: `${papers.swim} 4.2, ${papers.lifeguard} IV-C`,
-      },
-      {
-        key: "deathsPerPoolDay",
-        title: "declared dead, the whole pool",
-        value: m.deathsPerPoolDay,
-        unit: "per day",
-        formula: "n x the same",
-        source: `${papers.swim} 4.2, ${papers.lifeguard} IV-C`,
-      },
+      figure(
+        "packetsFail",
+        "a probe's packets all fail",
+        "share",
+        "(1 - q^2)(1 - q^4)^k, q = 1 - loss, in time",
+        probe,
+      ),
+      figure("probeFails", "and the stream too: suspected", "share", "x P(no TCP answer in what is left of T)", stream),
+      figure(
+        "suspicionsPerMemberDay",
+        "suspected, one member",
+        "per day",
+        `one probe a period, less by the probers' health (${config.nacks ? "nacks that miss" : "no nacks"}) x P(it fails)`,
+        health,
+      ),
+      figure("suspicionsPerPoolDay", "suspected, the whole pool", "per day", "n x the same", health),
+      figure(
+        "deathsPerMemberDay",
+        "declared dead, one member",
+        "per day",
+        `x (P(suspect receives nothing) ${unheard} + members the refutation misses)`,
+        `${papers.swim} 4.2, ${papers.lifeguard} IV-C`,
+      ),
+      figure(
+        "deathsPerPoolDay",
+        "declared dead, the whole pool",
+        "per day",
+        "n x the same",
+        `${papers.swim} 4.2, ${papers.lifeguard} IV-C`,
+      ),
     ],
   };
 }

@@ -57,9 +57,9 @@ export class BroadcastTrial {
 }
 
 interface Victim {
-  suspectedMs: number | undefined;
-  deadMs: number | undefined;
-  everyoneMs: number | undefined;
+  suspectedMs?: number;
+  deadMs?: number;
+  everyoneMs?: number;
   known: number;
 }
 
@@ -75,12 +75,7 @@ export class CrashTrial {
     this.#pool = pool;
     this.#startedAt = pool.world.now;
     for (const index of crashed) {
-      this.#victims.set(pool.nameOf(index), {
-        suspectedMs: undefined,
-        deadMs: undefined,
-        everyoneMs: undefined,
-        known: 0,
-      });
+      this.#victims.set(pool.nameOf(index), { known: 0 });
       pool.world.crash(pool.nodes[index]!, { host: true });
     }
     this.#survivors = pool.living().length;
@@ -93,16 +88,8 @@ export class CrashTrial {
   }
 
   /** One value for each crash; undefined if this has not happened. */
-  get firstSuspicionMs(): (number | undefined)[] {
-    return [...this.#victims.values()].map((victim) => victim.suspectedMs);
-  }
-
-  get firstDeadMs(): (number | undefined)[] {
-    return [...this.#victims.values()].map((victim) => victim.deadMs);
-  }
-
-  get everyoneMs(): (number | undefined)[] {
-    return [...this.#victims.values()].map((victim) => victim.everyoneMs);
+  times(step: Exclude<keyof Victim, "known">): (number | undefined)[] {
+    return [...this.#victims.values()].map((victim) => victim[step]);
   }
 
   end(): void {

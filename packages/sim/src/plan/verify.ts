@@ -284,9 +284,9 @@ class Verification {
       // The detection of a single crash varies widely: it begins with an exponential wait, which delays all later steps.
       const error = expected.chanceMs / Math.sqrt(Math.max(1, count));
       const { firstSuspicion, firstDead, everyone } = expected;
-      this.#means("crash: first suspicion, mean", "ms", firstSuspicion.meanMs, trial.firstSuspicionMs, error);
-      this.#means("crash: first declares it dead, mean", "ms", firstDead.meanMs, trial.firstDeadMs, error);
-      this.#means("crash: all know it, mean", "ms", everyone.meanMs, trial.everyoneMs, error);
+      this.#means("crash: first suspicion, mean", "ms", firstSuspicion.meanMs, trial.times("suspectedMs"), error);
+      this.#means("crash: first declares it dead, mean", "ms", firstDead.meanMs, trial.times("deadMs"), error);
+      this.#means("crash: all know it, mean", "ms", everyone.meanMs, trial.times("everyoneMs"), error);
     }
   }
 

@@ -7,7 +7,7 @@ import { copiesPerZone, exchangesPerZone, probesPerZone } from "@hearsay/core";
 import { bridgeConfig } from "@hearsay/fleet/levels/protocol/bridge-config";
 import { type Bandwidth, bandwidth } from "./bandwidth.ts";
 import { detection } from "./detection.ts";
-import type { Figure, FigureGroup } from "./figure.ts";
+import { type FigureGroup, figuresOf } from "./figure.ts";
 import { longestLatencyMs, type PlanInputs } from "./inputs.ts";
 import { memory } from "./memory.ts";
 import { transmitLimit } from "./transmissions.ts";
@@ -100,22 +100,27 @@ function crossing(inputs: PlanInputs, traffic: Bandwidth, places: number) {
 }
 
 export function regionsGroup({ regions }: PlanInputs, plan: RegionsPlan): FigureGroup {
-  const figure = (key: keyof RegionsPlan, title: string, formula: string, source: string) => ({
-    key,
-    title,
-    value: plan[key],
-    unit: "bytes/s" as const,
-    formula,
-    source,
-  });
+  const figure = figuresOf(plan);
   const levels = "fleet/src/levels";
   const peers = "core/src/context/peer-choice.ts";
   return {
     key: "regions",
     title: `Levels with ${regions} regions, traffic between them of all bridges together`,
     figures: [
-      figure("flatBytesPerSecond", "at rest, regions not set", "(1 - 1/regions) x traffic of the bridges", levels),
-      figure("regionalBytesPerSecond", "with regions", "regions x (2 probes/T + 2 push/pulls/interval)", peers),
+      figure(
+        "flatBytesPerSecond",
+        "at rest, regions not set",
+        "bytes/s",
+        "(1 - 1/regions) x traffic of the bridges",
+        levels,
+      ),
+      figure(
+        "regionalBytesPerSecond",
+        "with regions",
+        "bytes/s",
+        "regions x (2 probes/T + 2 push/pulls/interval)",
+        peers,
+      ),
     ],
   };
 }
@@ -123,23 +128,22 @@ export function regionsGroup({ regions }: PlanInputs, plan: RegionsPlan): Figure
 export function zonesGroup({ zones }: PlanInputs, plan: ZonesPlan): FigureGroup {
   const source = "core/src/context/peer-choice.ts";
   const levels = "fleet/src/levels";
-  const figure = (key: keyof ZonesPlan, title: string, unit: Figure["unit"], formula: string, from = source) => ({
-    key,
-    title,
-    value: plan[key],
-    unit,
-    formula,
-    source: from,
-  });
+  const figure = figuresOf(plan);
   return {
     key: "zones",
     title: `${zones} zones, traffic between them of all members together`,
     figures: [
-      figure("flatBytesPerSecond", "at rest, one pool", "bytes/s", "n x (1 - 1/zones) x traffic of a member"),
-      figure("taggedBytesPerSecond", "with the tag zone", "bytes/s", "zones x (2 probes/T + 2 push/pulls/interval)"),
+      figure("flatBytesPerSecond", "at rest, one pool", "bytes/s", "n x (1 - 1/zones) x traffic of a member", source),
+      figure(
+        "taggedBytesPerSecond",
+        "with the tag zone",
+        "bytes/s",
+        "zones x (2 probes/T + 2 push/pulls/interval)",
+        source,
+      ),
       figure("levelsBytesPerSecond", "with levels", "bytes/s", "a pool of 3 bridges for each zone", levels),
-      figure("flatBroadcastBytes", "a broadcast, one pool", "bytes", "(1 - 1/zones) x packets x bytes"),
-      figure("taggedBroadcastBytes", "a broadcast, with the tag", "bytes", "20 x zones x bytes"),
+      figure("flatBroadcastBytes", "a broadcast, one pool", "bytes", "(1 - 1/zones) x packets x bytes", source),
+      figure("taggedBroadcastBytes", "a broadcast, with the tag", "bytes", "20 x zones x bytes", source),
       figure(
         "everyoneMs",
         "all zones know of a lost machine",

@@ -16,7 +16,7 @@ import {
 import type { Network } from "../world/network.ts";
 import type { Place, SimNode } from "../world/sim-node.ts";
 import type { RouteListener, World } from "../world/world.ts";
-import type { MemberLine, Pool as NumberedPool, UpdateKind, UpdateListener } from "./pool.ts";
+import type { MemberLine, UpdateKind, UpdateListener } from "./pool.ts";
 import type { PoolSettings, SeenState } from "./scenario.ts";
 
 /** Number of nodes that a warm start adds between two yields. */
@@ -26,10 +26,10 @@ export abstract class Cluster<
   M extends JoiningMachine<E>,
   E extends SwimEvent | ExtendedEvent,
   O extends MachineOptions,
-> implements NumberedPool
-{
+> {
   readonly size: number;
   readonly world: World<M, E>;
+  /** Number of `heal` calls. */
   heals = 0;
   /** By node number; undefined until the node has joined. */
   protected readonly nodes: (SimNode<M, E> | undefined)[];
@@ -55,6 +55,7 @@ export abstract class Cluster<
     for (let i = 0; i < settings.nodes; i++) this.#numbers.set(this.nameOf(i), i);
   }
 
+  /** State of `about` in the member list of `node`. */
   abstract holds(node: number, about: number): SeenState;
   abstract members(node: number): MemberLine[];
   abstract setMeta(node: number, text: string): void;
@@ -67,6 +68,7 @@ export abstract class Cluster<
   protected abstract memoryOf(node: number): { readonly known: readonly number[]; readonly start?: Start<M> };
   protected abstract sendBroadcast(node: SimNode<M, E>, number: number, text: string): void;
 
+  /** Virtual time: ms. */
   get now(): number {
     return this.world.now;
   }
@@ -75,10 +77,12 @@ export abstract class Cluster<
     return this.world.network;
   }
 
+  /** Called for each packet between two nodes. With a warm start of all nodes, their indexes are their numbers. */
   onRoute(listener: RouteListener): void {
     this.world.onRoute = listener;
   }
 
+  /** Numbers of the running nodes, in ascending order. */
   running(): number[] {
     const found: number[] = [];
     for (let i = 0; i < this.size; i++) if (this.runs(i)) found.push(i);
@@ -89,10 +93,15 @@ export abstract class Cluster<
     return this.nodes[node]?.alive === true;
   }
 
+  /** Undefined until the node has joined. */
   place(node: number): Place | undefined {
     return this.nodes[node];
   }
 
+  /**
+   * Starts nodes that know each other, or joins that lead to this; `agreed` reports when it is done. The pool must be
+   * empty. 10,000 nodes take some seconds, so it yields now and then; no virtual time passes.
+   */
   *warm(nodes: readonly number[]): Generator<undefined, void, void> {
     let added = 0;
     for (const place of this.#pool.converge(nodes.map((node) => this.#identityOf(node)))) {
@@ -101,6 +110,7 @@ export abstract class Cluster<
     }
   }
 
+  /** Joins through `via`, or through the first running node that it can reach. Without any, the node stays alone. */
   join(node: number, via: number | undefined): void {
     if (this.nodes[node] !== undefined) return;
     this.#place(node, this.#pool.add(this.#identityOf(node)));
@@ -108,6 +118,7 @@ export abstract class Cluster<
     if (seed !== undefined) this.#joinThrough(node, seed);
   }
 
+  /** Begins a graceful leave; the process ends when the leave has spread. */
   leave(node: number): void {
     if (this.runs(node)) this.#pool.leave(this.nodes[node]!);
   }
@@ -116,6 +127,7 @@ export abstract class Cluster<
     if (this.nodes[node] !== undefined) this.world.crash(this.nodes[node], { host });
   }
 
+  /** Stops the process as planned, without a leave. */
   stop(node: number): void {
     if (this.runs(node)) this.world.stop(this.nodes[node]!);
   }
@@ -151,6 +163,7 @@ export abstract class Cluster<
     if (this.runs(node)) this.#layer.detectorOf(this.nodes[node]!.machine).setHealthy(healthy);
   }
 
+  /** Returns the number of the broadcast. */
   broadcast(from: number, text: string): number {
     const audience = new Map(this.running().map((node) => [node, this.nodes[node]!.generation]));
     const number = this.#broadcasts.push({ from, audience, heard: new Set() }) - 1;
@@ -158,12 +171,14 @@ export abstract class Cluster<
     return number;
   }
 
+  /** Delivers the false claim to `to` that `about` is dead, as a message of `from`. Default incarnation: the one that `to` knows. */
   accuse(from: number, about: number, to: number, incarnation = this.incarnation(to, about)): void {
     if (incarnation === undefined || !this.runs(from) || !this.runs(to)) return;
     const message = { type: MessageType.dead, incarnation, node: this.nameOf(about), from: this.nameOf(from) } as const;
     this.#deliver(this.nodes[to]!, this.nodes[from]!, message);
   }
 
+  /** Answers the TCP connections into or from a node with resets. */
   resetStreams(node: number, way: "into" | "from", on: boolean): void {
     if (this.nodes[node] !== undefined) this.world.resetStreams(this.nodes[node], way, on);
   }
@@ -177,10 +192,12 @@ export abstract class Cluster<
     this.world.heal();
   }
 
+  /** Runs an action at a given time of the pool. */
   at(time: number, run: () => void): void {
     this.world.at(time, run);
   }
 
+  /** The same for an action that changes the membership: until it has run, `agreed` is false. */
   changeAt(time: number, run: () => void): void {
     this.#changes++;
     this.world.at(time, () => {
@@ -189,10 +206,12 @@ export abstract class Cluster<
     });
   }
 
+  /** Advances time by `ms`. */
   run(ms: number): void {
     this.world.run(ms);
   }
 
+  /** Whether every running node lists exactly the running nodes as alive, and no change of membership is pending. */
   agreed(): boolean {
     if (this.#changes > 0) return false;
     const living = this.running();
@@ -202,6 +221,7 @@ export abstract class Cluster<
     return living.every((node) => ended.every((other) => !isAlive(this.holds(node, other))));
   }
 
+  /** Whether no node has pending broadcasts. */
   quiet(): boolean {
     return this.running().every((node) => {
       const swim = this.#layer.detectorOf(this.nodes[node]!.machine);
@@ -209,11 +229,13 @@ export abstract class Cluster<
     });
   }
 
+  /** Number of alive and suspect members in a node's list, itself included. */
   aliveCount(node: number): number {
     const place = this.nodes[node];
     return place === undefined ? 0 : this.#layer.detectorOf(place.machine).aliveCount;
   }
 
+  /** Incarnation of `about` in the failure detector of `node`; undefined if the detector has no such member. */
   incarnation(node: number, about: number): number | undefined {
     const place = this.nodes[node];
     return place && this.#layer.detectorOf(place.machine).member(this.nameOf(about))?.incarnation;
@@ -223,6 +245,7 @@ export abstract class Cluster<
     return this.#broadcasts[broadcast]!.heard.has(node);
   }
 
+  /** Nodes whose process ran when the broadcast was sent and still runs. */
   audience(broadcast: number): number[] {
     const { audience } = this.#broadcasts[broadcast]!;
     return [...audience].flatMap(([node, generation]) => {

@@ -1,5 +1,5 @@
 /** Evaluates the conditions of a scenario, and describes the actual state when one does not hold. */
-import type { Pool } from "./pool.ts";
+import type { Pool } from "./layers.ts";
 import type { Condition, NodeSet, SeenState } from "./scenario.ts";
 import { nodesText } from "./syntax.ts";
 

@@ -1,5 +1,5 @@
 /** Carries out the actions of a scenario that take effect at once or continue by themselves while time passes. */
-import type { Pool } from "./pool.ts";
+import type { Pool } from "./layers.ts";
 import type { Outcome } from "./result.ts";
 import type { Action, Link, NodeSet, Repeat } from "./scenario.ts";
 import { nodesText } from "./syntax.ts";
@@ -17,13 +17,11 @@ export function applyFault(pool: Pool, action: Fault): Outcome {
     case "join":
       return spread(pool, action.nodes, action.overMs, (node) => pool.join(node, action.via));
     case "leave":
-      return ofRunning(pool, action.nodes, (nodes) => spread(pool, nodes, action.overMs, (node) => pool.leave(node)));
+      return eachRunning(pool, action.nodes, (node) => pool.leave(node), action.overMs);
     case "crash":
-      return ofRunning(pool, action.nodes, (nodes) =>
-        spread(pool, nodes, action.overMs, (node) => pool.crash(node, action.host)),
-      );
+      return eachRunning(pool, action.nodes, (node) => pool.crash(node, action.host), action.overMs);
     case "stop":
-      return ofRunning(pool, action.nodes, (nodes) => spread(pool, nodes, action.overMs, (node) => pool.stop(node)));
+      return eachRunning(pool, action.nodes, (node) => pool.stop(node), action.overMs);
     case "restart":
       return restart(pool, action);
     case "partition":
@@ -57,35 +55,21 @@ export function applyFault(pool: Pool, action: Fault): Outcome {
       pool.heal();
       return nothing;
     case "stall":
-      return ofRunning(pool, action.nodes, (nodes) =>
-        again(pool, action.repeat, () => {
-          for (const node of nodes) pool.stall(node, action.ms);
-        }),
-      );
     case "block":
       return ofRunning(pool, action.nodes, (nodes) =>
         again(pool, action.repeat, () => {
-          for (const node of nodes) pool.block(node, action.ms);
+          for (const node of nodes) pool[action.type](node, action.ms);
         }),
       );
     case "clock":
       for (const node of action.nodes) pool.shiftClock(node, action.ms);
       return ofThere(pool, action.nodes);
     case "meta":
-      return ofRunning(pool, action.nodes, (nodes) => {
-        for (const node of nodes) pool.setMeta(node, action.text);
-        return nothing;
-      });
+      return eachRunning(pool, action.nodes, (node) => pool.setMeta(node, action.text));
     case "tags":
-      return ofRunning(pool, action.nodes, (nodes) => {
-        for (const node of nodes) pool.setTags(node, action.tags);
-        return nothing;
-      });
+      return eachRunning(pool, action.nodes, (node) => pool.setTags(node, action.tags));
     case "health":
-      return ofRunning(pool, action.nodes, (nodes) => {
-        for (const node of nodes) pool.setHealthy(node, action.healthy);
-        return nothing;
-      });
+      return eachRunning(pool, action.nodes, (node) => pool.setHealthy(node, action.healthy));
   }
 }
 
@@ -101,6 +85,10 @@ function restart(pool: Pool, { nodes, overMs, downMs, memory }: Extract<Fault, {
   });
   // In a wave, a node may join before its turn comes.
   return ofThere(pool, overMs === 0 ? nodes : []);
+}
+
+function eachRunning(pool: Pool, nodes: NodeSet, run: (node: number) => void, overMs = 0): Outcome {
+  return ofRunning(pool, nodes, (living) => spread(pool, living, overMs, run));
 }
 
 /** Applies an action to the running nodes, and adds a line that names the others. */

@@ -1,6 +1,6 @@
 /** Measures the traffic that nodes send between two `traffic` commands. */
 import type { Place } from "../world/sim-node.ts";
-import type { Pool } from "./pool.ts";
+import type { Pool } from "./layers.ts";
 
 interface Reading {
   readonly packets: number;

@@ -14,26 +14,18 @@ export class Label {
   readonly bytes: Uint8Array;
   /** The whole header; empty without a label. */
   readonly header: Uint8Array;
-  private readonly skipCheck: boolean;
 
-  /**
-   * @param text at most 255 bytes in UTF-8; "" for no label
-   * @param skipCheck for use behind a proxy that removes the header: refuses messages with a header, and treats those without
-   * one as if they had this label
-   */
-  constructor(text: string, skipCheck: boolean) {
+  /** @param text at most 255 bytes in UTF-8; "" for no label */
+  constructor(text: string) {
     this.bytes = encodeUtf8(text);
     if (this.bytes.length > maxLabelBytes) throw new RangeError(`label must be at most ${maxLabelBytes} bytes long`);
     this.header = text === "" ? this.bytes : new Uint8Array([labelType, this.bytes.length, ...this.bytes]);
-    this.skipCheck = skipCheck;
   }
 
   /** Returns the offset after the header of `bytes`, if there is one, or the reason why the message is refused. */
   check(bytes: Uint8Array, end: number): number | DropReason {
     const { header } = this;
-    const absent = end === 0 || bytes[0] !== labelType;
-    if (this.skipCheck) return absent ? 0 : "label-mismatch";
-    if (absent) return header.length === 0 ? 0 : "label-mismatch";
+    if (end === 0 || bytes[0] !== labelType) return header.length === 0 ? 0 : "label-mismatch";
     if (end < 2 || bytes[1] === 0 || end < 2 + bytes[1]!) return "label-malformed";
     if (header.length !== 2 + bytes[1]!) return "label-mismatch";
     for (let i = 2; i < header.length; i++) if (bytes[i] !== header[i]) return "label-mismatch";

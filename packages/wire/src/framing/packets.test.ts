@@ -96,16 +96,6 @@ describe("vectors: label", () => {
     expect(openAll(labelled, twice).drops).toEqual(["unknown-type"]);
   });
 
-  test("behind a proxy, a label header is refused, and packets without one are accepted", () => {
-    const ring = new Keyring([keyA]);
-    const sender = keyed(ring, { label: "dc1" });
-    const behind = keyed(ring, { label: "dc1", skipInboundLabelCheck: true });
-    const packet = sealAll(sender, [unhex("0868656c6c6f")]);
-    expect(openAll(behind, packet).drops).toEqual(["label-mismatch"]);
-    // The additional data still holds the label.
-    expect(openAll(behind, packet.subarray(5)).messages.length).toBe(1);
-  });
-
   test("a label of 255 bytes is the longest", () => {
     expect(createCodec({ label: "é".repeat(127) }).packetOverhead()).toBe(256);
     expect(() => createCodec({ label: "é".repeat(128) })).toThrow(RangeError);

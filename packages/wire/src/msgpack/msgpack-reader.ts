@@ -11,12 +11,15 @@
 import { copyOf, viewOf } from "../bytes/byte-views.ts";
 import { readUtf8, readUtf8Lossy } from "../bytes/utf8.ts";
 import { maxMsgpackDepth } from "../checks/limits.ts";
+import { Scanner } from "./msgpack-scanner.ts";
 
 /** Why reading failed. These are drop reasons of `@hearsay/core`. */
 type ReadFailure = "msgpack-invalid" | "msgpack-truncated" | "msgpack-too-deep" | "field-range" | "name-invalid";
 
 /** Type of the next value. "none": end of the bytes, or an invalid byte. */
 type MsgpackKind = "nil" | "bool" | "int" | "float" | "text" | "bytes" | "array" | "map" | "extension" | "none";
+
+const scanner = new Scanner();
 
 export class Reader {
   /** Not copied. */
@@ -134,7 +137,7 @@ export class Reader {
 
   /** A text in raw, str or bin form; nil is "". Fails with "name-invalid" if it is not UTF-8. */
   text(): string {
-    const length = this.blob();
+    const length = this.blobHead();
     if (length <= 0) return "";
     const start = this.offset;
     const text = readUtf8(this.bytes, start, start + length);
@@ -148,7 +151,7 @@ export class Reader {
 
   /** A text for display: malformed UTF-8 becomes U+FFFD. */
   textLossy(): string {
-    const length = this.blob();
+    const length = this.blobHead();
     if (length <= 0) return "";
     this.offset += length;
     return readUtf8Lossy(this.bytes, this.offset - length, this.offset);
@@ -158,7 +161,7 @@ export class Reader {
   blobView(): Uint8Array | null {
     const code = this.offset < this.end ? this.bytes[this.offset]! : 0;
     if ((code >= 0x90 && code <= 0x9f) || code === 0xdc || code === 0xdd) return this.byteArray();
-    const length = this.blob();
+    const length = this.blobHead();
     if (length < 0) return null;
     this.offset += length;
     return viewOf(this.bytes, this.offset - length, this.offset);
@@ -168,14 +171,6 @@ export class Reader {
   blobCopy(): Uint8Array | null {
     const view = this.blobView();
     return view === null ? null : copyOf(view);
-  }
-
-  /**
-   * Reads the head of a text or of bytes. Returns the length; −1 for nil or a failure. The bytes start at `offset`, which the
-   * caller must then move after them.
-   */
-  blobHead(): number {
-    return this.blob();
   }
 
   /** Reads the head of an array. Returns the number of its values; −1 for nil or a failure. */
@@ -223,7 +218,7 @@ export class Reader {
 
   /** Reads a key and returns its index in `fields` (ASCII names); −1 for any other text. nil counts as "". */
   key(fields: readonly string[]): number {
-    const length = this.blob();
+    const length = this.blobHead();
     if (length < 0) return -1;
     const start = this.offset;
     this.offset += length;
@@ -254,70 +249,13 @@ export class Reader {
 
   /** Skips the head of a value and its own bytes. Returns the number of values inside it. */
   private skipToken(): number {
-    const code = this.code();
-    if (this.failure !== undefined || code <= 0x7f || code >= 0xe0) return 0;
-    if (code <= 0x8f) return this.count(code & 0x0f, 2) * 2;
-    if (code <= 0x9f) return this.count(code & 0x0f, 1);
-    if (code <= 0xbf) return this.pass(code & 0x1f);
-    switch (code) {
-      case 0xc0:
-      case 0xc2:
-      case 0xc3:
-        return 0;
-      case 0xc4:
-      case 0xd9:
-        return this.pass(this.be(1));
-      case 0xc5:
-      case 0xda:
-        return this.pass(this.be(2));
-      case 0xc6:
-      case 0xdb:
-        return this.pass(this.be(4));
-      case 0xc7:
-        return this.pass(this.be(1) + 1);
-      case 0xc8:
-        return this.pass(this.be(2) + 1);
-      case 0xc9:
-        return this.pass(this.be(4) + 1);
-      case 0xcc:
-      case 0xd0:
-        return this.pass(1);
-      case 0xcd:
-      case 0xd1:
-        return this.pass(2);
-      case 0xca:
-      case 0xce:
-      case 0xd2:
-        return this.pass(4);
-      case 0xcb:
-      case 0xcf:
-      case 0xd3:
-        return this.pass(8);
-      case 0xd4:
-      case 0xd5:
-      case 0xd6:
-      case 0xd7:
-      case 0xd8:
-        return this.pass(1 + (1 << (code - 0xd4)));
-      case 0xdc:
-        return this.count(this.be(2), 1);
-      case 0xdd:
-        return this.count(this.be(4), 1);
-      case 0xde:
-        return this.count(this.be(2), 2) * 2;
-      case 0xdf:
-        return this.count(this.be(4), 2) * 2;
-      default:
-        this.fail("msgpack-invalid");
-        return 0;
+    scanner.begin(this.offset);
+    const result = scanner.step(this.bytes, this.end);
+    if (result === "done" && scanner.offset + scanner.open <= this.end) {
+      this.offset = scanner.offset;
+      return scanner.open;
     }
-  }
-
-  /** Moves `count` bytes forward. Always returns 0. */
-  private pass(count: number): 0 {
-    if (this.failure !== undefined) return 0;
-    if (this.end - this.offset < count) this.fail("msgpack-truncated");
-    else this.offset += count;
+    this.fail(result === "invalid" ? "msgpack-invalid" : "msgpack-truncated");
     return 0;
   }
 
@@ -399,8 +337,11 @@ export class Reader {
     return wide ? BigInt(value) : value;
   }
 
-  /** Reads the head of a text or of bytes, and checks that they are complete. Returns their length; −1 for nil or a failure. */
-  private blob(): number {
+  /**
+   * Reads the head of a text or of bytes, and checks that they are complete. Returns their length; −1 for nil or a failure. The
+   * bytes start at `offset`, which the caller must then move after them.
+   */
+  blobHead(): number {
     const code = this.code();
     let length: number;
     if (code >= 0xa0 && code <= 0xbf) length = code & 0x1f;

@@ -14,11 +14,6 @@ export type Dialect = "old" | "new";
 interface WriterOptions {
   /** Default "old". */
   readonly dialect?: Dialect;
-  /**
-   * How `int` writes values from 128 up: "unsigned" (0xcc …, as go-msgpack 0.5.x) or "signed" (0xd1 …, as later versions). All
-   * versions read both. Default "unsigned".
-   */
-  readonly signedForm?: "unsigned" | "signed";
   /** Initial size of the buffer: bytes. It doubles when it is full. Default 256. */
   readonly initialBytes?: number;
 }
@@ -39,14 +34,12 @@ export type MsgpackInput =
 /** Writes MessagePack into a growing buffer. `reset()` allows reuse. Arguments out of range throw RangeError. */
 export class Writer {
   private readonly old: boolean;
-  private readonly signed: boolean;
   private bytesWritten = 0;
   private buffer: Uint8Array;
   private view: DataView | undefined;
 
   constructor(options: WriterOptions = {}) {
     this.old = (options.dialect ?? "old") === "old";
-    this.signed = options.signedForm === "signed";
     this.buffer = new Uint8Array(options.initialBytes ?? 256);
   }
 
@@ -86,20 +79,15 @@ export class Writer {
     return this.head64(0xcf, Math.floor(value / 0x1_0000_0000), value >>> 0);
   }
 
-  /** A signed integer, −2⁶³ … 2⁶³−1, in its shortest form. For positive values above 127 see `signedForm`. */
+  /** A signed integer, −2⁶³ … 2⁶³−1, in its shortest form. Positive values take the unsigned form, which all peers read. */
   int(value: number | bigint): this {
     if (typeof value === "bigint") return this.bigInt(value);
     if (!Number.isSafeInteger(value)) throw new RangeError(`not an integer: ${value}`);
-    if (value >= 0) {
-      if (!this.signed || value <= 0x7f) return this.uint(value);
-      if (value <= 0x7fff) return this.head16(0xd1, value);
-      if (value <= 0x7fffffff) return this.head32(0xd2, value);
-    } else {
-      if (value >= -32) return this.byte(value & 0xff);
-      if (value >= -0x80) return this.byte(0xd0).byte(value & 0xff);
-      if (value >= -0x8000) return this.head16(0xd1, value & 0xffff);
-      if (value >= -0x8000_0000) return this.head32(0xd2, value >>> 0);
-    }
+    if (value >= 0) return this.uint(value);
+    if (value >= -32) return this.byte(value & 0xff);
+    if (value >= -0x80) return this.byte(0xd0).byte(value & 0xff);
+    if (value >= -0x8000) return this.head16(0xd1, value & 0xffff);
+    if (value >= -0x8000_0000) return this.head32(0xd2, value >>> 0);
     return this.head64(0xd3, Math.floor(value / 0x1_0000_0000) >>> 0, value >>> 0);
   }
 
@@ -209,7 +197,7 @@ export class Writer {
       throw new RangeError(`not a signed 64-bit integer: ${value}`);
     const narrow = Number(value);
     if (Number.isSafeInteger(narrow)) return this.int(narrow);
-    if (value >= 0n && !this.signed) return this.bigUint(value);
+    if (value >= 0n) return this.bigUint(value);
     const bits = BigInt.asUintN(64, value);
     return this.head64(0xd3, Number(bits >> 32n), Number(bits & 0xffff_ffffn));
   }

@@ -106,7 +106,6 @@ describe("Writer", () => {
     [2n ** 63n - 1n, "cf7fffffffffffffff", "d37fffffffffffffff"],
   ])("int %s", (value, unsigned, signed) => {
     expect(hex(new Writer().int(value).finish())).toBe(unsigned);
-    expect(hex(new Writer({ signedForm: "signed" }).int(value).finish())).toBe(signed);
     expect(new Reader(unhex(unsigned)).i64()).toBe(BigInt(value));
     expect(new Reader(unhex(signed)).i64()).toBe(BigInt(value));
   });

@@ -5,7 +5,7 @@
 import { setImmediate as nextTurn } from "node:timers/promises";
 import type { Member } from "@hearsay/node/api/api";
 import { Pattern } from "@hearsay/serf";
-import { wireTags } from "../../wire-tags.ts";
+import { tagOf, wireTags } from "../../wire-tags.ts";
 import { RefusedRequest } from "../messages/errors.ts";
 import type { FilterBody } from "../messages/messages.ts";
 
@@ -34,7 +34,7 @@ export async function filterMembers(members: readonly Member[], filter: FilterBo
     if (work.due) await work.pause();
     if (name?.test(member.name) === false || status?.test(member.status) === false) continue;
     // A missing tag counts as empty.
-    if (tags.every(([key, pattern]) => pattern.test(ownTag(member, key)))) kept.push(member);
+    if (tags.every(([key, pattern]) => pattern.test(tagOf(wireTags(member), key)))) kept.push(member);
   }
   return kept;
 }
@@ -52,11 +52,6 @@ class Slices {
     await nextTurn();
     this.#began = performance.now();
   }
-}
-
-function ownTag(member: Member, key: string): string {
-  const tags = wireTags(member);
-  return Object.hasOwn(tags, key) ? tags[key]! : "";
 }
 
 function anchored(pattern: string): Pattern {

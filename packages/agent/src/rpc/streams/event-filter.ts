@@ -1,14 +1,8 @@
 /** The event filter of a `stream`: `member-join,member-failed`, `user:deploy`, `*`. Empty: all events. */
 
-const KINDS = [
-  "member-join",
-  "member-leave",
-  "member-failed",
-  "member-update",
-  "member-reap",
-  "user",
-  "query",
-] as const;
+import { MEMBER_KINDS } from "../../agent-event.ts";
+
+const KINDS = [...MEMBER_KINDS, "user", "query"] as const;
 type EventKind = (typeof KINDS)[number];
 
 /** Longest filter of a stream: UTF-16 units. Serf has no limit; here each stream keeps its filter in memory. */

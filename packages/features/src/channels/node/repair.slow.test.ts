@@ -1,6 +1,6 @@
 /** The repair of a channel in whole nodes of the test pool: quiet without a loss, and quick after one. */
 import type { Machine } from "@hearsay/core";
-import type { World } from "@hearsay/sim";
+import type { World } from "@hearsay/sim/world/world";
 import { createTestPool } from "hearsay/testing";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { fullOnly } from "../../../../../tests/tiers.ts";

@@ -20,7 +20,6 @@ import { decodeText, TextFileError } from "@hearsay/node/disk/text-file";
 import {
   type Cell,
   type Experiment,
-  type Plot,
   type Progress,
   parseScenario,
   Report,
@@ -136,13 +135,9 @@ async function runExperiment(io: Io, experiment: Experiment, flags: Flags): Prom
     name: experiment.name,
     textEnding,
     steps: experiment.run(report, settings),
-    plots: () => report.plots,
-    json: () => json(report),
+    report,
+    result: report,
     text: () => reportText(report),
-    breakOff: () => {
-      report.complete = false;
-    },
-    speed: () => "",
   };
   const code = await finish(io, flags, run).catch((error: unknown) => {
     throw error instanceof SettingError ? new UsageError(`-${error.message}`) : error;
@@ -163,12 +158,9 @@ async function runFile(io: Io, file: string, flags: Flags): Promise<number> {
     textEnding: transcriptEnding,
     source: file,
     steps: runScenario(result),
-    plots: () => result.report.plots,
-    json: () => json(result),
+    report: result.report,
+    result,
     text: () => result.text(),
-    breakOff: () => {
-      result.report.complete = false;
-    },
     speed: (wallMs: number) =>
       `; ${virtualText(result.lastMs)} of virtual time, ${ratio(result.lastMs, wallMs)} real time`,
   };
@@ -182,11 +174,11 @@ interface Running {
   readonly textEnding: string;
   readonly source?: string;
   readonly steps: Generator<Progress, void, void>;
-  plots(): readonly Plot[];
-  json(): string;
+  readonly report: Report;
+  /** The data of the JSON output. */
+  readonly result: object;
   text(): string;
-  breakOff(): void;
-  speed(wallMs: number): string;
+  speed?(wallMs: number): string;
 }
 
 /** Runs to the end or until a signal, then prints and writes the results. Returns the exit code if it was a signal. */
@@ -195,14 +187,9 @@ async function finish(io: Io, flags: Flags, run: Running): Promise<number | unde
   const line = new ProgressLine(io, now);
   const code = await drive(run.steps, line, now);
   const wallMs = line.elapsedMs;
-  if (code !== undefined) run.breakOff();
-  const output: Output = {
-    name: run.name,
-    textEnding: run.textEnding,
-    json: run.json(),
-    text: run.text(),
-    plots: run.plots(),
-  };
+  if (code !== undefined) run.report.complete = false;
+  const { name, textEnding, report, result } = run;
+  const output: Output = { name, textEnding, json: json(result), text: run.text(), plots: report.plots };
   if (flags.on("json")) io.out(output.json);
   else {
     io.out(output.text);
@@ -212,7 +199,7 @@ async function finish(io: Io, flags: Flags, run: Running): Promise<number | unde
   if (directory !== undefined) io.err(`written: ${writeOutput(directory, output, run.source).join(", ")}\n`);
   const memory = Math.round(process.resourceUsage().maxRSS / 1024);
   const how = code === undefined ? "took" : "interrupted after";
-  io.err(`${how} ${(wallMs / 1000).toFixed(1)} s${run.speed(wallMs)}; at most ${memory} MB of memory\n`);
+  io.err(`${how} ${(wallMs / 1000).toFixed(1)} s${run.speed?.(wallMs) ?? ""}; at most ${memory} MB of memory\n`);
   return code;
 }
 
