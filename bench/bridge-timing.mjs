@@ -9,7 +9,7 @@ import { build } from "../scripts/build.mjs";
 await build();
 const { lanConfig } = await import("@hearsay/core");
 const { bridgeConfig } = await import("@hearsay/fleet/levels/protocol/bridge-config");
-const { lostZoneMs, outagesWithFailure } = await import("@hearsay/sim/pools/bridge-faults");
+const { lostZoneMs, outagesWithFailure } = await import("./bridge-faults.mjs");
 
 const [seeds = 5, ...given] = process.argv.slice(2).map(Number);
 const intervals = given.length > 0 ? given : [1500, 2000];

@@ -9,7 +9,8 @@ import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { RpcClient } from "../../packages/agent/src/rpc/client/client.ts";
 import { encode } from "../../packages/agent/src/rpc/messages/messages.ts";
 import { ValueSplitter } from "../../packages/agent/src/rpc/messages/value-splitter.ts";
-import { type MsgpackInput, Reader, readValue } from "../../packages/wire/src/index.ts";
+import { type MsgpackInput, Reader } from "../../packages/wire/src/index.ts";
+import { readValue } from "../../packages/wire/src/testing/msgpack-value.ts";
 import { type Agent, all, hasSerf, Pool, patient, untilAllSee } from "../harness.ts";
 
 const token = "let me in";

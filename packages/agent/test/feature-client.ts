@@ -13,8 +13,8 @@ import { readContent, sendFile } from "../../fleet/src/files/cli/transfer.ts";
 import { FILE_OPERATIONS } from "../../fleet/src/files/operations.ts";
 import type { Operation } from "../src/operations/operation.ts";
 import { RpcClient, type RpcClientOptions } from "../src/rpc/client/client.ts";
-import { encode } from "../src/rpc/messages/messages.ts";
-import { answerOf, decodeShape } from "../src/rpc/messages/operation-messages.ts";
+import { decodeShape, encode } from "../src/rpc/messages/messages.ts";
+import { answerOf } from "../src/rpc/messages/operation-messages.ts";
 
 type Choice = Partial<StateChoice>;
 type Scoped = Pick<Choice, "scope">;

@@ -1,6 +1,7 @@
 /** A bare RPC client for tests of the server: it writes values and reads values, and checks nothing. */
 import { connect, type Socket } from "node:net";
-import { type MsgpackInput, type MsgpackValue, Reader, readValue } from "@hearsay/wire";
+import { type MsgpackInput, Reader } from "@hearsay/wire";
+import { type MsgpackValue, readValue } from "@hearsay/wire/testing/msgpack-value";
 import { encode } from "../src/rpc/messages/messages.ts";
 import { ValueSplitter } from "../src/rpc/messages/value-splitter.ts";
 

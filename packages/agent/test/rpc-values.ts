@@ -2,7 +2,8 @@
  * Records the MessagePack values that RPC servers and clients of this process receive. A change of both sides, which no other test
  * notices, breaks the clients of the last release, and Serf's.
  */
-import { Reader, readValue } from "@hearsay/wire";
+import { Reader } from "@hearsay/wire";
+import { readValue } from "@hearsay/wire/testing/msgpack-value";
 import { vi } from "vitest";
 import { ValueSplitter } from "../src/rpc/messages/value-splitter.ts";
 

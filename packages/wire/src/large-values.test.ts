@@ -11,8 +11,8 @@ import { LzwEncoder } from "./compression/lzw-encoder.ts";
 import { createCodec } from "./memberlist-codec.ts";
 import { compressHeaderBytes } from "./messages/message-writer.ts";
 import { Reader } from "./msgpack/msgpack-reader.ts";
-import { type MsgpackValue, readValue } from "./msgpack/msgpack-value.ts";
 import { type Dialect, type MsgpackInput, Writer } from "./msgpack/msgpack-writer.ts";
+import { type MsgpackValue, readValue } from "./testing/msgpack-value.ts";
 
 const written = (value: MsgpackInput | MsgpackValue, dialect: Dialect) =>
   new Writer({ dialect }).value(value as MsgpackInput).finish();

@@ -22,7 +22,7 @@ export class ServiceManager {
   }
 
   /**
-   * Sends variables such as `READY=1`, after those of earlier calls. Does nothing without a service manager. A running call does
+   * Sends variables such as `READY=1`, after the variables of earlier calls. Does nothing without a service manager. A running call does
    * not keep the process alive. Rejects with a one-line message.
    */
   notify(...variables: readonly string[]): Promise<void> {

@@ -2,10 +2,14 @@
 
 const two = (value: number): string => String(value).padStart(2, "0");
 
+/** `10:00:00` */
+export function clock(time: Date): string {
+  return [time.getHours(), time.getMinutes(), time.getSeconds()].map(two).join(":");
+}
+
 /** `10:00:00.000` */
 export function clockText(time: Date): string {
-  const clock = [time.getHours(), time.getMinutes(), time.getSeconds()].map(two).join(":");
-  return `${clock}.${String(time.getMilliseconds()).padStart(3, "0")}`;
+  return `${clock(time)}.${String(time.getMilliseconds()).padStart(3, "0")}`;
 }
 
 /** `2026-11-22` */

@@ -49,7 +49,7 @@ export function settingIn(text: string, { entries }: SettingTable): string {
 
 function flagOf(option: string, { startJoin, keyringFile, table }: AgentConfig): string | undefined {
   const seed = /^seeds\[(\d+)\]$/.exec(option)?.[1];
-  // The node's seeds are the addresses of -join, then those of -retry-join.
+  // The node's seeds are the addresses of -join, then the addresses of -retry-join.
   if (seed !== undefined) return Number(seed) < new Set(startJoin).size ? "-join" : "-retry-join";
   if (option === "keys") return keyringFile === undefined ? "-encrypt" : "-keyring-file";
   for (const [, { option: own, kind, flag, key }] of table.entries) {

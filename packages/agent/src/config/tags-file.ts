@@ -43,7 +43,7 @@ export async function readTagsFile(path: string): Promise<Tags | undefined> {
 }
 
 /**
- * The tags with which an agent starts: those of the configuration, or of the tags file.
+ * The tags with which an agent starts: from the configuration, or from the tags file.
  * @throws ConfigError
  */
 export async function tagsAtStart({ tags, tagsFile }: AgentConfig, log: Logger): Promise<Tags> {

@@ -17,7 +17,7 @@ export interface Link {
   /** Sends a query to the multicast group on every interface. */
   ask(packet: Uint8Array): void;
   answer(packet: Uint8Array, to: Sender): void;
-  /** Opens sockets for new interfaces, repeating the last query there, and closes those of removed interfaces. */
+  /** Opens sockets for new interfaces, repeating the last query there, and closes the sockets of removed interfaces. */
   refresh(): void;
   close(): Promise<void>;
 }

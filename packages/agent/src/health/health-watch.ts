@@ -1,4 +1,4 @@
-/** The health of an agent: that of its node, with the failures of the agent, the warnings in its log, and jumps of the clock. */
+/** The health of an agent: its node's health, with the failures of the agent, the warnings in its log, and jumps of the clock. */
 import type { BaseNode, Health, HealthReason, Logger } from "@hearsay/node/api/api";
 import { verdict } from "@hearsay/node/health/health";
 import { warnOfLastingReasons } from "@hearsay/node/log/lasting-reasons";

@@ -1,4 +1,4 @@
-/** The metrics of an agent: those of its node, and those of its event handlers, RPC clients, log and process. */
+/** The metrics of an agent's node, event handlers, RPC clients, log and process. */
 import type { BaseNode, HealthReason } from "@hearsay/node/api/api";
 import type { MetricsOptions } from "@hearsay/node/api/metric-api";
 import { counter, gauge, type MetricSpec, readMetrics } from "@hearsay/node/metrics/metric-table";

@@ -1,6 +1,7 @@
 import { once } from "node:events";
 import type { Socket } from "node:net";
-import type { MsgpackInput, MsgpackValue } from "@hearsay/wire";
+import type { MsgpackInput } from "@hearsay/wire";
+import type { MsgpackValue } from "@hearsay/wire/testing/msgpack-value";
 import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
 import { TestHost } from "../../test/host.ts";
 import { memberRecord } from "../../test/members.ts";

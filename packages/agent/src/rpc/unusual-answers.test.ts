@@ -8,8 +8,8 @@ import { memberRecord } from "../../test/members.ts";
 import { decodeCoordinate } from "./messages/coordinate-messages.ts";
 import { decodeHealth } from "./messages/diagnosis-messages.ts";
 import { decodeQueryRecord, decodeStreamRecord } from "./messages/event-messages.ts";
-import { decodeMembers, encode, memberBody } from "./messages/messages.ts";
-import { answerOf, decodeShape } from "./messages/operation-messages.ts";
+import { decodeMembers, decodeShape, encode, memberBody } from "./messages/messages.ts";
+import { answerOf } from "./messages/operation-messages.ts";
 import { decodeExplanation } from "./messages/why.ts";
 
 const decodeIdentity = (bytes: Uint8Array) => decodeShape(answerOf(IDENTITY_OPERATIONS.operations.show)!, bytes);

@@ -4,7 +4,8 @@
  */
 import { readdirSync, readFileSync } from "node:fs";
 import { connect } from "node:net";
-import { Reader, readValue } from "@hearsay/wire";
+import { Reader } from "@hearsay/wire";
+import { readValue } from "@hearsay/wire/testing/msgpack-value";
 import { expect, test } from "vitest";
 import { TestHost } from "../../test/host.ts";
 import { changeMembers, showCoordinates } from "../../test/members.ts";

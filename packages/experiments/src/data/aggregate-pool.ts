@@ -85,7 +85,7 @@ export class AggregatePool {
     return this.#estimates((aggregates, now) => aggregates.estimate(topic, now));
   }
 
-  /** True results for the inputs of an epoch, including those of members that ended during it. */
+  /** True results for the inputs of an epoch, including the inputs of members that ended during it. */
   inputs(epoch: number): Truth {
     const took = this.#members.filter(({ aggregates }) => aggregates.epochOf(topic) === epoch);
     return truthOf(took.map(({ input }) => input));

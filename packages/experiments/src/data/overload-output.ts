@@ -9,8 +9,7 @@ export interface OverloadSample extends Staleness {
   readonly atMs: number;
   /** 0 before the overload, 1 during it, 2 after it. */
   readonly phase: number;
-  /** Requested writes and executed writes since the start, over all members. */
-  readonly requestedWrites: number;
+  /** Executed writes since the start, over all members. */
   readonly versions: number;
   /** Keys that flow control is holding back, over all members. */
   readonly held: number;

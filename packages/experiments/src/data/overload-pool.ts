@@ -40,8 +40,6 @@ export class OverloadPool {
   now = 0;
   /** Requested writes, over all members. */
   requestedWrites = 0;
-  packets = 0;
-  packetBytes = 0;
   readonly #names: readonly string[];
   readonly #endpoints: readonly Endpoint[];
   readonly #logs: WriteLog[] = [];
@@ -156,8 +154,6 @@ export class OverloadPool {
     const node = this.nodes[i]!;
     const out = this.#out;
     while (node.pollTransmit(out)) {
-      this.packets++;
-      this.packetBytes += out.length;
       const at = this.now + this.#latency.sample(this.#delayRng, 0, 0);
       this.#flying.pushPacket(at, ++this.#serial, i, out.to.port, out.buffer.slice(0, out.length), out.length);
     }

@@ -112,7 +112,7 @@ function poolOf(settings: Values, { order, hasFlow }: Variant, seed: number): Ov
 }
 
 function sampleOf(pool: OverloadPool, phase: number): OverloadSample {
-  const { now, requestedWrites, versions } = pool;
+  const { now, versions } = pool;
   const held = pool.nodes.reduce((sum, node) => sum + node.heldWrites, 0);
-  return { atMs: now, phase, requestedWrites, versions, held, ...pool.staleness() };
+  return { atMs: now, phase, versions, held, ...pool.staleness() };
 }

@@ -46,7 +46,7 @@ export class PartialViews<Peer extends number | string> {
   readonly #requested: Peer[] = [];
   /** Members that have refused a link since the last shuffle. */
   #refused: Peer[] = [];
-  /** Members named in the last shuffle: the first to be replaced by those of the reply. */
+  /** Members named in the last shuffle: the first to be replaced by the members in the reply. */
   #offered: readonly Peer[] = [];
 
   /** @param known the views of an earlier run, or of a pool that is set up as a whole */

@@ -159,7 +159,6 @@ interface Outcome {
   /** Listed as dead by more than half of the healthy members: at any time, and at the end of the fault. */
   readonly faultyRemoved: number;
   readonly faultyGone: number;
-  readonly faultyDeaths: number;
   readonly faultyReturns: number;
   /** Returns of the member with the most returns, in an average list. */
   readonly mostReturns: number;
@@ -251,7 +250,6 @@ function summary(
     faulty: ofFaulty.length,
     healthy,
     faultyRemoved: ofFaulty.filter(({ removed }) => removed).length,
-    faultyDeaths: sum(ofFaulty, "deaths"),
     faultyReturns: sum(ofFaulty, "returns"),
     mostReturns: ofFaulty.reduce((most, { returns }) => Math.max(most, returns), 0) / healthy,
     healthyRemoved: ofHealthy.filter(({ removed }) => removed).length,

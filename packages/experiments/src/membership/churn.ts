@@ -8,7 +8,7 @@
 import { lanConfig, Rng } from "@hearsay/core";
 import { type SwimNode, SwimPool } from "@hearsay/sim/pools/swim-pool";
 import { advance, advanceUntil, type Progress, type Steps } from "@hearsay/sim/report/experiment";
-import type { Plot, Report, Table } from "@hearsay/sim/report/report";
+import type { Report, Row } from "@hearsay/sim/report/report";
 import { duration, figure, range, shortfall } from "../tools/phrases.ts";
 import { type Load, sent, viewsAgree } from "../tools/pool-watch.ts";
 import { mean, median, seconds, worst } from "../tools/quantile.ts";
@@ -71,15 +71,56 @@ interface Outcome {
 }
 
 function* run(report: Report, settings: Values): Generator<Progress, void, void> {
-  const { rates, repeat } = settings;
-  const output = new Output(report, settings);
+  const { nodes, crashShare, rates, repeat } = settings;
+  const pool = new SwimPool({ seed: 0, size: 100_000, config: { gossipNodes: settings.gossipNodes } });
+  const capacity = churnCapacity(pool, nodes, settings.metaBytes, crashShare);
+  const limit = capacity.changesPerSecond;
+  const table = report.table("churn", `Churn among ${nodes} members`, [
+    { key: "rate", title: "replaced per second", digits: 1 },
+    { key: "changes", title: "total" },
+    { key: "ofCapacityPercent", title: "share of capacity, %", digits: 0 },
+    { key: "queueMiddle", title: "queue, second third", digits: 1 },
+    { key: "queueLast", title: "queue, last third", digits: 1 },
+    { key: "queueLongest", title: "queue, max" },
+    { key: "grows", title: "queue grows" },
+    { key: "missingPercent", title: "missing entries, %", digits: 2 },
+    { key: "stalePercent", title: "stale entries, %", digits: 2 },
+    { key: "packetsPerSecond", title: "packets/s per node", digits: 1 },
+    { key: "bytesPerSecond", title: "bytes/s per node" },
+    { key: "nearS", title: "99.9 % correct after, s", digits: 1 },
+    { key: "agreedS", title: "converged after, s", digits: 1 },
+    { key: "agreedWorstS", title: "converged, worst, s", digits: 1 },
+    { key: "disagreed", title: "runs not converged" },
+  ]);
+  const queues = report.plot(
+    "queue-by-rate",
+    "News waiting at a member",
+    { title: "endings and newcomers a second", scale: "log" },
+    { title: "queue in the last third" },
+  );
+  const lengths = report.plot(
+    "queue-over-time",
+    "News waiting at a member, by endings and newcomers a second",
+    { title: "seconds" },
+    { title: "queue, mean of all members" },
+  );
+  explain(report, settings, capacity);
+
   const tracker = new Tracker(rates.length * repeat);
   for (const rate of rates) {
     const doing = `${rate} endings and newcomers a second`;
     const start = (i: number) => measure(settings, rate, runSeed(report.seed, `churn ${rate} ${i}`));
-    output.add(rate, yield* tracker.repeat(doing, repeat, start, settings.runMs + 20_000));
+    const outcomes = yield* tracker.repeat(doing, repeat, start, settings.runMs + 20_000);
+    const row = rowOf(rate, limit, outcomes);
+    table.rows.push(row);
+    report.series(queues, "measured").points.push([rate, row.queueLast]);
+    // A vertical line at the capacity, as high as the measured values.
+    const height = Math.max(1, ...table.rows.map(({ queueLast }) => Number(queueLast)));
+    report.series(queues, "capacity", "theory").points.splice(0, 2, [limit, 0], [limit, height]);
+    const series = report.series(lengths, String(rate));
+    for (const [atMs, length] of outcomes[0]!.queues) series.points.push([atMs / 1000, length]);
   }
-  output.conclude();
+  conclude(report, table.rows, limit);
 }
 
 function* measure(settings: Values, rate: number, seed: number): Steps<Outcome> {
@@ -219,109 +260,57 @@ function nearlyAgreed(pool: SwimPool): boolean {
   return wrong <= living.length ** 2 / 1000;
 }
 
-class Output {
-  readonly #report: Report;
-  readonly #table: Table;
-  readonly #queues: Plot;
-  readonly #lengths: Plot;
-  readonly #capacity: number;
+/** @param limit the capacity: replacements per second */
+function rowOf(rate: number, limit: number, outcomes: readonly Outcome[]) {
+  const middle = (of: (outcome: Outcome) => number) => median(outcomes.map(of))!;
+  const agreed = outcomes.flatMap(({ agreedMs }) => agreedMs ?? []);
+  const queueMiddle = middle((outcome) => outcome.queueMiddle);
+  const queueLast = middle((outcome) => outcome.queueLast);
+  const grows = queueLast > growthFactor * queueMiddle && queueLast > queueMiddle + growthItems;
+  return {
+    rate,
+    changes: middle(({ changes }) => changes),
+    ofCapacityPercent: (100 * rate) / limit,
+    queueMiddle,
+    queueLast,
+    queueLongest: Math.max(...outcomes.map(({ queueLongest }) => queueLongest)),
+    grows: grows ? "yes" : "no",
+    missingPercent: 100 * middle(({ missing }) => missing),
+    stalePercent: 100 * middle(({ stale }) => stale),
+    packetsPerSecond: middle(({ load, nodeSeconds }) => load.packets / nodeSeconds),
+    bytesPerSecond: middle(({ load, nodeSeconds }) => load.bytes / nodeSeconds),
+    nearS: seconds(median(outcomes.flatMap(({ nearMs }) => nearMs ?? []))),
+    agreedS: seconds(median(agreed)),
+    agreedWorstS: seconds(worst(agreed)),
+    disagreed: outcomes.length - agreed.length,
+  };
+}
 
-  constructor(report: Report, settings: Values) {
-    this.#report = report;
-    const { nodes, crashShare } = settings;
-    const pool = new SwimPool({ seed: 0, size: 100_000, config: { gossipNodes: settings.gossipNodes } });
-    const capacity = churnCapacity(pool, nodes, settings.metaBytes, crashShare);
-    this.#capacity = capacity.changesPerSecond;
-    this.#table = report.table("churn", `Churn among ${nodes} members`, [
-      { key: "rate", title: "replaced per second", digits: 1 },
-      { key: "changes", title: "total" },
-      { key: "ofCapacityPercent", title: "share of capacity, %", digits: 0 },
-      { key: "queueMiddle", title: "queue, second third", digits: 1 },
-      { key: "queueLast", title: "queue, last third", digits: 1 },
-      { key: "queueLongest", title: "queue, max" },
-      { key: "grows", title: "queue grows" },
-      { key: "missingPercent", title: "missing entries, %", digits: 2 },
-      { key: "stalePercent", title: "stale entries, %", digits: 2 },
-      { key: "packetsPerSecond", title: "packets/s per node", digits: 1 },
-      { key: "bytesPerSecond", title: "bytes/s per node" },
-      { key: "nearS", title: "99.9 % correct after, s", digits: 1 },
-      { key: "agreedS", title: "converged after, s", digits: 1 },
-      { key: "agreedWorstS", title: "converged, worst, s", digits: 1 },
-      { key: "disagreed", title: "runs not converged" },
-    ]);
-    this.#queues = report.plot(
-      "queue-by-rate",
-      "News waiting at a member",
-      { title: "endings and newcomers a second", scale: "log" },
-      { title: "queue in the last third" },
-    );
-    this.#lengths = report.plot(
-      "queue-over-time",
-      "News waiting at a member, by endings and newcomers a second",
-      { title: "seconds" },
-      { title: "queue, mean of all members" },
-    );
-    report.notes.push(
-      `Capacity: ${capacity.changesPerSecond.toFixed(1)} replacements per second. Packets/s of gossip and probes x floor(packet ` +
-        `bytes / update bytes) / transmissions = ${capacity.updatesPerSecond.toFixed(1)} updates/s of ` +
-        `${capacity.updateBytes.toFixed(0)} bytes, at ${updatesPerChange(crashShare).toFixed(2)} updates per replacement. ` +
-        `Transmissions assume ${nodes} members; recently failed members can raise them. Above the capacity, queues fill. They grow ` +
-        "without bound only far above it, because a newer update of a member replaces the queued one, and a member that misses an " +
-        "update does not forward it.",
-      `Queue grows: its mean in the last third exceeds ${growthFactor} times the mean of the second third, and is ${growthItems} ` +
-        "items larger.",
-      "Queues and entries are counted on the members that stay. Missing: a running member that joined over two seconds ago is not " +
-        "listed as alive or suspect. Stale: a stopped member still is. Both are shares of the members, sampled after the first " +
-        "quarter of the run.",
-      "Converged: a member that missed a death keeps the stale entry until it probes that member itself. That takes up to two " +
-        "probe intervals per member of the pool.",
-    );
-  }
+function explain(report: Report, { nodes, crashShare }: Values, capacity: ReturnType<typeof churnCapacity>): void {
+  report.notes.push(
+    `Capacity: ${capacity.changesPerSecond.toFixed(1)} replacements per second. Packets/s of gossip and probes x floor(packet ` +
+      `bytes / update bytes) / transmissions = ${capacity.updatesPerSecond.toFixed(1)} updates/s of ` +
+      `${capacity.updateBytes.toFixed(0)} bytes, at ${updatesPerChange(crashShare).toFixed(2)} updates per replacement. ` +
+      `Transmissions assume ${nodes} members; recently failed members can raise them. Above the capacity, queues fill. They grow ` +
+      "without bound only far above it, because a newer update of a member replaces the queued one, and a member that misses an " +
+      "update does not forward it.",
+    `Queue grows: its mean in the last third exceeds ${growthFactor} times the mean of the second third, and is ${growthItems} ` +
+      "items larger.",
+    "Queues and entries are counted on the members that stay. Missing: a running member that joined over two seconds ago is not " +
+      "listed as alive or suspect. Stale: a stopped member still is. Both are shares of the members, sampled after the first " +
+      "quarter of the run.",
+    "Converged: a member that missed a death keeps the stale entry until it probes that member itself. That takes up to two " +
+      "probe intervals per member of the pool.",
+  );
+}
 
-  conclude(): void {
-    const { rows } = this.#table;
-    const growing = rows.filter(({ grows }) => grows === "yes").map(({ rate }) => rate);
-    this.#report.conclusions.push(
-      `At ${range(rows, "rate")} replacements per second, member lists lack ${range(rows, "missingPercent")} % of the members, ` +
-        `and stale entries add ${range(rows, "stalePercent")} %. Afterwards, the lists take ${duration(rows, "agreedS", "s")} to converge (medians).`,
-      ...shortfall(rows, "disagreed", "Runs that did not converge"),
-      `In theory, gossip can carry ${figure(this.#capacity)} replacements per second. ` +
-        `Rates at which the queues kept growing: ${growing.join(", ") || "none"}.`,
-    );
-  }
-
-  add(rate: number, outcomes: readonly Outcome[]): void {
-    const middle = (of: (outcome: Outcome) => number) => median(outcomes.map(of))!;
-    const agreed = outcomes.flatMap(({ agreedMs }) => agreedMs ?? []);
-    const queueMiddle = middle((outcome) => outcome.queueMiddle);
-    const queueLast = middle((outcome) => outcome.queueLast);
-    const grows = queueLast > growthFactor * queueMiddle && queueLast > queueMiddle + growthItems;
-    this.#table.rows.push({
-      rate,
-      changes: middle(({ changes }) => changes),
-      ofCapacityPercent: (100 * rate) / this.#capacity,
-      queueMiddle,
-      queueLast,
-      queueLongest: Math.max(...outcomes.map(({ queueLongest }) => queueLongest)),
-      grows: grows ? "yes" : "no",
-      missingPercent: 100 * middle(({ missing }) => missing),
-      stalePercent: 100 * middle(({ stale }) => stale),
-      packetsPerSecond: middle(({ load, nodeSeconds }) => load.packets / nodeSeconds),
-      bytesPerSecond: middle(({ load, nodeSeconds }) => load.bytes / nodeSeconds),
-      nearS: seconds(median(outcomes.flatMap(({ nearMs }) => nearMs ?? []))),
-      agreedS: seconds(median(agreed)),
-      agreedWorstS: seconds(worst(agreed)),
-      disagreed: outcomes.length - agreed.length,
-    });
-    this.#report.series(this.#queues, "measured").points.push([rate, queueLast]);
-    const line = this.#report.series(this.#queues, "capacity", "theory").points;
-    // A vertical line at the capacity, as high as the measured values.
-    line.length = 0;
-    line.push(
-      [this.#capacity, 0],
-      [this.#capacity, Math.max(1, ...this.#table.rows.map((row) => Number(row.queueLast)))],
-    );
-    const series = this.#report.series(this.#lengths, String(rate));
-    for (const [atMs, length] of outcomes[0]!.queues) series.points.push([atMs / 1000, length]);
-  }
+function conclude(report: Report, rows: readonly Row[], limit: number): void {
+  const growing = rows.filter(({ grows }) => grows === "yes").map(({ rate }) => rate);
+  report.conclusions.push(
+    `At ${range(rows, "rate")} replacements per second, member lists lack ${range(rows, "missingPercent")} % of the members, ` +
+      `and stale entries add ${range(rows, "stalePercent")} %. Afterwards, the lists take ${duration(rows, "agreedS", "s")} to converge (medians).`,
+    ...shortfall(rows, "disagreed", "Runs that did not converge"),
+    `In theory, gossip can carry ${figure(limit)} replacements per second. ` +
+      `Rates at which the queues kept growing: ${growing.join(", ") || "none"}.`,
+  );
 }

@@ -73,7 +73,6 @@ export function* measureCost(cluster: Cluster, ms: number): Steps<Cost> {
 }
 
 export interface Crash {
-  readonly member: number;
   /** Time until the first living member declared it dead: ms; undefined if none did before the limit. */
   readonly firstMs: number | undefined;
   /** Time until all living members had done so: ms. */
@@ -109,10 +108,9 @@ export function* measureCrashes(cluster: Cluster, count: number, intervalMs: num
   const known = () => [...crashed.values()].every(({ knows }) => living.every((index) => !Number.isNaN(knows[index]!)));
   yield* advanceUntil(cluster, known, limitIntervals * intervalMs, intervalMs / 4);
   cluster.onVerdict = undefined;
-  return [...crashed].map(([member, { knows }]): Crash => {
+  return [...crashed.values()].map(({ knows }): Crash => {
     const times = living.map((index) => knows[index]!).filter((ms) => !Number.isNaN(ms));
     return {
-      member,
       firstMs: times.length > 0 ? times.reduce((least, ms) => Math.min(least, ms)) : undefined,
       everyoneMs: times.length === living.length ? times.reduce((most, ms) => Math.max(most, ms)) : undefined,
     };

@@ -40,7 +40,7 @@ export interface TroubleFacts {
   readonly healedMs: number | undefined;
 }
 
-/** Number of crashes after that of node 0. */
+/** Number of crashes after the crash of node 0. */
 const laterCrashes = 3;
 /** Interval at which the end of an episode is checked: ms. */
 const lookMs = 100;

@@ -1,4 +1,4 @@
-/** The kinds of nodes that an experiment can use: those of raw memberlist pools, or complete Hearsay nodes. */
+/** The kinds of nodes that an experiment can use: raw memberlist nodes, or complete Hearsay nodes. */
 
 import { ExtendedPool } from "@hearsay/sim/pools/extended-pool";
 import type { ExtensionSettings } from "@hearsay/sim/pools/hearsay-machine";

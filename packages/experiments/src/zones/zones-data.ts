@@ -15,7 +15,7 @@ const restMs = 60_000;
 const repeats = 5;
 const longestMs = 120_000;
 const value = new Uint8Array(100);
-/** Without probes and push/pull, all traffic is that of the data. */
+/** Without probes and push/pull, the data causes all traffic. */
 const quietDetector = { probeIntervalMs: 3_600_000, pushPullIntervalMs: 0 };
 
 /** A kind of replicated data. */

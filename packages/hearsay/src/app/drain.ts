@@ -36,7 +36,7 @@ export class Drain {
     this.#server = server;
     this.#closeAllConnections = server.closeAllConnections?.bind(server);
     this.#isOfSocketServer = isOfSocketServer;
-    // Listeners would change how the server treats upgrades and streams, and Socket.IO removes those of `request`.
+    // Listeners would change how the server treats upgrades and streams, and Socket.IO removes the listeners of `request`.
     const emit = server.emit.bind(server);
     server.emit = (event: string, ...args: unknown[]) => {
       const [first, second] = args as [never, never];

@@ -66,7 +66,7 @@ function checkVariables(env: Variables): Variables {
 }
 
 function seedsOf(text: string): string[] {
-  // Of the valid addresses, only those of IPv6 begin with a bracket.
+  // Of the valid addresses, only IPv6 addresses begin with a bracket.
   if (/^[[({]/.test(text) && !/^\[[\da-f]*:[\da-f]*:[^\s,\]]*\]/i.test(text))
     throw optionError("HEARSAY_SEEDS", text, "must be a list without brackets", {
       hint: "separate the addresses by commas, as in 10.0.0.1:7946,10.0.0.2:7946",

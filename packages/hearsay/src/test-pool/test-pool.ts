@@ -352,7 +352,7 @@ export class MemoryPool implements TestPool {
     return node;
   }
 
-  /** Numbers of the nodes in the pool of this one, itself included: all nodes, or with `levels` those of its zone. */
+  /** Numbers of the nodes in the pool of this one, itself included: all nodes, or with `levels` the nodes of its zone. */
   #zoneMates(index: number): number[] {
     const zoneOf = ({ levels, tags }: TestNodeOptions) => levels && tags?.zone;
     const zone = zoneOf(this.#options[index]!);
@@ -377,7 +377,7 @@ export class MemoryPool implements TestPool {
       .map(targetOf);
   }
 
-  /** @param port that of the pool, or of a bridge for other zones */
+  /** @param port the port of the pool, or of a bridge for other zones */
   #binding(index: number, port: number): Binding {
     const endpoint = { ...endpointOf(index), port };
     return {

@@ -1,6 +1,6 @@
 /**
  * The Vivaldi algorithm: updates a node's network coordinate from the round-trip times of its probes. Each measurement acts
- * like a spring between two coordinates. The constants are those of Serf, since all nodes of a pool should use the same.
+ * like a spring between two coordinates. The constants are Serf's, since all nodes of a pool should use the same.
  *
  * - Algorithm, with heights for access links: Dabek et al., "Vivaldi", SIGCOMM 2004.
  * - Median filter against outliers, and gravity against drift: Ledlie, Gardner and Seltzer, "Network Coordinates in the Wild",

@@ -1,5 +1,5 @@
 /**
- * Join and leave intents as messages: reads, checks and rebroadcasts those of other members, and broadcasts those of this node.
+ * Join and leave intents as messages: reads, checks and rebroadcasts the intents of other members, and broadcasts this node's.
  * `membership.ts` decides what an intent changes.
  */
 import { isOtherProcess, processIdIn, type Swim } from "@hearsay/core";

@@ -13,7 +13,7 @@
  * A member that the detector reports alive again becomes alive. Failed and left members are reaped after a timeout, or pruned.
  *
  * Only a leave intent makes a leave graceful; memberlist's state `left` counts only with `leavesQuickly`. An intent is accepted if its Lamport
- * time is higher than that of the last accepted one, so the status of a live member does not depend on the order in which
+ * time is higher than the last accepted time, so the status of a live member does not depend on the order in which
  * intents arrive.
  *
  * Differences from Serf:
@@ -104,7 +104,7 @@ export class Membership {
 
   /**
    * The list of left members for this node's push/pull state. It omits members that have joined again since they left:
-   * their status time is that of the join. A peer that does not know such a member would take it for leaving at that time, and
+   * their status time is the time of the join. A peer that does not know such a member would take it for leaving at that time, and
    * never correct that.
    */
   leftNames(leftIds: readonly number[]): string[] {

@@ -8,7 +8,7 @@ import { field, type Reader, type Writer } from "@hearsay/wire";
 export interface EventOrigin {
   /** Number of the event, which no other event has: 1 … 2^53 - 1. */
   readonly id: number;
-  /** How far the event spreads: "all", to all zones; "region", to those of its region. Others are not relayed. */
+  /** How far the event spreads: "all", to all zones; "region", to the zones of its region. Others are not relayed. */
   readonly scope: string;
   /** Zone of the node that sent the event. */
   readonly zone: string;

@@ -1,5 +1,5 @@
 /**
- * Types of Serf's messages. Field names are those of the wire format, in camel case. A Lamport time that a number cannot hold
+ * Types of Serf's messages. Field names follow the wire format, in camel case. A Lamport time that a number cannot hold
  * exactly is decoded as a value above `maxLTime`, which every clock refuses.
  */
 

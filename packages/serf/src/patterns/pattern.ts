@@ -1,6 +1,6 @@
 /**
  * Regular expressions for tag filters, in the RE2 syntax that Go peers use. Matching takes time proportional to the length of
- * the pattern times that of the text. JavaScript's own engine is unsafe here: filters come from the network, and a pattern of
+ * the pattern times the length of the text. JavaScript's own engine is unsafe here: filters come from the network, and a pattern of
  * forty bytes can make a backtracking engine run for hours.
  *
  * `pattern-parser.ts` parses a pattern to a tree, `pattern-program.ts` compiles and runs it. The result is only whether there is

@@ -1,5 +1,5 @@
 /**
- * The queries that this node sends: those of the application, key operations, and votes on a name conflict. Each is broadcast,
+ * The queries that this node sends: the application's queries, key operations, and votes on a name conflict. Each is broadcast,
  * and also handled by this node itself. They differ in the receiver of the responses (`QuerySink`).
  */
 import { emptyBytes, type MemberView, type Rng, type Swim } from "@hearsay/core";

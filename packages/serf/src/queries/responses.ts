@@ -5,7 +5,7 @@
  * A query names the address for its responses, and all members answer it. In Serf, a forged query can therefore direct the
  * traffic of a whole pool at a third party. Here three limits prevent that:
  *
- * - Responses go to addresses of members. Other addresses, such as that of a joining node or of the second node with a name,
+ * - Responses go to addresses of members. Other addresses, such as the address of a joining node or of the second node with a name,
  *   get only a few.
  * - A relay factor counts as `maxRelayFactor` at most.
  * - The packets that this node sends for relaying are rate-limited.

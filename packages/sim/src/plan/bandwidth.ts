@@ -1,5 +1,5 @@
 /**
- * Average traffic that one member sends, by part: bytes and packets per second. Sizes are those of the payloads; IP and
+ * Average traffic that one member sends, by part: bytes and packets per second. Sizes count only payloads; IP and
  * UDP add 28 bytes to each packet. Compression, which shortens push/pulls on real sockets, is left out.
  *
  *   probes      (ping + ack)/T; for unanswered pings also the relays' packets and a stream

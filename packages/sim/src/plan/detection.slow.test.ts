@@ -14,9 +14,9 @@ test("matches the simulator: single crashes in pools of 60", () => {
     pool.world.run(3000 + 77 * seed);
     const trial = new CrashTrial(pool, [seed % 60]);
     expect(pool.world.runUntil(() => trial.done, 90_000, 50)).toBeDefined();
-    sums[0]! += trial.firstSuspicionMs[0]! / runs;
-    sums[1]! += trial.firstDeadMs[0]! / runs;
-    sums[2]! += trial.everyoneMs[0]! / runs;
+    sums[0]! += trial.times("suspectedMs")[0]! / runs;
+    sums[1]! += trial.times("deadMs")[0]! / runs;
+    sums[2]! += trial.times("everyoneMs")[0]! / runs;
   }
   const chance = (3 * expected.chanceMs) / Math.sqrt(runs);
   expect(Math.abs(sums[0]! - expected.firstSuspicion.meanMs)).toBeLessThan(chance);

@@ -21,7 +21,7 @@ import { KnownMembers } from "./known-members.ts";
 import { addressOf, type Layer, memberPort } from "./pool.ts";
 import { serfLayer } from "./serf-pool.ts";
 
-/** Port of every member of the upper pool, as that of Consul's WAN pool. */
+/** Port of every member of the upper pool, as in Consul's WAN pool. */
 const upperPort = 8302;
 /** Delay between two attempts to join the upper pool: ms. */
 const rejoinMs = 5000;
@@ -45,7 +45,7 @@ export interface LevelsPoolOptions extends WorldOptions {
   /** Region of each zone. Default: none. */
   readonly regionOf?: (zone: number) => string | undefined;
   /**
-   * Whether the bridges are in the upper pool from the start, and know each other. Default: they join it through seeds, as those of
+   * Whether the bridges are in the upper pool from the start, and know each other. Default: they join it through seeds, as the bridges of
    * zones that start together do.
    */
   readonly isConnected?: boolean;
@@ -82,7 +82,7 @@ export class LevelsPool {
   readonly #rng: Rng;
   readonly #layers: readonly UsedLayer[];
   readonly #upperLayer: UsedLayer;
-  /** Members of each pool that its machines share; the last ones are those of the upper pool. */
+  /** Members of each pool that its machines share; the last entry is for the upper pool. */
   readonly #seen: readonly Map<string, Member>[];
   readonly #byNode: (LevelsMember | undefined)[] = [];
   /** When `handleTimeout` of each member is scheduled. */

@@ -37,7 +37,7 @@ export interface JoiningMachine<E> extends PooledMachine<E> {
 
 /** One kind of machine, which is made from options of type `O`. */
 export interface Layer<M extends PooledMachine<E>, E, O extends MachineOptions> {
-  /** Adds the layer's own options to those of the pool and of the single node. */
+  /** Adds the layer's own options to the options of the pool and of the single node. */
   optionsOf(options: MachineOptions & Partial<O>): O;
   make(options: O, index: number): M;
   detectorOf(machine: M): Swim;

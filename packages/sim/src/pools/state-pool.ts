@@ -10,7 +10,7 @@ import type { SimNode } from "../world/sim-node.ts";
 import type { World, WorldOptions } from "../world/world.ts";
 import { endpointOf, Pool } from "./pool.ts";
 import { StateMachine } from "./state-machine.ts";
-import { type Contents, warmStart } from "./state-warm.ts";
+import { type Contents, WarmStart } from "./state-warm.ts";
 import { swimLayer } from "./swim-pool.ts";
 
 export type StateNode = SimNode<StateMachine, StateEvent>;
@@ -29,7 +29,6 @@ const wallStartMs = 1_800_000_000_000;
 
 export class StatePool {
   readonly world: World<StateMachine, StateEvent>;
-  readonly config: StateConfig;
   readonly #pool: Pool<StateMachine, StateEvent, SwimOptions>;
   /** Size of one message with the complete state at the start of the pool: bytes. */
   readonly fullStateBytes: number;
@@ -57,15 +56,14 @@ export class StatePool {
       },
     );
     const members = Array.from({ length: nodes }, (_, i) => ({ name: pool.nameOf(i), endpoint: endpointOf(i) }));
-    const warm = yield* warmStart({ members, config, contents, wallStartMs, rng });
+    const warm = yield* new WarmStart({ members, config, contents, wallStartMs, rng }).run();
     states = warm.states;
     pool.addConverged(nodes);
-    return new StatePool(pool, config, warm.fullStateBytes);
+    return new StatePool(pool, warm.fullStateBytes);
   }
 
-  private constructor(pool: Pool<StateMachine, StateEvent, SwimOptions>, config: StateConfig, fullStateBytes: number) {
+  private constructor(pool: Pool<StateMachine, StateEvent, SwimOptions>, fullStateBytes: number) {
     this.world = pool.world;
-    this.config = config;
     this.#pool = pool;
     this.fullStateBytes = fullStateBytes;
   }
@@ -95,7 +93,7 @@ export class StatePool {
     );
   }
 
-  /** Packets and bytes that all states have sent, without those of `Swim`. */
+  /** Packets and bytes that all states have sent, without the traffic of `Swim`. */
   sent(): { readonly packets: number; readonly bytes: number } {
     let packets = 0;
     let bytes = 0;

@@ -76,12 +76,7 @@ export function valueFor(text: string, bytes: number): Uint8Array {
   return value;
 }
 
-/** Yields 1 for each node: a thousand nodes take a while. */
-export function warmStart(options: WarmOptions): Generator<number, Warm, void> {
-  return new WarmStart(options).run();
-}
-
-class WarmStart {
+export class WarmStart {
   readonly #options: WarmOptions;
   /** The message with the complete state, and its decoded form. */
   #answer: Uint8Array | undefined;
@@ -91,6 +86,7 @@ class WarmStart {
     this.#options = options;
   }
 
+  /** Yields 1 for each node: a thousand nodes take a while. */
   *run(): Generator<number, Warm, void> {
     const { members, config } = this.#options;
     const states = members.map((_, i) => this.#node(i));

@@ -14,7 +14,6 @@ export type FidelityName = "bytes" | "objects";
 export type Packet = Uint8Array | ObjectPacket;
 
 export interface Fidelity {
-  readonly name: FidelityName;
   /** One codec for all machines of a world: it keeps no state of any machine. */
   readonly codec: Codec;
   /** Takes the packet that `pollTransmit` has just written; `out` may be reused afterwards. */
@@ -36,7 +35,6 @@ export function fidelity(name: FidelityName): Fidelity {
 }
 
 class BytesFidelity implements Fidelity {
-  readonly name = "bytes";
   readonly codec = plainCodec();
   /** Packets share blocks of memory, because allocating one costs much more than copying a packet. */
   #block = new ArrayBuffer(0);
@@ -57,7 +55,6 @@ class BytesFidelity implements Fidelity {
 }
 
 class ObjectsFidelity implements Fidelity {
-  readonly name = "objects";
   readonly codec = new ObjectCodec(plainCodec());
 
   take(): Packet {

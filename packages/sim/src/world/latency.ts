@@ -60,14 +60,6 @@ export class LatencySampler {
     const row = rows[Math.min(from, rows.length - 1)]!;
     return value * row[Math.min(to, row.length - 1)]!;
   }
-
-  /** Mean delay within one zone: ms. */
-  meanMs(): number {
-    let sum = 0;
-    for (let i = 0; i + 1 < quantiles; i++) sum += (this.#table[i]! + this.#table[i + 1]!) / 2;
-    const mean = sum / (quantiles - 1);
-    return this.#latency.kind === "zones" ? mean * this.#latency.medianMs[0]![0]! : mean;
-  }
 }
 
 function checkLatency(latency: Latency): void {

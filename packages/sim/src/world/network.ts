@@ -94,10 +94,6 @@ export class Network {
     this.set(conditions);
   }
 
-  get conditions(): NetworkConditions {
-    return this.#conditions;
-  }
-
   /** Draws delays with the current latency setting. */
   get sampler(): LatencySampler {
     return this.#sampler;

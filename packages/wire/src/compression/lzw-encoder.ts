@@ -1,6 +1,6 @@
 /**
  * LZW encoder in the variant of GIF: 8-bit literals, least significant bit first, codes of 9 to 12 bits, 256 for clear and 257
- * for end. Its output equals that of Go's compress/lzw since 1.17, which memberlist uses (util.go compressPayload).
+ * for end. Its output equals the output of Go's compress/lzw since 1.17, which memberlist uses (util.go compressPayload).
  *
  * The dictionary is a hash table from (previous code, next byte) to code. It must be empty for each message. Instead of
  * clearing it, each entry carries a generation number.

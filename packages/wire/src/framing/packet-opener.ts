@@ -185,7 +185,7 @@ function looksPlain(bytes: Uint8Array, start: number): boolean {
   return mapsSomething(bytes[start + 1]) && bytes[start + 2] === 0xa4 && bytes[start + 3] === 0x4e;
 }
 
-/** Tells a member's unencrypted packet from that of another program by more than its first byte; used for the drop reason. */
+/** Tells a member's unencrypted packet from another program's packet by more than its first byte; used for the drop reason. */
 function isFromMember(bytes: Uint8Array, start: number): boolean {
   if (!looksPlain(bytes, start)) return false;
   // A user's message can have any bytes.

@@ -242,7 +242,7 @@ export class Writer {
   }
 }
 
-/** Compares texts by their UTF-8 bytes. Above U+FFFF this order differs from that of UTF-16 units. */
+/** Compares texts by their UTF-8 bytes. Above U+FFFF this order differs from the order of UTF-16 units. */
 function compareUtf8(a: string, b: string): number {
   const length = Math.min(a.length, b.length);
   for (let i = 0; i < length; i++) {

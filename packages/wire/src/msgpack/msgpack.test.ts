@@ -2,10 +2,10 @@ import { decode, encode } from "@msgpack/msgpack";
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { encodeUtf8, readUtf8, readUtf8Lossy, utf8Length } from "../bytes/utf8.ts";
+import type { MsgpackValue } from "../testing/msgpack-value.ts";
+import { readValue } from "../testing/msgpack-value.ts";
 import { Reader } from "./msgpack-reader.ts";
 import { Scanner } from "./msgpack-scanner.ts";
-import type { MsgpackValue } from "./msgpack-value.ts";
-import { readValue } from "./msgpack-value.ts";
 import { type MsgpackInput, Writer } from "./msgpack-writer.ts";
 
 const hex = (bytes: Uint8Array) => Buffer.from(bytes).toString("hex");

@@ -28,7 +28,7 @@ export async function run(call: Call): Promise<number> {
 }
 
 /**
- * Leaves out the metrics of the agent's process. node_exporter has metrics with these names itself: it ignores those of a text
+ * Leaves out the metrics of the agent's process. node_exporter has metrics with these names itself: it ignores such metrics in a text
  * file and logs an error at each scrape.
  */
 function withoutProcess(text: string): string {

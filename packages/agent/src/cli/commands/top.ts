@@ -1,13 +1,15 @@
 /** `hearsay top`: the member list of an agent, live. Without a terminal, it prints each change as a line. */
+
 import { setTimeout as sleep } from "node:timers/promises";
 import { withHearsayAgent } from "../client/hearsay-agent.ts";
 import { DEFAULT_RPC_ADDR, withAgent } from "../client/rpc-connection.ts";
 import { printable } from "../output.ts";
 import { type Call, CommandError } from "../spec.ts";
 import { columnsOf } from "../terminal-line.ts";
+import { clock } from "../time-text.ts";
 import { Choice } from "./top/choice.ts";
 import { MemberWatch, statusOf } from "./top/member-watch.ts";
-import { changeText, clock, listed, topLines } from "./top/screen.ts";
+import { changeText, listed, topLines } from "./top/screen.ts";
 import { Terminal } from "./top/terminal.ts";
 import { whyText } from "./why.ts";
 

@@ -157,7 +157,7 @@ export class RpcConnection {
         clearTimeout(timer);
         stopListening();
       };
-      // The late answer would be taken for that of the next call. The connection is therefore closed with the call.
+      // The late answer would be taken for the answer to the next call. The connection is therefore closed with the call.
       const give = (error: RpcError) => {
         this.#fail(error);
         this.#socket.destroy();

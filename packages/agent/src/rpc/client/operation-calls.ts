@@ -4,8 +4,8 @@ import type { Scope } from "@hearsay/node/api/serf-api";
 import type { Operation, OperationTable, RecordStream } from "../../operations/operation.ts";
 import { Refusal } from "../../operations/refusal.ts";
 import { type Fields, flag, struct, type Written } from "../../operations/shape.ts";
-import { DONE } from "../messages/messages.ts";
-import { answerOf, commandFor, decodeShape, requestOf } from "../messages/operation-messages.ts";
+import { DONE, decodeShape } from "../messages/messages.ts";
+import { answerOf, commandFor, requestOf } from "../messages/operation-messages.ts";
 import type { Calls } from "./calls.ts";
 import { RpcError } from "./rpc-error.ts";
 

@@ -1,6 +1,6 @@
 /**
  * The commands `event`, `query` and `respond` of Serf; `event-region` and `query-region` are for the members of all zones in the agent's
- * region, `event-all` and `query-all` for those of all zones.
+ * region, `event-all` and `query-all` for the members of all zones.
  */
 import { onAbort } from "@hearsay/node/api/on-abort";
 import type { Scope } from "@hearsay/node/api/serf-api";

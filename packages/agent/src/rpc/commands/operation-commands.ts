@@ -6,7 +6,8 @@ import type { Operation, OperationTable, RecordStream } from "../../operations/o
 import { Refusal } from "../../operations/refusal.ts";
 import type { Answer } from "../messages/answer.ts";
 import { RefusedRequest, serfText, type Translations } from "../messages/errors.ts";
-import { answerOf, commandFor, decodeShape, requestOf } from "../messages/operation-messages.ts";
+import { decodeShape } from "../messages/messages.ts";
+import { answerOf, commandFor, requestOf } from "../messages/operation-messages.ts";
 import type { Command, CommandContext } from "./command.ts";
 
 type Input = Readonly<Record<string, unknown>>;

@@ -75,12 +75,20 @@ export function encodeResponse(seq: bigint, error: string, body?: ResponseBody):
 
 /** Makes a function that decodes a whole value, and throws RefusedRequest if it is malformed. */
 export function decoder<T>(read: field.Field<T>): (bytes: Uint8Array) => T {
-  return (bytes) => {
-    const reader = new Reader(bytes);
-    const value = read(reader);
-    if (!reader.ok) throw new RefusedRequest(`malformed RPC value (${reader.failure})`);
-    return value;
-  };
+  return (bytes) => decodeShape({ read }, bytes);
+}
+
+/** @throws RefusedRequest for invalid MessagePack, Refusal for an invalid value */
+export function decodeShape<T>(shape: { read(reader: Reader): T }, bytes: Uint8Array): T {
+  const reader = new Reader(bytes);
+  try {
+    const value = shape.read(reader);
+    if (reader.ok) return value;
+  } catch (error) {
+    // A reader that has failed returns empty values, which a shape may refuse.
+    if (reader.ok) throw error;
+  }
+  throw new RefusedRequest(`malformed RPC value (${reader.failure})`);
 }
 
 const seqField = { read: field.u64, missing: undefined };

@@ -1,6 +1,5 @@
 /** The RPC messages of an operation, which the server and the client share. */
 import type { Scope } from "@hearsay/node/api/serf-api";
-import { Reader } from "@hearsay/wire";
 import type { Operation, RecordStream } from "../../operations/operation.ts";
 import { partsOf, type Shape, struct } from "../../operations/shape.ts";
 import { RefusedRequest } from "./errors.ts";
@@ -22,17 +21,4 @@ export function answerOf({ output, rpc }: Operation): Shape | undefined {
   };
   const body = struct({ output: { ...output, rpcName: rpc.field, ...(!output.isOptional && { missing }) } });
   return { ...body, read: (reader) => body.read(reader).output, write: (value) => body.write({ output: value }) };
-}
-
-/** @throws RefusedRequest for invalid MessagePack, Refusal for an invalid value */
-export function decodeShape<T>(shape: Pick<Shape<T>, "read">, bytes: Uint8Array): T {
-  const reader = new Reader(bytes);
-  try {
-    const value = shape.read(reader);
-    if (reader.ok) return value;
-  } catch (error) {
-    // A reader that has failed returns empty values, which a shape may refuse.
-    if (reader.ok) throw error;
-  }
-  throw new RefusedRequest(`malformed RPC value (${reader.failure})`);
 }

@@ -8,7 +8,7 @@
  * The other fields have the names of `@hearsay/core` with a capital initial (`SeqNo`, `ElapsedMs`, `Via`, `From`, …).
  */
 import type { Explanation, WallEvidence } from "@hearsay/node/api/api";
-import { type MsgpackInput, Reader, readValue } from "@hearsay/wire";
+import { field, type MsgpackInput } from "@hearsay/wire";
 import { RefusedRequest } from "./errors.ts";
 import { memberBody } from "./messages.ts";
 
@@ -54,32 +54,35 @@ function plain(value: string | number | Date): string | number {
   return typeof value === "number" ? Math.round(value * 1000) / 1000 : value;
 }
 
+/** Undefined for a value of another type, which a newer agent may send. */
+const detail: field.Field<string | number | undefined> = (reader) => {
+  const kind = reader.peek();
+  if (kind === "text") return reader.textLossy();
+  return kind === "int" || kind === "float" ? reader.float() : void reader.skip();
+};
+
+const explanation = field.struct({
+  name: field.lossyText,
+  summary: field.lossyText,
+  member: field.nullable(field.struct({ status: field.lossyText })),
+  evidence: field.list(field.map(field.lossyText, detail)),
+});
+
 /** Throws RefusedRequest for an invalid body. */
 export function decodeExplanation(bytes: Uint8Array): ExplanationRecord {
-  const reader = new Reader(bytes);
-  const value = readValue(reader, { maxItems: 1_000_000 });
-  if (!(value instanceof Map)) throw new RefusedRequest("malformed member status explanation");
-  const evidence = value.get("Evidence");
-  const member = value.get("Member");
-  return {
-    name: String(value.get("Name") ?? ""),
-    summary: String(value.get("Summary") ?? ""),
-    member: member instanceof Map ? { status: String(member.get("Status")) } : undefined,
-    evidence: Array.isArray(evidence) ? evidence.flatMap((one) => (one instanceof Map ? [readEvidence(one)] : [])) : [],
-  };
+  const body = field.decode(explanation, bytes);
+  if (body === undefined) throw new RefusedRequest("malformed member status explanation");
+  return { ...body, member: body.member ?? undefined, evidence: body.evidence.map(evidenceOf) };
 }
 
-function readEvidence(fields: ReadonlyMap<unknown, unknown>): EvidenceRecord {
+function evidenceOf({
+  Type = "",
+  Time = 0,
+  Incarnation = 0,
+  ...others
+}: Partial<EvidenceRecord["details"]>): EvidenceRecord {
   const details: Record<string, string | number> = {};
-  for (const [key, value] of fields) {
-    if (typeof key !== "string" || key === "Type" || key === "Time" || key === "Incarnation") continue;
-    if (typeof value === "string" || typeof value === "number")
-      details[key.charAt(0).toLowerCase() + key.slice(1)] = value;
-  }
-  return {
-    type: String(fields.get("Type") ?? ""),
-    time: new Date(Number(fields.get("Time") ?? 0)),
-    incarnation: Number(fields.get("Incarnation") ?? 0),
-    details,
-  };
+  for (const [key, value] of Object.entries(others))
+    if (value !== undefined) details[key.charAt(0).toLowerCase() + key.slice(1)] = value;
+  return { type: String(Type), time: new Date(Number(Time)), incarnation: Number(Incarnation), details };
 }

@@ -1,12 +1,12 @@
 /** Replicated state over RPC: requests, answers and limits. */
 
-import { encode } from "@hearsay/agent/rpc/messages/messages";
-import { decodeShape } from "@hearsay/agent/rpc/messages/operation-messages";
+import { decodeShape, encode } from "@hearsay/agent/rpc/messages/messages";
 import { RpcServer } from "@hearsay/agent/rpc/server";
 import type { BackpressureWriter } from "@hearsay/agent/rpc/streams/backpressure-writer";
 import { OpenWatches } from "@hearsay/agent/rpc/streams/open-watches";
 import type { QueuedRecord } from "@hearsay/agent/rpc/streams/record-queue";
-import { type MsgpackInput, Reader, readValue } from "@hearsay/wire";
+import { type MsgpackInput, Reader } from "@hearsay/wire";
+import { readValue } from "@hearsay/wire/testing/msgpack-value";
 import type { HearsayNode } from "hearsay";
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
 import { connectClient, decodeAnswer } from "../../../../agent/test/feature-client.ts";

@@ -1,9 +1,11 @@
 /** The view of `hearsay top`: counts, the member list, and the latest changes. Members that need attention come first. */
+
 import { formatEndpoint } from "@hearsay/core";
 import type { MemberRecord } from "../../../rpc/messages/messages.ts";
 import { printable } from "../../output.ts";
 import { STATUS_LOOKS, type Status } from "../../status-words.ts";
 import { cell, columnsOf, type Line, type Piece, rule } from "../../terminal-line.ts";
+import { clock } from "../../time-text.ts";
 import type { Choice } from "./choice.ts";
 import { type MemberWatch, type StatusChange, statusOf } from "./member-watch.ts";
 
@@ -160,8 +162,4 @@ export function listed({ members, changedAt }: MemberWatch, filter: string): rea
   const time = ({ name }: MemberRecord) => changedAt.get(name)?.getTime() ?? 0;
   const rank = (member: MemberRecord) => ORDER.indexOf(statusOf(member));
   return found.sort((a, b) => rank(a) - rank(b) || time(b) - time(a) || (a.name < b.name ? -1 : 1));
-}
-
-export function clock(time: Date): string {
-  return [time.getHours(), time.getMinutes(), time.getSeconds()].map((part) => String(part).padStart(2, "0")).join(":");
 }

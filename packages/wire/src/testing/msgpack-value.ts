@@ -1,12 +1,12 @@
 /**
- * Reads any MessagePack value, for tools, logs and tests that do not know its structure. Depth and number of values are
+ * Reads any MessagePack value, for tests that do not know its structure. Depth and number of values are
  * limited.
  */
 
 import { copyOf } from "../bytes/byte-views.ts";
 import { readUtf8 } from "../bytes/utf8.ts";
 import { maxMsgpackDepth } from "../checks/limits.ts";
-import type { Reader } from "./msgpack-reader.ts";
+import type { Reader } from "../msgpack/msgpack-reader.ts";
 
 /** An extension value. Neither memberlist nor Serf sends any. */
 interface MsgpackExtension {

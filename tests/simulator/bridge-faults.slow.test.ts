@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { lostZoneMs, outagesWithFailure } from "./bridge-faults.ts";
+import { lostZoneMs, outagesWithFailure } from "../../bench/bridge-faults.mjs";
 
 // Few bridges are the hard case: their suspicions wait for no confirmation.
 const small = { seed: 1, zones: 2, members: 2 };
