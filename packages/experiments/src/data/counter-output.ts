@@ -1,6 +1,6 @@
 /** The table and the plot of the `counter` experiment. */
 
-import type { Column, Plot, Report, Row, Table } from "@hearsay/sim/report/report";
+import type { Column, Plot, Report, Table } from "@hearsay/sim/report/report";
 import { duration, total } from "../tools/phrases.ts";
 import type { CounterPool } from "./counter-pool.ts";
 
@@ -17,15 +17,15 @@ export interface Trouble {
 type Values = Readonly<Record<"nodes" | "addsPerSecond" | "counters" | "detectMs" | "runMs" | "roundMs", number>>;
 
 export class CounterOutput {
+  readonly table: Table;
   readonly #report: Report;
-  readonly #table: Table;
   readonly #plot: Plot;
 
   constructor(report: Report, settings: Values) {
     this.#report = report;
     const { nodes } = settings;
     const rate = nodes * settings.addsPerSecond;
-    this.#table = report.table("counter", `${nodes} members, ${rate} adds per second in total`, columns);
+    this.table = report.table("counter", `${nodes} members, ${rate} adds per second in total`, columns);
     this.#plot = report.plot(
       "behind",
       "Counts missing at the member that has received least",
@@ -45,12 +45,8 @@ export class CounterOutput {
     );
   }
 
-  add(row: Row): void {
-    this.#table.rows.push(row);
-  }
-
   conclude(): void {
-    const { rows } = this.#table;
+    const { rows } = this.table;
     const exact = rows.filter((row) => row.exact === "yes");
     this.#report.conclusions.push(
       `Apart from adds lost in crashes (${total(rows, "lost")} of ${total(rows, "adds")}), the counters end exact in ${exact.length} of ${rows.length} runs.`,

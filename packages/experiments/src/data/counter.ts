@@ -54,7 +54,7 @@ function* run(report: Report, settings: Values): Generator<Progress, void, void>
   for (const trouble of troubles) {
     const doing = `${settings.nodes} members, trouble: ${trouble.name}`;
     const steps = measure(settings, trouble, runSeed(report.seed, `counter ${trouble.name}`), output);
-    output.add(yield* tracker.follow(doing, steps, settings.runMs + restMs));
+    output.table.rows.push(yield* tracker.follow(doing, steps, settings.runMs + restMs));
   }
   output.conclude();
 }
@@ -134,9 +134,8 @@ function plan(pool: CounterPool, settings: Values, { split, kills, gone }: Troub
 }
 
 function planAdds(pool: CounterPool, settings: Values): void {
-  const { nodes } = settings;
+  const { nodes, runMs } = settings;
   const everyMs = 1000 / settings.addsPerSecond;
-  const { runMs } = settings;
   for (let index = 0; index < nodes; index++) {
     const addOne = (at: number): void => {
       if (at > runMs) return;

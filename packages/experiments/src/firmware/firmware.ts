@@ -7,7 +7,7 @@ import { Rng } from "@hearsay/core";
 import { shortestDeviceGateMs, usualDeviceGateMs } from "@hearsay/fleet/rollouts/protocol/device-gate";
 import { isStages } from "@hearsay/fleet/rollouts/protocol/plan";
 import { type Progress, SettingError } from "@hearsay/sim/report/experiment";
-import type { Plot, Report, Table } from "@hearsay/sim/report/report";
+import type { Plot, Report, Row } from "@hearsay/sim/report/report";
 import { figure } from "../tools/phrases.ts";
 import { mean, worst } from "../tools/quantile.ts";
 import { defineExperiment, runSeed, setting, type ValuesOf } from "../tools/read-settings.ts";
@@ -40,6 +40,7 @@ const declared = {
 };
 
 type Values = ValuesOf<typeof declared>;
+type Options = Omit<DeviceRolloutOptions, "failing">;
 
 export const firmware = defineExperiment({
   name: "firmware",
@@ -57,12 +58,11 @@ const enough = 0.99;
 function* run(report: Report, settings: Values): Generator<Progress, void, void> {
   const options = optionsOf(settings);
   const { devices, periodMs, awakeMs, powered } = options;
-  const output = new Output(report, options);
+  const { table, traffic, plot } = outputOf(report, devices);
   report.notes.push(
     "A device fetches the image when its stage has begun. Copies: bytes of chunks that the publisher has sent, divided by the size of the image.",
   );
   for (const [i, failing] of [0, settings.failing].entries()) {
-    const image = failing === 0 ? "good" : "bad";
     const rollout = new DeviceRollout({ ...options, failing }, new Rng(runSeed(report.seed, "firmware")));
     const { fleet } = rollout;
     if (2 * fleet.chunkMs > awakeMs) {
@@ -77,22 +77,14 @@ function* run(report: Report, settings: Values): Generator<Progress, void, void>
       const leastMs = fleet.fileMs / Math.min(senders, awakeMs / periodMs);
       report.notes.push(`With these links, all devices need at least ${Math.round(leastMs / minute)} minutes.`);
     }
-    // Each device checks in once before the start.
-    fleet.run(periodMs);
-    const course = output.start(image, rollout);
-    rollout.start();
-    while (!isDone(rollout, devices) && fleet.now - course.startedAt < longestMs) {
-      rollout.step();
-      output.look(course);
-      const part = Math.min(1, fleet.arrived / fleet.chunks / devices / (i === 0 ? 1 : options.stages[0]!));
-      yield { share: 0.8 * i + (i === 0 ? 0.8 : 0.2) * part, doing: `${image} image, minute ${minutesOf(course)}` };
-    }
-    output.end(course);
+    const row = yield* rollOut(report, plot, rollout, options, i === 0);
+    table.rows.push(row);
+    traffic.rows.push({ image: row.image!, ...trafficOf(rollout) });
   }
-  output.conclude();
+  report.conclusions.push(...table.rows.map((row) => conclusionOf(row, devices)));
 }
 
-function optionsOf(settings: Values): Omit<DeviceRolloutOptions, "failing"> {
+function optionsOf(settings: Values): Options {
   const { devices, imageBytes, periodMs, awakeMs, powered, churn, loss, linkBytes, stages, gateMs } = settings;
   if (awakeMs > periodMs) throw new SettingError("awake must not exceed the period");
   if (!isStages(stages) || stages.at(-1) !== 1)
@@ -110,99 +102,86 @@ function isDone({ marks, updated }: DeviceRollout, devices: number): boolean {
 
 const isBack = (marks: DeviceRollout["marks"]) => marks?.takenBack !== undefined;
 
-/** One roll-out, and the minutes at which something was first true. */
-interface Course {
-  readonly image: string;
-  readonly rollout: DeviceRollout;
-  readonly startedAt: number;
-  decided: number | null;
-  complete: number | null;
+/** Runs a roll-out to its end, plots it, and returns its row of the table. */
+function* rollOut(
+  report: Report,
+  plot: Plot,
+  rollout: DeviceRollout,
+  options: Options,
+  isGood: boolean,
+): Generator<Progress, Row, void> {
+  const { devices, stages } = options;
+  const { fleet } = rollout;
+  const image = isGood ? "good" : "bad";
+  // Each device checks in once before the start.
+  fleet.run(options.periodMs);
+  const startedAt = fleet.now;
+  let now = 0;
+  let canariesMin: number | null = null;
+  let fileMin: number | null = null;
+  rollout.start();
+  while (!isDone(rollout, devices) && fleet.now - startedAt < longestMs) {
+    rollout.step();
+    now = Math.round((fleet.now - startedAt) / minute);
+    if (isBack(rollout.marks) || rollout.marks!.stage > 0 || rollout.marks!.isComplete) canariesMin ??= now;
+    if (fleet.complete >= enough * devices) fileMin ??= now;
+    report.series(plot, `${image} image: have it`).points.push([now, (100 * fleet.complete) / devices]);
+    report.series(plot, `${image} image: run it`).points.push([now, (100 * rollout.updated) / devices]);
+    const part = Math.min(1, fleet.arrived / fleet.chunks / devices / (isGood ? 1 : stages[0]!));
+    yield { share: isGood ? 0.8 * part : 0.8 + 0.2 * part, doing: `${image} image, minute ${now}` };
+  }
+  const doneMin = isDone(rollout, devices) ? now : null;
+  return {
+    image,
+    canariesMin,
+    fileMin,
+    runMin: isBack(rollout.marks) ? null : doneMin,
+    installed: rollout.installed,
+    backMin: isBack(rollout.marks) ? doneMin : null,
+    copies: fleet.publisher.chunkBytes / options.size,
+    reportsMb: fleet.publisher.receivedBytes / megabyte,
+  };
 }
 
-const minutesOf = ({ rollout, startedAt }: Course) => Math.round((rollout.fleet.now - startedAt) / minute);
+function trafficOf({ fleet }: DeviceRollout): Row {
+  const received = [...fleet.received].map((bytes) => bytes / megabyte);
+  const sent = [...fleet.sent].map((bytes) => bytes / megabyte);
+  const powered = sent.filter((_, device) => fleet.isPowered(device));
+  return {
+    received: mean(received),
+    receivedMost: worst(received),
+    poweredSent: mean(powered),
+    poweredMost: worst(powered),
+    batterySent: mean(sent.filter((_, device) => !fleet.isPowered(device))),
+  };
+}
 
-class Output {
-  readonly #report: Report;
-  readonly #size: number;
-  readonly #devices: number;
-  readonly #table: Table;
-  readonly #traffic: Table;
-  readonly #plot: Plot;
+function conclusionOf({ image, runMin, backMin, installed, copies }: Row, devices: number): string {
+  let outcome = `is neither rolled out nor rolled back after ${longestMs / hour} hours`;
+  if (runMin !== null) outcome = `runs on 99 % of ${devices} devices after ${runMin} min`;
+  if (backMin !== null) outcome = `is rolled back after ${backMin} min and ${installed} installations`;
+  return `The ${image} image ${outcome}. The publisher sends ${figure(copies)} copies.`;
+}
 
-  constructor(report: Report, { devices, size }: Pick<DeviceRolloutOptions, "devices" | "size">) {
-    this.#report = report;
-    this.#devices = devices;
-    this.#size = size;
-    this.#table = report.table("firmware", `Roll-out of an image to ${devices} devices`, [
-      { key: "image", title: "image" },
-      { key: "canariesMin", title: "first stage decided, min" },
-      { key: "fileMin", title: "99 % have it, min" },
-      { key: "runMin", title: "99 % run it, min" },
-      { key: "installed", title: "installations" },
-      { key: "backMin", title: "rolled back, min" },
-      { key: "copies", title: "copies sent by the publisher", digits: 2 },
-      { key: "reportsMb", title: "check-in traffic, MB", digits: 2 },
-    ]);
-    this.#traffic = report.table("traffic", "Traffic of a device, MB", [
-      { key: "image", title: "image" },
-      { key: "received", title: "received, mean", digits: 1 },
-      { key: "receivedMost", title: "max", digits: 1 },
-      { key: "poweredSent", title: "sent on mains power, mean", digits: 1 },
-      { key: "poweredMost", title: "max", digits: 1 },
-      { key: "batterySent", title: "sent on battery, mean", digits: 3 },
-    ]);
-    const axes = [{ title: "minutes" }, { title: "% of the devices" }] as const;
-    this.#plot = report.plot("progress", "Devices with the new image", ...axes);
-  }
-
-  start(image: string, rollout: DeviceRollout): Course {
-    return { image, rollout, startedAt: rollout.fleet.now, decided: null, complete: null };
-  }
-
-  look(course: Course): void {
-    const { image, rollout } = course;
-    const { complete } = rollout.fleet;
-    const now = minutesOf(course);
-    if (isBack(rollout.marks) || rollout.marks!.stage > 0 || rollout.marks!.isComplete) course.decided ??= now;
-    if (complete >= enough * this.#devices) course.complete ??= now;
-    const percent = (count: number) => (100 * count) / this.#devices;
-    this.#report.series(this.#plot, `${image} image: have it`).points.push([now, percent(complete)]);
-    this.#report.series(this.#plot, `${image} image: run it`).points.push([now, percent(rollout.updated)]);
-  }
-
-  conclude(): void {
-    for (const { image, runMin, backMin, installed, copies } of this.#table.rows) {
-      let outcome = `is neither rolled out nor rolled back after ${longestMs / hour} hours`;
-      if (runMin !== null) outcome = `runs on 99 % of ${this.#devices} devices after ${runMin} min`;
-      if (backMin !== null) outcome = `is rolled back after ${backMin} min and ${installed} installations`;
-      this.#report.conclusions.push(`The ${image} image ${outcome}. The publisher sends ${figure(copies)} copies.`);
-    }
-  }
-
-  end(course: Course): void {
-    const { image, rollout } = course;
-    const { fleet, marks } = rollout;
-    const doneMin = isDone(rollout, this.#devices) ? minutesOf(course) : null;
-    this.#table.rows.push({
-      image,
-      canariesMin: course.decided,
-      fileMin: course.complete,
-      runMin: isBack(marks) ? null : doneMin,
-      installed: rollout.installed,
-      backMin: isBack(marks) ? doneMin : null,
-      copies: fleet.publisher.chunkBytes / this.#size,
-      reportsMb: fleet.publisher.receivedBytes / megabyte,
-    });
-    const received = [...fleet.received].map((bytes) => bytes / megabyte);
-    const sent = [...fleet.sent].map((bytes) => bytes / megabyte);
-    const powered = sent.filter((_, device) => fleet.isPowered(device));
-    this.#traffic.rows.push({
-      image,
-      received: mean(received),
-      receivedMost: worst(received),
-      poweredSent: mean(powered),
-      poweredMost: worst(powered),
-      batterySent: mean(sent.filter((_, device) => !fleet.isPowered(device))),
-    });
-  }
+function outputOf(report: Report, devices: number) {
+  const table = report.table("firmware", `Roll-out of an image to ${devices} devices`, [
+    { key: "image", title: "image" },
+    { key: "canariesMin", title: "first stage decided, min" },
+    { key: "fileMin", title: "99 % have it, min" },
+    { key: "runMin", title: "99 % run it, min" },
+    { key: "installed", title: "installations" },
+    { key: "backMin", title: "rolled back, min" },
+    { key: "copies", title: "copies sent by the publisher", digits: 2 },
+    { key: "reportsMb", title: "check-in traffic, MB", digits: 2 },
+  ]);
+  const traffic = report.table("traffic", "Traffic of a device, MB", [
+    { key: "image", title: "image" },
+    { key: "received", title: "received, mean", digits: 1 },
+    { key: "receivedMost", title: "max", digits: 1 },
+    { key: "poweredSent", title: "sent on mains power, mean", digits: 1 },
+    { key: "poweredMost", title: "max", digits: 1 },
+    { key: "batterySent", title: "sent on battery, mean", digits: 3 },
+  ]);
+  const axes = [{ title: "minutes" }, { title: "% of the devices" }] as const;
+  return { table, traffic, plot: report.plot("progress", "Devices with the new image", ...axes) };
 }

@@ -5,8 +5,7 @@ import { LinkTree } from "./link-tree.ts";
 import type { TreeMessage, ViewMessage } from "./messages.ts";
 import { PartialViews, viewDefaults } from "./partial-views.ts";
 
-const payload = new Uint8Array(0);
-const broadcast = (id: number, hops = 1) => ({ type: "broadcast", id, hops, payload }) as const;
+const broadcast = (id: number, hops = 1) => ({ type: "broadcast", id, hops }) as const;
 
 /** A member with the neighbours a, b and c, and the messages that it sends. */
 function member(active = ["a", "b", "c"]) {
@@ -39,12 +38,12 @@ test("a second copy makes its link lazy, a request makes it eager again", () => 
   ]);
   expect([tree.handle("b", broadcast(1)), take()]).toEqual([false, ["b confirmed", "b prune"]]);
   tree.handle("c", { type: "prune" });
-  tree.broadcast(2, payload);
+  tree.broadcast(2);
   expect(take()).toEqual(["a broadcast 2 1", "b announce 2", "c announce 2"]);
   tree.handle("b", { type: "graft", id: 2 });
   tree.handle("c", { type: "graft", id: 99 });
   expect(take()).toEqual(["b broadcast 2 1"]);
-  tree.broadcast(3, payload);
+  tree.broadcast(3);
   expect(take()).toEqual(["a broadcast 3 1", "b broadcast 3 1", "c broadcast 3 1"]);
 });
 
@@ -76,12 +75,12 @@ test("a neighbour that was away is a new link, and three broadcasts are kept", (
   const { active, tree, take } = member();
   tree.handle("c", { type: "prune" });
   active.pop();
-  tree.broadcast(1, payload);
+  tree.broadcast(1);
   active.push("c");
   take();
-  tree.broadcast(2, payload);
+  tree.broadcast(2);
   expect(take()).toContain("c broadcast 2 1");
-  for (const id of [3, 4]) tree.broadcast(id, payload);
+  for (const id of [3, 4]) tree.broadcast(id);
   expect([tree.handle("a", broadcast(2)), tree.handle("a", broadcast(1))]).toEqual([false, true]);
 });
 
@@ -92,12 +91,12 @@ test("without a tree each first copy goes to all neighbours but its sender", () 
     false,
     ["a confirmed", "b broadcast 1 5", "c broadcast 1 5", "b confirmed"],
   ]);
-  flood.broadcast(2, payload);
+  flood.broadcast(2);
   expect([take(), flood.handle("a", broadcast(2))]).toEqual([
     ["a broadcast 2 1", "b broadcast 2 1", "c broadcast 2 1"],
     false,
   ]);
-  for (const id of [3, 4]) flood.broadcast(id, payload);
+  for (const id of [3, 4]) flood.broadcast(id);
   expect(flood.handle("a", broadcast(1))).toBe(true);
 });
 

@@ -41,11 +41,11 @@ export class LinkTree<Peer> {
     this.#send = send;
   }
 
-  broadcast(id: Id, payload: Uint8Array): void {
-    this.#forward({ type: "broadcast", id, hops: 1, payload }, undefined);
+  broadcast(id: Id): void {
+    this.#forward({ type: "broadcast", id, hops: 1 }, undefined);
   }
 
-  /** Returns whether the message is a new broadcast: the caller delivers its payload. */
+  /** Returns whether the message is a new broadcast. */
   handle(from: Peer, message: TreeMessage): boolean {
     switch (message.type) {
       case "broadcast":

@@ -25,7 +25,6 @@ export interface FloodMessage {
   readonly id: number | string;
   /** Links that this copy has passed, including this one. */
   readonly hops: number;
-  readonly payload: Uint8Array;
 }
 
 /** Messages of a broadcast tree over the links. */

@@ -45,7 +45,7 @@ class Net {
   broadcast(from: number, id: number): void {
     this.received = [];
     this.copies = 0;
-    this.#carriers.get(from)!.broadcast(id, new Uint8Array());
+    this.#carriers.get(from)!.broadcast(id);
   }
 
   /** Delivers all messages, and requests what is missing then. */

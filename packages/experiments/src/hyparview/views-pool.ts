@@ -17,7 +17,6 @@ interface Member {
 
 /** Broadcasts follow each other, so that a copy of an earlier one never arrives. */
 const rememberedBroadcasts = 2;
-const noPayload = new Uint8Array();
 
 export class ViewsPool {
   readonly #settings: ViewSettings;
@@ -78,7 +77,7 @@ export class ViewsPool {
     this.#reached = 1;
     this.#copies = 0;
     this.#hops = 0;
-    this.#members[from]?.carrier.broadcast(++this.#broadcasts, noPayload);
+    this.#members[from]?.carrier.broadcast(++this.#broadcasts);
     this.#deliver();
     while (this.#requestMissing()) this.#deliver();
     return { reached: this.#reached, copies: this.#copies, hops: this.#hops };

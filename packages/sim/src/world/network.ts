@@ -94,11 +94,6 @@ export class Network {
     this.set(conditions);
   }
 
-  /** Draws delays with the current latency setting. */
-  get sampler(): LatencySampler {
-    return this.#sampler;
-  }
-
   /**
    * Changes the given conditions; `undefined` switches one off.
    * @throws RangeError for impossible values.

@@ -4,7 +4,7 @@
  */
 import { onAbort } from "@hearsay/node/api/on-abort";
 import type { Scope } from "@hearsay/node/api/serf-api";
-import { RPC_ERRORS, serfText } from "../messages/errors.ts";
+import { RESPOND_WORDS, RPC_ERRORS, serfText } from "../messages/errors.ts";
 import { decodeEvent, decodeQuery, decodeRespond } from "../messages/event-messages.ts";
 import type { Command } from "./command.ts";
 
@@ -19,11 +19,6 @@ const EVENT_WAIT_MS = 8000;
 const EVENT_WORDS = {
   EVENT_QUEUE_FULL: RPC_ERRORS.eventQueueFull,
   ABORTED: RPC_ERRORS.eventQueueFull,
-};
-
-const RESPOND_WORDS = {
-  ALREADY_ANSWERED: RPC_ERRORS.responseSent,
-  TOO_LATE: RPC_ERRORS.responseLate,
 };
 
 const eventCommand = (scope: Scope): Command => ({

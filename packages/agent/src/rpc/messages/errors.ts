@@ -52,3 +52,5 @@ export function serfText(error: unknown, translations: Translations = {}): strin
   if (cause instanceof Error && cause.name === "SerfError" && cause.message !== "") return cause.message;
   return error.message === "" ? String(error) : error.message;
 }
+
+export const RESPOND_WORDS = { ALREADY_ANSWERED: RPC_ERRORS.responseSent, TOO_LATE: RPC_ERRORS.responseLate };
