@@ -1,8 +1,8 @@
 /** The planner's time for a user event, compared with the real broadcast tree in virtual time. */
 import { type PlanInputs, planInputs } from "@hearsay/sim";
 import { ExtendedPool } from "@hearsay/sim/pools/extended-pool";
+import { latencySigma } from "@hearsay/sim/world/latency";
 import { expect, test } from "vitest";
-import { latencySigma } from "../../packages/sim/src/plan/inputs.ts";
 import { userEventGroup } from "../../packages/sim/src/plan/user-events.ts";
 
 const senders = 9;

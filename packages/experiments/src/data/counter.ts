@@ -5,11 +5,11 @@
  */
 
 import { advance, advanceUntil, type Progress, type Steps } from "@hearsay/sim/report/experiment";
-import type { Report, Row } from "@hearsay/sim/report/report";
+import type { Column, Report, Row } from "@hearsay/sim/report/report";
+import { duration, total } from "../tools/phrases.ts";
 import { seconds } from "../tools/quantile.ts";
 import { defineExperiment, runSeed, setting, type ValuesOf } from "../tools/read-settings.ts";
 import { Tracker } from "../tools/tracker.ts";
-import { CounterOutput, type Trouble } from "./counter-output.ts";
 import { CounterPool } from "./counter-pool.ts";
 
 const declared = {
@@ -37,6 +37,16 @@ export const counter = defineExperiment({
   run,
 });
 
+/** One combination of faults. */
+export interface Trouble {
+  readonly name: string;
+  readonly loss: boolean;
+  readonly split: boolean;
+  readonly kills: boolean;
+  readonly disk: boolean;
+  readonly gone: boolean;
+}
+
 const calm = { loss: false, split: false, kills: false, disk: false, gone: false };
 const troubles: readonly Trouble[] = [
   { ...calm, name: "none" },
@@ -49,15 +59,60 @@ const troubles: readonly Trouble[] = [
 ];
 
 function* run(report: Report, settings: Values): Generator<Progress, void, void> {
-  const output = new CounterOutput(report, settings);
+  const { nodes } = settings;
+  const { rows } = report.table(
+    "counter",
+    `${nodes} members, ${nodes * settings.addsPerSecond} adds per second in total`,
+    columns,
+  );
+  const axes = [{ title: "seconds" }, { title: "share of the total" }] as const;
+  const plot = report.plot("behind", "Counts missing at the member that has received least", ...axes);
+  report.notes.push(
+    "Exact: on every living member, each counter equals the sum of all adds except the lost ones. Lost: acknowledged by a " +
+      "process that was killed before it had sent or stored the add. With a disk, a process stores each add before acknowledging " +
+      "it, so only members that never return can lose adds.",
+    `Each add changes one of ${settings.counters} counters by -200 to 799. The partition separates even and odd members ` +
+      "for a quarter of the run. Permanent failures happen during the partition, if there is one, and are known after " +
+      `${settings.detectMs / 1000} s.`,
+    `Converged: the time from the last add, at ${settings.runMs / 1000} s, until all living members agree. A member asks ` +
+      `two others every ${settings.roundMs / 1000} s. Process records: one for each process that has ever added. Each ` +
+      "member compacts the records of failed members independently. File: the size of the saved state.",
+  );
   const tracker = new Tracker(troubles.length);
   for (const trouble of troubles) {
-    const doing = `${settings.nodes} members, trouble: ${trouble.name}`;
-    const steps = measure(settings, trouble, runSeed(report.seed, `counter ${trouble.name}`), output);
-    output.table.rows.push(yield* tracker.follow(doing, steps, settings.runMs + restMs));
+    const doing = `${nodes} members, trouble: ${trouble.name}`;
+    const draw = (pool: CounterPool) =>
+      report.series(plot, trouble.name).points.push([pool.world.now / 1000, behind(pool)]);
+    const steps = measure(settings, trouble, runSeed(report.seed, `counter ${trouble.name}`), draw);
+    rows.push(yield* tracker.follow(doing, steps, settings.runMs + restMs));
   }
-  output.conclude();
+  const exact = rows.filter((row) => row.exact === "yes");
+  report.conclusions.push(
+    `Apart from adds lost in crashes (${total(rows, "lost")} of ${total(rows, "adds")}), the counters end exact in ${exact.length} of ${rows.length} runs.`,
+    `After the last add, the members take ${duration(rows, "agreedS", "s")} to agree.`,
+  );
 }
+
+/** The difference between the correct total and the lowest total of any member, as a share of the former. */
+function behind(pool: CounterPool): number {
+  const totals = pool.totals();
+  let least = totals[0] ?? 0n;
+  for (const each of totals) if (each < least) least = each;
+  return pool.added === 0n ? 0 : Number(pool.added - least) / Number(pool.added);
+}
+
+const columns: Column[] = [
+  { key: "trouble", title: "faults" },
+  { key: "adds", title: "adds" },
+  { key: "exact", title: "exact" },
+  { key: "lost", title: "adds lost in crashes" },
+  { key: "agreedS", title: "converged after, s", digits: 2 },
+  { key: "busyBytes", title: "bytes/s per member, busy" },
+  { key: "restBytes", title: "bytes/s at rest" },
+  { key: "lives", title: "process records" },
+  { key: "folded", title: "compacted" },
+  { key: "tableBytes", title: "table, bytes" },
+];
 
 /** Start and end of the partition, as shares of the run. */
 const splitFrom = 0.25;
@@ -71,18 +126,18 @@ const restMs = 30_000;
 /** Interval of the plotted points: ms. */
 const drawMs = 1_000;
 
-function* measure(settings: Values, trouble: Trouble, seed: number, output: CounterOutput): Steps<Row> {
+function* measure(settings: Values, trouble: Trouble, seed: number, draw: (pool: CounterPool) => void): Steps<Row> {
   const pool = poolOf(settings, trouble, seed);
   const { world } = pool;
   const { nodes, runMs } = settings;
   plan(pool, settings, trouble);
   for (let at = 0; at < runMs; at += drawMs) {
     yield* advance(world, Math.min(drawMs, runMs - at));
-    output.draw(trouble, world.now, pool);
+    draw(pool);
   }
   const busyBytes = pool.bytes / nodes / (runMs / 1000);
   const agreedMs = yield* advanceUntil(world, () => pool.agreed(), settings.limitMs, 50);
-  output.draw(trouble, world.now, pool);
+  draw(pool);
   const before = pool.bytes;
   yield* advance(world, restMs);
   const { kept, compacted } = pool.generations();

@@ -12,7 +12,7 @@ import { advance, advanceUntil, type Progress, type Steps } from "@hearsay/sim/r
 import type { Report } from "@hearsay/sim/report/report";
 import { defineExperiment, runSeed, setting, type ValuesOf } from "../tools/read-settings.ts";
 import { Tracker } from "../tools/tracker.ts";
-import { type SplitOutcome, StatePartitionOutput } from "./state-partition-output.ts";
+import { conclude, judge, type SplitOutcome, splitColumns, splitRow } from "./state-partition-output.ts";
 import { type Differences, StateWrites } from "./state-writes.ts";
 
 const longest = 24 * 3_600_000;
@@ -65,16 +65,24 @@ const askEveryMs = 100;
 
 function* run(report: Report, settings: Values): Generator<Progress, void, void> {
   const { repeat, splitMs: splits } = settings;
-  const output = new StatePartitionOutput(report, settings);
+  const title = `${settings.nodes} members split in two while both sides write, then healed`;
+  const { rows } = report.table("splits", title, splitColumns);
+  const axes = [{ title: "seconds split", scale: "log" }, { title: "seconds" }] as const;
+  const plot = report.plot("heal", "From healing until all have the same", ...axes);
   const cost = (splitMs: number) => splitMs + 60_000;
   const tracker = new Tracker(splits.reduce((sum, splitMs) => sum + cost(splitMs), 0) * repeat);
   for (const splitMs of splits) {
     const start = (i: number) => split(settings, splitMs, runSeed(report.seed, `state-partition ${splitMs} ${i}`));
     const doing = `split for ${splitMs / 1000} s`;
-    output.add(splitMs, yield* tracker.repeat(doing, repeat, start, splitMs + settings.watchMs, cost(splitMs)));
+    const outcomes = yield* tracker.repeat(doing, repeat, start, splitMs + settings.watchMs, cost(splitMs));
+    const splitS = splitMs / 1000;
+    rows.push(splitRow(splitS, outcomes));
+    for (const [i, outcome] of outcomes.entries()) {
+      if (outcome.equalMs !== undefined) report.series(plot, "each run").points.push([splitS, outcome.equalMs / 1000]);
+      judge(report, `split for ${splitS} s, run ${i + 1}`, outcome, settings.withinMs);
+    }
   }
-  output.explain();
-  output.conclude();
+  conclude(report, rows, settings);
 }
 
 function* split(settings: Values, splitMs: number, seed: number): Steps<SplitOutcome> {

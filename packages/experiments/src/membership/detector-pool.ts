@@ -1,3 +1,9 @@
+/**
+ * A pool for comparing failure detectors. Machines, heartbeats and network are the same; only the source of suspicions
+ * differs. With "swim" a failed probe leads to a suspicion, and heartbeats are evaluated without effect. With "phi"
+ * missing heartbeats lead to a suspicion, and probes only measure. The handling of suspicions and the gossip are the
+ * same.
+ */
 import type { PhiSettings } from "@hearsay/features/detectors/protocol/phi/phi-config";
 import type { ExtendedPool } from "@hearsay/sim/pools/extended-pool";
 import { hearsayPool } from "../tools/machines.ts";

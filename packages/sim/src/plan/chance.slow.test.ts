@@ -1,9 +1,9 @@
 import { describe, expect, test } from "vitest";
 import { SwimPool } from "../pools/swim-pool.ts";
-import { normalQuantile } from "../world/latency.ts";
+import { latencySigma, normalQuantile } from "../world/latency.ts";
 import { chanceWithin, delayQuantileMs, normalShare, probeChances } from "./chance.ts";
 import { health } from "./health.ts";
-import { latencySigma, planInputs } from "./inputs.ts";
+import { planInputs } from "./inputs.ts";
 
 test("the normal distribution and its inverse agree", () => {
   for (const share of [0.001, 0.03, 0.5, 0.9, 0.999]) expect(normalShare(normalQuantile(share))).toBeCloseTo(share, 6);

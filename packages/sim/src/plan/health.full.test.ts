@@ -1,9 +1,10 @@
 import { describe, expect, test } from "vitest";
 import { SwimPool } from "../pools/swim-pool.ts";
+import { latencySigma } from "../world/latency.ts";
 import { bandwidth } from "./bandwidth.ts";
 import { probeChances } from "./chance.ts";
 import { health } from "./health.ts";
-import { latencySigma, type PlanInputs, planInputs } from "./inputs.ts";
+import { type PlanInputs, planInputs } from "./inputs.ts";
 import { mistakes } from "./mistakes.ts";
 
 const size = 60;

@@ -1,3 +1,4 @@
+/** Types that the pool of a scenario shares with its users. `cluster.ts` implements the pool, and `layers.ts` its two layers. */
 import type { SeenState } from "./scenario.ts";
 
 /** Events that a node reports about another node or itself. */

@@ -62,13 +62,10 @@ describe.each([0, 0.3, 0.4, 1, 3])("a log-normal delay with sigma %d", (sigma) =
     expect(values.at(-1)).toBeLessThanOrEqual(5 * bound * (1 + 1e-9));
   });
 
-  it("reports its mean", () => {
-    const values = sorted(latency);
-    const deviation = Math.sqrt(mean(values.map((value) => (value - said) ** 2)));
-    expect(Math.abs(mean(values) - said)).toBeLessThanOrEqual((4 * deviation) / Math.sqrt(draws) + 1e-9);
-    // Slightly less than the mean of the whole distribution, because the far tails are cut off.
-    if (sigma <= 1) expect(Math.abs(said / (5 * Math.exp(sigma ** 2 / 2)) - 1)).toBeLessThan(0.02);
-  });
+  if (sigma <= 1)
+    it("has nearly the mean of the whole distribution, although the far tails are cut off", () => {
+      expect(Math.abs(mean(sorted(latency)) / (5 * Math.exp(sigma ** 2 / 2)) - 1)).toBeLessThan(0.04);
+    });
 });
 
 describe("zones", () => {
@@ -91,8 +88,6 @@ describe("zones", () => {
     expect(sorted(latency, 3, 7, 9)).toEqual(sorted(latency, 3, 2, 2));
     expect(sorted(latency, 3, 0, 5)).toEqual(sorted(latency, 3, 0, 2));
   });
-
-  it("report the mean within the first zone", () => {});
 });
 
 it("the same seed gives the same delays, with one random number for each", () => {

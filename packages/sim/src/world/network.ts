@@ -94,6 +94,10 @@ export class Network {
     this.set(conditions);
   }
 
+  get conditions(): NetworkConditions {
+    return this.#conditions;
+  }
+
   /**
    * Changes the given conditions; `undefined` switches one off.
    * @throws RangeError for impossible values.

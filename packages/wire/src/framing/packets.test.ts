@@ -74,7 +74,7 @@ describe("vectors: label", () => {
   test.each(vectors("memberlist/label").map((v) => [v.name, v] as const))("%s", (_name, vector) => {
     const packet = unhex(vector.hex);
     const expected = (vector.inputs ?? vector.expect) as { label?: string; rest?: string; error?: boolean };
-    const label = new Label(expected.label ?? "", false);
+    const label = new Label(expected.label ?? "");
     const end = label.check(packet, packet.length);
     if (expected.error === true) {
       expect(end).toBe("label-malformed");
@@ -82,7 +82,7 @@ describe("vectors: label", () => {
     }
     expect(hex(packet.subarray(end as number))).toBe(expected.rest);
     expect(hex(label.header) + expected.rest).toBe(vector.hex);
-    if (expected.label !== "") expect(new Label("other", false).check(packet, packet.length)).toBe("label-mismatch");
+    if (expected.label !== "") expect(new Label("other").check(packet, packet.length)).toBe("label-mismatch");
   });
 
   test("a packet must have a label if and only if one is set", () => {
