@@ -8,33 +8,14 @@ import type { AggregateSummary } from "../../levels/protocol/messages.ts";
 import type { AggregateEstimate } from "../protocol/aggregate-config.ts";
 import type { AggregateReading } from "./aggregate-api.ts";
 
-const quantiles = { p01: 0.01, p05: 0.05, p25: 0.25, p50: 0.5, p75: 0.75, p95: 0.95, p99: 0.99 } as const;
-
 export function readingFor(estimate: AggregateEstimate): AggregateReading {
   const { ageMs, epoch, count, sum, mean, min, max, variance, meanError, countError, quantileError } = estimate;
-  const at = (q: number) => estimate.quantile(q) ?? Number.NaN;
-  return {
-    age: ageMs,
-    epoch,
-    count,
-    sum,
-    mean,
-    min,
-    max,
-    variance,
-    quantiles: {
-      p01: at(quantiles.p01),
-      p05: at(quantiles.p05),
-      p25: at(quantiles.p25),
-      p50: at(quantiles.p50),
-      p75: at(quantiles.p75),
-      p95: at(quantiles.p95),
-      p99: at(quantiles.p99),
-    },
-    meanError,
-    countError,
-    quantileError,
-  };
+  const quantiles = quantilesBy((q) => estimate.quantile(q) ?? Number.NaN);
+  return { age: ageMs, epoch, count, sum, mean, min, max, variance, quantiles, meanError, countError, quantileError };
+}
+
+function quantilesBy(at: (q: number) => number): AggregateReading["quantiles"] {
+  return { p01: at(0.01), p05: at(0.05), p25: at(0.25), p50: at(0.5), p75: at(0.75), p95: at(0.95), p99: at(0.99) };
 }
 
 /**
@@ -53,7 +34,7 @@ export function wideReading(all: AggregateSummary, epoch: number, now: number): 
     min,
     max,
     variance,
-    quantiles: { p01: NaN, p05: NaN, p25: NaN, p50: NaN, p75: NaN, p95: NaN, p99: NaN },
+    quantiles: quantilesBy(() => Number.NaN),
     meanError,
     countError,
     quantileError: 0,

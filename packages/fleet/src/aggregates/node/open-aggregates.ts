@@ -1,20 +1,21 @@
 /** Implements `StateApi.aggregate` and the `Aggregate` objects that it returns. */
 
 import { checkName } from "@hearsay/features/state/node/state-checks";
-import { abortedError, NodeError, optionError, show } from "@hearsay/node/api/errors";
+import { NodeError, optionError, show, throwIfAborted } from "@hearsay/node/api/errors";
 import { onAbort, type StopListening } from "@hearsay/node/api/on-abort";
 import type { Scope } from "@hearsay/node/api/serf-api";
 import { checkScope, isWide } from "@hearsay/node/options/call-checks";
 import { callOptions } from "@hearsay/node/options/call-options";
 import { checkSetting } from "@hearsay/node/options/option-checks";
 import { maxAggregates as maxWideAggregates } from "../../levels/protocol/messages.ts";
+import { maxAggregateNameBytes } from "../protocol/aggregate-config.ts";
 import type { Aggregate, AggregateOptions, AggregateReading } from "./aggregate-api.ts";
 import type { AggregatePort, AggregateTerms } from "./aggregate-calls.ts";
 import { safeSource } from "./aggregate-reading.ts";
 
 /** Largest number of aggregates of one node. */
 const MAX_AGGREGATES = 256;
-const MAX_NAME_BYTES = 64;
+const optionNames = ["roundMs", "epochRounds", "least", "greatest", "scope", "signal"];
 
 export class OpenAggregates {
   readonly #port: AggregatePort;
@@ -32,33 +33,19 @@ export class OpenAggregates {
   open(name: unknown, source: unknown, options: AggregateOptions | undefined): Aggregate {
     const checked = checkAggregateName(name);
     if (typeof source !== "function") throw optionError("source", source, "must be a function that returns a number");
-    const { signal, ...given } = callOptions("aggregate", options, [
-      "roundMs",
-      "epochRounds",
-      "least",
-      "greatest",
-      "scope",
-      "signal",
-    ]);
+    const { signal, ...given } = callOptions("aggregate", options, optionNames);
     const terms = checkTerms(given);
-    if (signal?.aborted) throw abortedError(signal, "the aggregate");
+    throwIfAborted(signal, "the aggregate");
     this.#port.requireOpen();
     if (this.#open.has(checked))
       throw new NodeError("ALREADY_OPEN", `the aggregate ${show(checked)} is already open on this node`);
-    if (this.#open.size >= MAX_AGGREGATES)
-      throw new NodeError(
-        "TOO_MANY_AGGREGATES",
-        `this node has reached its limit of ${MAX_AGGREGATES} aggregates; close one first`,
-      );
+    if (this.#open.size >= MAX_AGGREGATES) throw tooMany(`${MAX_AGGREGATES} aggregates`);
     const { scope } = terms;
     const inScope = [...this.#open.values()].filter((one) => one.scope === scope).length;
     if (isWide(scope) && inScope >= maxWideAggregates)
-      throw new NodeError(
-        "TOO_MANY_AGGREGATES",
-        `this node has reached its limit of ${maxWideAggregates} aggregates with scope "${scope}"; close one first`,
-      );
+      throw tooMany(`${maxWideAggregates} aggregates with scope "${scope}"`);
     this.#port.openAggregate(checked, safeSource(checked, source as () => unknown), terms);
-    const aggregate = new OpenAggregate(checked, scope, this.#port, signal, () => this.#close(checked));
+    const aggregate = new OpenAggregate(checked, scope, this.#port, signal, () => this.#open.delete(checked));
     this.#open.set(checked, aggregate);
     return aggregate;
   }
@@ -66,11 +53,6 @@ export class OpenAggregates {
   /** Called when the node has stopped. */
   end(): void {
     for (const aggregate of [...this.#open.values()]) aggregate.close();
-  }
-
-  #close(name: string): void {
-    this.#open.delete(name);
-    this.#port.closeAggregate(name);
   }
 }
 
@@ -102,6 +84,7 @@ class OpenAggregate implements Aggregate {
     this.#onClose = undefined;
     this.#stopAbortListener();
     onClose();
+    this.#port.closeAggregate(this.name);
   }
 
   [Symbol.dispose](): void {
@@ -110,7 +93,7 @@ class OpenAggregate implements Aggregate {
 }
 
 export function checkAggregateName(name: unknown): string {
-  return checkName("the aggregate name", name, MAX_NAME_BYTES);
+  return checkName("the aggregate name", name, maxAggregateNameBytes);
 }
 
 /** @throws NodeError BAD_OPTION */
@@ -134,3 +117,6 @@ function checkBounds(
   if (bounds.least < bounds.greatest) return bounds;
   throw optionError("least", least, `must be less than the option greatest (${show(greatest)})`);
 }
+
+const tooMany = (limit: string) =>
+  new NodeError("TOO_MANY_AGGREGATES", `this node has reached its limit of ${limit}; close one first`);

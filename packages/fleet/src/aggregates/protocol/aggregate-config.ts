@@ -23,8 +23,6 @@ export interface AggregateSettings {
   readonly extrema: number;
   /** Maximum number of unanswered exchanges started by this node. Default 8. */
   readonly maxPending: number;
-  /** The estimate of the current epoch replaces that of the last one once its error is at most this. Default 0.01. */
-  readonly readyError: number;
   /**
    * Range of valid values, if it is known: for example 0 to 1 for a share. Other values are refused, from this node's
    * source and from other members, so that one faulty member can change the mean only by its own part. Default:
@@ -40,7 +38,6 @@ export const aggregateDefaults: AggregateSettings = {
   maxBuckets: 96,
   extrema: 32,
   maxPending: 8,
-  readyError: 0.01,
   least: Number.NEGATIVE_INFINITY,
   greatest: Number.POSITIVE_INFINITY,
 };
@@ -62,7 +59,6 @@ export function aggregateSettings(given: Partial<AggregateSettings> = {}): Aggre
   if (settings.maxBuckets !== 0) within("maxBuckets", 8, 96);
   within("extrema", 8, 64);
   within("maxPending", 1, 64);
-  within("readyError", 0, 1);
   if (!(settings.least < settings.greatest))
     throw new RangeError(
       `aggregate: least must be less than greatest (${settings.greatest}), received ${settings.least}`,

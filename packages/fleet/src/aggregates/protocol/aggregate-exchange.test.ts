@@ -108,17 +108,15 @@ describe("a question without an answer", () => {
     const pauses = asked.slice(1).map(({ at }, i) => Math.round(at - asked[i]!.at));
     expect(pauses.slice(0, 7)).toEqual([250, 500, 1000, 2000, 4000, 4000, 4000]);
     expect(new Set(asked.map(({ exchange }) => exchange)).size).toBe(1);
-    expect(aggregates.statsOf("load")!.repeated).toBe(asked.length - 1);
     aggregates.handleGone("a", 0);
     const next = run(32_000).find(({ type }) => type === "ask")!;
     expect(next.exchange).toBe(asked[0]!.exchange + 1);
   });
 
   it("does not stop questions to others, up to a limit", () => {
-    const { run, aggregates } = setUp(["a", "b", "c", "d", "e"], { maxPending: 3 });
+    const { run } = setUp(["a", "b", "c", "d", "e"], { maxPending: 3 });
     const asked = run(15_000).filter(({ type }) => type === "ask");
     expect(new Set(asked.map(({ to }) => to)).size).toBe(3);
-    expect(aggregates.statsOf("load")!.held).toBeGreaterThan(4);
     // Its repetitions do not bring the next new question forward.
     const begins = asked.filter(({ exchange }, i) => asked.findIndex((other) => other.exchange === exchange) === i);
     for (const [i, { at }] of begins.slice(1).entries()) expect(at - begins[i]!.at).toBeGreaterThanOrEqual(900);
@@ -135,7 +133,7 @@ describe("a member in an epoch", () => {
     expect(answer).toMatchObject({ type: "answer", to: "b", exchange: 7, share: { first: -2, min: 4, max: 8 } });
     expect([receive("b", ask, 6500), aggregates.present("load", 6000)!.mean]).toEqual([[{ ...answer, at: 6500 }], 6]);
     expect(receive("b", { ...ask, exchange: 6 }, 6500)).toEqual([]);
-    expect(aggregates.statsOf("load")).toMatchObject({ exchanges: 1, stale: 1 });
+    expect(aggregates.present("load", 6000)).toMatchObject({ exchanges: 1 });
   });
 
   it("applies the answer to its own question once", () => {
@@ -147,7 +145,6 @@ describe("a member in an epoch", () => {
     expect(aggregates.present("load", asked.at)!.mean).toBe(4);
     for (let i = 0; i < 2; i++) receive("a", answer, asked.at);
     expect(aggregates.present("load", asked.at)).toMatchObject({ mean: 6, exchanges: 1 });
-    expect(aggregates.statsOf("load")).toMatchObject({ exchanges: 1, stale: 3 });
   });
 
   it("tells others which epoch it is in, or that it takes no part", () => {
@@ -183,13 +180,13 @@ describe("a member in an epoch", () => {
       const { run, source, aggregates } = setUp(["a"], { least: 0, greatest: 1 });
       source.value = value;
       run(6500);
-      return [aggregates.epochOf("load"), aggregates.statsOf("load")!.valueless];
+      return [aggregates.epochOf("load"), aggregates.hasValue("load")];
     };
     expect([0, 1, -0.1, 1.1].map(counts)).toEqual([
-      [1, 0],
-      [1, 0],
-      [undefined, 1],
-      [undefined, 1],
+      [1, true],
+      [1, true],
+      [undefined, false],
+      [undefined, false],
     ]);
   });
 
@@ -200,7 +197,7 @@ describe("a member in an epoch", () => {
       const asked = firstAsk();
       const exchange = type === "ask" ? 1 : asked.exchange;
       receive("a", { type, exchange, share: { ...share(5), ...changes } }, asked.at);
-      return aggregates.statsOf("load")!.implausible === 1;
+      return aggregates.stats.implausible === 1;
     };
     for (const [accepted, refused] of [
       [{ first: -10 }, { first: -10.1 }],
@@ -228,9 +225,9 @@ describe("a member in an epoch", () => {
     for (let i = 0; i < 1025; i++) receive(`p${i}`, ask, 6000);
     expect(aggregates.drops()).toMatchObject({ forgotten: 1 });
     receive("p1", ask, 6000);
-    expect(aggregates.statsOf("load")).toMatchObject({ exchanges: 1025 });
+    expect(aggregates.present("load", 6000)).toMatchObject({ exchanges: 1025 });
     receive("p0", ask, 6000);
-    expect(aggregates.statsOf("load")).toMatchObject({ exchanges: 1026 });
+    expect(aggregates.present("load", 6000)).toMatchObject({ exchanges: 1026 });
   });
 });
 
@@ -261,7 +258,7 @@ describe("each epoch", () => {
     receive("b", { type: "ahead", epoch: 9 }, 6500);
     run(57_000);
     receive("c", { type: "ahead", epoch: 9 }, 57_000);
-    expect([aggregates.epochOf("load"), aggregates.statsOf("load")!.unconfirmed]).toEqual([2, 2]);
+    expect([aggregates.epochOf("load"), aggregates.stats.unconfirmed]).toEqual([2, 2]);
   });
 
   it("mixes the zones in the first 20 exchanges of a member", () => {

@@ -41,7 +41,7 @@ describe("a forged epoch", () => {
     net.at(id).handlePacket("n3", claim(2 ** 48), net.now);
     net.runTo(4, 20);
     expect(epochs(net)).toEqual(new Set([4]));
-    expect(net.at(id).statsOf("load")!.unconfirmed).toBeGreaterThan(0);
+    expect(net.at(id).stats.unconfirmed).toBeGreaterThan(0);
   });
 
   it("does not end the current epoch early, even if it is the next one", () => {
@@ -162,7 +162,7 @@ describe("a forged partial aggregate", () => {
       { max: 17 },
     ];
     for (const [i, lie] of lies.entries()) net.at(0).handlePacket(`n${i + 1}`, question(net, 0, lie), net.now);
-    expect(net.at(0).statsOf("load")!.implausible).toBe(5);
+    expect(net.at(0).stats.implausible).toBe(5);
     net.at(0).handlePacket("n9", question(net, 0, { first: 1.9, second: 1 }), net.now);
     net.runTo(2, 1);
     const found = net.estimates();
@@ -211,7 +211,7 @@ describe("a forged partial aggregate", () => {
     const net = new AggregateNet({ size: 10, value: (node) => (node === 3 ? 7 : 0.5), settings });
     net.runTo(2, 1);
     expect(net.estimates().every((x) => Math.round(x.count) === 9 && x.mean === 0.5)).toBe(true);
-    expect(net.at(3).statsOf("load")!.valueless).toBeGreaterThan(0);
+    expect(net.at(3).hasValue("load")).toBe(false);
     expect(() => new AggregateNet({ size: 1, value, settings: { least: 1, greatest: 1 } })).toThrow(
       "must be less than greatest",
     );

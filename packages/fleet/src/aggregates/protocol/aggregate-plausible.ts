@@ -8,30 +8,17 @@ import type { PartialAggregateMessage } from "./partial-aggregate.ts";
 type Bounds = Pick<AggregateSettings, "least" | "greatest">;
 
 /** Checks the partial aggregate in a request. */
-export function isPlausible(
-  { first, second, min, max }: PartialAggregateMessage,
-  { least, greatest }: Bounds,
-): boolean {
-  const spread = greatest - least;
+export function isPlausible(share: PartialAggregateMessage, bounds: Bounds): boolean {
+  const spread = bounds.greatest - bounds.least;
   // If one bound is infinite, so is the width, and these checks always pass.
-  return (
-    min >= least &&
-    max <= greatest &&
-    first >= least - spread &&
-    first <= greatest + spread &&
-    Math.abs(second) <= 4 * Math.max(least ** 2, greatest ** 2)
-  );
+  return isInRange(share, bounds) && share.first >= bounds.least - spread && share.first <= bounds.greatest + spread;
 }
 
 /** Checks an answer: the requester's difference to the mean of two plausible partial aggregates. */
-export function isPlausibleDifference(
-  { first, second, min, max }: PartialAggregateMessage,
-  { least, greatest }: Bounds,
-): boolean {
-  return (
-    min >= least &&
-    max <= greatest &&
-    Math.abs(first) <= 1.5 * (greatest - least) &&
-    Math.abs(second) <= 4 * Math.max(least ** 2, greatest ** 2)
-  );
+export function isPlausibleDifference(difference: PartialAggregateMessage, bounds: Bounds): boolean {
+  return isInRange(difference, bounds) && Math.abs(difference.first) <= 1.5 * (bounds.greatest - bounds.least);
+}
+
+function isInRange({ second, min, max }: PartialAggregateMessage, { least, greatest }: Bounds): boolean {
+  return min >= least && max <= greatest && Math.abs(second) <= 4 * Math.max(least ** 2, greatest ** 2);
 }

@@ -57,8 +57,8 @@ describe("loss", () => {
     const net = new AggregateNet({ size: 200, loss: 0.3, duplicates: 0.3, value: skewed, settings });
     net.runTo(2, 1);
     const found = net.estimates();
-    expect(net.stat("repeated")).toBeGreaterThan(1_000);
-    expect(net.stat("stale")).toBeGreaterThan(100);
+    expect(net.lost).toBeGreaterThan(1_000);
+    expect(net.duplicated).toBeGreaterThan(100);
     expect(
       worst(
         found.map((x) => x.mean),

@@ -196,7 +196,7 @@ describe("epochs", () => {
     const forged = { name: "load", epoch: 2 ** 40, ageMs: 0, exchange: 1 };
     net.at(0).handlePacket("n1", encodeAggregateMessage({ type: "ahead", ...forged }), net.now);
     expect(net.presents()[0]!.epoch).toBe(1);
-    expect(net.at(0).statsOf("load")!.leaps).toBe(1);
+    expect(net.at(0).stats.leaps).toBe(1);
   });
 });
 

@@ -4,13 +4,7 @@
  * round. It also listens to those requests, so every member can read every aggregate of its pool without a further message.
  */
 import { Fifo, type Rng, setNewest } from "@hearsay/core";
-import {
-  Aggregate,
-  type AggregateHost,
-  type AggregatePacket,
-  type AggregatePeers,
-  type AggregateStats,
-} from "./aggregate.ts";
+import { Aggregate, type AggregateHost, type AggregatePacket, type AggregatePeers } from "./aggregate.ts";
 import { type AggregateMessage, checkName, decodeAggregateMessage, encodeAggregateMessage } from "./aggregate-codec.ts";
 import {
   type AggregateEstimate,
@@ -24,26 +18,23 @@ import { Departures } from "./departures.ts";
 const maxAggregates = 256;
 /** Maximum number of packets that wait to be polled, to bound memory if the driver does not poll. */
 const maxQueued = 4_096;
-/** Reasons for which an aggregate ignores a message or an earlier answer. */
-const reasons = ["leaps", "unconfirmed", "implausible", "forgotten"] as const;
 
 export class Aggregates {
   /**
    * Number of malformed packets, of packets for unknown aggregates, and of packets dropped because the queue was full.
+   * Also the `AggregateDrops` of all aggregates that this node has opened.
    */
-  readonly stats = { malformed: 0, unknown: 0, unsent: 0 };
+  readonly stats = { malformed: 0, unknown: 0, unsent: 0, leaps: 0, unconfirmed: 0, implausible: 0, forgotten: 0 };
   readonly #all = new Map<string, Aggregate>();
   /** For the aggregates that only other members have open, in the order of their latest requests. */
   readonly #listeners = new Map<string, Aggregate>();
-  /** Refusals by aggregates that were closed. */
-  readonly #closedCounts = { leaps: 0, unconfirmed: 0, implausible: 0, forgotten: 0 };
   readonly #queue = new Fifo<AggregatePacket>();
   readonly #host: AggregateHost;
   readonly #rng: Rng;
   #opened = 0;
 
   constructor(peers: AggregatePeers, rng: Rng) {
-    this.#host = { peers, departures: new Departures(), send: (packet) => this.push(packet) };
+    this.#host = { peers, departures: new Departures(), drops: this.stats, send: (packet) => this.push(packet) };
     this.#rng = rng;
   }
 
@@ -65,8 +56,6 @@ export class Aggregates {
 
   /** Leaves an aggregate. Returns whether there was one. */
   close(name: string): boolean {
-    const aggregate = this.#all.get(name);
-    if (aggregate) for (const reason of reasons) this.#closedCounts[reason] += aggregate.stats[reason];
     return this.#all.delete(name);
   }
 
@@ -107,16 +96,9 @@ export class Aggregates {
     return aggregate?.takesPart ? aggregate.epoch : undefined;
   }
 
-  statsOf(name: string): Readonly<AggregateStats> | undefined {
-    return this.#all.get(name)?.stats;
-  }
-
   /** Number of refusals by reason, of open and closed aggregates. */
   drops(): Readonly<Record<string, number>> {
-    if (this.#opened === 0) return this.stats;
-    const drops = { ...this.stats, ...this.#closedCounts };
-    for (const { stats } of this.#all.values()) for (const reason of reasons) drops[reason] += stats[reason];
-    return drops;
+    return this.stats;
   }
 
   /**
@@ -153,8 +135,10 @@ export class Aggregates {
     if (message.type !== "ask") return;
     const { name, epoch, ageMs, exchange } = message;
     this.push({ to: from, bytes: encodeAggregateMessage({ type: "busy", name, epoch, ageMs, exchange }) });
+    // The message already counts as `unknown`, so a listener counts its own drops in a copy.
+    const host = { ...this.#host, drops: { ...this.stats } };
     const listener =
-      this.#listeners.get(name) ?? new Aggregate(name, undefined, this.#host, this.#rng, now, aggregateDefaults);
+      this.#listeners.get(name) ?? new Aggregate(name, undefined, host, this.#rng, now, aggregateDefaults);
     setNewest(this.#listeners, name, listener, maxAggregates);
     listener.listen(message, message.share, now);
   }

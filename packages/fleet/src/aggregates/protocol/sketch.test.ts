@@ -49,7 +49,7 @@ describe("a sketch", () => {
         const difference = b.averageWith(a);
         expect(difference.keys.length).toBeLessThanOrEqual(max);
         a.merge(difference);
-        expect(a.total + b.total).toBeCloseTo(x.length + y.length, 9);
+        expect([...a.weights, ...b.weights].reduce((sum, weight) => sum + weight)).toBeCloseTo(x.length + y.length, 9);
         expect(a.keys).toEqual(b.keys);
         a.weights.forEach((weight, i) => {
           expect(weight).toBeCloseTo(b.weights[i]!, 4);

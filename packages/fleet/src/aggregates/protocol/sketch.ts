@@ -58,7 +58,7 @@ export class Sketch implements Buckets {
     const sum = union(this, theirs, (a, b) => a + b);
     this.keys = sum.keys;
     this.weights = sum.weights;
-    this.#fit();
+    while (this.keys.length > this.maxBuckets && this.level < maxLevel) this.#collapse();
   }
 
   /**
@@ -67,12 +67,11 @@ export class Sketch implements Buckets {
    * here, so the total weight is preserved.
    */
   averageWith(other: Buckets): Buckets {
-    let theirs = this.#level(other);
-    let difference = union(this, theirs, (ours, their) => Math.fround((ours - their) / 2));
+    const halfDifference = () => union(this, this.#level(other), (ours, their) => Math.fround((ours - their) / 2));
+    let difference = halfDifference();
     while (difference.keys.length > this.maxBuckets) {
       this.#collapse();
-      theirs = this.#level(other);
-      difference = union(this, theirs, (ours, their) => Math.fround((ours - their) / 2));
+      difference = halfDifference();
     }
     const left = union(this, { level: this.level, ...difference }, (ours, taken) => ours - taken);
     this.keys = left.keys;
@@ -83,10 +82,6 @@ export class Sketch implements Buckets {
   /** Relative error of quantiles, determined by the width of the buckets. */
   get relativeError(): number {
     return Math.tanh((lnGamma * 2 ** this.level) / 2);
-  }
-
-  get total(): number {
-    return this.weights.reduce((sum, weight) => sum + weight, 0);
   }
 
   /**
@@ -121,10 +116,6 @@ export class Sketch implements Buckets {
     let theirs = other;
     while (theirs.level < this.level) theirs = collapsed(theirs);
     return theirs;
-  }
-
-  #fit(): void {
-    while (this.keys.length > this.maxBuckets && this.level < maxLevel) this.#collapse();
   }
 
   #collapse(): void {

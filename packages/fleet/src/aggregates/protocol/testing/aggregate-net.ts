@@ -27,6 +27,8 @@ export class AggregateNet {
   loss: number;
   now = 0;
   packets = 0;
+  lost = 0;
+  duplicated = 0;
   bytes = 0;
   largest = 0;
   value: (node: number) => number | undefined;
@@ -124,10 +126,6 @@ export class AggregateNet {
     return this.#nodes.map(({ aggregates }) => aggregates.estimate("load", this.now)).filter((x) => x !== undefined);
   }
 
-  stat(name: "repeated" | "stale" | "forgotten" | "held"): number {
-    return this.#nodes.reduce((sum, { aggregates }) => sum + aggregates.statsOf("load")![name], 0);
-  }
-
   #drain(from: number): void {
     const aggregates = this.#byId.get(from)?.aggregates;
     for (let packet = aggregates?.pollTransmit(); packet; packet = aggregates?.pollTransmit()) {
@@ -136,9 +134,10 @@ export class AggregateNet {
       this.bytes += packet.bytes.length;
       this.largest = Math.max(this.largest, packet.bytes.length);
       const copies = this.#rng.float() < (this.#options.duplicates ?? 0) ? 2 : 1;
+      this.duplicated += copies - 1;
       for (let i = 0; i < copies; i++) {
-        if (this.#rng.float() < this.loss || this.parted(from, to)) continue;
-        this.#flying.push({ from, to, bytes: packet.bytes });
+        if (this.#rng.float() < this.loss || this.parted(from, to)) this.lost++;
+        else this.#flying.push({ from, to, bytes: packet.bytes });
       }
     }
   }
