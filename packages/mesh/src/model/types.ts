@@ -1,4 +1,4 @@
-/** Options and events of the extended machine, in addition to those of Serf and of its extensions. */
+/** Options and events of the extended machine, in addition to the options and events of Serf and of its extensions. */
 import type { SerfEvent, SerfMember, SerfMemberEventType, SerfOptions } from "@hearsay/serf";
 import type { SeenPeers } from "../peers/capable-peers.ts";
 

@@ -52,7 +52,7 @@ export class OwnZone implements Zone {
     if (this.#zones.delete(name)) this.#version++;
   }
 
-  /** Sets the zone of this node to that of its new tags. */
+  /** Sets the zone of this node from its new tags. */
   move(tags: Tags): void {
     this.#own = zoneIn(tags);
     this.#version++;

@@ -9,7 +9,7 @@ import type { Rng } from "@hearsay/core";
 export const undecidedZone = "auto";
 const learntPrefix = `${undecidedZone}-`;
 
-/** Largest round-trip time within a zone: ms. Data centres of one city are near each other, those of different countries are not. */
+/** Largest round-trip time within a zone: ms. Data centres of one city are near each other; data centres of different countries are not. */
 const nearMs = 10;
 /** Time between two reviews, without a zone and with one: ms. */
 const searchMs = 5000;
@@ -46,7 +46,7 @@ export class ZoneFinder {
     this.#reviewAt = now + rng.jitter(startMs, 0.3);
   }
 
-  /** Whether the tag is that of a zone with a given name that this member has chosen. */
+  /** Whether the tag names a zone with a given name that this member has chosen. */
   hasChosen(zone: string | undefined): boolean {
     return zone !== undefined && zone === this.#chosen;
   }

@@ -224,40 +224,21 @@ export function systemCode(error: unknown): string | undefined {
  */
 export function bindError(error: unknown, where: string, transport: "UDP" | "TCP"): NodeError {
   const code = systemCode(error);
-  const details = { cause: error, option: "bind" };
-  switch (code) {
-    case "EADDRINUSE":
-      return new NodeError(
-        "ADDRESS_IN_USE",
-        `bind: ${where} (${transport}) is in use by another process; stop that process, or use another port (port 0 picks a free one)`,
-        details,
-      );
-    case "EADDRNOTAVAIL":
-    case "EAFNOSUPPORT":
-      return new NodeError(
-        "ADDRESS_NOT_AVAILABLE",
-        `bind: ${where} (${transport}) is not an address of this machine; bind to a local address, 0.0.0.0 or [::]`,
-        details,
-      );
-    case "EACCES":
-    case "EPERM":
-      return new NodeError(
-        "BIND_FAILED",
-        `bind: ${where} (${transport}) is reserved or privileged (${code}); use another port above 1023`,
-        details,
-      );
-    case "EMFILE":
-    case "ENFILE":
-      return new NodeError(
-        "BIND_FAILED",
-        `bind: ${where} (${transport}) failed: too many open files (${code}); raise the open file limit (ulimit -n)`,
-        details,
-      );
-    default:
-      return new NodeError(
-        "BIND_FAILED",
-        `bind: ${where} (${transport}) failed (${code ?? String(error)}); check the address and port`,
-        details,
-      );
-  }
+  const refusal = (nodeCode: NodeErrorCode, problem: string) =>
+    new NodeError(nodeCode, `bind: ${where} (${transport}) ${problem}`, { cause: error, option: "bind" });
+  if (code === "EADDRINUSE")
+    return refusal(
+      "ADDRESS_IN_USE",
+      "is in use by another process; stop that process, or use another port (port 0 picks a free one)",
+    );
+  if (code === "EADDRNOTAVAIL" || code === "EAFNOSUPPORT")
+    return refusal(
+      "ADDRESS_NOT_AVAILABLE",
+      "is not an address of this machine; bind to a local address, 0.0.0.0 or [::]",
+    );
+  if (code === "EACCES" || code === "EPERM")
+    return refusal("BIND_FAILED", `is reserved or privileged (${code}); use another port above 1023`);
+  if (code === "EMFILE" || code === "ENFILE")
+    return refusal("BIND_FAILED", `failed: too many open files (${code}); raise the open file limit (ulimit -n)`);
+  return refusal("BIND_FAILED", `failed (${code ?? String(error)}); check the address and port`);
 }

@@ -34,7 +34,7 @@ describe("reading", () => {
     query.push(response("a"));
     query.push(ack("b"));
     query.push(response("b"));
-    query.done();
+    query.close();
     expect(await reading).toEqual(["a", "b"]);
     expect([...query.acks]).toEqual(["a", "b"]);
     expect(ends.count).toBe(1);
@@ -48,13 +48,13 @@ describe("reading", () => {
     expect((await reader.next()).value).toEqual(response("b"));
     const [first, second] = [reader.next(), reader.next()];
     query.push(ack("a"));
-    query.done();
+    query.close();
     expect([(await first).value, (await second).done]).toEqual([ack("a"), true]);
   });
 
   test("once", async () => {
     const { query } = begun();
-    query.done();
+    query.close();
     expect(await read(query.records())).toEqual([]);
     expect(() => query.records()).toThrow(expect.objectContaining({ code: "BAD_OPTION" }));
     expect(() => query[Symbol.asyncIterator]()).toThrow("can be iterated only once");
@@ -65,7 +65,7 @@ describe("reading", () => {
     const reading = read(query.records());
     expect(() => query[Symbol.asyncIterator]()).toThrow("can be iterated only once");
     query.push(ack("a"));
-    query.done();
+    query.close();
     expect(await reading).toEqual(["a"]);
   });
 });
@@ -100,7 +100,7 @@ describe("ending", () => {
     const { query, ends } = begun(controller.signal);
     query.push(response("a"));
     const finished = begun(controller.signal);
-    finished.query.done();
+    finished.query.close();
     expect(getEventListeners(controller.signal, "abort")).toHaveLength(1);
     controller.abort();
     expect([await read(query), ends.count]).toEqual([["ABORTED"], 1]);

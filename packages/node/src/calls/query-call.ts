@@ -96,11 +96,6 @@ export class RunningQuery implements QueryCall {
     this.#records.push(record);
   }
 
-  /** The deadline has passed, or all members have answered. */
-  done(): void {
-    this.#finish(undefined);
-  }
-
   /** The query could not be sent, or the node has stopped. Records that have arrived can still be read. */
   fail(error: Error): void {
     this.#refuse(error);

@@ -14,7 +14,6 @@ function setUp(verbs: Partial<SerfVerbs> = {}) {
   const state = { closed: false };
   const serf: SerfVerbs = {
     serf: { members: () => [] },
-    hasUnsentUserEvents: false,
     userEvent: (...args) => asked.push(["userEvent", ...args]),
     query: (command, now) => {
       asked.push(["query", command.name, command.timeoutMs, command.requestAck]);

@@ -31,7 +31,6 @@ import { type EventToSend, WaitingEvents } from "./waiting-events.ts";
 /** The functions of the protocol machine that this file uses. */
 export interface SerfVerbs {
   readonly serf: { members(statuses?: readonly SerfMember["status"][]): readonly SerfMember[] };
-  readonly hasUnsentUserEvents: boolean;
   userEvent(name: string, payload: Uint8Array | null, coalesce: boolean, now: number): number | undefined;
   query(command: QueryRequest, now: number): QueryTicket;
   endQuery(handle: number, now: number): void;
@@ -67,11 +66,6 @@ export interface CommandRunner {
   requireCanSend(): void;
 }
 
-interface KeyWaiter {
-  resolve(result: KeyOperationResult): void;
-  reject(error: Error): void;
-}
-
 export class SerfCalls {
   readonly #serf: SerfVerbs;
   readonly #commands: CommandRunner;
@@ -81,7 +75,7 @@ export class SerfCalls {
   readonly #events: WaitingEvents;
   readonly #others: OtherZones | undefined;
   readonly #keyQueue = new KeyQueue();
-  readonly #keyWaiters = new Map<number, KeyWaiter>();
+  readonly #keyWaiters = new Map<number, { resolve(result: KeyOperationResult): void; reject(error: Error): void }>();
 
   /** @param others undefined: the pool is not joined to others, and no call has a scope */
   constructor(serf: SerfVerbs, commands: CommandRunner, clock: WallClock, others?: OtherZones) {
@@ -95,11 +89,6 @@ export class SerfCalls {
   /** Number of open queries and key operations. */
   get pending(): number {
     return this.#queries.size + this.#keyWaiters.size;
-  }
-
-  /** Whether user events of this node still wait to be sent. A graceful leave waits for them. */
-  get hasUnsentEvents(): boolean {
-    return this.#serf.hasUnsentUserEvents || this.#events.size > 0;
   }
 
   /**
@@ -122,8 +111,7 @@ export class SerfCalls {
     const call = new RunningQuery(signal, () => {
       // The machine is not informed of the end of a query that it has ended itself.
       if (handle === undefined || !this.#queries.delete(handle) || this.#commands.closed) return;
-      const ended = handle;
-      this.#commands.run((now) => this.#serf.endQuery(ended, now));
+      this.#commands.run((now) => this.#serf.endQuery(handle!, now));
     });
     if (call.ended) return call;
     try {
@@ -223,7 +211,7 @@ export class SerfCalls {
       case "query-done": {
         const call = this.#queries.get(event.handle);
         this.#queries.delete(event.handle);
-        call?.done();
+        call?.close();
         break;
       }
       case "key-result": {

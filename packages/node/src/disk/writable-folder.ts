@@ -3,7 +3,8 @@ import { dirname } from "node:path";
 import { replacedPath } from "./replace-file.ts";
 
 /**
- * Checks whether this user may create a file in the folder of this path, or in that of the file to which it links. A full disk is not found.
+ * Checks whether this user may create a file in the folder of this path, or in the folder of the file to which it links.
+ * Does not detect a full disk.
  * @throws the system's error
  */
 export async function requireWritableFolder(path: string): Promise<void> {

@@ -29,7 +29,7 @@ export interface EngineOptions<E extends { readonly type: string }> {
   onEvent(event: E): void;
   /** See `DriverOptions.onDrained`. */
   onDrained?(onlyFrames: boolean): void;
-  /** Called when seeds are tried, and when a seed's wait ends: `joinState` and `joinView` may have changed. */
+  /** Called when seeds are tried, and when a seed's wait ends: the `state` and `progress` of `PoolFinder` may have changed. */
   onSeedsTried?(): void;
   /** Called after the protocol machine has thrown: a bug, so its state cannot be trusted. The engine is closed already. */
   onFailure(error: unknown): void;

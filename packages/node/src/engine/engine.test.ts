@@ -196,9 +196,9 @@ test("the cause of a failed join is named", async () => {
 test("seeds are tried again with growing pauses, and each new error is logged as a warning once", async () => {
   const answers: Record<string, Answer> = { "127.0.0.2": "no" };
   const { engine, lines, notes, report, run, swim } = stand(answers, { seeds: ["127.0.0.2"] });
-  expect(engine.joinState).toEqual({ is: "trying" });
+  expect(engine.finder.state).toEqual({ is: "trying" });
   await engine.start();
-  expect(engine.joinState).toEqual({ is: "failed", error: "no" });
+  expect(engine.finder.state).toEqual({ is: "failed", error: "no" });
   await run(10_000);
   answers["127.0.0.2"] = "full";
   await run(6000);
@@ -215,7 +215,7 @@ test("seeds are tried again with growing pauses, and each new error is logged as
   answers["127.0.0.2"] = "ok";
   swim.aliveCount = 2;
   report({ type: "member-join", member: member("b", "127.0.0.3") });
-  expect(engine.joinState).toEqual({ is: "joined" });
+  expect(engine.finder.state).toEqual({ is: "joined" });
   // From now on the seeds are checked every one to two minutes, and at once after the loss of all members.
   await run(89_000, 500);
   expect(notes).toHaveLength(5);
@@ -233,7 +233,7 @@ test("seeds are tried again with growing pauses, and each new error is logged as
   swim.aliveCount = 1;
   report({ type: "isolated" });
   await run(1000);
-  expect([notes.length, engine.joinState.is]).toEqual([9, "joined"]);
+  expect([notes.length, engine.finder.state.is]).toEqual([9, "joined"]);
   await engine.close();
 });
 
@@ -410,5 +410,5 @@ test.each([
 ])("the state of a lone node whose seeds are %s", async (_, seed, state) => {
   const { engine } = stand({ "127.0.0.1": { code: "refused", text: "refused" } }, { seeds: [seed] });
   await engine.start();
-  expect(engine.joinState.is).toBe(state);
+  expect(engine.finder.state.is).toBe(state);
 });

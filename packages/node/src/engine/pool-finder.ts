@@ -8,13 +8,14 @@ import { addressBytes, type Endpoint, formatEndpoint, mappedBytes, type SwimEven
 import type { JoinProgress } from "@hearsay/mesh/first-sync";
 import type { MeshEvent } from "@hearsay/mesh/model/types";
 import type { HealthReason, Replay } from "../api/api.ts";
-import { closedError } from "../api/errors.ts";
+import { abortable, closedError } from "../api/errors.ts";
 import type { ConditionLog } from "../log/condition-log.ts";
 import { allowedBy } from "../network/address-ranges.ts";
+import { Alarm } from "../time/alarm.ts";
 import type { Scheduler } from "../time/scheduler.ts";
 import { AddressWatch } from "./address-watch.ts";
 import type { JoinEngine, JoinOptions } from "./engine-options.ts";
-import { FirstJoin, readyAloneReason } from "./first-join.ts";
+import { FIRST_ROUND_MS, FirstJoin, readyAloneReason } from "./first-join.ts";
 import { type Exchange, JoinExchanges } from "./join-exchanges.ts";
 import { isJoining, type JoinState } from "./join-state.ts";
 import { JoinTargets, type TargetContext } from "./join-targets.ts";
@@ -56,7 +57,7 @@ export class PoolFinder {
   readonly #wait: SeedWait;
   /** Aborts DNS queries when the engine closes. */
   readonly #lifetime = new AbortController();
-  /** Set while `Engine.start` waits for the first round. */
+  /** Ends the wait of `start` for the first round. */
   #onFirstSuccess: (() => void) | undefined;
   /** Whether this node has been in a pool with other members during this run. */
   #wasMember = false;
@@ -203,26 +204,19 @@ export class PoolFinder {
     return this.#wait.holdsBack(member);
   }
 
-  /** Called when the protocol machine has started. */
-  start(): void {
+  /** Called when the protocol machine has started. See `Engine.start`. */
+  async start(signal: AbortSignal | undefined): Promise<void> {
     if (this.#isReturning && !this.#engine.closed) this.#replayEvents();
     this.#rejoiner?.start();
     if (!this.#engine.closed) this.warnings.start();
-  }
-
-  /** Whether the start of the node includes a round at the seeds. */
-  get joinsAtStart(): boolean {
-    return this.#seeds.targets.length > 0 && !this.#options.settings.lazySeeds;
-  }
-
-  /** Begins the first round. `onResult` is called after each successful join until `endFirstWait`, and when the round has ended. */
-  runFirstRound(onResult: () => void): void {
-    this.#onFirstSuccess = onResult;
-    void this.#seeds.run().then(onResult);
-  }
-
-  endFirstWait(): void {
-    this.#onFirstSuccess = undefined;
+    if (this.#seeds.targets.length === 0 || this.#options.settings.lazySeeds) return;
+    const limit = new Alarm(this.#options.platform.scheduler.time, { keepsProcess: true });
+    const first = new Promise<void>((resolve) => {
+      limit.set(FIRST_ROUND_MS, resolve);
+      this.#onFirstSuccess = resolve;
+      void this.#seeds.run().then(resolve);
+    });
+    await abortable(first, signal, "starting").finally(() => limit.clear());
   }
 
   /** Replaces the seeds, from the next attempt on. */

@@ -108,7 +108,7 @@ test("a referral during a failing round ends the next pause, and only that one",
 
 test.each([32, 100, 1000])("a lost seed gets 10 to 22 attempts a second from a pool of %i members", (aliveCount) => {
   const firstAttempts = Array.from({ length: aliveCount }, (_, member) => {
-    const plan = new SeedPlan({ random: () => member / aliveCount, lookIntervalMs: 600_000 });
+    const plan = new SeedPlan({ random: () => member / aliveCount });
     plan.connected(0);
     plan.retrySoon(0, aliveCount);
     return plan.deadline;

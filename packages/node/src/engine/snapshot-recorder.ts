@@ -9,14 +9,11 @@ import { ConditionLog } from "../log/condition-log.ts";
 import { type DataTroubles, rootCause } from "../log/data-troubles.ts";
 import type { Platform } from "../platform/platform.ts";
 import { openSnapshot, type Snapshot } from "../snapshot/snapshot.ts";
-import type { RememberedMember } from "../snapshot/state.ts";
 import type { RememberedPool } from "./rejoin.ts";
 
 export class SnapshotRecorder {
   /** The highest Lamport times and the latest events that the earlier run has seen. Undefined if the snapshot has none. */
   readonly restored: RestoredState | undefined;
-  readonly #members: readonly RememberedMember[];
-  readonly #failed: readonly RememberedMember[];
   readonly #snapshot: Snapshot;
   readonly #conditions: ConditionLog;
   #troubles: DataTroubles | undefined;
@@ -37,10 +34,8 @@ export class SnapshotRecorder {
   }
 
   private constructor(snapshot: Snapshot, conditions: ConditionLog) {
-    const { clocks, seenEvents, members, failed } = snapshot.restored;
+    const { clocks, seenEvents } = snapshot.restored;
     this.restored = clocks && seenEvents ? { ...clocks, seenEvents } : clocks;
-    this.#members = members;
-    this.#failed = failed;
     this.#snapshot = snapshot;
     this.#conditions = conditions;
   }
@@ -54,14 +49,14 @@ export class SnapshotRecorder {
   /** The members of the last run that had not left. The node contacts them again. */
   poolFor(serf: { member(name: string): unknown; hasLeft(name: string): boolean }): RememberedPool {
     return {
-      members: this.#members,
-      failed: this.#failed,
+      members: this.#snapshot.restored.members,
+      failed: this.#snapshot.restored.failed,
       statusOf: (name) => (serf.member(name) ? "member" : serf.hasLeft(name) ? "gone" : "missing"),
       forget: (name) => this.#snapshot.notAlive(name),
     };
   }
 
-  /** Records a member event, those of this node included. */
+  /** Records a member event, also if it concerns this node. */
   onMember(type: MemberEventType, member: Member): void {
     // An update can change the address. Unchanged data is not written again.
     if (type === "member-join" || type === "member-update") {

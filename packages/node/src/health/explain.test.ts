@@ -18,7 +18,7 @@ function log(...entries: Loose[]): WallEvidence[] {
 function subject(overrides: Partial<Subject>): Subject {
   return {
     name: "web-7",
-    member: { status: "alive", state: "alive", since: noon, incarnation: 3, ...home },
+    member: { status: "alive", state: "alive", since: noon, ...home },
     evidence: [],
     speaker: "web-0",
     now: at(60_000),
@@ -38,7 +38,7 @@ const probe = (from: number, seqNo = 1841): Loose[] => [
 ];
 
 describe("failed", () => {
-  const failed = { status: "failed", state: "dead", since: at(5120), incarnation: 3, ...home } as const;
+  const failed = { status: "failed", state: "dead", since: at(5120), ...home } as const;
 
   test("by our own probe, confirmed by others", () => {
     const evidence = log(
@@ -119,7 +119,7 @@ test("suspected: when it will be dead", () => {
     confirmations: 0,
     confirmationsWanted: 0,
   });
-  const member = { status: "alive", state: "suspect", since: at(-5000), incarnation: 3, ...home } as const;
+  const member = { status: "alive", state: "suspect", since: at(-5000), ...home } as const;
   expect(summarize(subject({ member, evidence }))).toBe(
     "suspected since 12:00:01.000: direct ping 1841 had no ack within 500 ms; 3 relays asked (web-1, web-2, web-4): " +
       "2 nacks; TCP ping refused; suspected by this node at 12:00:01.000; dead at 12:00:05.000 unless it answers (incarnation 3)",
@@ -134,7 +134,7 @@ test("suspected again: earlier suspicions are left out", () => {
     { type: "refuted", at: -98_000, from: "" },
     { ...suspicion, at: 1000, from: "web-5" },
   );
-  const member = { status: "alive", state: "suspect", since: at(-200_000), incarnation: 3, ...home } as const;
+  const member = { status: "alive", state: "suspect", since: at(-200_000), ...home } as const;
   expect(summarize(subject({ member, evidence }))).toBe(
     "suspected since 12:00:01.000: suspected by web-5 at 12:00:01.000; dead at 12:00:05.000 unless it answers (incarnation 3)",
   );
@@ -199,7 +199,7 @@ test.each<[string, Partial<Subject>, string]>([
   [
     "left by itself",
     {
-      member: { status: "left", state: "left", since: at(2000), incarnation: 3, ...home },
+      member: { status: "left", state: "left", since: at(2000), ...home },
       evidence: log({ type: "left", at: 2000, from: "web-7" }),
     },
     "left at 12:00:02.000: it left the pool itself (incarnation 3)",
@@ -207,7 +207,7 @@ test.each<[string, Partial<Subject>, string]>([
   [
     "excluded by the authority",
     {
-      member: { status: "left", state: "left", since: at(2000), incarnation: 3, ...home },
+      member: { status: "left", state: "left", since: at(2000), ...home },
       evidence: log({ type: "left", at: 2000, from: "web-7" }, { type: "revoked", at: 2000 }),
     },
     "left at 12:00:02.000: the authority has revoked its key",
@@ -215,7 +215,7 @@ test.each<[string, Partial<Subject>, string]>([
   [
     "forced out after failing",
     {
-      member: { status: "left", state: "dead", since: at(9000), incarnation: 3, ...home },
+      member: { status: "left", state: "dead", since: at(9000), ...home },
       evidence: log({ type: "dead", at: 5000, from: "web-5", suspectedForMs: -1 }),
     },
     "left at 12:00:09.000: an operator declared it left; before that web-5 declared it dead, never suspected here (incarnation 3)",

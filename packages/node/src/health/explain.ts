@@ -3,25 +3,14 @@
  * Observations that did not matter are left out.
  */
 
-import type { Evidence, MemberStateName } from "@hearsay/core";
+import type { Evidence } from "@hearsay/core";
 import { formatEndpoint, lagsPerStep } from "@hearsay/core";
-import type { MemberStatus, WallEvidence } from "../api/api.ts";
+import type { Member, WallEvidence } from "../api/api.ts";
 
 export interface Subject {
   readonly name: string;
   /** Undefined if the member was removed from the list. */
-  readonly member:
-    | {
-        readonly status: MemberStatus;
-        readonly state: MemberStateName;
-        readonly damped?: true;
-        readonly since: Date;
-        readonly incarnation: number;
-        readonly address: string;
-        readonly port: number;
-        readonly stopping?: true;
-      }
-    | undefined;
+  readonly member: Pick<Member, "status" | "state" | "damped" | "since" | "address" | "port" | "stopping"> | undefined;
   /** Oldest first. */
   readonly evidence: readonly WallEvidence[];
   /** Name of the node that gives the explanation. */
@@ -47,6 +36,11 @@ export function waitText(cause: string, lagMs: number, duration: (ms: number) =>
 }
 
 type Of<T extends WallEvidence["type"]> = WallEvidence & { readonly type: T };
+
+const allOf = <T extends WallEvidence["type"]>(evidence: readonly WallEvidence[], type: T) =>
+  evidence.filter((one): one is Of<T> => one.type === type);
+const lastOf = <T extends WallEvidence["type"]>(evidence: readonly WallEvidence[], type: T) =>
+  allOf(evidence, type).at(-1);
 
 /** `failed at 12:00:05.120: direct ping 1841 had no ack within 500 ms; …`; no full stop. */
 export function summarize(subject: Subject): string {
@@ -74,19 +68,19 @@ function aboutStatus(subject: Subject): string {
 
 function aboutSelf({ evidence, member }: Subject, words: Words): string {
   const parts = ["this node itself"];
-  const stall = evidence.findLast((one) => one.type === "stalled");
-  if (stall?.type === "stalled") {
+  const stall = lastOf(evidence, "stalled");
+  if (stall) {
     parts.push(`it was paused for ${words.duration(stall.lateMs)} until ${words.time(stall.time)}`);
   }
-  const refutations = evidence.filter((one) => one.type === "refuted");
+  const refutations = allOf(evidence, "refuted");
   const last = refutations.at(-1);
-  if (last?.type === "refuted") {
+  if (last) {
     const by = last.from === "" ? "" : ` by ${words.who(last.from)}`;
     const often = refutations.length > 1 ? `, ${refutations.length} in all` : "";
     parts.push(`it refuted a suspicion${by} at ${words.time(last.time)} (incarnation ${last.incarnation}${often})`);
   }
-  const conflict = evidence.findLast((one) => one.type === "conflict");
-  if (conflict?.type === "conflict") {
+  const conflict = lastOf(evidence, "conflict");
+  if (conflict) {
     parts.push(`its name was also claimed by ${formatEndpoint(conflict)} (last at ${words.time(conflict.time)})`);
   }
   if (parts.length === 1)
@@ -112,7 +106,7 @@ function aboutSuspect(subject: Subject, words: Words): string {
     parts.push(`dead ${when} ${words.time(deadAt)} unless it answers (incarnation ${suspicion.incarnation})`);
   }
   const since = subject.member ? ` since ${words.time(subject.member.since)}` : "";
-  const first = suspicion ? episode.find((one) => one.type === "suspected") : undefined;
+  const first = suspicion ? allOf(episode, "suspected")[0] : undefined;
   return `suspected${first ? ` since ${words.time(first.time)}` : since}: ${parts.join("; ") || "reported by other members"}`;
 }
 
@@ -121,16 +115,16 @@ function aboutAlive({ evidence, member }: Subject, words: Words): string {
   if (member?.stopping) parts.push("has announced that its process is stopping");
   // Failed probes before the latest sign of life had no consequences.
   const saved = lastEpisode(evidence).findLast((one) => one.type === "indirect-ack" || one.type === "stream-ping-ack");
-  const refuted = evidence.findLast((one) => one.type === "refuted");
-  if (refuted?.type === "refuted") {
+  const refuted = lastOf(evidence, "refuted");
+  if (refuted) {
     const suspected = evidence.findLast((one) => one.type === "suspected" && one.time <= refuted.time);
     const by = suspected?.type === "suspected" ? ` by ${words.who(suspected.from)}` : "";
     parts.push(`refuted the suspicion${by} at ${words.time(refuted.time)} (incarnation ${refuted.incarnation})`);
   }
-  const back = evidence.findLast((one) => one.type === "alive");
+  const back = lastOf(evidence, "alive");
   if (back) parts.push(`came back at ${words.time(back.time)} (incarnation ${back.incarnation})`);
-  const moved = evidence.findLast((one) => one.type === "moved");
-  if (moved?.type === "moved") parts.push(`moved to ${formatEndpoint(moved)} at ${words.time(moved.time)}`);
+  const moved = lastOf(evidence, "moved");
+  if (moved) parts.push(`moved to ${formatEndpoint(moved)} at ${words.time(moved.time)}`);
   if (saved?.type === "indirect-ack") {
     const via = saved.via === "" ? "a relay" : words.who(saved.via);
     parts.push(`a direct ping had no ack, but an indirect ack arrived via ${via} at ${words.time(saved.time)}`);
@@ -152,12 +146,8 @@ function aboutAlive({ evidence, member }: Subject, words: Words): string {
  */
 function lastRival(evidence: readonly WallEvidence[], member: Subject["member"]): Of<"conflict"> | undefined {
   const settled = evidence.findLastIndex(({ type }) => type === "moved" || type === "joined");
-  return evidence
-    .slice(settled + 1)
-    .findLast(
-      (one): one is Of<"conflict"> =>
-        one.type === "conflict" && !(one.address === member?.address && one.port === member.port),
-    );
+  const conflicts = allOf(evidence.slice(settled + 1), "conflict");
+  return conflicts.findLast(({ address, port }) => address !== member?.address || port !== member.port);
 }
 
 function leftBecause(subject: Subject, words: Words): string {
@@ -177,7 +167,7 @@ function leftBecause(subject: Subject, words: Words): string {
 /** Why the member was declared dead: failed probes, suspicions, and the member that declared it. Empty without evidence. */
 function aboutGone({ evidence, name }: Subject, words: Words): string {
   const episode = lastEpisode(evidence);
-  const observed = [...unreachableParts(episode, words), ...refusalParts(episode), ...hostParts(episode, words)];
+  const observed = observedParts(episode, words);
   const parts = [...probeParts(episode, words), ...suspicionParts(episode, words), ...observed];
   parts.push(...waitParts(episode, words));
   const verdict = episode.findLast((one) => one.type === "dead" || one.type === "left" || one.type === "revoked");
@@ -220,10 +210,10 @@ function lastEpisode<E extends Evidence>(evidence: readonly E[]): readonly E[] {
 
 /** The first failed probe of this node with its indirect and TCP pings in order, and the number of further failed probes. */
 function probeParts(episode: readonly WallEvidence[], words: Words): string[] {
-  const failures = episode.filter((one): one is Of<"probe-failed"> => one.type === "probe-failed");
+  const failures = allOf(episode, "probe-failed");
   // The first failure led to the suspicion; later ones only repeat it.
   const failed = failures[0];
-  const unanswered = episode.filter((one): one is Of<"ping-unanswered"> => one.type === "ping-unanswered");
+  const unanswered = allOf(episode, "ping-unanswered");
   const ping = failed ? unanswered.find((one) => one.seqNo === failed.seqNo) : unanswered.at(-1);
   const seqNo = failed?.seqNo ?? ping?.seqNo;
   if (seqNo === undefined) return [];
@@ -231,9 +221,7 @@ function probeParts(episode: readonly WallEvidence[], words: Words): string[] {
   if (ping?.sendError !== undefined) parts.push(`direct ping ${seqNo} could not be sent (${ping.sendError})`);
   else if (ping) parts.push(`direct ping ${seqNo} had no ack within ${words.duration(ping.elapsedMs)}`);
   else parts.push(`direct ping ${seqNo} could not be sent`);
-  const relays = episode.filter(
-    (one): one is Of<"indirect-ping-sent"> => one.type === "indirect-ping-sent" && one.seqNo === seqNo,
-  );
+  const relays = allOf(episode, "indirect-ping-sent").filter((one) => one.seqNo === seqNo);
   const nacks = episode.filter((one) => one.type === "indirect-nack" && one.seqNo === seqNo).length;
   if (relays.length > 0) {
     const asked = `${count(relays.length, "relay")} asked (${relays.map(({ via }) => words.who(via)).join(", ")})`;
@@ -244,7 +232,7 @@ function probeParts(episode: readonly WallEvidence[], words: Words): string[] {
   const start = ping ? ping.at - ping.elapsedMs : Number.NEGATIVE_INFINITY;
   const end = failed ? failed.at : Number.POSITIVE_INFINITY;
   const tcp = episode.findLast((one) => one.type === "stream-ping-failed" && one.at >= start && one.at <= end);
-  if (tcp?.type === "stream-ping-failed") parts.push(`TCP ping ${tcpFailure(tcp.reason)}`);
+  if (tcp?.type === "stream-ping-failed") parts.push(`TCP ping ${tcpFailures[tcp.reason] ?? `failed (${tcp.reason})`}`);
   if (failed && failed.healthScore > 0) {
     parts.push(`this node may have been slow itself (health score ${failed.healthScore})`);
   }
@@ -254,32 +242,24 @@ function probeParts(episode: readonly WallEvidence[], words: Words): string[] {
 
 /** The missing heartbeats, if the phi accrual detector suspected the member. */
 function silenceParts(episode: readonly WallEvidence[], words: Words): string[] {
-  const silent = episode.find((one): one is Of<"silent"> => one.type === "silent");
+  const silent = allOf(episode, "silent")[0];
   return silent ? [`no heartbeat for ${words.duration(silent.silentMs)} (phi ${silent.phi.toFixed(1)})`] : [];
 }
 
-/** The observers that did not reach the member, with the cut detector. */
-function unreachableParts(episode: readonly WallEvidence[], words: Words): string[] {
-  const found = episode.findLast((one): one is Of<"unreachable"> => one.type === "unreachable");
-  return found ? [`${list(found.observers.split(", ").map((name) => words.who(name)))} could not reach it`] : [];
-}
-
-/** The refused connections, if they showed that the process had ended. */
-function refusalParts(episode: readonly WallEvidence[]): string[] {
-  const refused = episode.findLast((one): one is Of<"refused"> => one.type === "refused");
-  return refused ? [`connection refused (observed by ${refused.observers}) and no answer to a ping`] : [];
-}
-
-/** The silence of the member's host, with `hostGraceMs`. */
-function hostParts(episode: readonly WallEvidence[], words: Words): string[] {
-  const silent = episode.findLast((one): one is Of<"host-silent"> => one.type === "host-silent");
-  return silent
-    ? [`its host did not answer for ${words.duration(silent.silentMs)} (observed by ${silent.observers})`]
-    : [];
+/** What the observers of the faster failure detectors have seen. */
+function observedParts(episode: readonly WallEvidence[], words: Words): string[] {
+  const unreachable = lastOf(episode, "unreachable");
+  const refused = lastOf(episode, "refused");
+  const silent = lastOf(episode, "host-silent");
+  return [
+    unreachable && `${words.all(unreachable.observers)} could not reach it`,
+    refused && `connection refused (observed by ${refused.observers}) and no answer to a ping`,
+    silent && `its host did not answer for ${words.duration(silent.silentMs)} (observed by ${silent.observers})`,
+  ].filter((part) => part !== undefined);
 }
 
 function suspicionParts(episode: readonly WallEvidence[], words: Words): string[] {
-  const suspected = episode.find((one): one is Of<"suspected"> => one.type === "suspected");
+  const suspected = allOf(episode, "suspected")[0];
   if (!suspected) return [];
   const confirmers = episode.flatMap((one) => (one.type === "confirmed" ? [words.who(one.from)] : []));
   const first = `suspected by ${words.who(suspected.from)} at ${words.time(suspected.time)}`;
@@ -288,28 +268,20 @@ function suspicionParts(episode: readonly WallEvidence[], words: Words): string[
 }
 
 function waitParts(episode: readonly WallEvidence[], words: Words): string[] {
-  const wait = episode.findLast((one): one is Of<"waited"> => one.type === "waited");
+  const wait = lastOf(episode, "waited");
   if (!wait) return [];
   const { time, cause, lagMs, lateMembers } = wait;
-  const source = lateMembers ? `, caused by ${list(lateMembers.split(", ").map((name) => words.who(name)))}` : "";
+  const source = lateMembers ? `, caused by ${words.all(lateMembers)}` : "";
   const text = waitText(cause, lagMs, (ms) => words.duration(ms));
   return [`at ${words.time(time)} this node ${text} (lag ${words.duration(lagMs)}${source})`];
 }
 
-function tcpFailure(reason: string): string {
-  switch (reason) {
-    case "connect":
-      return "could not connect";
-    case "refused":
-      return "refused";
-    case "timeout":
-      return "had no answer in time";
-    case "closed":
-      return "was closed without an answer";
-    default:
-      return `failed (${reason})`;
-  }
-}
+const tcpFailures: Readonly<Record<string, string>> = {
+  connect: "could not connect",
+  refused: "refused",
+  timeout: "had no answer in time",
+  closed: "was closed without an answer",
+};
 
 function count(n: number, noun: string): string {
   return `${n} ${noun}${n === 1 ? "" : "s"}`;
@@ -339,9 +311,13 @@ class Words {
     return this.isUs(name) ? "this node" : name;
   }
 
+  /** @param names separated by commas */
+  all(names: string): string {
+    return list(names.split(", ").map((name) => this.who(name)));
+  }
+
   /** Local time to the millisecond, with the date if it is not today's. */
   time(at: Date): string {
-    const two = (n: number) => String(n).padStart(2, "0");
     const clock = `${two(at.getHours())}:${two(at.getMinutes())}:${two(at.getSeconds())}.${String(at.getMilliseconds()).padStart(3, "0")}`;
     return day(at) === this.#today ? clock : `${day(at)} ${clock}`;
   }
@@ -355,6 +331,7 @@ class Words {
 }
 
 function day(at: Date): string {
-  const two = (n: number) => String(n).padStart(2, "0");
   return `${at.getFullYear()}-${two(at.getMonth() + 1)}-${two(at.getDate())}`;
 }
+
+const two = (n: number) => String(n).padStart(2, "0");

@@ -6,13 +6,9 @@
 import { abortedError, throwIfAborted } from "../api/errors.ts";
 import { onAbort } from "../api/on-abort.ts";
 
-interface Turn {
-  take(): void;
-  giveUp(error: Error): void;
-}
-
 export class KeyQueue {
-  readonly #waiting: Turn[] = [];
+  /** A waiting operation begins when its function is called, or is rejected with the given error. */
+  readonly #waiting = new Set<(error?: Error) => void>();
   #busy = false;
 
   /**
@@ -29,7 +25,7 @@ export class KeyQueue {
 
   /** Rejects all operations that have not begun. */
   close(error: Error): void {
-    for (const turn of this.#waiting.splice(0)) turn.giveUp(error);
+    for (const settle of this.#waiting) settle(error);
   }
 
   #turn(signal: AbortSignal | undefined, what: string): Promise<void> {
@@ -38,27 +34,20 @@ export class KeyQueue {
       return Promise.resolve();
     }
     return new Promise((resolve, reject) => {
-      const stopListening = onAbort(signal, () => {
-        this.#waiting.splice(this.#waiting.indexOf(turn), 1);
-        reject(abortedError(signal!, what));
-      });
-      const turn: Turn = {
-        take: () => {
-          stopListening();
-          resolve();
-        },
-        giveUp: (error) => {
-          stopListening();
-          reject(error);
-        },
+      const stopListening = onAbort(signal, () => settle(abortedError(signal!, what)));
+      const settle = (error?: Error) => {
+        this.#waiting.delete(settle);
+        stopListening();
+        if (error) reject(error);
+        else resolve();
       };
-      this.#waiting.push(turn);
+      this.#waiting.add(settle);
     });
   }
 
   readonly #next = (): void => {
-    const turn = this.#waiting.shift();
-    if (turn) turn.take();
+    const [settle] = this.#waiting;
+    if (settle) settle();
     else this.#busy = false;
   };
 }

@@ -24,10 +24,8 @@ const extended = union("../../../mesh/src/model/types.ts", "ExtensionDropReason"
 const state = union("../../../features/src/state/protocol/model/types.ts", "StateDropReason").map(
   (reason) => `state: ${reason}`,
 );
-const aggregates = ["stats", "#closedCounts"].flatMap((field) =>
-  counted("../../../fleet/src/aggregates/protocol/aggregates.ts", new RegExp(`readonly ${field} = \\{(.*?)\\}`)).map(
-    (word) => `aggregates: ${word}`,
-  ),
+const aggregates = counted("../../../fleet/src/aggregates/protocol/aggregates.ts", /readonly stats = \{(.*?)\}/).map(
+  (word) => `aggregates: ${word}`,
 );
 const channels = counted("../../../features/src/channels/protocol/channels.ts", /readonly stats = \{(.*?)\}/).map(
   (word) => `channels: ${word}`,

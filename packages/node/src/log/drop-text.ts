@@ -12,7 +12,7 @@ export interface DropText {
   readonly losesData?: true;
 }
 
-/** For a peer that has no key, or a key other than that of this account. */
+/** For a peer that has no key, or a key other than this account's key. */
 export const ACCOUNT_KEY_REMEDY =
   "this node has no key of its own, so it admits only processes of its account: " +
   "give all members the same key, or set insecure if the pool has members without a key";

@@ -19,7 +19,7 @@ export function rawMetrics(numbers: RawNumbers): MetricFamily[] {
 
 type Labelled = readonly [name: string, read: (numbers: RawNumbers) => ByLabel];
 
-/** Metrics whose labels have other values than those of a node. */
+/** Metrics whose labels have other values in a raw memberlist node. */
 const labelled: readonly Labelled[] = [
   ["hearsay_members", ({ stats }) => ({ alive: stats.alive, failed: stats.dead, left: stats.left })],
   [

@@ -99,7 +99,7 @@ test("the system's resolver: localhost by way of the hosts file", async () => {
 });
 
 test("the system's resolver asks name servers, and a question can be cancelled", async () => {
-  // A name server that knows one SRV record and one address, and is silent about everything else.
+  // A name server that knows one SRV record, and is silent about one name.
   const server = createSocket("udp4");
   server.on("message", (query, from) => {
     const labels: string[] = [];
@@ -121,9 +121,7 @@ test("the system's resolver asks name servers, and a question can be cancelled",
             Buffer.from("test"),
             Buffer.of(0),
           ])
-        : name === "host.test" && type === 1
-          ? Buffer.of(10, 7, 7, 7)
-          : undefined;
+        : undefined;
     if (name === "silent.test") return;
     const header = Buffer.from(query.subarray(0, 12));
     header[2] = 0x85;
@@ -136,12 +134,15 @@ test("the system's resolver asks name servers, and a question can be cancelled",
     server.send(Buffer.concat([header, question, answer]), from.port, from.address);
   });
   await new Promise<void>((resolve) => server.bind(0, "127.0.0.1", resolve));
-  const resolver = systemResolver([`127.0.0.1:${server.address().port}`]);
+  const addresses = async (host: string) => (host === "host.test" ? ["10.7.7.7"] : []);
+  const resolver = { ...systemResolver([`127.0.0.1:${server.address().port}`]), addresses };
   expect(await resolveTarget("srv:_gossip._udp.test", context({ resolver }))).toEqual([
     { address: "10.7.7.7", port: 7946 },
   ]);
-  await expect(resolveTarget("other.test", context({ resolver }))).rejects.toMatchObject({ code: "UNRESOLVED" });
+  await expect(resolveTarget("srv:other.test", context({ resolver }))).rejects.toMatchObject({ code: "UNRESOLVED" });
   const signal = AbortSignal.timeout(20);
-  await expect(resolveTarget("silent.test", context({ resolver, signal }))).rejects.toMatchObject({ code: "ABORTED" });
+  await expect(resolveTarget("srv:silent.test", context({ resolver, signal }))).rejects.toMatchObject({
+    code: "ABORTED",
+  });
   server.close();
 });

@@ -19,7 +19,7 @@ const words: Readonly<Record<string, string>> = {
   ENFILE: NO_DESCRIPTOR,
 };
 
-/** @param code such as `EHOSTUNREACH`; returned unchanged if there is no text for it */
+/** @param code such as `EHOSTUNREACH`; returned unchanged if it has no description */
 export function systemWords(code: string): string {
   return Object.hasOwn(words, code) ? words[code]! : code;
 }

@@ -63,7 +63,7 @@ function isContextField(name: string, options: object): boolean {
 }
 
 /**
- * The usable options of `leave`, which no argument may prevent. A wrong option gets a warning. An argument that is no object gets none,
+ * The usable options of `leave`, which no argument may prevent. A wrong option gets a warning. An argument that is not an object gets none,
  * because programs pass `leave` as a listener.
  */
 export function leaveOptions(options: unknown, known: readonly string[]): CallOptions & { timeoutMs?: number } {

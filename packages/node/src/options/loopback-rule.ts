@@ -19,9 +19,9 @@ export type RemoteAddress = NamedAddress | undefined;
 type Addresses = Pick<PoolSettings, "bindHost" | "advertiseHost" | "seeds">;
 
 /**
- * The settings with which a node starts: those of a node without a key get the account's key.
+ * The settings with which a node starts: a node without a key gets the account's key.
  * @param isSimulated no other process can reach a simulated network, so its nodes need neither loopback nor a key
- * @param more addresses besides those of the pool
+ * @param more addresses besides the pool's addresses
  * @throws NodeError BAD_KEY
  */
 export function applyLoopbackRule<S extends PoolSettings>(
@@ -54,7 +54,7 @@ export function isProduction(env: Readonly<Record<string, string | undefined>>):
   return textOf(env.NODE_ENV) === "production";
 }
 
-/** @param more addresses besides those of the pool */
+/** @param more addresses besides the pool's addresses */
 export function remoteAddress(settings: Addresses, more: readonly NamedAddress[] = []): RemoteAddress {
   return [...namedAddresses(settings), ...more].find(([, address]) => loopbackHost(address) === undefined);
 }

@@ -3,11 +3,6 @@
 import { NodeError, optionError } from "../api/errors.ts";
 import { nearestIn, unknownOption } from "./unknown-option.ts";
 
-export function checkBoolean(options: object, name: string): void {
-  const value = (options as Record<string, unknown>)[name];
-  if (value !== undefined && typeof value !== "boolean") throw optionError(name, value, "must be a boolean");
-}
-
 /** Checks the path of a file. Whether the file can be read or created is found out when the node starts. */
 export function checkPath(option: string, path: unknown): string | undefined {
   if (path === undefined) return undefined;

@@ -23,7 +23,7 @@ export function seekHeir(
   time: TimeSource,
   signal: AbortSignal,
 ): Promise<void> | undefined {
-  const tried = machine.swim.aliveCount <= 1 && !engine.isEnding ? engine.trySeeds() : undefined;
+  const tried = machine.swim.aliveCount <= 1 && !engine.isEnding ? engine.finder.trySeeds() : undefined;
   if (tried === undefined) return undefined;
   const startedAt = time.now();
   let endsAt = startedAt + LONGEST_MS;

@@ -1,6 +1,5 @@
 /** The part of `close()` that hands recent writes over. The node is closed for the program meanwhile; only its protocol machines run on. */
 
-import { ExtendedSerf } from "@hearsay/mesh/extended-serf";
 import type { CloseOutcome } from "@hearsay/mesh/transfers/closing-handoff";
 import type { Scope } from "../api/serf-api.ts";
 import type { Platform } from "../platform/platform.ts";
@@ -43,11 +42,11 @@ export async function handOverAtClose(node: ClosingNode, scopes: readonly Scope[
 
 async function handOver(node: ClosingNode, scopes: readonly Scope[], signal: AbortSignal): Promise<boolean> {
   const { machine, services, platform } = node;
-  ExtendedSerf.prepareClose(machine);
+  machine.prepareClose();
   services.otherZones?.prepareClose();
   const begin = (scope: Scope): (() => CloseOutcome) => {
     if (scope !== "zone") return services.otherZones!.handOffAtClose(scope);
-    const handoff = node.run((now) => ExtendedSerf.handOffAtClose(machine, now));
+    const handoff = node.run((now) => machine.handOffAtClose(now));
     return () => (handoff ? node.run((now) => handoff.outcome(now)) : "done");
   };
   const wait = async (outcome: () => CloseOutcome): Promise<CloseOutcome> => {

@@ -137,7 +137,7 @@ export function makeEngine(parts: Parts, machine: PoolMachine, hooks: PoolHooks)
     usesAccountKey: settings.usesAccountKey,
     members: () => machine.serf.members(),
     now: () => engine.driver.now(),
-    isAddressOutdated: () => engine.isAddressOutdated,
+    isAddressOutdated: () => engine.finder.address.isOutdated,
   });
   return engine;
 }

@@ -1,6 +1,5 @@
 /** Decides when a node removes the entry `start` from its tags. Until then, its peers choose it only as a last resort. */
 
-import { ExtendedSerf } from "@hearsay/mesh/extended-serf";
 import { capabilitiesOf, isStarting, startEntry, withoutEntry } from "@hearsay/mesh/peers/capabilities";
 import type { SerfMember } from "@hearsay/serf";
 import type { NodeSettings } from "../api/settings.ts";
@@ -96,7 +95,7 @@ export class StartEntry {
   #remove(): void {
     this.#phase = "removed";
     this.#isRemoving = true;
-    this.#host.run(() => ExtendedSerf.endStart(this.#host.machine));
+    this.#host.run(() => this.#host.machine.endStart());
     this.#isRemoving = false;
   }
 }

@@ -4,8 +4,8 @@ import type { WithChannels } from "@hearsay/features/channels/node/channel-table
 import type { WithDetectors } from "@hearsay/features/detectors/node/detector-tables";
 import type { WithIdentity } from "@hearsay/features/identity/node/identity-options";
 import type { WithState } from "@hearsay/features/state/node/state-options";
-import type { WithDevices } from "@hearsay/fleet/devices/node/device-tables";
-import type { WithFiles } from "@hearsay/fleet/files/node/file-tables";
+import type { WithDevices } from "@hearsay/fleet/devices/node/feature";
+import type { WithFiles } from "@hearsay/fleet/files/node/file-options";
 import type { WithLevels } from "@hearsay/fleet/levels/node/levels-tables";
 import type { WithRollouts } from "@hearsay/fleet/rollouts/node/model/option-checks";
 import type { NodeOptions } from "hearsay/api";

@@ -68,7 +68,7 @@ export const binaryKinds: ReadonlyMap<string, Kind> = new Map([
   ...views.map((View, i) => [View.name, define(13 + i, isObject, (form) => new View(bytesIn(form)))] as const),
 ]);
 
-/** The JSON form of bytes: that of Node.js, which `Buffer.from` accepts. */
+/** The JSON form of bytes in Node.js, which `Buffer.from` accepts. */
 export function bytesAsJson(bytes: Uint8Array): object {
   return Buffer.prototype.toJSON.call(bytes);
 }

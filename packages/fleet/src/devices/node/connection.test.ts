@@ -93,10 +93,10 @@ test("a close ends all requests with their timers, and nothing is sent afterward
   expect([before.state, after.state, connection.open, connection.isClosed]).toEqual(["none", "none", 0, true]);
   await connection.answer(7, body, body);
   connection.refuse(7, peer);
-  expect([link.pollStreamAnswer(), link.drops, notes]).toEqual([undefined, {}, ["start", "close"]]);
+  expect([link.pollStreamAnswer(), notes]).toEqual([undefined, ["start", "close"]]);
 });
 
-test("an answer counts until it was sent, and a refused request is counted and reported", async () => {
+test("an answer counts until it was sent, and a refused request is reported", async () => {
   const { connection, link, notes } = await stand();
   const answer = connection.answer(7, body, Uint8Array.of(9));
   expect(connection.answering).toBe(1);
@@ -105,10 +105,7 @@ test("an answer counts until it was sent, and a refused request is counted and r
   expect(connection.answering).toBe(0);
   connection.refuse(8, peer);
   expect(link.pollStreamAnswer()).toMatchObject({ id: 8, bytes: undefined });
-  expect([link.drops, notes]).toEqual([
-    { "extension-malformed": 1 },
-    ["start", "extension-malformed from 10.0.0.2:7946"],
-  ]);
+  expect(notes).toEqual(["start", "extension-malformed from 10.0.0.2:7946"]);
 });
 
 test("a request of another device is reported after the machine has returned", async () => {

@@ -44,13 +44,13 @@ export class Connection {
 
   /** @throws NodeError as `createNode`, if the port cannot be bound */
   static async open(
-    { platform, codec }: ConnectionParts,
+    parts: ConnectionParts,
     settings: DeviceSettings,
     port: number,
     handler: ConnectionHandler,
   ): Promise<Connection> {
-    const binding = await platform.bind({ ...settings, bindPort: port }, undefined, !handler.serves());
-    return new Connection({ platform, codec }, settings, binding, handler);
+    const binding = await parts.platform.bind({ ...settings, bindPort: port }, undefined, !handler.serves());
+    return new Connection(parts, settings, binding, handler);
   }
 
   private constructor(

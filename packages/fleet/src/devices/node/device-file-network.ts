@@ -55,7 +55,7 @@ export function deviceFileNetwork(
       if (isChunk && !book.isGateway(peer)) fedAt = time.now();
       return reply;
     },
-    // Only members of a pool use this: `DeviceRequests` answers devices.
+    // Only members of a pool use this: `deviceRequests` answers devices.
     answer: async () => {},
     published,
     publish: refuse,

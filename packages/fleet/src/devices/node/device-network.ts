@@ -38,7 +38,7 @@ export class DeviceNetwork {
   #sent = 0;
   #answered = 0;
 
-  /** @param port that of the last time awake, which other devices know. 0: none */
+  /** @param port the port of the last time awake, which other devices know. 0: none */
   constructor(name: string, port: number, settings: DeviceSettings, parts: NetworkParts, schedule: SleepSchedule) {
     this.#name = name;
     this.#port = settings.bindPort || port;

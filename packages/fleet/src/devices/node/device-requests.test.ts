@@ -5,7 +5,7 @@ import { expect, test } from "vitest";
 import { FakeTime } from "../../../../node/src/testing/fake-time.ts";
 import { type DevicePeer, type DeviceRequest, decodeFilesReply, decodeGreetingReply } from "../protocol/messages.ts";
 import { PeerBook } from "../protocol/peer-book.ts";
-import { DeviceRequests } from "./device-requests.ts";
+import { deviceRequests } from "./device-requests.ts";
 
 const always = { wokeAt: 0, awakeMs: 1000, periodMs: 1000 };
 const peer = (port: number, schedule?: typeof always): DevicePeer => ({
@@ -24,10 +24,10 @@ test("greetings, questions for files and for chunks", () => {
     answer: (from: string) => void chunks.push(from),
   };
   const context = { book, time, schedule: { announced: always } };
-  const requests = new DeviceRequests(context as never, { filesChecksum: 77 } as never, files as never);
+  const onRequest = deviceRequests(context as never, { filesChecksum: 77 } as never, files as never);
   const ask = (port: number, request: DeviceRequest) => {
     let reply: Uint8Array | undefined;
-    requests.answer({
+    onRequest({
       from: { address: "10.0.0.9", port: 5000 },
       sender: { name: "d", port, schedule: always },
       request,

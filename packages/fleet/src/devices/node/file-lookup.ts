@@ -28,7 +28,7 @@ export class FileLookup {
   /** Checksum of the published files, by the name and version for which a gateway was asked then. */
   readonly #lookedUp = new Map<string, number>();
 
-  /** @param list the valid ones among the known manifests; without a name, those of all files */
+  /** @param list the valid ones among the known manifests; without a name, the manifests of all files */
   constructor(context: DeviceContext, greetings: Greetings, list: (name?: string) => readonly Manifest[]) {
     this.#context = context;
     this.#greetings = greetings;

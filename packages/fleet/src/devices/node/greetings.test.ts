@@ -136,7 +136,7 @@ test("waiting calls go on at the next contact, and when the device is closed", a
   expect(reached).toEqual(["contact"]);
   void greetings.next().then(() => reached.push("closed"));
   closed.abort();
-  greetings.close();
+  greetings.wakeWaiters();
   await greetings.next();
   expect(reached).toEqual(["contact", "closed"]);
 });

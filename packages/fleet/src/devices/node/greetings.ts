@@ -26,12 +26,16 @@ interface GreetingHandler {
 export class Greetings {
   readonly #context: DeviceContext;
   readonly #handler: GreetingHandler;
-  readonly #waiters = new Set<() => void>();
-  #hasContact = false;
-  #answeredBy: Endpoint | undefined;
-  #filesChecksum = 0;
+  readonly #waiters: (() => void)[] = [];
+  /** Whether a gateway or a device has answered since the wake-up. */
+  hasContact = false;
+  /** The gateway or device that has answered last. */
+  answeredBy: Endpoint | undefined;
+  /** Checksum of the published files in the last reply. */
+  filesChecksum = 0;
   #lastReport: Uint8Array = emptyBytes;
-  #lastContact: Date | undefined;
+  /** When a gateway has answered last. */
+  lastContact: Date | undefined;
   /** Time of the next greeting. */
   dueAt = 0;
 
@@ -40,33 +44,13 @@ export class Greetings {
     this.#handler = handler;
   }
 
-  /** Whether a gateway or a device has answered since the wake-up. */
-  get hasContact(): boolean {
-    return this.#hasContact;
-  }
-
-  /** The gateway or device that has answered last. */
-  get answeredBy(): Endpoint | undefined {
-    return this.#answeredBy;
-  }
-
-  /** Checksum of the published files in the last reply. */
-  get filesChecksum(): number {
-    return this.#filesChecksum;
-  }
-
-  /** When a gateway has answered last. */
-  get lastContact(): Date | undefined {
-    return this.#lastContact;
-  }
-
   /** Whether the report has changed since the last greeting, and a gateway can be expected to answer. */
   get hasNewReport(): boolean {
-    return this.#hasContact && !equalBytes(this.#handler.report(), this.#lastReport);
+    return this.hasContact && !equalBytes(this.#handler.report(), this.#lastReport);
   }
 
   onWakeUp(now: number): void {
-    this.#hasContact = false;
+    this.hasContact = false;
     this.dueAt = now;
   }
 
@@ -79,13 +63,13 @@ export class Greetings {
         if (!(await this.#exchange(endpoint, false))) book.onSilent(formatEndpoint(endpoint));
       }
     }
-    if (this.#hasContact) this.#wakeWaiters();
+    if (this.hasContact) this.wakeWaiters();
   }
 
   /** No peer has answered: greets again soon. */
   retry(): void {
     const { rng, settings, time } = this.#context;
-    this.#hasContact = false;
+    this.hasContact = false;
     const pauseMs = rng.jitter(Math.min(retryMs, settings.awakeMs / 4), 0.3);
     this.dueAt = Math.min(this.dueAt, time.now() + pauseMs);
     this.#handler.onEarlier();
@@ -94,21 +78,12 @@ export class Greetings {
   /** Resolves when a gateway or a device has answered a greeting, or the device is closed. */
   next(): Promise<void> {
     if (this.#context.closed.aborted) return Promise.resolve();
-    return new Promise((resolve) => {
-      const done = () => {
-        this.#waiters.delete(done);
-        resolve();
-      };
-      this.#waiters.add(done);
-    });
+    return new Promise((resolve) => this.#waiters.push(resolve));
   }
 
-  close(): void {
-    this.#wakeWaiters();
-  }
-
-  #wakeWaiters(): void {
-    for (const resolve of [...this.#waiters]) resolve();
+  /** Resolves the promises of `next`. */
+  wakeWaiters(): void {
+    for (const resolve of this.#waiters.splice(0)) resolve();
   }
 
   async #findHome(): Promise<boolean> {
@@ -175,12 +150,12 @@ export class Greetings {
     const body = await network.request(to, { kind: "greeting", isHomeSilent, report, peers }, greetingMs);
     const reply = body && decodeGreetingReply(body, time.now());
     if (reply === undefined) return undefined;
-    this.#hasContact = true;
-    this.#answeredBy = to;
-    this.#filesChecksum = reply.files;
+    this.hasContact = true;
+    this.answeredBy = to;
+    this.filesChecksum = reply.files;
     if (reply.isGateway) {
       book.onGateway({ endpoint: to, schedule: undefined });
-      this.#lastContact = new Date(time.wallNow());
+      this.lastContact = new Date(time.wallNow());
     }
     book.merge(reply.peers, schedule.announced, peers);
     // Reports about further roll-outs are sent with the orders' `exchange`.

@@ -20,7 +20,7 @@ import { readDevice, saveDevice } from "./device-file.ts";
 import { deviceFileNetwork } from "./device-file-network.ts";
 import { DeviceNetwork } from "./device-network.ts";
 import { checkPower, type DeviceSettings } from "./device-options.ts";
-import { DeviceRequests } from "./device-requests.ts";
+import { deviceRequests } from "./device-requests.ts";
 import type { DeviceDuty, OpenDuty, OrdersContext } from "./duties.ts";
 import { FileLookup } from "./file-lookup.ts";
 import { Greetings } from "./greetings.ts";
@@ -57,12 +57,10 @@ export class RunningDevice extends SafeEmitter<DeviceEventMap> implements Device
   /** @throws NodeError FILE_STORAGE, ROLLOUT, ABORTED */
   static async start(settings: DeviceSettings, parts: DeviceParts): Promise<RunningDevice> {
     const { platform, logger, signal } = parts;
-    const {
-      disk,
-      scheduler: { time },
-    } = platform;
+    const { time } = platform.scheduler;
     const { folder } = settings.files;
-    const saved = folder === undefined ? undefined : await readDevice(folder, time.wallNow() - time.now(), disk);
+    const saved =
+      folder === undefined ? undefined : await readDevice(folder, time.wallNow() - time.now(), platform.disk);
     const found = await platform.hardware();
     const isCopy = saved?.hardware !== undefined && isOtherMachine(saved.hardware, found);
     const savedName = isCopy ? nameOfCopy(saved.name, found) : saved?.name;
@@ -132,7 +130,7 @@ export class RunningDevice extends SafeEmitter<DeviceEventMap> implements Device
     this.#cycle = new SleepCycle(this.#context, {
       greetings: this.#greetings,
       files: this.#files,
-      requests: new DeviceRequests(this.#context, this.#greetings, this.#files),
+      onRequest: deviceRequests(this.#context, this.#greetings, this.#files),
       onAwake: () => {
         this.#wakeUps++;
         this.#awake = { ms: this.#awakeMs, since: this.#context.time.now() };
@@ -247,18 +245,9 @@ export class RunningDevice extends SafeEmitter<DeviceEventMap> implements Device
     if (folder === undefined) return;
     this.#savedAt = time.now();
     const offsetMs = time.wallNow() - time.now();
+    const device = { name: this.name, port: network.port, hardware: this.#hardware, peers: book.all() };
     try {
-      await saveDevice(
-        folder,
-        offsetMs,
-        {
-          name: this.name,
-          port: network.port,
-          hardware: this.#hardware,
-          peers: book.all(),
-        },
-        platform.disk,
-      );
+      await saveDevice(folder, offsetMs, device, platform.disk);
     } catch (error) {
       const text = `${folder}: cannot save the device name and gateway list: ${String(error)}`;
       logger?.warn({ err: error }, text);

@@ -57,13 +57,13 @@ function stand(power: DevicePower, awakeMs = 20 * second, periodMs = 60 * second
     retry() {
       greetings.dueAt = time.now() + 5 * second;
     },
-    close: () => note("ends calls"),
+    wakeWaiters: () => note("ends calls"),
   };
   const files = { isFetching: false, resume: () => note("files go on"), pause: () => note("files pause") };
   const cycle = new SleepCycle({ closed: closed.signal, logger, network, schedule, settings, time } as never, {
     greetings: greetings as never,
     files: files as never,
-    requests: {} as never,
+    onRequest: () => {},
     onAwake: () => note("awake"),
     onAsleep: async () => {
       await state.isSaved;

@@ -78,7 +78,7 @@ test("each message is encoded for its receiver, and only a request begins the st
   ]);
 });
 
-test("what a device refuses is counted and reported, with its sender", () => {
+test("what a device refuses is reported, with its sender", () => {
   const link = linkOf({ isAllowed: (address) => address === there.address });
   expect([link.request(here, question, 1), link.pollStream()]).toEqual([undefined, undefined]);
   expect([link.acceptsStream(here), link.acceptsStream(there)]).toEqual([false, true]);
@@ -86,7 +86,6 @@ test("what a device refuses is counted and reported, with its sender", () => {
   link.handleStreamRequest(there, { type: 8, payload: Uint8Array.of(0xe1) });
   link.handleStreamRequest(there, { type: 0, seqNo: 1 } as StreamMessage);
   expect(link.handleStreamRequestError(there, "stream-truncated")).toEqual({ bytes: undefined });
-  expect(link.drops).toEqual({ "address-not-allowed": 1, "stream-unexpected": 3, "stream-truncated": 1 });
   expect(eventsOf(link).map((event) => event.type === "dropped" && `${event.reason} ${event.peer}`)).toEqual([
     "address-not-allowed 10.0.0.1:7946",
     ...Array.from({ length: 3 }, () => "stream-unexpected 10.0.0.2:7946"),
@@ -96,5 +95,5 @@ test("what a device refuses is counted and reported, with its sender", () => {
 
 test("a device that serves no others accepts no streams", () => {
   const link = linkOf({ serves: () => false });
-  expect([link.acceptsStream(there), link.drops]).toEqual([false, {}]);
+  expect([link.acceptsStream(there), eventsOf(link)]).toEqual([false, []]);
 });

@@ -1,6 +1,6 @@
 /**
  * The protocol machine of a device while it is awake: requests to gateways and other devices, and their requests to this one. A stream
- * carries one request and its reply, as user messages of memberlist, so encryption and labels are those of the pool. The device is no
+ * carries one request and its reply, as user messages of memberlist, so it uses the pool's encryption and label. The device is no
  * member: it takes part in nothing else.
  */
 import {
@@ -48,8 +48,6 @@ const noReply: StreamReply = { bytes: undefined };
 
 export class DeviceLink implements Machine<LinkEvent> {
   readonly codec: Codec;
-  /** Number of refused messages by reason. */
-  readonly drops: Record<string, number> = {};
   readonly #options: LinkOptions;
   readonly #requests = new Map<number, OpenRequest>();
   readonly #streams = new Fifo<StreamRequest>();
@@ -96,7 +94,6 @@ export class DeviceLink implements Machine<LinkEvent> {
 
   /** Counts a message that was refused. */
   drop(reason: DropReason | "extension-malformed", from: Endpoint): void {
-    this.drops[reason] = (this.drops[reason] ?? 0) + 1;
     this.#events.push({ type: "dropped", reason, peer: formatEndpoint(from) });
   }
 

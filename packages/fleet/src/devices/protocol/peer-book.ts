@@ -2,7 +2,7 @@
  * The gateways and devices that a device knows: a partial view without open links, because devices sleep most of the time. Devices
  * exchange entries as in a shuffle of HyParView (Leitão, Pereira, Rodrigues 2007, section 4.4).
  */
-import { evictOldest, formatEndpoint, type Rng } from "@hearsay/core";
+import { formatEndpoint, type Rng, setNewest } from "@hearsay/core";
 import type { DevicePeer } from "./messages.ts";
 import { areAwakeTogether, awakeForMs, type Schedule } from "./schedule.ts";
 
@@ -53,10 +53,8 @@ export class PeerBook {
   /** A gateway has answered. */
   onGateway(peer: DevicePeer): void {
     const address = formatEndpoint(peer.endpoint);
-    this.#gateways.delete(address);
-    this.#gateways.set(address, { endpoint: peer.endpoint, schedule: undefined });
+    setNewest(this.#gateways, address, { endpoint: peer.endpoint, schedule: undefined }, maxGateways);
     this.#devices.delete(address);
-    evictOldest(this.#gateways, maxGateways);
   }
 
   /** A peer that should be awake does not answer. The last gateway stays: a device without any must be set up anew. */

@@ -11,7 +11,7 @@ export interface Schedule {
   readonly periodMs: number;
 }
 
-/** Longest period: ms. Also that of a device whose program decides when it wakes up. */
+/** Longest period: ms. Also the period of a device whose program decides when it wakes up. */
 export const maxScheduleMs = 0xffff_ffff;
 
 /** Time since the start of the present or latest time awake: ms. */

@@ -3,11 +3,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import type { FileApi, PoolFile } from "../node/file-api.ts";
 
-interface Fetch {
-  readonly done: Promise<PoolFile>;
-}
-
-const ofNodes = new WeakMap<FileApi, Map<string, Fetch>>();
+const ofNodes = new WeakMap<FileApi, Map<string, Promise<PoolFile>>>();
 
 interface FetchRequest {
   readonly name: string;
@@ -27,15 +23,15 @@ export async function fetchFor(node: FileApi, request: FetchRequest, waitMs: num
   const key = JSON.stringify([name, version, pin]);
   let running = fetches.get(key);
   if (running === undefined) {
-    running = { done: node.fetchFile(name, { pin, ...(version === undefined ? {} : { version }) }) };
+    running = node.fetchFile(name, { pin, ...(version === undefined ? {} : { version }) });
     fetches.set(key, running);
     const end = () => void fetches.delete(key);
-    running.done.then(end, end);
+    running.then(end, end);
   }
   const timer = new AbortController();
   try {
     const waited = sleep(waitMs, undefined, { signal: timer.signal }).catch(() => undefined);
-    const file = await Promise.race([running.done, waited]);
+    const file = await Promise.race([running, waited]);
     if (file !== undefined) return file;
     const listed = latest(await node.files(), name, version);
     if (listed?.state !== "complete") return listed;

@@ -12,7 +12,7 @@ class Upload {
   readonly path: string;
   readonly #scratch: ScratchFile;
   readonly #file: FileHandle;
-  #bytes = 0;
+  bytes = 0;
 
   private constructor(scratch: ScratchFile, file: FileHandle) {
     this.#scratch = scratch;
@@ -33,13 +33,9 @@ class Upload {
     }
   }
 
-  get bytes(): number {
-    return this.#bytes;
-  }
-
   async append(data: Uint8Array): Promise<void> {
     await this.#file.appendFile(data);
-    this.#bytes += data.length;
+    this.bytes += data.length;
   }
 
   async remove(): Promise<void> {

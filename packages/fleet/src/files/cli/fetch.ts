@@ -13,7 +13,7 @@ import { fileProblem, printable } from "@hearsay/agent/cli/output";
 import { ProgressLine } from "@hearsay/agent/cli/progress-line";
 import { type Call, CommandError, type Io } from "@hearsay/agent/cli/spec";
 import type { RpcClient } from "@hearsay/agent/rpc/client/client";
-import { replaceFileFrom } from "@hearsay/node/disk/replace-file";
+import { replaceFile } from "@hearsay/node/disk/replace-file";
 import type { PoolFile } from "../node/file-api.ts";
 import { checkedContent } from "../node/true-content.ts";
 import { FILE_OPERATIONS } from "../operations.ts";
@@ -93,7 +93,7 @@ async function copy(client: RpcClient, file: PoolFile, target: string, io: Io, s
     return;
   }
   const temporary = `.${randomBytes(4).toString("hex")}.new`;
-  await replaceFileFrom(target, content, { mode: 0o666, temporary }).catch((error: NodeJS.ErrnoException) => {
+  await replaceFile(target, content, { mode: 0o666, temporary }).catch((error: NodeJS.ErrnoException) => {
     if (error.path === undefined && error.code !== "ENOSPC") throw error;
     throw new CommandError(`${printable(target)} cannot be written: ${fileProblem(error)}`, { cause: error });
   });

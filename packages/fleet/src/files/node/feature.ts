@@ -10,14 +10,16 @@ import { callOptions } from "@hearsay/node/options/call-options";
 import type { ApiHost, Calls, Feature, Host } from "@hearsay/node/port/feature";
 import { levelsFeature } from "../../levels/node/feature.ts";
 import { type FileStreamEvent, filesExtension } from "../protocol/extension.ts";
-import type { FileApi } from "./file-api.ts";
+import type { FileApi, FileNodeOptions } from "./file-api.ts";
 import { FileCalls } from "./file-calls.ts";
 import { checkFetch, checkPublish, checkRemove } from "./file-checks.ts";
-import { fileTables, type WithFiles } from "./file-tables.ts";
+import { fileSettings, optionNames, type WithFiles } from "./file-options.ts";
 
 export const filesFeature: Feature<FileCalls, Calls<FileCalls>> = {
-  ...fileTables,
   name: "files",
+  options: ["files"],
+  nestedOptions: { files: optionNames },
+  settings: ({ files }: FileNodeOptions): WithFiles => ({ files: fileSettings(files) }),
   extensions: ({ isExtended }) => (isExtended ? [filesExtension()] : []),
   open(host: Host<WithFiles & WithIdentity>) {
     const { machine, commands, platform, logger, settings } = host;

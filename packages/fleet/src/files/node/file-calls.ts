@@ -3,15 +3,10 @@
  * files, or at the start if it has files of an earlier run.
  */
 
-import type { Signer } from "@hearsay/features/identity/protocol/signer";
 import type { StatePort } from "@hearsay/features/state/node/state-port";
 import { filePrefix } from "@hearsay/features/state/protocol/config/reserved-keys";
-import type { ExtendedSerf } from "@hearsay/mesh/extended-serf";
-import type { Logger } from "@hearsay/node/api/api";
 import { closedError, NodeError, optionError } from "@hearsay/node/api/errors";
 import type { NodeSettings } from "@hearsay/node/api/settings";
-import type { CommandRunner } from "@hearsay/node/calls/serf-calls";
-import type { Platform } from "@hearsay/node/platform/platform";
 import type { Service } from "@hearsay/node/port/feature";
 import { pause } from "@hearsay/node/time/pause";
 import { type FileStreamEvent, FileStreams } from "../protocol/extension.ts";
@@ -19,12 +14,11 @@ import { decodeHeirRequest, encodeHeirReply, type HeirRequest, type HeirStatus }
 import type { Manifest } from "../protocol/manifest.ts";
 import type { PoolFile } from "./file-api.ts";
 import type { FileNetwork } from "./file-network.ts";
-import type { FileSettings } from "./file-options.ts";
+import type { FileSettings, WithFiles } from "./file-options.ts";
 import { FileService } from "./file-service.ts";
-import type { WithFiles } from "./file-tables.ts";
 import { FileHandOver } from "./hand-over.ts";
 import { isScratch } from "./leftovers.ts";
-import { type FilePool, keyFile, MemberNetwork } from "./member-network.ts";
+import { type FilePool, keyFile, MemberNetwork, type MemberNetworkOptions } from "./member-network.ts";
 
 /** Time from a failed start to the next attempt: ms. It doubles up to the longest. */
 const FIRST_RETRY_MS = 1000;
@@ -38,21 +32,12 @@ interface FileSignature {
   readonly isKept: boolean;
 }
 
-interface FileCallsOptions {
-  readonly machine: ExtendedSerf;
-  readonly commands: CommandRunner;
-  readonly platform: Platform;
+interface FileCallsOptions extends Omit<MemberNetworkOptions, "state" | "isNeeded"> {
   readonly settings: FileSettings;
+  /** Undefined if replicated state is disabled. */
   readonly state: StatePort | undefined;
-  /** The shared keys of all zones. */
-  readonly wide?: StatePort | undefined;
-  /** The key pair of signed claims. Undefined: the folder of files has a key pair of its own. */
-  readonly signer: Signer | undefined;
-  /** That key pair is in a file. */
+  /** Whether the key of `signer` outlasts a restart. */
   readonly isIdentityKept?: boolean;
-  readonly logger: Logger | undefined;
-  /** The pool of the bridges. Undefined while this node is no bridge. */
-  bridges(): FilePool | undefined;
   onProgress(file: PoolFile): void;
 }
 

@@ -1,13 +1,12 @@
 /** Checks the arguments of the methods for files. */
+
 import { basename, resolve } from "node:path";
 import { optionError } from "@hearsay/node/api/errors";
 import { checkZoneOrAll } from "@hearsay/node/options/call-checks";
 import { callOptions } from "@hearsay/node/options/call-options";
 import { checkPath } from "@hearsay/node/options/option-checks";
+import { isText, maxFileNameBytes, maxVersionBytes } from "../protocol/manifest.ts";
 import type { FetchOptions, PublishOptions, RemoveOptions } from "./file-api.ts";
-
-const maxNameBytes = 128;
-const maxVersionBytes = 64;
 
 /** `path` becomes absolute: a worker may have another working directory. */
 export function checkPublish(path: unknown, options: PublishOptions | undefined) {
@@ -16,7 +15,7 @@ export function checkPublish(path: unknown, options: PublishOptions | undefined)
   if (checked === undefined) throw optionError("path", path, "must be a file path");
   return {
     path: resolve(checked),
-    name: checkText("name", name ?? basename(checked), maxNameBytes),
+    name: checkText("name", name ?? basename(checked), maxFileNameBytes),
     version: checkVersion(version),
     scope: checkZoneOrAll(scope),
     signal,
@@ -25,18 +24,15 @@ export function checkPublish(path: unknown, options: PublishOptions | undefined)
 
 export function checkFetch(name: unknown, options: FetchOptions | undefined) {
   const { version, pin = false, signal } = callOptions("fetchFile", options, ["version", "pin", "signal"]);
-  checkText("name", name, maxNameBytes);
+  checkText("name", name, maxFileNameBytes);
   if (typeof pin !== "boolean") throw optionError("pin", pin, "must be a boolean");
   return { version: checkVersion(version), pin, signal };
 }
 
 export function checkRemove(name: unknown, options: RemoveOptions | undefined) {
-  const {
-    version,
-    everywhere = false,
-    signal,
-  } = callOptions("removeFile", options, ["version", "everywhere", "signal"]);
-  checkText("name", name, maxNameBytes);
+  const given = callOptions("removeFile", options, ["version", "everywhere", "signal"]);
+  const { version, everywhere = false, signal } = given;
+  checkText("name", name, maxFileNameBytes);
   if (typeof everywhere !== "boolean") throw optionError("everywhere", everywhere, "must be a boolean");
   return { version: checkVersion(version), everywhere, signal };
 }
@@ -45,11 +41,6 @@ const checkVersion = (version: unknown) =>
   version === undefined ? undefined : checkText("version", version, maxVersionBytes);
 
 function checkText(option: string, text: unknown, maxBytes: number): string {
-  const isFine =
-    typeof text === "string" &&
-    text !== "" &&
-    Buffer.byteLength(text) <= maxBytes &&
-    !/[\p{Cc}\p{Surrogate}]/u.test(text);
-  if (isFine) return text;
+  if (typeof text === "string" && isText(text, maxBytes)) return text;
   throw optionError(option, text, `must be a string of 1 to ${maxBytes} bytes without control characters`);
 }

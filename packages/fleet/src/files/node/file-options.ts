@@ -18,6 +18,10 @@ export interface FileSettings {
   readonly publishers: readonly string[] | undefined;
 }
 
+export interface WithFiles {
+  readonly files: FileSettings;
+}
+
 export const optionNames: readonly (keyof FileOptions)[] = [
   "folder",
   "maxBytes",

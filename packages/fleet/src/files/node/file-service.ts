@@ -472,10 +472,7 @@ export class FileService {
     const until = time.now() + manifestMs;
     for (;;) {
       const known = this.publications.list(name).filter((one) => (version ?? one.version) === one.version);
-      const latest = known.reduce<Manifest | undefined>(
-        (a, b) => (a !== undefined && a.publishedAt > b.publishedAt ? a : b),
-        undefined,
-      );
+      const latest = known.sort((a, b) => a.publishedAt - b.publishedAt).at(-1);
       if (latest !== undefined) return latest;
       if (this.#closed) throw closedError();
       if (time.now() >= until) throw unknownFile(name, version);

@@ -148,9 +148,7 @@ export class FileStore {
     const copy = await scratchFile(this.folder, this.#disk);
     try {
       const source = await this.#disk.open(path, "r").catch((error: unknown) => {
-        throw new NodeError("FILE_STORAGE", `${path} cannot be read (${fileCode(error)})`, {
-          cause: error,
-        });
+        throw new NodeError("FILE_STORAGE", `${path} cannot be read (${fileCode(error)})`, { cause: error });
       });
       try {
         const stats = await source.stat(exact);

@@ -4,7 +4,7 @@ import { randomInt } from "node:crypto";
 import { join } from "node:path";
 import { realDisk } from "@hearsay/node/disk/disk";
 
-/** Whether a name in the folder of a node is that of a `ScratchFile`. A node deletes these when it opens the folder. */
+/** Whether a name in the folder of a node belongs to a `ScratchFile`. A node deletes these when it opens the folder. */
 export const isScratch = (name: string): boolean => /^\d+\.new$/.test(name);
 
 /** The place for an unfinished copy, which is deleted after a crash. The caller creates the file. */

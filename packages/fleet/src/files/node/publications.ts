@@ -11,15 +11,20 @@ import type { Signer } from "@hearsay/features/identity/protocol/signer";
 import type { StoredKey } from "@hearsay/features/state/node/state-port";
 import { filePrefix } from "@hearsay/features/state/protocol/config/reserved-keys";
 import { NodeError } from "@hearsay/node/api/errors";
-import { decodeManifest, encodeManifest, type Manifest, signedBytes, withdrawalBytes } from "../protocol/manifest.ts";
+import {
+  decodeManifest,
+  encodeManifest,
+  type Manifest,
+  maxDateMs,
+  signedBytes,
+  withdrawalBytes,
+} from "../protocol/manifest.ts";
 import type { FileNetwork } from "./file-network.ts";
 
 /** Follows the key of a publication in the key of its withdrawal. */
 const withdrawnSuffix = "\0withdrawn";
 /** How long the pool keeps a withdrawal: ms. */
 const withdrawalMs = 30 * 86_400_000;
-/** The last time that a `Date` can hold. */
-const maxDateMs = 8.64e15;
 /** Largest number of publications that are kept although their keys were deleted or replaced. */
 const maxKept = 4096;
 /** Time without a pause while signatures are checked: ms. Each takes some tenths of a millisecond. */
@@ -66,7 +71,7 @@ export class Publications {
     }
   }
 
-  /** The valid publications: all, or those of one name. */
+  /** The valid publications: of all files, or of one name. */
   list(name?: string): Manifest[] {
     const prefix = name === undefined ? filePrefix : `${filePrefix}${name}\0`;
     const latest = new Map<string, Manifest>();

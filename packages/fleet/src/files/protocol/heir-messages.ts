@@ -1,5 +1,5 @@
 /**
- * Messages by which a leaving member hands a file over. Each request has a stream of its own, and one reply. The kinds continue those of
+ * Messages by which a leaving member hands a file over. Each request has a stream of its own, and one reply. The kinds continue the numbering in
  * `messages.ts`.
  *
  *     request   0xf1   root, 32 bytes   kind, u8

@@ -26,8 +26,8 @@ export interface Manifest {
   readonly signature: Uint8Array;
 }
 
-const maxFileNameBytes = 128;
-const maxVersionBytes = 64;
+export const maxFileNameBytes = 128;
+export const maxVersionBytes = 64;
 const keyBytes = 32;
 const signatureBytes = 64;
 const format = 1;
@@ -59,7 +59,7 @@ export function chunkLength({ size, chunkBytes }: Pick<Manifest, "size" | "chunk
 }
 
 /** The last time that a `Date` can hold. */
-const maxDateMs = 8.64e15;
+export const maxDateMs = 8.64e15;
 
 /** They begin what a publisher signs, so that no other signature of the same key is valid here. */
 const publication = encodeUtf8("hearsay file\n");
@@ -111,7 +111,7 @@ export function decodeManifest(bytes: Uint8Array): Manifest | undefined {
 }
 
 /** A name or a version without control characters. They are shown to people and used in URLs, never as a path. */
-const isText = (text: string, maxBytes: number): boolean =>
+export const isText = (text: string, maxBytes: number): boolean =>
   text !== "" && encodeUtf8(text).length <= maxBytes && !/[\p{Cc}\p{Surrogate}]/u.test(text);
 
 export const isFileName = (name: string): boolean => isText(name, maxFileNameBytes);

@@ -1,6 +1,6 @@
 /** Checks the option `levels`, and converts it to plain data that can be sent to a worker thread. */
 
-import { NodeError, optionError } from "@hearsay/node/api/errors";
+import { badOption, optionError } from "@hearsay/node/api/errors";
 import type { NodeSettings } from "@hearsay/node/api/settings";
 import { checkAdvertise, checkBind, checkSeeds } from "@hearsay/node/options/address-options";
 import { checkNames, checkSetting, inOptionWords } from "@hearsay/node/options/option-checks";
@@ -12,7 +12,7 @@ const BRIDGE_PORT = 8302;
 
 const labelEnd = "/bridges";
 
-/** The label of the pool of the bridges. It differs from that of the zones, so that no typo in a port merges a zone with that pool. */
+/** The label of the pool of the bridges. It differs from the zones' label, so that no typo in a port merges a zone with that pool. */
 export const bridgeLabel = (label: string): string => `${label}${labelEnd}`;
 
 export interface LevelsSettings {
@@ -43,26 +43,15 @@ export function levelsSettings(option: unknown, own: NodeSettings): LevelsSettin
     advertisePort: advertise?.port,
   };
   const zone = Object.hasOwn(own.tags, "zone") ? own.tags.zone : undefined;
-  if (!zone) {
-    const problem = "tags.zone is required to connect this pool to other zones";
-    throw new NodeError("BAD_OPTION", problem, { option: "tags.zone" });
-  }
+  if (!zone) throw badOption("tags.zone", "is required to connect this pool to other zones");
   inOptionWords("tags.zone", zone, () => checkPlaceName("zone", zone));
   if (region !== undefined) {
     if (typeof region !== "string") throw optionError("levels.region", region, "must be a string");
     inOptionWords("levels.region", region, () => checkPlaceName("region", region));
   }
-  if (!own.isExtended)
-    throw new NodeError("BAD_OPTION", "levels requires replicated state and Serf protocol 3 or later", {
-      option: "levels",
-    });
+  if (!own.isExtended) throw badOption("levels", "requires replicated state and Serf protocol 3 or later");
   const bytes = Buffer.byteLength(`${own.name}.${zone}`);
-  if (bytes > 255)
-    throw new NodeError(
-      "BAD_OPTION",
-      `name and zone must be at most 255 bytes long together, received ${bytes} bytes`,
-      { option: "name" },
-    );
+  if (bytes > 255) throw badOption("name", `and zone must be at most 255 bytes long together, received ${bytes} bytes`);
   if (Buffer.byteLength(bridgeLabel(own.label)) > 255)
     throw optionError(
       "label",

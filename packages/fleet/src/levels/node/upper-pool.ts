@@ -1,6 +1,6 @@
 /**
  * This node's member in the pool of the bridges: an ordinary pool with sockets of its own, whose members are the bridges of all
- * zones. It exists only while the node is a bridge. Its encryption keys are those of the node.
+ * zones. It exists only while the node is a bridge. It uses the node's encryption keys.
  */
 
 import { formatEndpoint } from "@hearsay/core";
@@ -13,14 +13,12 @@ import type { WithState } from "@hearsay/features/state/node/state-options";
 import type { MeshEvent } from "@hearsay/mesh/model/types";
 import { zoneOf } from "@hearsay/mesh/peers/scope-names";
 import type { Logger } from "@hearsay/node/api/api";
-import { NodeError } from "@hearsay/node/api/errors";
+import { badOption } from "@hearsay/node/api/errors";
 import type { NodeSettings } from "@hearsay/node/api/settings";
 import type { Engine } from "@hearsay/node/engine/engine";
 import type { Binding } from "@hearsay/node/network/binding";
 import type { Host } from "@hearsay/node/port/feature";
-import { seekHeir } from "@hearsay/node/port/lone-leave";
 import { makeEngine, makeMachine, type PoolMachine } from "@hearsay/node/port/serf-machine";
-import type { TimeSource } from "@hearsay/node/time/scheduler";
 import { bridgeConfig, bridgeLinks } from "../protocol/bridge-config.ts";
 import type { UpperRequest } from "../protocol/types.ts";
 import type { ZoneOverview } from "./levels-api.ts";
@@ -45,8 +43,7 @@ interface UpperPoolOptions {
 
 export class UpperPool {
   readonly machine: PoolMachine;
-  readonly #binding: Binding;
-  readonly #engine: Engine<MeshEvent>;
+  readonly engine: Engine<MeshEvent>;
   readonly #onFailure: (error: unknown) => void;
 
   /**
@@ -73,9 +70,8 @@ export class UpperPool {
     const machine = makeMachine(parts, { ...bridgeLinks, withholdsOldEvents: request.ignoreOldEvents });
     const keyringLog = new KeyringLog(machine, settings.signedClaims, (keyring?.size ?? 0) > 0, logger);
     this.machine = machine;
-    this.#binding = binding;
     this.#onFailure = onFailure;
-    this.#engine = makeEngine(parts, machine, {
+    this.engine = makeEngine(parts, machine, {
       address: binding,
       ignoreOldEvents: request.ignoreOldEvents,
       onFailure,
@@ -90,22 +86,17 @@ export class UpperPool {
 
   /** Starts the protocol machine, and joins the pool in the background. */
   start(): void {
-    void this.#engine.start().catch(this.#onFailure);
+    void this.engine.start().catch(this.#onFailure);
   }
 
   /** Runs a command in the protocol machine, then drains it. */
   run<T>(command: (now: number) => T): T {
-    return this.#engine.run(command);
+    return this.engine.run(command);
   }
 
   limitLeave(limit: PoolMachine["serf"]["leaveLimit"]): void {
     const { machine } = this;
-    if (!this.#engine.closed) this.run((now) => machine.run(now, () => (machine.serf.leaveLimit = limit)));
-  }
-
-  /** Bytes of packets. */
-  get traffic(): { readonly bytesSent: number; readonly bytesReceived: number } {
-    return this.#engine.driver.counters;
+    if (!this.engine.closed) this.run((now) => machine.run(now, () => (machine.serf.leaveLimit = limit)));
   }
 
   bridges(): ZoneOverview["bridges"] {
@@ -116,25 +107,6 @@ export class UpperPool {
         return { zone, name: name.slice(0, -1 - zone.length), address, port, isAlive: status !== "failed" };
       })
       .sort((a, b) => (`${a.zone} ${a.name}` < `${b.zone} ${b.name}` ? -1 : 1));
-  }
-
-  keepProcess(keeps: boolean): void {
-    this.#binding.keepProcess(keeps);
-  }
-
-  /** See `seekHeir` in `lone-leave.ts`. */
-  seekHeir(time: TimeSource, signal: AbortSignal): Promise<void> | undefined {
-    return seekHeir(this.machine, this.#engine, time, signal);
-  }
-
-  /** Announces that this node leaves. Resolves when that has spread. */
-  leave(): Promise<void> {
-    return this.#engine.leave();
-  }
-
-  /** Closes the sockets at once. */
-  close(): Promise<void> {
-    return this.#engine.close();
   }
 }
 
@@ -165,6 +137,5 @@ function checkTicket({ name, signedClaims }: LevelsNodeSettings, { identity, hos
   if (!signer || !ticket || mode !== "enforce" || trust?.authority === undefined || trust.keys[name]) return;
   if (isAdmitted(signer, ticket, trust.authority, name, signer.publicKey, host.platform.scheduler.time.wallNow()))
     return;
-  const problem = `admissionTicket has expired or is not valid for the name ${name}; issue a ticket for this name`;
-  throw new NodeError("BAD_OPTION", problem, { option: "admissionTicket" });
+  throw badOption("admissionTicket", `has expired or is not valid for the name ${name}; issue a ticket for this name`);
 }

@@ -1,6 +1,6 @@
 /**
  * Saves the names of the other zones, so that a zone remembers them although all of its members restart. The file lies beside the node's
- * state file, snapshot or keyring file. A time is that of the zone's loss, in ms since 1970:
+ * state file, snapshot or keyring file. A time says when the zone was lost, in ms since 1970:
  *
  *     {"version":1,"zone":"eu","others":[{"zone":"asia"},{"zone":"us","lostAt":1790000000000}]}
  */

@@ -7,7 +7,7 @@ import type { SignedClaimSettings } from "@hearsay/features/identity/node/identi
 import type { Signer } from "@hearsay/features/identity/protocol/signer";
 import type { TrustSettings } from "@hearsay/features/identity/protocol/trust";
 
-/** Times that a process can become a bridge before the numbers of its starts reach those of the next ms. */
+/** Times that a process can become a bridge before the numbers of its starts reach the numbers of the next ms. */
 const STARTS_PER_MS = 64;
 
 /** The settings for the pool of the zone: its members may also be named `name.zone`. */
@@ -17,7 +17,7 @@ export function identityInZone(settings: SignedClaimSettings, zone: string): Sig
   return { ...settings, zone, trust: withNames(settings.trust, own) };
 }
 
-/** The settings for the pool of the bridges: a name without a zone is that of a member of this zone. */
+/** The settings for the pool of the bridges: a name without a zone refers to a member of this zone. */
 export function identityAbove({ zone, ...settings }: SignedClaimSettings): SignedClaimSettings {
   return { ...settings, trust: withNames(settings.trust, (name) => `${name}.${zone}`) };
 }

@@ -15,7 +15,7 @@ export interface RelayHost {
   /** "busy": try again later. */
   send(event: CrossingEvent, direction: Direction): "sent" | "busy" | "too-long";
   /**
-   * Whether the upper pool may have forgotten events since the latest notice: it remembers only those of its latest Lamport times.
+   * Whether the upper pool may have forgotten events since the latest notice: it remembers only the events of its latest Lamport times.
    */
   hasForgotten(): boolean;
   onDrop(reason: LevelsDropReason): void;

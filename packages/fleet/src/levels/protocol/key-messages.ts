@@ -161,8 +161,7 @@ function writeNames(writer: Writer, names: readonly string[]): void {
 
 function writeDevices(writer: Writer, { keys, incomplete }: DeviceKeyCount): void {
   writeCounts(writer.array(2), keys);
-  writer.array(Math.min(incomplete.length, maxNamed));
-  for (const reason of incomplete.slice(0, maxNamed)) writer.text(short(reason));
+  writeNames(writer, incomplete.map(short));
 }
 
 function writeCounts(writer: Writer, byKey: Readonly<Record<string, number>>): void {

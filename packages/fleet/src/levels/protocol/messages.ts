@@ -104,7 +104,7 @@ export interface RegionSize {
   readonly members: number;
 }
 
-/** What every member knows about all zones. Its size does not depend on the number of members, nor on that of zones. */
+/** What every member knows about all zones. Its size does not depend on the number of members or zones. */
 export interface Notice {
   /** Number of zones that can be reached, and of their living members. */
   readonly zones: number;

@@ -6,7 +6,7 @@
  *            <─response──      <─response──                      <─response──
  *
  * A query is repeated until it is confirmed or over, and also goes to the zones that a bridge discovers meanwhile. Responses are sent once,
- * like those of Serf, which also limits them to one for each member.
+ * as in Serf, which also limits them to one for each member.
  */
 import type { Rng } from "@hearsay/core";
 import type { WideScope } from "@hearsay/mesh/peers/scope-names";

@@ -7,6 +7,7 @@
  * number of keys, so only the first members of a roll-out have one; the canaries are among them.
  */
 
+import { fieldsOf, isCount } from "./json-fields.ts";
 import { isVersion, type Plan } from "./plan.ts";
 import { shareOf } from "./share.ts";
 
@@ -30,8 +31,6 @@ export function remembersAttempts(plan: Plan, self: string, participants: number
 
 /** Reads a shared key, which any member can write. Undefined: it is invalid. */
 export function readAttempt(value: unknown): Attempt | undefined {
-  const { version, before, failures } = Object(value) as Partial<Record<keyof Attempt, unknown>>;
-  if (!isVersion(version) || !isVersion(before) || !Number.isSafeInteger(failures) || Number(failures) < 0)
-    return undefined;
-  return { version, before, failures: Number(failures) };
+  const { version, before, failures } = fieldsOf<Attempt>(value);
+  return isVersion(version) && isVersion(before) && isCount(failures) ? { version, before, failures } : undefined;
 }

@@ -4,8 +4,8 @@
  */
 
 import { maxRemembered } from "./attempt.ts";
-import { isCount } from "./device-count.ts";
 import { byChance, type StageCount, withoutComparison } from "./gate.ts";
+import { fieldsOf, isCount } from "./json-fields.ts";
 import { countStage, type Participant, targetOf } from "./member.ts";
 import type { Marks, Plan } from "./plan.ts";
 import { shareOf } from "./share.ts";
@@ -57,7 +57,7 @@ export function countMembers(
 
 /** Reads a shared key, which any member can write. Undefined: the value is invalid, or describes another stage. */
 export function readTurnover(value: unknown, { stage }: Marks): Turnover | undefined {
-  const given = Object(value) as Partial<Record<keyof Turnover, unknown>>;
+  const given = fieldsOf<Turnover>(value);
   const { members, departed, othersLeft } = given;
   const isValid = given.stage === stage && isCount(members) && isCount(departed) && isCount(othersLeft);
   return isValid ? { stage, members, departed, othersLeft } : undefined;

@@ -5,8 +5,9 @@
  * how many. If more fall silent in the stage, the new version is the likely cause, and all of them count as lost.
  */
 
-import { addCounts, type DeviceCount, isCount, type RolloutCount } from "./device-count.ts";
+import { addCounts, type DeviceCount, type RolloutCount } from "./device-count.ts";
 import { byChance, type StageCount, withoutComparison } from "./gate.ts";
+import { fieldsOf, isCount } from "./json-fields.ts";
 import type { Marks, Plan } from "./plan.ts";
 
 /** Devices in one gateway's sample of canaries. A larger stage relies on its checkpoint. */
@@ -93,7 +94,7 @@ export function atWorst(count: RolloutCount): RolloutCount {
 
 /** Reads a shared key, which any member can write. Undefined: the value is invalid, or describes another stage. */
 export function readCheckpoint(value: unknown, { stage, cutoff }: Marks): Checkpoint | undefined {
-  const given = Object(value) as Partial<Record<keyof Checkpoint, unknown>>;
+  const given = fieldsOf<Checkpoint>(value);
   const { goodMs, inside, outside } = given;
   if (given.stage !== stage || given.cutoff !== cutoff) return undefined;
   return isCount(goodMs) && isCount(inside) && isCount(outside)

@@ -7,7 +7,7 @@
  * The sample of canaries has records of the same form, under other keys.
  */
 
-import { isCount } from "./device-count.ts";
+import { fieldsOf, isCount } from "./json-fields.ts";
 import { shareOf } from "./share.ts";
 
 export interface InstallationRecord {
@@ -79,8 +79,7 @@ function joined(a: InstallationRecord, b: InstallationRecord): InstallationRecor
 
 /** Reads a shared key, which any member can write. Undefined: the value is invalid. */
 export function readInstallationRecord(value: unknown): InstallationRecord | undefined {
-  const given = Object(value) as Partial<Record<keyof InstallationRecord, unknown>>;
-  const { gateway, open, closed, periodMs, successes } = given;
+  const { gateway, open, closed, periodMs, successes } = fieldsOf<InstallationRecord>(value);
   if (typeof gateway !== "string" || !isCount(periodMs) || !isCount(successes)) return undefined;
   if (!isIds(open, maxOpen) || !isIds(closed, closedPerOpen * maxOpen)) return undefined;
   return { gateway, open, closed, periodMs, successes };

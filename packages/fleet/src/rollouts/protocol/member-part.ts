@@ -12,6 +12,7 @@
  * `hasFailed` is also true while the member applies another version. `RolloutParticipant` tells these cases apart by its `#applying`.
  */
 
+import type { Attempt } from "./attempt.ts";
 import type { Report } from "./member.ts";
 import type { Plan } from "./plan.ts";
 
@@ -22,13 +23,6 @@ export interface MemberState {
   /** From when the target is tried again, and the wait after the next failure: ms. */
   readonly retryAt: number;
   readonly retryMs: number;
-}
-
-/** The last attempt of an earlier process. */
-interface EarlierAttempt {
-  readonly version: string;
-  readonly before: string;
-  readonly failures: number;
 }
 
 /** Time from a failed `apply` to the next attempt: ms. The time doubles after each failure, up to `longestRetryMs`. */
@@ -57,12 +51,12 @@ export function withoutTarget(state: MemberState): MemberState {
 }
 
 /** An earlier process has applied the version that is installed. */
-export function afterRestartWithTarget(state: MemberState, plan: Plan, { before }: EarlierAttempt): MemberState {
+export function afterRestartWithTarget(state: MemberState, plan: Plan, { before }: Attempt): MemberState {
   return changed(state, { rollout: plan.id, before });
 }
 
 /** An earlier process has ended while it applied a version that is not installed. */
-export function afterRestartWithoutTarget(state: MemberState, plan: Plan, attempt: EarlierAttempt): MemberState {
+export function afterRestartWithoutTarget(state: MemberState, plan: Plan, attempt: Attempt): MemberState {
   const { version, before, failures } = attempt;
   const retryMs = Math.min(firstRetryMs * 2 ** (failures - 1), longestRetryMs);
   return { ...changed(state, { target: version, rollout: plan.id, before }), retryMs };

@@ -1,6 +1,7 @@
 /** What one member has, which version it should have, and how many members of a stage are in which state. */
 
 import type { StageCount } from "./gate.ts";
+import { fieldsOf } from "./json-fields.ts";
 import { isVersion, type Marks, type Plan, phaseOf } from "./plan.ts";
 import { shareOf } from "./share.ts";
 
@@ -41,8 +42,7 @@ export interface Participant {
 
 /** Reads what a peer reports. Undefined: it is invalid. */
 export function readReport(value: unknown): Report | undefined {
-  if (typeof value !== "object" || value === null) return undefined;
-  const given = value as Partial<Record<keyof Report, unknown>>;
+  const given = fieldsOf<Report>(value);
   const { version, target, health, rollout, before, problem, isFetching, lacksFile, isClockBehind, operators } = given;
   if (!isVersion(version) || (health !== "healthy" && health !== "unhealthy" && health !== "applying"))
     return undefined;
@@ -64,6 +64,9 @@ export function readReport(value: unknown): Report | undefined {
 export function targetOf({ target, version }: Report): string {
   return target ?? version;
 }
+
+/** The problem of an unhealthy participant, as a status shows it. */
+export const problemOf = (report: Report): string => `${targetOf(report)}: ${report.problem ?? "unhealthy"}`;
 
 /**
  * The version that a member should have. Undefined: the roll-out demands nothing of it.

@@ -1,3 +1,5 @@
+import { fieldsOf } from "./json-fields.ts";
+
 /**
  * A staged roll-out of a version, as all nodes know it: a plan, and marks that are only ever added. The last write of a plan wins,
  * so a name has one roll-out. Its progress cannot be undone by a late write from the other side of a partition, because each
@@ -93,8 +95,7 @@ export function applyTimeoutOf({ applyTimeoutMs }: Pick<Plan, "applyTimeoutMs">)
 
 /** Reads the plan that a peer has written. Undefined: it is invalid. */
 export function readPlan(value: unknown): Plan | undefined {
-  if (typeof value !== "object" || value === null) return undefined;
-  const given = value as Partial<Record<keyof Plan, unknown>>;
+  const given = fieldsOf<Plan>(value);
   const { id, version, from, revoked, unproven, isFile, requiresFiles, applyTimeoutMs, stages, gate } = given;
   if (typeof id !== "string" || !/^[\w-]{1,32}$/.test(id) || !isVersion(version)) return undefined;
   if (from !== undefined && !isVersion(from)) return undefined;
@@ -118,7 +119,7 @@ export function readPlan(value: unknown): Plan | undefined {
 }
 
 export function readSignature(value: unknown): Signature | undefined {
-  const { key, signature, issued } = Object(value) as Partial<Record<keyof Signature, unknown>>;
+  const { key, signature, issued } = fieldsOf<Signature>(value);
   if (typeof key !== "string" || key.length !== 43 || typeof signature !== "string" || signature.length !== 86)
     return undefined;
   return isCount(issued) ? { key, signature, issued } : undefined;
@@ -142,12 +143,10 @@ export function isStages(value: unknown): value is readonly number[] {
 }
 
 function isGate(value: unknown): value is Gate {
-  if (typeof value !== "object" || value === null) return false;
-  const { healthy, forMs, atLeast, aggregate } = value as Partial<Record<keyof Gate, unknown>>;
+  const { healthy, forMs, atLeast, aggregate } = fieldsOf<Gate>(value);
   if (!isShare(healthy) || !Number.isSafeInteger(forMs) || Number(forMs) < 0 || !isCount(atLeast)) return false;
   if (aggregate === undefined) return true;
-  if (typeof aggregate !== "object" || aggregate === null) return false;
-  const { name, most } = aggregate as { name?: unknown; most?: unknown };
+  const { name, most } = fieldsOf<NonNullable<Gate["aggregate"]>>(aggregate);
   return typeof name === "string" && Number.isFinite(most);
 }
 

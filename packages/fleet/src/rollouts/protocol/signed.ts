@@ -6,6 +6,7 @@
  */
 
 import { encodeUtf8 } from "@hearsay/wire";
+import { fieldsOf } from "./json-fields.ts";
 import { type Marks, type Plan, phaseOf, readPlan, readSignature, type Signature } from "./plan.ts";
 
 const commands = ["pause", "resume", "stop", "back"] as const;
@@ -103,7 +104,7 @@ function judgedMarks(
 
 /** Reads a roll-out from a file, or from the order of a gateway. Checks no signature. Undefined: it is invalid. */
 export function readSignedRollout(value: unknown): SignedRollout | undefined {
-  const given = Object(value) as Partial<Record<keyof SignedRollout, unknown>>;
+  const given = fieldsOf<SignedRollout>(value);
   const plan = readPlan(given.plan);
   const { stage, cutoff, isComplete, isPaused, stopped, takenBack } = Object(given.marks) as Partial<Marks>;
   if (!plan || !Number.isSafeInteger(stage) || typeof cutoff !== "number") return undefined;

@@ -58,7 +58,7 @@ export class LinkedMember<T> {
     this.links.onMember("upper", name, this.#zones.now);
   }
 
-  /** A machine whose members are the known ones of the zone, or those of other zones. */
+  /** A machine whose members are the known ones of the zone, or the members of other zones. */
   #machine(level: Level) {
     const zones = this.#zones;
     const own = this.name;

@@ -89,12 +89,12 @@ function checkRollouts(rollouts: unknown): Readonly<Record<string, PartOptions>>
         name,
         'keys must be 1 to 64 characters long (letters, digits, ".", "_" and "-" only)',
       );
-    const part = checkNames(option, given, [
+    const part: Partial<RolloutOptions> = checkNames(option, given, [
       "version",
       "apply",
       "isHealthy",
       "checkTimeoutMs",
-    ]) as Partial<RolloutOptions>;
+    ]);
     const { version } = part;
     if (typeof version !== "function" && (typeof version !== "string" || !isDeviceVersion(version)))
       throw optionError(`${option}.version`, version, `must be a string of 1 to ${maxDeviceVersionBytes} bytes`);

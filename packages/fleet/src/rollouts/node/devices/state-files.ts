@@ -4,6 +4,7 @@ import { join } from "node:path";
 import type { Disk } from "@hearsay/node/disk/disk";
 import { replaceFile } from "@hearsay/node/disk/replace-file";
 import type { DeviceState } from "../../protocol/device-part.ts";
+import { fieldsOf, isCount } from "../../protocol/json-fields.ts";
 import { readReport } from "../../protocol/member.ts";
 import { readSavedJson } from "../model/saved-json.ts";
 
@@ -27,9 +28,8 @@ export function stateFiles(folder: string | undefined, disk: Disk): StateFiles {
 }
 
 function readState(value: unknown): DeviceState | undefined {
-  const { report, failures, waits, isTorn, fetching } = Object(value) as Partial<Record<keyof DeviceState, unknown>>;
+  const { report, failures, waits, isTorn, fetching } = fieldsOf<DeviceState>(value);
   const read = readReport(report);
-  const isCount = (one: unknown): one is number => Number.isSafeInteger(one) && Number(one) >= 0;
   if (!read || !isCount(failures) || !isCount(waits)) return undefined;
   const { version, ms } = Object(fetching) as { version?: unknown; ms?: unknown };
   const spent = typeof version === "string" && isCount(ms) ? { fetching: { version, ms } } : {};

@@ -8,6 +8,7 @@ import type { Disk } from "@hearsay/node/disk/disk";
 import { fileProblem } from "@hearsay/node/disk/file-problem";
 import { replaceFile } from "@hearsay/node/disk/replace-file";
 import { type Attempt, readAttempt, remembersAttempts } from "../../protocol/attempt.ts";
+import { fieldsOf } from "../../protocol/json-fields.ts";
 import type { Plan } from "../../protocol/plan.ts";
 import type { Records } from "../model/records.ts";
 import { readSavedJson } from "../model/saved-json.ts";
@@ -37,7 +38,7 @@ export class Attempts {
   /** The last write. One follows the other, because all use the same temporary file. */
   #writing: Promise<void> = Promise.resolve();
 
-  /** @param name that of the roll-outs */
+  /** @param name the name of the roll-outs */
   constructor(name: string, context: AttemptsContext) {
     this.#name = name;
     this.#context = context;
@@ -49,9 +50,7 @@ export class Attempts {
   async load(): Promise<void> {
     if (this.#path === undefined) return;
     try {
-      const { rollout, attempt } = Object(await readSavedJson(this.#path, this.#context.disk)) as Partial<
-        Record<keyof Saved, unknown>
-      >;
+      const { rollout, attempt } = fieldsOf<Saved>(await readSavedJson(this.#path, this.#context.disk));
       const read = readAttempt(attempt);
       if (read && typeof rollout === "string") this.#saved = { rollout, attempt: read };
     } catch (error) {
