@@ -1,10 +1,10 @@
 /** Actions that send messages to all members: user events and queries. */
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
-import type { Payload } from "../api/types.ts";
+import { type Payload, payloadText } from "../api/types.ts";
 import { useDashboard } from "../common/dashboard.ts";
 import { Field } from "../common/fields.tsx";
-import { payloadText, plural, short } from "../common/text.ts";
+import { plural, short } from "../common/text.ts";
 import type { Pool } from "../pool/pool.ts";
 import { ActionForm } from "./action-form.tsx";
 

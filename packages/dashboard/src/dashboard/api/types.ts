@@ -43,6 +43,9 @@ export interface Payload {
   readonly payloadBase64?: string;
 }
 
+export const payloadText = ({ payload = "", payloadBase64 }: Payload): string =>
+  payloadBase64 === undefined ? payload : `${payloadBase64} (base64)`;
+
 export interface UserEvent extends Payload {
   readonly time: string;
   readonly name: string;

@@ -1,5 +1,4 @@
 /** Numbers, times and durations as text. */
-import type { Payload } from "../api/types.ts";
 
 /** `10.0.0.1:7946` or `[fd00::1]:7946`, as the commands accept it. */
 export const addressText = ({ address, port }: { readonly address: string; readonly port: number }): string =>
@@ -29,9 +28,6 @@ export function short(name: string, most = NAME_LETTERS): string {
 
 /** A long value without its end. */
 export const clipped = (text: string, most = 200): string => (text.length > most ? `${text.slice(0, most)}…` : text);
-
-export const payloadText = ({ payload = "", payloadBase64 }: Payload): string =>
-  payloadBase64 === undefined ? payload : `${payloadBase64} (base64)`;
 
 /** Six significant digits, as `hearsay aggregate` prints them. */
 export const numberText = (value: number): string => String(Number(value.toPrecision(6)));

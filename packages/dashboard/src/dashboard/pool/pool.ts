@@ -1,6 +1,5 @@
 /** The members of the pool as the agent sees them, kept up to date by its events. */
-import type { Member, MemberChange, Query, UserEvent } from "../api/types.ts";
-import { payloadText } from "../common/text.ts";
+import { type Member, type MemberChange, payloadText, type Query, type UserEvent } from "../api/types.ts";
 import { LOOKS, type Look, lookOf } from "./look.ts";
 
 /** One event in the list of the latest ones. */
