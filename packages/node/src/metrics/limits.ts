@@ -14,14 +14,35 @@ export interface FeatureLimits {
   readonly limits?: Readonly<Record<string, string>>;
 }
 
-const limitsOf = (features: readonly FeatureLimits[]) => features.flatMap(({ limits = {} }) => Object.entries(limits));
-const measureName = (limit: string) => `usage of ${limit}`;
-const usageIn = (measures: object, limit: string): number => Reflect.get(measures, measureName(limit));
+interface Limit {
+  readonly label: string;
+  /** The name of its measure. */
+  readonly measure: string;
+  readonly advice: string;
+}
+
+/** By a node's list of features, because each health check reads the limits twice. */
+const known = new WeakMap<readonly FeatureLimits[], readonly Limit[]>();
+
+function limitsOf(features: readonly FeatureLimits[]): readonly Limit[] {
+  if (!known.has(features)) {
+    const entries = features.flatMap(({ limits = {} }) => Object.entries(limits));
+    known.set(
+      features,
+      entries.map(([label, advice]) => ({ label, measure: `usage of ${label}`, advice })),
+    );
+  }
+  return known.get(features)!;
+}
+
+const usageIn = (measures: object, { measure }: Limit): number => Reflect.get(measures, measure);
 
 /** A measure for each limit: its highest usage in any scope. */
 export function limitMeasures(features: readonly FeatureLimits[], usages: readonly ByLabel[] = []): ByLabel {
-  const highest = (limit: string) => Math.max(0, ...usages.map((usage) => usage[limit] ?? 0));
-  return Object.fromEntries(limitsOf(features).map(([limit]) => [measureName(limit), highest(limit)]));
+  const measures: Record<string, number> = {};
+  for (const { label, measure } of limitsOf(features))
+    measures[measure] = usages.reduce((highest, usage) => Math.max(highest, usage[label] ?? 0), 0);
+  return measures;
 }
 
 export function limitMetric(features: readonly FeatureLimits[]): MetricSpec<{ readonly measures: object }> {
@@ -30,16 +51,17 @@ export function limitMetric(features: readonly FeatureLimits[]): MetricSpec<{ re
     type: "gauge",
     label: "limit",
     help: "Used share of each limit on replicated data, in the fullest scope. At 1, new data is refused.",
-    read: ({ measures }) => Object.fromEntries(limitsOf(features).map(([limit]) => [limit, usageIn(measures, limit)])),
+    read: ({ measures }) =>
+      Object.fromEntries(limitsOf(features).map((limit) => [limit.label, usageIn(measures, limit)])),
   };
 }
 
 export function limitReasons(features: readonly FeatureLimits[], measures: object): HealthReason[] {
   return limitsOf(features)
-    .filter(([limit]) => usageIn(measures, limit) >= NEAR_SHARE)
-    .map(([limit, advice]) => ({
+    .filter((limit) => usageIn(measures, limit) >= NEAR_SHARE)
+    .map((limit) => ({
       code: "near-limit",
       severity: "warning",
-      message: `${Math.floor(100 * usageIn(measures, limit))} % of the ${limit} limit is in use: ${advice}`,
+      message: `${Math.floor(100 * usageIn(measures, limit))} % of the ${limit.label} limit is in use: ${limit.advice}`,
     }));
 }
