@@ -9,6 +9,7 @@ const TOKENS = /"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.eE+-]*/g;
  * @param json valid JSON
  */
 export function roundedInteger(json: string): string | undefined {
+  if (!/\d(\d{15}|[eE])/.test(json)) return undefined;
   for (const [token] of json.matchAll(TOKENS)) {
     if (token[0] === '"') continue;
     const isRounded = /^-?\d{16,}$/.test(token) && String(Number(token)) !== token;

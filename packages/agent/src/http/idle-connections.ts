@@ -45,7 +45,7 @@ export function closeIdleConnections(server: Server, maxOpen: number, onClosed: 
     };
     count(1);
     // The system has the whole answer then, or the client has gone.
-    response.once("close", () => count(-1));
+    response.on("close", () => count(-1));
   });
   // `server.close` calls this method.
   server.closeIdleConnections = () => {

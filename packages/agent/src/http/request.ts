@@ -16,7 +16,7 @@ const utf8 = new TextDecoder("utf-8", { fatal: true });
 export function readQuery(text: URLSearchParams, schema: QuerySchema | undefined): unknown {
   const entries = schema?.entries ?? {};
   const values: Record<string, unknown> = {};
-  for (const key of new Set(text.keys())) {
+  for (const key of text.keys()) {
     if (!Object.hasOwn(entries, key)) throw unknownName("parameter", key, entries);
     const all = text.getAll(key);
     const isRepeatable = isList(entries[key]);

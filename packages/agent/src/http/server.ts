@@ -148,7 +148,6 @@ export class HttpServer implements AsyncDisposable {
 
   /** Never rejects. */
   async #answer(request: IncomingMessage, response: ServerResponse): Promise<void> {
-    response.setHeader("x-content-type-options", "nosniff");
     const { socket } = request;
     const gone = this.#spareControllers.get(socket) ?? new AbortController();
     const abort = () => gone.abort();
@@ -156,7 +155,7 @@ export class HttpServer implements AsyncDisposable {
     this.#requests.add(gone);
     response.on("close", abort);
     if (this.#closing) gone.abort();
-    await this.#waitForTurn();
+    while (!this.#takeTurn()) await nextTurn();
     try {
       const { host, path, search } = targetOf(request);
       checkOrigin(request.headers, host);
@@ -175,14 +174,14 @@ export class HttpServer implements AsyncDisposable {
     }
   }
 
-  /** So that hundreds of clients that connect at once do not hold up gossip. */
-  async #waitForTurn(): Promise<void> {
-    while (this.#turnBegan !== undefined && performance.now() - this.#turnBegan > TURN_MS) await nextTurn();
-    if (this.#turnBegan !== undefined) return;
+  /** Whether this turn of the event loop has time for a request. Hundreds of clients that connect at once must not hold up gossip. */
+  #takeTurn(): boolean {
+    if (this.#turnBegan !== undefined) return performance.now() - this.#turnBegan <= TURN_MS;
     this.#turnBegan = performance.now();
     setImmediate(() => {
       this.#turnBegan = undefined;
     });
+    return true;
   }
 
   async #run(
@@ -214,8 +213,8 @@ export class HttpServer implements AsyncDisposable {
     const answer = await inTime(route.run?.(call), gone);
     if (isRead && isNotModified(request, {})) response.writeHead(304, { "cache-control": "no-store" }).end();
     else if (route.stream !== undefined) await this.#stream(route, call, response, gone);
-    else if (route.answer !== undefined) this.#send(response, 200, "application/json", `${JSON.stringify(answer)}\n`);
-    else if (route.textType !== undefined) this.#send(response, 200, route.textType, String(answer));
+    else if (route.answer !== undefined) this.#send(response, "application/json", `${JSON.stringify(answer)}\n`);
+    else if (route.textType !== undefined) this.#send(response, route.textType, String(answer));
     else response.writeHead(204).end();
   }
 
@@ -266,21 +265,22 @@ export class HttpServer implements AsyncDisposable {
   }
 
   /** @throws HttpProblem if other clients have not read their answers */
-  #send(response: ServerResponse, status: number, type: string, text: string): void {
+  #send(response: ServerResponse, type: string, text: string): void {
     const length = Buffer.byteLength(text);
     if (length > SHORT_ANSWER_BYTES && this.#unreadBytes + length > MAX_UNREAD_BYTES) {
       throw new HttpProblem(503, "BUSY", "too many responses are waiting for slow clients; try again later");
     }
     this.#unreadBytes += length;
-    response.once("close", () => {
+    response.on("close", () => {
       this.#unreadBytes -= length;
     });
-    this.#write(response, status, type, text);
+    this.#write(response, 200, type, text);
   }
 
   #write(response: ServerResponse, status: number, type: string, text: string): void {
     if (this.#closing) response.setHeader("connection", "close");
     response.writeHead(status, {
+      "x-content-type-options": "nosniff",
       "content-type": type,
       "content-length": Buffer.byteLength(text),
       "cache-control": "no-store",
@@ -326,7 +326,7 @@ function inTime<T>(result: T | Promise<T>, gone: AbortController, hasBegun = () 
       const problem = `the request timed out after ${ANSWER_TIMEOUT_MS / 1000} s; the operation may still complete`;
       reject(new HttpProblem(504, "TIMED_OUT", problem));
       gone.abort();
-    }, ANSWER_TIMEOUT_MS);
+    }, ANSWER_TIMEOUT_MS).unref();
     result.then(resolve, reject).then(() => clearTimeout(timer));
   });
 }

@@ -13,10 +13,14 @@ interface Target {
 /** The absolute form, which clients send to proxies, or a path alone. */
 const TARGET = /^(?:https?:\/\/([^/?#@]+)|(?=\/))([/?][^#]*)?$/i;
 
+/** A path that `URL` would not change. */
+const PLAIN_PATH = /^\/[\w/:-]*$/;
+
 /** @throws HttpProblem */
-export function targetOf({ url = "/", headersDistinct }: IncomingMessage): Target {
-  const [host = "", ...more] = headersDistinct.host ?? [];
-  if (more.length > 0) throw new HttpProblem(400, "BAD_REQUEST", "the request has more than one Host header");
+export function targetOf({ url = "/", rawHeaders, headers: { host = "" } }: IncomingMessage): Target {
+  if (rawHeaders.filter((name, i) => i % 2 === 0 && name.toLowerCase() === "host").length > 1)
+    throw new HttpProblem(400, "BAD_REQUEST", "the request has more than one Host header");
+  if (PLAIN_PATH.test(url)) return { host, path: url, search: new URLSearchParams() };
   const [form, authority = host, rest = "/"] = TARGET.exec(url) ?? [];
   if (form === undefined) throw new HttpProblem(400, "BAD_REQUEST", "the request path is invalid");
   // As a relative URL, `//a/b` would name the host `a`. `URL` also reads a backslash as a slash.

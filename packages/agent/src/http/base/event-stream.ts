@@ -35,6 +35,7 @@ export class EventStream {
     this.#response.writeHead(200, {
       "content-type": "text/event-stream",
       "cache-control": "no-store",
+      "x-content-type-options": "nosniff",
       // The stream ends with its connection. Otherwise a client that keeps the connection would delay the end of the agent.
       connection: "close",
       // nginx would collect events before it passes them on.

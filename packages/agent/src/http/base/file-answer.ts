@@ -42,6 +42,7 @@ export async function answerFile(request: IncomingMessage, response: ServerRespo
     "content-length": pieces.reduce((sum, piece) => sum + lengthOf(piece), 0),
     // The content comes from other members: a browser must save it, not show it as a page of the agent.
     "content-disposition": `attachment; filename*=UTF-8''${encoded(file.name)}`,
+    "x-content-type-options": "nosniff",
   });
   async function* content() {
     for (const piece of request.method === "HEAD" || size === 0 ? [] : pieces) {
