@@ -53,8 +53,7 @@ if it begins with a dash.`,
     name: "state delete",
     args: "KEY",
     summary: "Deletes a key",
-    about: `Deletes one of the agent's own keys, or a shared key. If the agent does not have the key, nothing is deleted
-on any member, and the exit code is 1.`,
+    about: `Deletes one of the agent's own keys, or a shared key. If the agent does not have the key, the exit code is 1.`,
     flags: [SHARED, SCOPE, ...RPC_FLAGS],
     load: async () => ({ run: (await import("./keys.ts")).remove }),
   },
@@ -87,9 +86,8 @@ shared key), the key and its new value. Ctrl-C ends the command.`,
 const STATE_SPEC = family("state", STATE_VERBS, {
   summary: "Reads and writes replicated keys",
   about: `Keys and values that are replicated to all Hearsay members of the pool. Each member has its own keys: only
-this member writes them, and all members can read them. They end when the member restarts, but stay readable
-for up to a day after it has left or failed. Shared keys (-shared) can be written by all members; the last
-write wins.`,
+this member writes them, and all members can read them. They end when the member restarts, and are hidden
+while it is failed or has left. Shared keys (-shared) can be written by all members; the last write wins.`,
 });
 
 export const state: AgentFeature = {
