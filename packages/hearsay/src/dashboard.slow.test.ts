@@ -3,6 +3,8 @@ import { once } from "node:events";
 import { createServer, type RequestListener, request } from "node:http";
 import { createRequire } from "node:module";
 import type { AddressInfo } from "node:net";
+import { setImmediate as nextTurn } from "node:timers/promises";
+import type { Page } from "@hearsay/agent/http/page-data";
 import express from "express";
 import fastify from "fastify";
 import { describe, expect, onTestFinished, test } from "vitest";
@@ -93,7 +95,7 @@ test("of the agent's routes, only these answer; none without the token, and no c
     }
   }
   expect(served.sort()).toEqual([
-    ...["/v1/activity", "/v1/coordinates", "/v1/counters", "/v1/events", "/v1/health", "/v1/members"],
+    ...["/v1/activity", "/v1/coordinates", "/v1/counters", "/v1/health", "/v1/members"],
     ...["/v1/members/{name}", "/v1/rollouts", "/v1/self", "/v1/shared", "/v1/state", "/v1/stats/history", "/v1/zones"],
   ]);
 });
@@ -101,8 +103,14 @@ test("of the agent's routes, only these answer; none without the token, and no c
 test("events continue after an id, and no answer has the content of a message", async () => {
   const { pool, node, other } = await startPool();
   const get = await serve(createDashboard(node, { guarded: true }));
-  const idIn = (text: string) => /id: (\S+)\n\n$/.exec(text)![1]!;
-  const start = idIn((await get("/v1/events")).text);
+  const pageAfter = async (id: string): Promise<Page> => {
+    let text: string | undefined;
+    void get(`/v1/page?after=${id}`).then((answer) => (text = answer.text));
+    // The socket needs real time, and the page's survey virtual time.
+    while (text === undefined) await Promise.all([pool.advance(1), nextTurn()]);
+    return JSON.parse(text);
+  };
+  const start = (await pageAfter("")).lastEventId;
   await pool.until(node.channel("orders").subscribe().ready);
   node.handle("price", () => "private");
   await pool.until(other.channel("orders").publish("private"));
@@ -111,16 +119,16 @@ test("events continue after an id, and no answer has the content of a message", 
   other.query("private", "private");
   await pool.until(other.setTags({ role: "db" }));
   await pool.advance("5s");
-  const events = (await get("/v1/events", { "last-event-id": start })).text;
-  expect(new Set(events.match(/^event: .*/gm))).toEqual(new Set(["event: member-update"]));
-  expect((await get("/v1/events", { "last-event-id": idIn(events) })).text).not.toContain("event:");
-  expect((await get("/v1/events", { "last-event-id": "earlier-1" })).text).toContain("event: missed");
+  const page = await pageAfter(start);
+  expect([new Set(page.events.map(({ type }) => type)), page.isContinued]).toEqual([new Set(["member-update"]), true]);
+  expect((await pageAfter(page.lastEventId)).events).toEqual([]);
+  expect((await pageAfter("earlier-1")).isContinued).toBe(false);
   const activity = (await get("/v1/activity")).text;
   expect(JSON.parse(activity).features).toMatchObject({
     channels: { subscribed: [{ name: "orders", unread: 1 }] },
     requests: { handlers: [{ name: "price" }] },
   });
-  expect(events + activity).not.toContain("private");
+  expect(JSON.stringify(page) + activity).not.toContain("private");
   expect([node.listenerCount("query"), node.listenerCount("user-event")]).toEqual([0, 0]);
 });
 

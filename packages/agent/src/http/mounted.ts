@@ -96,9 +96,9 @@ export class MountedDashboard {
       return send(response, 200, "application/json", JSON.stringify(await this.data.answerPage(whole.searchParams)));
     const { route, params } = this.#router.find(method, path);
     const query = readQuery(whole.searchParams, route.query);
-    const call = { ...this.#sources, params, query, lastEventId: headers["last-event-id"] };
+    const call = { ...this.#sources, params, query };
     const answer = await route.run!(call as unknown as RouteRequest<never, never>);
-    send(response, 200, route.textType ?? "application/json", route.textType ? String(answer) : JSON.stringify(answer));
+    send(response, 200, "application/json", JSON.stringify(answer));
   }
 
   /** The path below the dashboard's root. */

@@ -8,6 +8,14 @@ export const tagParameters = v.optional(
   [],
 );
 
+export const scopeField = v.optional(
+  described(
+    "`zone`: the members of the agent's pool. `region`: the members of its region. `all`: the members of all zones.",
+    v.picklist(["zone", "region", "all"]),
+  ),
+  "zone",
+);
+
 /** @throws HttpProblem */
 export function tagsOf(parameters: readonly string[]): Record<string, string> {
   return Object.fromEntries(

@@ -5,9 +5,9 @@ import { afterEvent, missedEvent, type OperationTable } from "../../operations/o
 import { partsOf } from "../../operations/shape.ts";
 import { described, integer, text } from "../base/describe.ts";
 import { type EventFeed, MEMBER_EVENTS } from "../base/event-feed.ts";
-import { eventText } from "../base/event-stream.ts";
 import { memberSchema, payloadBytes, payloadEntries } from "../base/json.ts";
-import { emptyRoute, type Route, streamRoute, textRoute } from "../base/route.ts";
+import { scopeField } from "../base/parameters.ts";
+import { emptyRoute, type Route, streamRoute } from "../base/route.ts";
 import { entriesOf, schemaOf } from "../base/schemas.ts";
 
 /** Length from which on events are sent without waiting for further ones. */
@@ -107,35 +107,13 @@ const routesFor = (types: Readonly<Record<string, v.GenericSchema>>): readonly R
         described("Only the latest event of this name matters, so members may skip earlier ones.", v.boolean()),
         false,
       ),
-      scope: v.optional(
-        described(
-          "`zone`: the members of the agent's pool. `region`: the members of its region. `all`: the members of all zones.",
-          v.picklist(["zone", "region", "all"]),
-        ),
-        "zone",
-      ),
+      scope: scopeField,
     }),
     async run({ host: { node }, body: { name, coalesce, scope, ...payload }, signal }) {
       await node.userEvent(name, payloadBytes(payload), { coalesce, scope, signal });
     },
   }),
 ];
-
-/** `GET /v1/events` for a server without streams: the events after `Last-Event-ID`, and the id for the next request. */
-export const POLLED_EVENTS_ROUTE: Route = textRoute({
-  method: "GET",
-  path: "/v1/events",
-  summary: "The events after `Last-Event-ID`.",
-  textType: "text/event-stream",
-  run({ events, lastEventId }) {
-    const { last, gap } = startOf(events, lastEventId);
-    const first = events.after(last);
-    const reason = gap ?? (first && first.number > last + 1 ? `${first.number - last - 1} events` : undefined);
-    let text = reason === undefined ? "" : eventText("missed", JSON.stringify({ reason }));
-    for (let event = first; event; event = events.after(event.number)) text += event.text;
-    return `${text}id: ${events.idOf(events.latest)}\n\n`;
-  },
-});
 
 /** The number after which a client continues, and why events may be missing there. */
 function startOf(events: EventFeed, id: string | undefined): { last: number; gap?: string } {

@@ -3,6 +3,7 @@ import * as v from "valibot";
 import { isReservedQuery } from "../../rpc/commands/event-commands.ts";
 import { described, integer, text, valuesByName, whole } from "../base/describe.ts";
 import { payloadBytes, payloadEntries, payloadJson } from "../base/json.ts";
+import { scopeField } from "../base/parameters.ts";
 import { HttpProblem } from "../base/problem.ts";
 import { emptyRoute, jsonRoute, type Route, streamRoute } from "../base/route.ts";
 
@@ -28,13 +29,7 @@ export const QUERY_ROUTES: readonly Route[] = [
         described("Time until the deadline. Default: by the size of the pool, as in Serf.", count(1, 86_400_000)),
       ),
       relayFactor: v.optional(described("Number of other members that also forward each answer.", count(0, 255)), 0),
-      scope: v.optional(
-        described(
-          "`zone`: the members of the agent's pool. `region`: the members of its region. `all`: the members of all zones.",
-          v.picklist(["zone", "region", "all"]),
-        ),
-        "zone",
-      ),
+      scope: scopeField,
     }),
     events: {
       started: v.object({ deadline: v.string() }),
