@@ -7,15 +7,12 @@ import { NodeError, optionError, show } from "@hearsay/node/api/errors";
 import type { Scope } from "@hearsay/node/api/serf-api";
 import { checkScope } from "@hearsay/node/options/call-checks";
 import { callOptions, refuseListener } from "@hearsay/node/options/call-options";
+import { maxKeyBytes, maxTtlMs } from "../protocol/config/config.ts";
 import { reservedPrefixOf } from "../protocol/config/reserved-keys.ts";
 import type { ScopeOptions, SetOptions, WatchOptions } from "./state-api.ts";
 
-const MAX_KEY_BYTES = 255;
-/** The longest time to live: ms, over a hundred years. */
-const MAX_TTL_MS = 2 ** 42;
-
 export function checkKeyName(key: unknown): string {
-  return checkName("the key", key, MAX_KEY_BYTES);
+  return checkName("the key", key, maxKeyBytes);
 }
 
 /** A string that no write accepts is only a key without a value. @throws NodeError BAD_KEY_NAME */
@@ -29,8 +26,8 @@ export function checkWrite(method: string, options: SetOptions | undefined): Set
   const form = method === "counter.add" ? "counter(name).add(amount" : `${method}(key, value`;
   const usage = `use node.${form}, { ttl }), with ttl in milliseconds`;
   const { signal, ttlMs, ttl = ttlMs } = callOptions(method, options, known, usage);
-  if (ttl !== undefined && !(Number.isInteger(ttl) && ttl >= 1 && ttl <= MAX_TTL_MS)) {
-    const problem = `must be an integer from 1 to ${MAX_TTL_MS} (milliseconds)`;
+  if (ttl !== undefined && !(Number.isInteger(ttl) && ttl >= 1 && ttl <= maxTtlMs)) {
+    const problem = `must be an integer from 1 to ${maxTtlMs} (milliseconds)`;
     throw optionError(Object.is(ttl, ttlMs) ? "ttlMs" : "ttl", ttl, problem);
   }
   return {
