@@ -6,6 +6,7 @@
 import type { ExtendedPoolOptions } from "@hearsay/sim/pools/extended-pool";
 import type { ExtendedEvent } from "@hearsay/sim/pools/hearsay-machine";
 import { expect, it } from "vitest";
+import { inspect } from "../../packages/features/src/state/protocol/testing/internals.ts";
 import { identities } from "../identities.ts";
 import { fixedSeeds } from "../seeds.ts";
 import { BusyPool } from "./busy-pool.ts";
@@ -120,7 +121,7 @@ it.each<[name: string, seed: number, hasFaults: boolean, settings?: Partial<Exte
         .map(({ name, status, incarnation }) => `${name} ${status} ${incarnation}`)
         .join(", ")}`,
       `  coordinate: ${coordinate}`,
-      `  state: ${machine.isExtended ? JSON.stringify(machine.state.inspect()) : "none"}`,
+      `  state: ${machine.isExtended ? JSON.stringify(inspect(machine.state)) : "none"}`,
     );
   }
   await expect(`${lines.join("\n")}\n`).toMatchFileSnapshot(`./histories/${name}.txt`);

@@ -2,6 +2,7 @@
  * A member with the pool's key makes false claims about another member, in the simulator. SECURITY.md has the results as a table,
  * which is compared here.
  */
+
 import { readFileSync } from "node:fs";
 import {
   type Alive,
@@ -20,6 +21,7 @@ import { encodeClaimMessage } from "../../packages/features/src/identity/protoco
 import { encodeClaim, noNonce, signedBytes } from "../../packages/features/src/identity/protocol/signed-claim.ts";
 import type { NodeWrite } from "../../packages/features/src/state/protocol/codec/messages.ts";
 import { forged } from "../../packages/features/src/state/protocol/testing/forge.ts";
+import { inspect } from "../../packages/features/src/state/protocol/testing/internals.ts";
 import { Sealer } from "../../packages/mesh/src/model/envelope.ts";
 import { encodeLeave, encodeQuery, encodeState } from "../../packages/serf/src/model/encode.ts";
 import { encodeKeyRequest } from "../../packages/serf/src/queries/key-messages.ts";
@@ -206,9 +208,7 @@ class Scene {
 
   /** Sends writes of the subject's map, after its last one or of a new process. */
   sendWrites(writes: readonly NodeWrite[], isNewProcess: boolean): void {
-    const { generation, maxVersion } = this.liar.machine.state
-      .inspect()
-      .owners.find((map) => map.owner === victimName)!;
+    const { generation, maxVersion } = inspect(this.liar.machine.state).owners.find((map) => map.owner === victimName)!;
     const from = isNewProcess ? 0 : maxVersion;
     const changes = { generation: generation + (isNewProcess ? 1 : 0), from, to: from + 1, lastGcVersion: 0 };
     this.sendExtension(forged({ rumour: true, deltas: [{ owner: victimName, ...changes, writes }] }));

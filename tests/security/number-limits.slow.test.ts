@@ -2,6 +2,7 @@
  * No claim brings a member into a state that it cannot leave. Each number that orders messages is forged just below, at and above each
  * of its limits, for its subject alone, for the others alone, and for all. Afterwards the subject's next change reaches every member.
  */
+
 import { type MemberView, MessageType, type PushPullNode } from "@hearsay/core";
 import { describe, expect, it, vi } from "vitest";
 import { alwaysAccepted, refutationRoom } from "../../packages/core/src/claims/incarnations.ts";
@@ -16,6 +17,7 @@ import { CounterTable } from "../../packages/features/src/counters/protocol/tabl
 import { encodeReports } from "../../packages/features/src/detectors/protocol/crash/messages.ts";
 import { maxCounter } from "../../packages/features/src/state/protocol/config/config.ts";
 import { forged } from "../../packages/features/src/state/protocol/testing/forge.ts";
+import { inspect } from "../../packages/features/src/state/protocol/testing/internals.ts";
 import { Sealer } from "../../packages/mesh/src/model/envelope.ts";
 import { encodeLeave, encodeQuery, encodeState, encodeUserEvent } from "../../packages/serf/src/model/encode.ts";
 import { maxLTime, maxLTimeJump, maxSteps } from "../../packages/serf/src/model/lamport.ts";
@@ -237,7 +239,7 @@ describe.each(audiences)("sent to %s", (audience) => {
       expect(isWritten(), `${generation} ${to}`).toBe(true);
     };
     expect(isWritten()).toBe(true);
-    const own = () => state.inspect().owners.find(({ owner }) => owner === subjectName)!.generation;
+    const own = () => inspect(state).owners.find(({ owner }) => owner === subjectName)!.generation;
     for (const version of around(2 ** 52)) send(own(), version);
     for (const step of [-1, 0, 1]) send(state.wallAt(scene.pool.world.now) + 365 * 24 * 3600_000 + step, 1);
     for (const generation of around(2 ** 52)) send(generation, 1);
@@ -248,7 +250,7 @@ describe.each(audiences)("sent to %s", (audience) => {
     const { pool, subject } = scene;
     pool.world.act(subject, (machine, now) => machine.usePhi(now));
     pool.world.run(10_000);
-    const seenBy = ({ state }: ExtendedSerf) => state.inspect().owners.find(({ owner }) => owner === subjectName)!;
+    const seenBy = ({ state }: ExtendedSerf) => inspect(state).owners.find(({ owner }) => owner === subjectName)!;
     const own = () => seenBy(subject.machine);
     // A node believes a leap if the next heartbeat continues it.
     for (const limit of [() => own().heartbeat + 32, () => maxCounter]) {

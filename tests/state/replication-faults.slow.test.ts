@@ -2,10 +2,12 @@
  * Known problems of gossip-based state replication, and attacks on it, in simulated pools. A comment names the report from
  * which a case is taken.
  */
+
 import { describe, expect, it } from "vitest";
 import type { SharedWrite } from "../../packages/features/src/state/protocol/codec/messages.ts";
 import type { ReplicatedState } from "../../packages/features/src/state/protocol/replicated-state.ts";
 import { type Forgery, forged } from "../../packages/features/src/state/protocol/testing/forge.ts";
+import { inspect } from "../../packages/features/src/state/protocol/testing/internals.ts";
 import {
   bytes,
   endpointOf,
@@ -77,7 +79,7 @@ describe("hundreds of dead members", () => {
     ghosts(net, names);
     for (const node of net.nodes) for (const name of names) node.setPeer(name, nowhere, "dead", net.now);
     net.until(() => net.isEqual(), 60_000);
-    expect(net.nodes[7]!.inspect().owners.filter(({ isListed }) => isListed)).toHaveLength(600);
+    expect(inspect(net.nodes[7]!).owners.filter(({ isListed }) => isListed)).toHaveLength(600);
     const rest = restOf(net, 10_000);
     // One round in ten also contacts a dead member.
     expect(rest.perRound).toBeLessThan(1.3);
@@ -136,7 +138,7 @@ describe("a tombstone collected while a node was away", () => {
     for (let k = 0; k < 120; k += 3) owner!.delete(`k${k}`, net.now);
     for (let k = 120; k < 200; k++) owner!.set(`k${k}`, new Uint8Array(200).fill(k), net.now);
     net.run(120_000);
-    expect(net.nodes[1]!.inspect().owners.find(({ owner }) => owner === "node-0")!.tombstones).toBe(0);
+    expect(inspect(net.nodes[1]!).owners.find(({ owner }) => owner === "node-0")!.tombstones).toBe(0);
     expect(net.nodes[4]!.getOf("node-0", "k0")).toBeDefined();
     net.heal();
     net.until(() => net.isEqual(), 120_000);
@@ -161,7 +163,7 @@ describe("a tombstone collected while a node was away", () => {
     churn(150);
     net.heal();
     churn(30);
-    const line = (i: number) => net.nodes[i]!.inspect().owners.find(({ owner }) => owner === "node-0")!;
+    const line = (i: number) => inspect(net.nodes[i]!).owners.find(({ owner }) => owner === "node-0")!;
     expect(line(0).maxVersion - line(4).maxVersion).toBeLessThan(10);
     expect(net.nodes[4]!.getOf("node-0", "k299")).toBeDefined();
   });
@@ -174,7 +176,7 @@ describe("a tombstone collected while a node was away", () => {
     net.split((i) => (i === 5 ? 1 : 0));
     net.nodes[1]!.deleteShared("gone", net.now);
     net.run(200_000);
-    expect(net.nodes[0]!.inspect().sharedTombstones).toBe(0);
+    expect(inspect(net.nodes[0]!).sharedTombstones).toBe(0);
     net.nodes[5]!.setShared("mine", bytes("m"), net.now);
     net.heal();
     net.until(() => net.isEqual(), 120_000);
@@ -371,10 +373,10 @@ describe("a flood of writes", () => {
     net.run(2000);
     for (let k = 0; k < 6000; k++) net.nodes[0]!.setShared(`shared-${k}`, bytes(`value ${k}`), net.now);
     for (let k = 0; k < 400; k++) net.nodes[1]!.set(`own-${k}`, new Uint8Array(500).fill(k), net.now);
-    expect(net.nodes[0]!.inspect().rumours).toBeLessThanOrEqual(4096);
+    expect(inspect(net.nodes[0]!).rumours).toBeLessThanOrEqual(4096);
     net.until(() => net.isEqual(), 60_000);
     net.run(300_000);
-    for (const node of net.nodes) expect(node.inspect().rumours).toBe(0);
+    for (const node of net.nodes) expect(inspect(node).rumours).toBe(0);
     const rest = restOf(net, 20_000);
     expect(rest.perRound).toBeLessThan(1.2);
     expect(rest.size).toBeLessThan(40);
@@ -398,7 +400,7 @@ describe("the last live member of a pool", () => {
     };
     expect(churn).toThrow("the shared map is full");
     net.run(300_000);
-    expect(last!.inspect().sharedTombstones).toBe(0);
+    expect(inspect(last!).sharedTombstones).toBe(0);
     expect(() => last!.setShared("more", bytes("v"), net.now)).not.toThrow();
   });
 });

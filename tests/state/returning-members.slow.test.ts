@@ -4,6 +4,7 @@ import { describe, expect, test } from "vitest";
 import { keyIdOf } from "../../packages/features/src/state/protocol/codec/key-id.ts";
 import { maxDeletions } from "../../packages/features/src/state/protocol/codec/messages.ts";
 import { encodeSnapshot } from "../../packages/features/src/state/protocol/codec/snapshot.ts";
+import { fetchKeys, inspect } from "../../packages/features/src/state/protocol/testing/internals.ts";
 import { bytes, endpointOf, Net, nameOf, wallStartMs } from "../../packages/features/src/state/protocol/testing/net.ts";
 import { createTestPool } from "../../packages/hearsay/src/test-pool/index.ts";
 
@@ -79,7 +80,7 @@ function forgetfulNet(nodes: number, spares: number[], seed?: number): SavingNet
   for (const key of ["ended/theirs", "ended/own"]) net.nodes[0]!.deleteShared(key, net.now);
   net.forget();
   // A node without a running peer would keep its tombstones.
-  expect(net.nodes[0]!.inspect().sharedTombstones).toBe(0);
+  expect(inspect(net.nodes[0]!).sharedTombstones).toBe(0);
   return net;
 }
 
@@ -102,7 +103,7 @@ describe("a deleted key does not return", () => {
     net.tick();
     net.events[1] = [];
     let fetched: string[] | undefined;
-    net.nodes[1]!.fetchFrom(endpointOf(0), () => (fetched = net.keys(1)), net.now);
+    fetchKeys(net.nodes[1]!, endpointOf(0), () => (fetched = net.keys(1)), net.now);
     net.until(() => fetched !== undefined, 5000);
     expect(fetched).toEqual(["kept"]);
     expect(net.events[1].filter((event) => event.type === "shared-change" && event.key === "kept")).toEqual([]);
@@ -123,7 +124,7 @@ describe("a deleted key does not return", () => {
     const net = forgetfulNet(3, [1]);
     net.boot(3, wallStartMs + net.now);
     net.introduceAll();
-    net.nodes[3]!.fetchFrom(endpointOf(0), () => net.stop(0, 2), net.now);
+    fetchKeys(net.nodes[3]!, endpointOf(0), () => net.stop(0, 2), net.now);
     net.until(() => !net.up.has(0), 5000);
     net.start(1);
     expect(net.settledKeys()).toEqual(["kept"]);

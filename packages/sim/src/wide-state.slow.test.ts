@@ -4,6 +4,7 @@ import { Counters } from "@hearsay/features/counters/protocol/extension";
 import { StateExtension } from "@hearsay/features/state/protocol/extension";
 import { dataIn } from "@hearsay/fleet/levels/protocol/testing/scope-calls";
 import { expect, test } from "vitest";
+import { inspect } from "../../features/src/state/protocol/testing/internals.ts";
 import { type LevelsMember, LevelsPool, type LevelsPoolOptions } from "./pools/levels-pool.ts";
 
 class Run {
@@ -85,7 +86,7 @@ test("a zone that was cut off for longer than deletions are remembered does not 
   run.set(there, "new", "2");
   world.run(60_000);
   expect(run.values("deleted")).toEqual([undefined, "1"]);
-  const { sharedTombstones } = run.pool.zones[0]![2]!.levels!.scope("all")!.find(StateExtension)!.replica.inspect();
+  const { sharedTombstones } = inspect(run.pool.zones[0]![2]!.levels!.scope("all")!.find(StateExtension)!.replica);
   expect(sharedTombstones).toBe(0);
 
   world.partition();

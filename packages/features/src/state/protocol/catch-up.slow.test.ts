@@ -1,6 +1,8 @@
 /** Copies that lag behind dropped tombstones, and a fetch of many keys. */
+
 import { expect, test } from "vitest";
 import { encodeOwners } from "./codec/encode.ts";
+import { fetchKeys } from "./testing/internals.ts";
 import { bytes, endpointOf, Net, nameOf } from "./testing/net.ts";
 
 test.each([
@@ -40,7 +42,7 @@ test("a new member fetches more keys than one message may hold", () => {
   }
   const ends: unknown[] = [];
   const held = () => fresh.owners().reduce((sum, owner) => sum + fresh.versionOf(owner), 0);
-  fresh.fetchFrom(endpointOf(0), (isComplete) => ends.push(isComplete, held()), net.now);
+  fetchKeys(fresh, endpointOf(0), (isComplete) => ends.push(isComplete, held()), net.now);
   net.until(() => ends.length > 0, 10_000);
   expect(ends).toEqual([true, 540_000]);
 }, 120_000);

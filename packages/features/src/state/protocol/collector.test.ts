@@ -1,6 +1,7 @@
 import { Rng } from "@hearsay/core";
 import { expect, test } from "vitest";
 import { ReplicatedState } from "./replicated-state.ts";
+import { inspect } from "./testing/internals.ts";
 import { Net, wallStartMs } from "./testing/net.ts";
 
 const graceMs = 20_000;
@@ -17,7 +18,7 @@ function after(status: "alive" | "dead" | "unknown"): number {
   if (status === "unknown") node.removePeer("node-1");
   else node.setPeer("node-1", endpoint, status, net.now);
   net.run(5 * graceMs);
-  return node.inspect().sharedTombstones;
+  return inspect(node).sharedTombstones;
 }
 
 test("a node keeps deletions for members that may return, also if it knows only dead ones", () => {
@@ -61,7 +62,7 @@ test("a node that has heard from no peer keeps only deletions of an earlier run,
     if (isRestored) node.restoreShared(first.saveShared(), 0);
     node.setPeer("p", endpoint, "dead", 0);
     for (let now = 0; now <= 5 * graceMs; now += 1000) node.handleTimeout(now);
-    return node.inspect().sharedTombstones;
+    return inspect(node).sharedTombstones;
   };
   expect([after(false), after(true)]).toEqual([0, 1]);
 });

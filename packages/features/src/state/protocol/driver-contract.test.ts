@@ -1,9 +1,11 @@
 /** What the driver of a state machine relies on: borrowed arguments are not kept, and all counts and events are right. */
+
 import { Rng } from "@hearsay/core";
 import { expect, test } from "vitest";
 import type { StateEvent } from "./model/types.ts";
 import { ReplicatedState } from "./replicated-state.ts";
 import { forged } from "./testing/forge.ts";
+import { inspect } from "./testing/internals.ts";
 import { bytes, endpointOf, Net, text, wallStartMs } from "./testing/net.ts";
 
 function eventsOf(node: ReplicatedState): StateEvent[] {
@@ -36,7 +38,7 @@ test("values, addresses and packets can be reused after a call", () => {
     writes: [{ key: "k", ms: 1, count: 0, writer: "w", ttlMs: 0, value: bytes("new") }],
   });
   node.handlePacket(from!, packet, 0);
-  node.handOff(from!, 0);
+  node.handOff({ endpoint: from! }, 0);
   node.askHandoff();
   for (const endpoint of [peer, seed, from]) endpoint!.port = 99;
   packet.fill(0);
@@ -71,13 +73,11 @@ test("an idle round is one packet, and both nodes count it", () => {
   const [size, ...more] = round(a, b);
   expect(more).toEqual([]);
   const change = [a, b].map(({ counters }, i) =>
-    (["packetsSent", "bytesSent", "packetsReceived", "bytesReceived", "idleRounds", "streams"] as const).map(
-      (name) => counters[name] - before[i]![name],
-    ),
+    (["packetsSent", "bytesSent", "bytesReceived"] as const).map((name) => counters[name] - before[i]![name]),
   );
   expect(change).toEqual([
-    [1, size, 0, 0, 0, 0],
-    [0, 0, 1, size, 1, 0],
+    [1, size, 0],
+    [0, 0, size],
   ]);
 });
 
@@ -89,12 +89,12 @@ test("a node describes what it holds", () => {
   a.delete("gone", 0);
   for (const key of ["x", "y", "z"]) b.setShared(key, bytes("v"), 0);
   b.deleteShared("x", 0);
-  expect([a.inspect().rumours, b.inspect().rumours]).toEqual([1, 3]);
+  expect([inspect(a).rumours, inspect(b).rumours]).toEqual([1, 3]);
   net.until(() => net.isEqual(), 10_000);
   net.run(5000);
   const line = { generation: wallStartMs, lastGcVersion: 0, heartbeat: 0, isListed: true };
   const idle = { ...line, maxVersion: 0, hash: 0, keys: 0, tombstones: 0 };
-  expect(b.inspect()).toEqual({
+  expect(inspect(b)).toEqual({
     name: "node-1",
     generation: wallStartMs,
     roots: a.roots,
@@ -161,8 +161,8 @@ test("the shared map is saved with tombstones, times to live and the record of d
   const again = start("again", config);
   again.setWallClock(node.wallAt(net.now), 0);
   expect(again.restoreShared(node.saveShared(), 0)).toBe(2);
-  expect(again.inspect()).toMatchObject({ sharedKeys: 1, sharedTombstones: 1 });
-  expect(again.sharedChecksum).toBe(node.sharedChecksum);
+  expect(inspect(again)).toMatchObject({ sharedKeys: 1, sharedTombstones: 1 });
+  expect(again.checksum).toBe(node.checksum);
   expect(again.getShared("timed")).toEqual(node.getShared("timed"));
   expect(again.restoreShared(node.saveShared(), 0)).toBe(0);
   again.handleTimeout(5050);

@@ -1,10 +1,12 @@
 /**
  * Flow control from the user's point of view: writes that exceed the rate are queued, reported, and performed later.
  */
+
 import { Rng } from "@hearsay/core";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { ReplicatedState } from "./replicated-state.ts";
+import { inspect } from "./testing/internals.ts";
 import { bytes, endpointOf, Net, nameOf, text, wallStartMs } from "./testing/net.ts";
 
 /** Two writes at once, then two a second; nothing changes the rate. */
@@ -24,12 +26,7 @@ function runTo(node: ReplicatedState, until: number): void {
   }
 }
 
-const flowEvents = (node: ReplicatedState) => {
-  const told: [number, number][] = [];
-  for (let event = node.pollEvent(); event; event = node.pollEvent())
-    if (event.type === "flow") told.push([event.held, event.maxWriteRate]);
-  return told;
-};
+const rateOf = ({ parts }: ReplicatedState) => parts.rate?.perSecond ?? Number.POSITIVE_INFINITY;
 const shown = (node: ReplicatedState) => node.entries().map(({ key, value, version }) => [key, text(value), version]);
 
 describe("a writer that exceeds its rate", () => {
@@ -37,16 +34,12 @@ describe("a writer that exceeds its rate", () => {
     const node = alone();
     for (let k = 0; k < 6; k++) node.set(`k${k}`, bytes(`${k}`), 0);
     expect(shown(node).map(([key]) => key)).toEqual(["k0", "k1"]);
-    expect([node.heldWrites, node.maxWriteRate, node.inspect().heldWrites]).toEqual([4, 2, 4]);
+    expect([node.heldWrites, rateOf(node), inspect(node).heldWrites]).toEqual([4, 2, 4]);
     runTo(node, 1100);
     expect(shown(node).map(([key]) => key)).toEqual(["k0", "k1", "k2", "k3"]);
     runTo(node, 5000);
     expect(shown(node)).toHaveLength(6);
     expect(node.heldWrites).toBe(0);
-    expect(flowEvents(node)).toEqual([
-      [1, 2],
-      [0, 2],
-    ]);
   });
 
   it("needs one version for a key that it rewrites while it is queued, and reads its latest value", () => {
@@ -105,7 +98,7 @@ describe("a writer that exceeds its rate", () => {
     runTo(node, 10_000);
     // The key expired before it was written, so no peer has received it.
     expect(shown(node).map(([key]) => key)).toEqual(["k0", "k1", "k3", "k4"]);
-    expect(node.inspect().owners[0]).toMatchObject({ maxVersion: 6, tombstones: 1 });
+    expect(inspect(node).owners[0]).toMatchObject({ maxVersion: 6, tombstones: 1 });
   });
 
   it("gets an error at the call if the map is full, with queued writes counted", () => {
@@ -181,9 +174,8 @@ describe("without flow control", () => {
     const net = new Net({ nodes: 2 });
     const [node] = net.nodes;
     for (let k = 0; k < 500; k++) node!.set(`k${k}`, bytes("v"), 0);
-    expect([node!.heldWrites, node!.maxWriteRate, node!.entries().length]).toEqual([0, Number.POSITIVE_INFINITY, 500]);
+    expect([node!.heldWrites, rateOf(node!), node!.entries().length]).toEqual([0, Number.POSITIVE_INFINITY, 500]);
     net.run(3000);
-    expect(net.events.flat().filter(({ type }) => type === "flow")).toEqual([]);
   });
 });
 
@@ -199,7 +191,7 @@ describe("a pool with flow control", () => {
         for (const i of writers) net.nodes[i]!.set(`k${wrote++ % 50}`, bytes(`${wrote}`), net.now);
     };
     write([0], 30_000);
-    const rates = () => net.nodes.map(({ maxWriteRate }) => maxWriteRate);
+    const rates = () => net.nodes.map(rateOf);
     // The sum is 16, and the other nodes keep the minimum.
     expect(rates()[0]).toBeGreaterThan(11);
     expect(rates().reduce((sum, rate) => sum + rate, 0)).toBeCloseTo(16, 0);
@@ -225,12 +217,12 @@ describe("a pool with flow control", () => {
     let wrote = 0;
     for (const end = 60_000; net.now < end; net.run(50))
       for (const node of net.nodes) node.set(`k${wrote++ % 64}`, bytes(`${wrote}`), net.now);
-    const slow = net.nodes.map(({ maxWriteRate }) => maxWriteRate);
+    const slow = net.nodes.map(rateOf);
     // Each member receives twenty writes a second from five others.
     for (const rate of slow) expect(rate).toBeLessThan(8);
     net.until(() => net.isEqual() && net.nodes.every(({ heldWrites }) => heldWrites === 0), 400_000);
     net.run(60_000);
-    for (const [i, node] of net.nodes.entries()) expect(node.maxWriteRate).toBeGreaterThan(slow[i]!);
+    for (const [i, node] of net.nodes.entries()) expect(rateOf(node)).toBeGreaterThan(slow[i]!);
   });
 
   it("counts rates that answer no request, and ignores them", () => {
@@ -241,9 +233,9 @@ describe("a pool with flow control", () => {
     asker!.setPeer(nameOf(1), endpointOf(1), "alive", 0);
     runTo(asker!, 1500);
     while (asker!.pollTransmit(out)) answerer!.handlePacket(endpointOf(0), out.buffer.slice(0, out.length), 1500);
-    expect(answerer!.maxWriteRate).toBeLessThan(2);
+    expect(rateOf(answerer!)).toBeLessThan(2);
     while (answerer!.pollTransmit(out)) node!.handlePacket(endpointOf(1), out.buffer.slice(0, out.length), 1500);
-    expect(node!.maxWriteRate).toBe(2);
+    expect(rateOf(node!)).toBe(2);
     expect(node!.counters.drops.get("rates-unexpected")).toBeGreaterThan(0);
   });
 });

@@ -1,9 +1,11 @@
 /** Well-formed messages with malicious contents: their cost, and what they cannot destroy. */
+
 import { describe, expect, it } from "vitest";
 import { decodeStateMessage } from "./codec/decode.ts";
 import { encodeDigest, encodeKeyWant, encodeTreeNode, MessageBuilder } from "./codec/encode.ts";
 import { Section, type SectionId, Tree } from "./codec/messages.ts";
 import { forged } from "./testing/forge.ts";
+import { inspect } from "./testing/internals.ts";
 import { bytes, endpointOf, Net, nameOf, wallStartMs } from "./testing/net.ts";
 
 function messageOf(section: SectionId, parts: readonly Uint8Array[]): Uint8Array {
@@ -119,13 +121,13 @@ describe("a forged owner map", () => {
     for (let k = 0; k < 5; k++) owner.set(`k${k}`, value, 0);
     // The other nodes first learn of the owner's map from the forged delta.
     const writes = owner.entries();
-    const generation = owner.inspect().generation;
+    const generation = inspect(owner).generation;
     const delta = { owner: nameOf(0), generation, from: 0, to: 5, lastGcVersion: 9, writes };
     for (const node of [other, net.nodes[2]!]) node.handlePacket(endpointOf(2), forged({ deltas: [delta] }), 0);
     other.set("a", value, 0);
     net.until(() => net.isEqual(), 20_000);
     net.run(5000);
-    const lines = net.nodes.map((node) => node.inspect().owners.find(({ owner }) => owner === nameOf(0))!);
+    const lines = net.nodes.map((node) => inspect(node).owners.find(({ owner }) => owner === nameOf(0))!);
     for (const line of lines) expect(line).toMatchObject({ generation: generation + 1, lastGcVersion: 0, keys: 5 });
     const { packets } = net;
     net.run(10_000);

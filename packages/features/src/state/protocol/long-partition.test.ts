@@ -1,6 +1,8 @@
 /** The merge of the shared map after a partition that has outlasted the tombstones. */
+
 import { Rng } from "@hearsay/core";
 import { expect, test } from "vitest";
+import { inspect } from "./testing/internals.ts";
 import { bytes, Net, text } from "./testing/net.ts";
 
 const graceMs = 20_000;
@@ -27,7 +29,7 @@ test.each([1, 2, 3])("the last write or deletion of each key wins, on whichever 
   net.split((i) => i % 3);
   changeKeys(30);
   net.run(2 * graceMs);
-  expect(net.nodes[0]!.inspect().sharedTombstones).toBe(0);
+  expect(inspect(net.nodes[0]!).sharedTombstones).toBe(0);
   net.heal();
   net.run(graceMs);
   for (const node of net.nodes)

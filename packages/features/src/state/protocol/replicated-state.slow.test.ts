@@ -1,4 +1,5 @@
 import { describe, expect, it } from "vitest";
+import { inspect } from "./testing/internals.ts";
 import { bytes, endpointOf, Net, nameOf, text, wallStartMs } from "./testing/net.ts";
 
 const hour = 3600_000;
@@ -84,7 +85,7 @@ describe("a write", () => {
       expect(node.getOf("node-0", "mine")).toBeUndefined();
     }
     net.run(60_000);
-    expect(net.nodes[4]!.inspect()).toMatchObject({ sharedKeys: 0, sharedTombstones: 0 });
+    expect(inspect(net.nodes[4]!)).toMatchObject({ sharedKeys: 0, sharedTombstones: 0 });
   });
 });
 
@@ -151,7 +152,7 @@ describe("a node away for longer than the grace period", () => {
     // The pool does not know of this deletion: its writer must keep the tombstone until it has sent it.
     net.nodes[5]!.deleteShared("dropped", net.now);
     net.run(200_000);
-    expect(net.nodes[0]!.inspect()).toMatchObject({ sharedTombstones: 0 });
+    expect(inspect(net.nodes[0]!)).toMatchObject({ sharedTombstones: 0 });
     expect(text(net.nodes[5]!.getShared("gone")?.value)).toBe("v");
     net.nodes[5]!.setShared("late", bytes("l"), net.now);
     net.heal();
@@ -275,7 +276,7 @@ describe("a clock that is days ahead", () => {
     net.nodes[0]!.setShared("a", bytes("v"), net.now);
     net.nodes[0]!.deleteShared("a", net.now);
     net.run(100_000);
-    expect(net.nodes[0]!.inspect().sharedTombstones).toBe(0);
+    expect(inspect(net.nodes[0]!).sharedTombstones).toBe(0);
     net.nodes[2]!.setShared("new", bytes("n"), net.now);
     net.run(20_000);
     for (const node of net.nodes.slice(1)) {
@@ -315,7 +316,7 @@ describe("large pools and values", () => {
       while (ghost.pollTransmit(out))
         net.nodes[0]!.handlePacket({ address: "10.9.9.9", port: 9 }, out.buffer.slice(0, out.length), net.now);
     }
-    expect(net.nodes[0]!.inspect().owners.filter(({ keys }) => keys === 1)).toHaveLength(400);
+    expect(inspect(net.nodes[0]!).owners.filter(({ keys }) => keys === 1)).toHaveLength(400);
     for (const i of net.up)
       for (let d = 100; d < 500; d++)
         net.nodes[i]!.setPeer(nameOf(d), { address: "10.9.9.9", port: 9 }, "dead", net.now);
@@ -324,7 +325,7 @@ describe("large pools and values", () => {
     for (const node of net.nodes) expect(text(node.getOf("node-4", "alive"))).toBe("yes");
     for (const node of net.nodes) expect(text(node.getOf("node-444", "k"))).toBe("of 444");
     net.run(20_000);
-    expect(net.nodes[0]!.inspect().owners.filter(({ isListed }) => isListed)).toHaveLength(10);
+    expect(inspect(net.nodes[0]!).owners.filter(({ isListed }) => isListed)).toHaveLength(10);
     expect(net.isEqual()).toBe(true);
     net.run(50_000);
     expect(net.nodes[0]!.owners()).toHaveLength(10);

@@ -142,7 +142,7 @@ test("a leaving member hands over writes that flow control holds back", () => {
   const [leaving, staying] = net.nodes as [(typeof net.nodes)[0], (typeof net.nodes)[0]];
   for (let i = 0; i < 500; i++) leaving.set(`k${i}`, bytes("v"), net.now);
   leaving.beginLeaving();
-  leaving.handOff(endpointOf(1), net.now);
+  leaving.handOff({ endpoint: endpointOf(1) }, net.now);
   net.until(() => {
     leaving.askHandoff();
     return leaving.isHandedOff;

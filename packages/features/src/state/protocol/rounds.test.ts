@@ -1,8 +1,10 @@
 /** Whom a node contacts in its rounds of anti-entropy, and when. */
+
 import { Rng } from "@hearsay/core";
 import { expect, test } from "vitest";
 import type { StateConfig } from "./config/config.ts";
 import { ReplicatedState } from "./replicated-state.ts";
+import { inspect } from "./testing/internals.ts";
 import { bytes, endpointOf, wallStartMs } from "./testing/net.ts";
 
 /** A node with a key, which hears from no member. Peers from port 10 on are dead, and 20 is a seed. */
@@ -114,5 +116,5 @@ test("without live peers, writes do not wait for gossip", () => {
   const node = start([10], { gossipNodes: 3, syncIntervalMs: 1e9 });
   node.set("k", bytes("v"), 0);
   roundsUntil(node, 1000);
-  expect(node.inspect().rumours).toBe(0);
+  expect(inspect(node).rumours).toBe(0);
 });

@@ -1,4 +1,5 @@
 /** The packets of two nodes, one by one: how they find a difference, and how one of them hands everything over. */
+
 import { Rng } from "@hearsay/core";
 import { describe, expect, it } from "vitest";
 import { CounterSync } from "../../counters/protocol/counter-sync.ts";
@@ -8,6 +9,7 @@ import { type StateConfig, stateDefaults } from "./config/config.ts";
 import { SharedMap } from "./maps/shared-map.ts";
 import { ReplicatedState } from "./replicated-state.ts";
 import { forged } from "./testing/forge.ts";
+import { inspect } from "./testing/internals.ts";
 import { bytes, endpointOf, text, wallStartMs } from "./testing/net.ts";
 
 type Pair = [ReplicatedState, ReplicatedState];
@@ -100,7 +102,7 @@ describe("a node that leaves", () => {
     leaving.deleteShared("k5", 0);
     leaving.set("own", bytes("v"), 0);
     leaving.beginLeaving();
-    leaving.handOff(endpointOf(1), 0);
+    leaving.handOff({ endpoint: endpointOf(1) }, 0);
     expect(leaving.isHandedOff).toBe(false);
     for (let i = 0; i < 200 && !leaving.isHandedOff; i++) {
       leaving.askHandoff();
@@ -123,15 +125,15 @@ describe("a node that leaves", () => {
       const [node] = pair();
       if (kind === "map") for (const key of ["a", "b"]) node.set(key, bytes("v"), 0);
       else node.setShared("k", bytes("v"), 0);
-      const [own] = node.inspect().owners;
+      const [own] = inspect(node).owners;
       const entry = node.getShared("k");
       if (entry) map.apply(entry, wallStartMs);
       const digest = {
         ...({ tree: kind === "map" ? 0 : 1, node: 0, complete: true } as const),
-        owners: kind === "map" ? [{ hash: 0, ...own!, ...changes }] : [],
+        owners: kind === "map" ? [{ ...own!, ...changes }] : [],
         keys: kind === "key" ? [{ ...map.line("k")!, ...changes }] : [],
       };
-      node.handOff(endpointOf(1), 0);
+      node.handOff({ endpoint: endpointOf(1) }, 0);
       expect(node.isHandedOff).toBe(false);
       node.handlePacket(endpointOf(1), forged({ digests: [digest] }), 0);
       return node.isHandedOff;
@@ -159,7 +161,7 @@ describe("a node that leaves", () => {
     const [leaving, staying] = nodes;
     fill(leaving, 3);
     while (leaving.roots.join() !== staying.roots.join()) exchange(nodes);
-    leaving.handOff(endpointOf(7), 0);
+    leaving.handOff({ endpoint: endpointOf(7) }, 0);
     leaving.askHandoff();
     staying.handlePacket(endpointOf(0), leaving.pollPacket()!.bytes, 0);
     const answer = staying.pollPacket()!.bytes;

@@ -83,7 +83,7 @@ export class WideFetch implements FetchedData {
   run(now: number): void {
     const links = this.#levels.useScope(this.kind);
     links.run(now, () => {
-      if (this.#command === "change-source") this.#changeSource(links);
+      if (this.#command === "change-source") this.#changeSource(links, now);
       this.#command = undefined;
       this.#outcome ??= outcomeOfFetch(this.#data);
       // A source in another region closes each stream without an answer.
@@ -93,9 +93,9 @@ export class WideFetch implements FetchedData {
     });
   }
 
-  #changeSource(links: Links): void {
+  #changeSource(links: Links, now: number): void {
     const peer = this.#source === undefined ? undefined : this.#holder(links, this.#source);
-    for (const data of this.#data) data.fetchFrom(peer);
+    for (const data of this.#data) data.fetchFrom(peer, now);
     if (!peer) this.#outcome = true;
   }
 

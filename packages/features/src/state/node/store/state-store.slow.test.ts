@@ -11,6 +11,7 @@ import { fileVersion } from "../../../../../node/src/testing/file-version.ts";
 import { counterLogFormat } from "../../../counters/node/counter-log.ts";
 import { CounterTable } from "../../../counters/protocol/table/counter-table.ts";
 import { ReplicatedState } from "../../protocol/replicated-state.ts";
+import { inspect } from "../../protocol/testing/internals.ts";
 import { readStateFile, writeStateFile } from "./state-file.ts";
 import { StateStore } from "./state-store.ts";
 
@@ -71,7 +72,7 @@ test("shared keys, counters and the generation are restored", async () => {
   await first.store.close();
   const second = await begin(path);
   expect([second.state.getShared("k")?.writer, second.counters.value("n")]).toEqual(["a", 2n]);
-  expect(second.store.lastGeneration).toBe(first.state.inspect().generation);
+  expect(second.store.lastGeneration).toBe(inspect(first.state).generation);
   await second.store.close();
 });
 

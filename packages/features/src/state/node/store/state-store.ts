@@ -148,21 +148,13 @@ export class StateStore {
    * Resolves when all changes of shared keys until now survive the end of this process.
    * @throws NodeError STATE_FILE
    */
-  logKeys(): Promise<void> {
-    return this.#logKeys();
-  }
-
-  readonly #logKeys = oncePerTurn(() => this.#confirm(keyLogPath(this.#path), "change", () => this.#appendKeys()));
+  readonly logKeys = oncePerTurn(() => this.#confirm(keyLogPath(this.#path), "change", () => this.#appendKeys()));
 
   /**
    * The same for shared keys and counters.
    * @throws NodeError STATE_FILE
    */
-  logAll(): Promise<void> {
-    return this.#logAll();
-  }
-
-  readonly #logAll = oncePerTurn(() =>
+  readonly logAll = oncePerTurn(() =>
     this.#confirm(tableLogPath(this.#path), "counter update", () =>
       Promise.all([this.#appendKeys(), this.#tableLog?.commit() ?? this.#takeFiles()]),
     ),
@@ -482,7 +474,7 @@ export class StateStore {
   /** A checksum of the data to save. */
   #checksum(): string {
     const { state, counters } = this.#restored!;
-    return `${state.sharedChecksum} ${state.isUncorrected} ${counters.checksums().join(" ")}`;
+    return `${state.checksum} ${state.isUncorrected} ${counters.checksums().join(" ")}`;
   }
 
   async #close(): Promise<void> {

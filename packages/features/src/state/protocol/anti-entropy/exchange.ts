@@ -98,23 +98,11 @@ interface Plan {
 }
 
 export class Exchange {
-  readonly #config: StateConfig;
-  readonly #maps: NodeMaps;
-  readonly #shared: SharedMap;
-  readonly #keys: HashTree;
-  readonly #heartbeats: Heartbeats;
-  readonly #peers: Peers;
-  readonly #lineage: Lineage;
+  readonly #parts: ExchangeParts;
   readonly #rng: Rng;
 
-  constructor({ config, maps, shared, keys, heartbeats, peers, lineage }: ExchangeParts, rng: Rng) {
-    this.#config = config;
-    this.#maps = maps;
-    this.#shared = shared;
-    this.#keys = keys;
-    this.#heartbeats = heartbeats;
-    this.#peers = peers;
-    this.#lineage = lineage;
+  constructor(parts: ExchangeParts, rng: Rng) {
+    this.#parts = parts;
     this.#rng = rng;
   }
 
@@ -123,24 +111,24 @@ export class Exchange {
    * @param rates with flow control: this node's write rates
    */
   open(rates: RateLine | undefined): Uint8Array {
-    const builder = new MessageBuilder(this.#config.maxPacketBytes);
-    this.#heartbeats.fill(builder);
-    const { mode } = this.#config;
+    const builder = new MessageBuilder(this.#parts.config.maxPacketBytes);
+    this.#parts.heartbeats.fill(builder);
+    const { mode } = this.#parts.config;
     const { size, root } = this.#tree(Tree.deletions);
     const roots = size === 0 ? this.#roots() : ([...this.#roots(), root] as const);
-    return builder.finish({ mode, initiator: true, rumour: false, roots, rates, lineage: this.#lineage.line });
+    return builder.finish({ mode, initiator: true, rumour: false, roots, rates, lineage: this.#parts.lineage.line });
   }
 
   /** Packs a complete digest of these tree nodes, of any size, for a stream. */
   list(places: readonly Place[]): MessageBuilder {
-    const builder = new MessageBuilder(this.#config.maxStreamBytes);
+    const builder = new MessageBuilder(this.#parts.config.maxStreamBytes);
     for (const place of places) this.#digest(builder, place, 1);
     return builder;
   }
 
   /** Roots that make a peer answer, also if nothing differs. */
   get wrongRoots(): readonly [number, number] {
-    return [~this.#maps.tree.root >>> 0, this.#keys.root];
+    return [~this.#parts.maps.tree.root >>> 0, this.#parts.keys.root];
   }
 
   /**
@@ -149,8 +137,8 @@ export class Exchange {
    */
   askForLeaves(places: readonly Place[]): MessageBuilder | undefined {
     const listed = this.countUnder(places.filter(({ tree }) => tree === Tree.keys));
-    if (listed <= maxListedKeys || this.#keys.size <= listedItems * fanOut ** 2) return undefined;
-    const builder = new MessageBuilder(this.#config.maxStreamBytes);
+    if (listed <= maxListedKeys || this.#parts.keys.size <= listedItems * fanOut ** 2) return undefined;
+    const builder = new MessageBuilder(this.#parts.config.maxStreamBytes);
     for (let i = 0; i < fanOut; i++) this.#descend(builder, { tree: Tree.keys, node: firstChild(0) + i }, 0);
     return builder;
   }
@@ -171,7 +159,7 @@ export class Exchange {
 
   /** Whether this node holds any key, tombstone or recorded deletion, of any member. */
   get hasItems(): boolean {
-    return !this.#shared.isEmpty || this.#maps.hasWrites;
+    return !this.#parts.shared.isEmpty || this.#parts.maps.hasWrites;
   }
 
   /** Whether the roots in the message equal this node's roots. */
@@ -210,9 +198,16 @@ export class Exchange {
     const hasWants = plan.ownerWants.length + plan.keyWants.length > 0;
     if (builder.isEmpty && rates === undefined) return { bytes: undefined, overflowed, gave, hasWants };
     // Not on a stream: it would take all waiting heartbeats, but only one peer would receive them.
-    if (maxBytes <= this.#config.maxPacketBytes) this.#heartbeats.fill(builder);
+    if (maxBytes <= this.#parts.config.maxPacketBytes) this.#parts.heartbeats.fill(builder);
     const hasMore = partBytes !== undefined && !overflowed.isEmpty;
-    const head = { mode, initiator: !initiator, rumour: false, roots: undefined, rates, lineage: this.#lineage.line };
+    const head = {
+      mode,
+      initiator: !initiator,
+      rumour: false,
+      roots: undefined,
+      rates,
+      lineage: this.#parts.lineage.line,
+    };
     return { bytes: builder.finish({ ...head, partBytes, hasMore, isBusy }), overflowed, gave, hasWants };
   }
 
@@ -226,7 +221,7 @@ export class Exchange {
     limit: number,
     now: number,
   ): { builder: MessageBuilder; rest: OverflowedDeltas } {
-    const { maxStreamBytes } = this.#config;
+    const { maxStreamBytes } = this.#parts.config;
     const builder = new MessageBuilder(Math.min(limit, maxStreamBytes));
     const plan = newPlan(wants);
     const overflowed = new OverflowedDeltas();
@@ -250,10 +245,10 @@ export class Exchange {
     overflowed: OverflowedDeltas,
     now: number,
   ): void {
-    const { order } = this.#config;
+    const { order } = this.#parts.config;
     const writes = [...plan.writes.values()];
     const deltas = new Map(plan.deltas.values());
-    const proofOf = this.#peers.takesProofs(peer) ? (map: OwnerMap) => this.#maps.proofOf(map) : undefined;
+    const proofOf = this.#parts.peers.takesProofs(peer) ? (map: OwnerMap) => this.#parts.maps.proofOf(map) : undefined;
     // In random order, so that neither kind of map can starve the other.
     if (this.#rng.below(2) === 0) {
       packDeltas(deltas, builder, order, totalBytes, overflowed, this.#rng, now, proofOf);
@@ -265,12 +260,12 @@ export class Exchange {
   }
 
   #roots(): [number, number] {
-    return [this.#maps.tree.root, this.#keys.root];
+    return [this.#parts.maps.tree.root, this.#parts.keys.root];
   }
 
   #tree(id: TreeId): HashTree {
-    if (id === Tree.deletions) return this.#shared.record.tree;
-    return id === Tree.owners ? this.#maps.tree : this.#keys;
+    if (id === Tree.deletions) return this.#parts.shared.record.tree;
+    return id === Tree.owners ? this.#parts.maps.tree : this.#parts.keys;
   }
 
   #compareHashes(message: StateMessage, plan: Plan): void {
@@ -289,34 +284,34 @@ export class Exchange {
   #compareOwners(digest: SubtreeDigest, plan: Plan): void {
     const theirs = new Map(digest.owners.map((line) => [line.owner, line]));
     for (const line of theirs.values()) {
-      if (line.owner === this.#maps.own.owner) this.#maps.refute(line);
-      if (!this.#maps.isListed(line.owner)) continue;
-      this.#maps.dropIfAhead(line);
-      const map = this.#maps.find(line.owner)!;
+      if (line.owner === this.#parts.maps.own.owner) this.#parts.maps.refute(line);
+      if (!this.#parts.maps.isListed(line.owner)) continue;
+      this.#parts.maps.dropIfAhead(line);
+      const map = this.#parts.maps.find(line.owner)!;
       const from = map.neededFrom(line);
       if (from !== undefined && map.generation > 0) {
         if (plan.gives) plan.deltas.set(line.owner, [map, from]);
-      } else if (plan.takes && this.#maps.isCredible(line.generation) && map.isBehind(line) && map.isWanted())
+      } else if (plan.takes && this.#parts.maps.isCredible(line.generation) && map.isBehind(line) && map.isWanted())
         plan.ownerWants.push(encodeOwnerLine(map.line()));
     }
     if (!digest.complete || !plan.gives) return;
-    for (const owner of this.#maps.tree.names(digest.node)) {
-      if (!theirs.has(owner)) plan.deltas.set(owner, [this.#maps.find(owner)!, 0]);
+    for (const owner of this.#parts.maps.tree.names(digest.node)) {
+      if (!theirs.has(owner)) plan.deltas.set(owner, [this.#parts.maps.find(owner)!, 0]);
     }
   }
 
   #compareKeys(digest: SubtreeDigest, plan: Plan, wallMs: number): void {
     const theirs = new Map(digest.keys.map((line) => [line.key, line]));
     for (const line of theirs.values()) {
-      const ours = this.#shared.get(line.key);
+      const ours = this.#parts.shared.get(line.key);
       if (ours === undefined) {
-        if (plan.takes && this.#shared.isWorthFetching(line, wallMs)) plan.keyWants.push(encodeKeyWant(line.key));
+        if (plan.takes && this.#parts.shared.isWorthFetching(line, wallMs)) plan.keyWants.push(encodeKeyWant(line.key));
         continue;
       }
       if (line.hash === ours.hash) continue;
       const order = compareLines(line, ours);
       if (order < 0 && plan.gives) plan.writes.set(line.key, ours);
-      else if (order > 0 && plan.takes && this.#shared.isWorthReplacing(line, wallMs)) {
+      else if (order > 0 && plan.takes && this.#parts.shared.isWorthReplacing(line, wallMs)) {
         plan.keyWants.push(encodeKeyWant(line.key));
       } else if (order === 0) {
         // Two values under one stamp: both sides receive both values and choose the same one.
@@ -325,29 +320,29 @@ export class Exchange {
       }
     }
     if (!digest.complete) return;
-    for (const key of this.#keys.names(digest.node)) {
-      if (plan.gives && !theirs.has(key)) plan.writes.set(key, this.#shared.get(key)!);
+    for (const key of this.#parts.keys.names(digest.node)) {
+      if (plan.gives && !theirs.has(key)) plan.writes.set(key, this.#parts.shared.get(key)!);
     }
   }
 
   #compareDeletions({ node, complete, deletions = [] }: SubtreeDigest, plan: Plan): void {
     if (!complete) return;
-    const { record } = this.#shared;
+    const { record } = this.#parts.shared;
     const held = new Set(deletions.filter((line) => record.isCurrent(line)).map(({ id }) => id));
     for (const id of record.tree.names(node)) if (!held.has(id)) plan.deletions.add(record.get(id)!);
   }
 
   #giveWanted(message: StateMessage, plan: Plan): void {
     for (const line of message.ownerWants) {
-      if (!this.#maps.isListed(line.owner)) continue;
-      const map = this.#maps.find(line.owner)!;
+      if (!this.#parts.maps.isListed(line.owner)) continue;
+      const map = this.#parts.maps.find(line.owner)!;
       const from = map.neededFrom(line);
       if (from !== undefined && map.generation > 0) plan.deltas.set(line.owner, [map, from]);
       else plan.deltas.delete(line.owner);
     }
     for (const key of message.keyWants) {
-      const entry = this.#shared.get(key);
-      if (entry !== undefined && !this.#lineage.restored.withholds(key)) plan.writes.set(key, entry);
+      const entry = this.#parts.shared.get(key);
+      if (entry !== undefined && !this.#parts.lineage.restored.withholds(key)) plan.writes.set(key, entry);
     }
   }
 
@@ -389,9 +384,9 @@ export class Exchange {
   }
 
   #line(tree: TreeId, name: string): Uint8Array {
-    if (tree === Tree.owners) return encodeOwnerLine(this.#maps.find(name)!.line());
-    if (tree === Tree.keys) return encodeKeyLine(this.#shared.line(name)!);
-    return encodeDeletionLine(this.#shared.record.get(name)!);
+    if (tree === Tree.owners) return encodeOwnerLine(this.#parts.maps.find(name)!.line());
+    if (tree === Tree.keys) return encodeKeyLine(this.#parts.shared.line(name)!);
+    return encodeDeletionLine(this.#parts.shared.record.get(name)!);
   }
 
   #addAll(builder: MessageBuilder, section: 2 | 3, parts: Uint8Array[], keepFree: number): void {

@@ -10,6 +10,7 @@ import { OwnerMap } from "../maps/owner-map.ts";
 import { generationHash, ProcessGenerations } from "../maps/process-generations.ts";
 import { Peers } from "../model/peers.ts";
 import { ReplicatedState } from "../replicated-state.ts";
+import { inspect } from "../testing/internals.ts";
 import { endpointOf, Net, nameOf, wallStartMs } from "../testing/net.ts";
 import { Heartbeats } from "./heartbeats.ts";
 
@@ -19,8 +20,7 @@ function setUp(others: number, settings: Partial<StateConfig> = {}) {
   const maps = new NodeMaps("n", 1, config, () => {});
   const peers = new Peers("self", undefined);
   const told: Heartbeat[] = [];
-  const state = new ReplicatedState({ name: "n", generation: 1, rng: new Rng(1) });
-  const heartbeats = new Heartbeats(config, maps, peers, state.counters, (heartbeat) => told.push(heartbeat));
+  const heartbeats = new Heartbeats(config, maps, peers, (heartbeat) => told.push(heartbeat));
   for (let i = 1; i <= others; i++) begin(maps, `o${i}`, 1);
   for (let i = 1; i <= others; i++) peers.set({ name: `o${i}`, endpoint: endpointOf(i), alive: true });
   const hear = (owner: string, heartbeat: number, now: number, generation = 1) =>
@@ -143,7 +143,7 @@ describe("the interval of the own heartbeat", () => {
     state.start(0, wallStartMs);
     for (let i = 1; i < 1000; i++) state.setPeer(nameOf(i), endpointOf(i), "alive", 0);
     expect(state.heartbeatEveryMs).toBeCloseTo(31_219, 0);
-    const heartbeat = () => state.inspect().owners[0]!.heartbeat;
+    const heartbeat = () => inspect(state).owners[0]!.heartbeat;
     // The heartbeat has no timer of its own: other calls every second increment it.
     let now = 0;
     const runTo = (end: number) => {
@@ -168,7 +168,7 @@ test("a node that is told again and again that heartbeats are needed goes on sen
     node.setHeartbeatsNeeded(true, now);
     node.handleTimeout(now);
   }
-  expect(node.inspect().owners[0]!.heartbeat).toBeGreaterThan(7);
+  expect(inspect(node).owners[0]!.heartbeat).toBeGreaterThan(7);
 });
 
 test("a member's heartbeats arrive one and a half rounds later than they are sent, on average", () => {

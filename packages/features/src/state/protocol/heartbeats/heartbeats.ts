@@ -21,7 +21,6 @@ import { maxCounter, type StateConfig } from "../config/config.ts";
 import type { NodeMaps } from "../maps/node-maps.ts";
 import type { ProcessGeneration } from "../maps/process-generations.ts";
 import type { Peers } from "../model/peers.ts";
-import type { StateCounters } from "../model/types.ts";
 import { HeartbeatQueue } from "./heartbeat-queue.ts";
 
 /**
@@ -52,24 +51,16 @@ export class Heartbeats {
   readonly #peers: Peers;
   readonly #queue = new HeartbeatQueue();
   readonly #onUpdate: (heartbeat: Heartbeat) => void;
-  readonly #counters: StateCounters;
   #ownSent = Number.POSITIVE_INFINITY;
   /** Whether any member uses heartbeats. */
   areNeeded = true;
   /** Whether this node withholds its own heartbeat. */
   isPaused = false;
 
-  constructor(
-    config: StateConfig,
-    maps: NodeMaps,
-    peers: Peers,
-    counters: StateCounters,
-    onUpdate: (heartbeat: Heartbeat) => void,
-  ) {
+  constructor(config: StateConfig, maps: NodeMaps, peers: Peers, onUpdate: (heartbeat: Heartbeat) => void) {
     this.#config = config;
     this.#maps = maps;
     this.#peers = peers;
-    this.#counters = counters;
     this.#onUpdate = onUpdate;
   }
 
@@ -161,14 +152,9 @@ export class Heartbeats {
   #add(processGeneration: ProcessGeneration, short: ShortHeartbeatWriter, builder: MessageBuilder): boolean {
     const { map, generation, hash } = processGeneration;
     const { owner, heartbeat } = map;
-    let isAdded: boolean;
-    if (this.#maps.generations.find(hash) !== "ambiguous") isAdded = short.add(hash, heartbeat, builder.remainingBytes);
-    else {
-      const long = encodeHeartbeat({ owner, generation, heartbeat });
-      isAdded = short.length + long.length <= builder.remainingBytes && builder.add(Section.heartbeats, long);
-    }
-    if (isAdded) this.#counters.beatsSent++;
-    return isAdded;
+    if (this.#maps.generations.find(hash) !== "ambiguous") return short.add(hash, heartbeat, builder.remainingBytes);
+    const long = encodeHeartbeat({ owner, generation, heartbeat });
+    return short.length + long.length <= builder.remainingBytes && builder.add(Section.heartbeats, long);
   }
 
   #take(processGeneration: ProcessGeneration, heartbeat: number, now: number): HeartbeatOutcome {
@@ -186,7 +172,6 @@ export class Heartbeats {
     processGeneration.heardAt = now;
     processGeneration.refusedHeartbeat = 0;
     this.#queue.add(processGeneration);
-    this.#counters.beatsNew++;
     this.#onUpdate({ owner: map.owner, generation: processGeneration.generation, heartbeat });
     return "news";
   }

@@ -11,7 +11,7 @@ import { bytes, endpointOf, Net, wallStartMs } from "../testing/net.ts";
 const line = (key: string, ms: number) => ({ id: keyIdOf(key), ms, count: 0 });
 const lines = (from: number, length: number) => Array.from({ length }, (_, i) => line(`key ${from + i}`, from + i));
 const recordOf = (net: Net, i: number) => decodeSnapshot(net.nodes[i]!.saveShared(), 99).digests[0]?.deletions ?? [];
-const agree = (net: Net) => new Set(net.nodes.map((node) => node.sharedChecksum)).size === 1;
+const agree = (net: Net) => new Set(net.nodes.map((node) => node.checksum)).size === 1;
 
 function restore(net: Net, i: number, deletions: DeletionLine[]): void {
   net.nodes[i]!.restoreShared(encodeSnapshot([], deletions), net.now);
@@ -50,7 +50,7 @@ test("a leaving node hands its record to a peer", () => {
   const node = net.nodes[0]!;
   restore(net, 0, lines(1, 3000));
   node.beginLeaving();
-  node.handOff(endpointOf(1), net.now);
+  node.handOff({ endpoint: endpointOf(1) }, net.now);
   for (let i = 0; i < 20 && !node.isHandedOff; i++) {
     node.askHandoff();
     net.run(100);

@@ -1,10 +1,12 @@
 /** Maps of members that sign them, with random writes, restarts and losses. */
+
 import { Rng } from "@hearsay/core";
 import { describe, expect, it } from "vitest";
 import type { NodeWrite } from "../codec/messages.ts";
 import { ReplicatedState } from "../replicated-state.ts";
 import { testAttestor } from "../testing/attestor.ts";
 import { forged } from "../testing/forge.ts";
+import { inspect } from "../testing/internals.ts";
 import { bytes, endpointOf, Net, nameOf, text, wallStartMs } from "../testing/net.ts";
 
 const falseValue = "false";
@@ -62,7 +64,7 @@ class Story {
     const { net, size } = this;
     const at = this.#rng.below(size);
     const owner = nameOf(at);
-    const held = net.nodes[this.#rng.below(size)]!.inspect().owners.find((map) => map.owner === owner)!;
+    const held = inspect(net.nodes[this.#rng.below(size)]!).owners.find((map) => map.owner === owner)!;
     if (held.generation === 0) return;
     const isNewProcess = this.#rng.below(3) === 0;
     const from = isNewProcess ? 0 : held.maxVersion;
@@ -136,7 +138,7 @@ describe("signed maps", () => {
 
   it("keep a key with a time to live as long as its owner has said", () => {
     const net = new Net({ nodes: 2, attestor: (name) => testAttestor(name, () => true) });
-    const { generation } = net.nodes[0]!.inspect();
+    const { generation } = inspect(net.nodes[0]!);
     net.nodes[0]!.set("k", bytes("1"), net.now, 60_000);
     net.run(2000);
     const sent = { owner: nameOf(0), generation, from: 0, to: 1, lastGcVersion: 0 };
@@ -168,7 +170,7 @@ describe("signed maps", () => {
     }
     expect(left.map((node) => text(node.getOf(nameOf(2), "k")))).toEqual(["2", "1"]);
     left[0]!.beginLeaving();
-    left[0]!.handOff(endpointOf(1), net.now);
+    left[0]!.handOff({ endpoint: endpointOf(1) }, net.now);
     const isHandedOff = () => {
       left[0]!.askHandoff();
       return left[0]!.isHandedOff;

@@ -1,4 +1,5 @@
 /** A node's own map: what others say about it, and how many deletions it remembers. */
+
 import { Rng } from "@hearsay/core";
 import { expect, test } from "vitest";
 import { decodeStateMessage } from "../codec/decode.ts";
@@ -9,6 +10,7 @@ import { stateDefaults } from "../config/config.ts";
 import type { StateEvent } from "../model/types.ts";
 import { ReplicatedState } from "../replicated-state.ts";
 import { forged } from "../testing/forge.ts";
+import { inspect } from "../testing/internals.ts";
 import { bytes, endpointOf, text, wallStartMs } from "../testing/net.ts";
 import { NodeMaps } from "./node-maps.ts";
 
@@ -47,7 +49,7 @@ test("a node remembers as many deletions as it may have keys", () => {
     node.set(`k${i}`, bytes("v"), 0);
     expect([node.delete(`k${i}`, 0), node.delete(`k${i}`, 0)]).toEqual([true, false]);
   }
-  expect(node.inspect().owners[0]).toMatchObject({ keys: 0, tombstones: 3, lastGcVersion: 14, maxVersion: 20 });
+  expect(inspect(node).owners[0]).toMatchObject({ keys: 0, tombstones: 3, lastGcVersion: 14, maxVersion: 20 });
 });
 
 test("the keys of a dead member are kept from its first report on", () => {
@@ -127,7 +129,7 @@ test("after a clock that was ahead has been set, this node's shared writes get a
   node.setWallClock(wallStartMs, 0);
   const stampOf = (key: string) => node.getShared(key)?.ms;
   expect([stampOf("before"), stampOf("timed"), stampOf("deleted")]).toEqual([wallStartMs, wallStartMs, undefined]);
-  expect([node.getShared("timed")?.ttlMs, node.inspect().sharedTombstones]).toEqual([5000, 1]);
+  expect([node.getShared("timed")?.ttlMs, inspect(node).sharedTombstones]).toEqual([5000, 1]);
   node.setShared("next", bytes("v"), 10);
   expect(stampOf("next")).toBe(wallStartMs + 10);
 });
@@ -137,11 +139,11 @@ test("the writes that get a new time keep their order, and are sent again", () =
   node.setWallClock(wallStartMs + 3_600_000, 0);
   for (const key of ["first", "other", "first"]) node.setShared(key, bytes("v"), 0);
   // Without peers, what waits to be sent is given up.
-  for (let now = 0; node.inspect().rumours > 0; now += 100) node.handleTimeout(now);
+  for (let now = 0; inspect(node).rumours > 0; now += 100) node.handleTimeout(now);
   node.setWallClock(wallStartMs, 0);
   const stamps = ["other", "first"].map((key) => node.getShared(key)!);
   expect(stamps).toMatchObject([0, 1].map((count) => ({ ms: wallStartMs, count })));
-  expect(node.inspect().rumours).toBe(2);
+  expect(inspect(node).rumours).toBe(2);
 });
 
 test("changes by others are not reported as this node's own, and a deletion of an unknown key not at all", () => {
@@ -191,5 +193,4 @@ test("heartbeats travel in packets, but not on streams, which only one peer read
   expect(heartbeatsIn(node.handleStreamRequest(endpointOf(1), question, 1500)!)).toEqual([]);
   node.handlePacket(endpointOf(1), question, 1500);
   expect(heartbeatsIn(node.pollPacket()!.bytes)).toHaveLength(1);
-  expect(node.counters).toMatchObject({ beatsSent: 1, beatsReceived: 0, streams: 1 });
 });

@@ -93,7 +93,8 @@ describe("OwnerMap", () => {
     }
     expect([owner.liveCount, owner.tombstoneCount, owner.maxVersion]).toEqual([1, 1000, 200_001]);
     expect(owner.lastGcVersion).toBe(200_001 - 2 * 1000);
-    expect([owner.entry("k98999"), owner.entry("k99000")?.value]).toEqual([undefined, null]);
+    const held = new Map(Array.from(owner.entries(), ({ key, value }) => [key, value]));
+    expect([held.get("k98999"), held.get("k99000")]).toEqual([undefined, null]);
   });
 
   it("refuses a delta as a whole if it has too many keys", () => {

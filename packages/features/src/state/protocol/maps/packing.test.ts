@@ -6,6 +6,7 @@ import { MessageBuilder } from "../codec/encode.ts";
 import type { OwnerDelta, StateMessage } from "../codec/messages.ts";
 import { type DeltaOrder, stateDefaults } from "../config/config.ts";
 import { ReplicatedState } from "../replicated-state.ts";
+import { inspect } from "../testing/internals.ts";
 import { bytes, Net, nameOf } from "../testing/net.ts";
 import { OwnerMap } from "./owner-map.ts";
 import { OverflowedDeltas, packDelta, packDeltas } from "./packing.ts";
@@ -157,7 +158,7 @@ describe("a pool whose packets are too small for its writes", () => {
   /** Each key in a copy equals the owner's, or the owner has rewritten it above the copy's version. */
   function expectComplete(net: Net, one: ReplicatedState, owner: number): void {
     const truth = new Map(net.nodes[owner]!.entries().map((entry) => [entry.key, entry]));
-    const known = one.inspect().owners.find((line) => line.owner === nameOf(owner))?.maxVersion ?? 0;
+    const known = inspect(one).owners.find((line) => line.owner === nameOf(owner))?.maxVersion ?? 0;
     for (const { key, version } of truth.values()) {
       if (version > known) continue;
       expect(one.entries(nameOf(owner)).find((entry) => entry.key === key)?.version).toBe(version);

@@ -34,11 +34,6 @@ export class PendingLocalWrites {
     return this.#held.size;
   }
 
-  /** Current rate limit: writes a second. Infinity without flow control. */
-  get maxRate(): number {
-    return this.#rate?.perSecond ?? Number.POSITIVE_INFINITY;
-  }
-
   /** Monotonic ms of the next write. Infinity when nothing is queued. */
   get deadline(): number {
     return this.#rate === undefined || this.#held.size === 0 ? Number.POSITIVE_INFINITY : this.#rate.nextTokenAt;

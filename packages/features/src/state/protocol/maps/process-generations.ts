@@ -23,9 +23,8 @@ export interface ProcessGeneration {
 
 export class ProcessGenerations {
   readonly #byOwner = new Map<string, ProcessGeneration>();
-  readonly #byHash = new Map<number, ProcessGeneration>();
-  /** Generations that share their hash with others, by hash. */
-  readonly #shared = new Map<number, Set<ProcessGeneration>>();
+  /** Nearly each hash has one generation. */
+  readonly #byHash = new Map<number, readonly ProcessGeneration[]>();
 
   /** Registers the map's current generation and ends the owner's previous one. */
   begin(map: OwnerMap): void {
@@ -43,7 +42,7 @@ export class ProcessGenerations {
       line: undefined,
     };
     this.#byOwner.set(owner, processGeneration);
-    this.#addHash(processGeneration);
+    this.#byHash.set(hash, [...(this.#byHash.get(hash) ?? []), processGeneration]);
   }
 
   /** Removes an owner that was forgotten or no longer takes part in exchanges. */
@@ -53,7 +52,10 @@ export class ProcessGenerations {
     this.#byOwner.delete(owner);
     processGeneration.line?.delete(processGeneration);
     processGeneration.line = undefined;
-    this.#deleteHash(processGeneration);
+    const { hash } = processGeneration;
+    const others = this.#byHash.get(hash)!.filter((other) => other !== processGeneration);
+    if (others.length > 0) this.#byHash.set(hash, others);
+    else this.#byHash.delete(hash);
   }
 
   of(owner: string): ProcessGeneration | undefined {
@@ -62,29 +64,8 @@ export class ProcessGenerations {
 
   /** The generation with this hash. "ambiguous" if there are several. */
   find(hash: number): ProcessGeneration | "ambiguous" | undefined {
-    return this.#shared.has(hash) ? "ambiguous" : this.#byHash.get(hash);
-  }
-
-  #addHash(processGeneration: ProcessGeneration): void {
-    const other = this.#byHash.get(processGeneration.hash);
-    if (other === undefined) {
-      this.#byHash.set(processGeneration.hash, processGeneration);
-      return;
-    }
-    const all = this.#shared.get(processGeneration.hash) ?? new Set([other]);
-    this.#shared.set(processGeneration.hash, all.add(processGeneration));
-  }
-
-  #deleteHash(processGeneration: ProcessGeneration): void {
-    const all = this.#shared.get(processGeneration.hash);
-    if (all === undefined) {
-      this.#byHash.delete(processGeneration.hash);
-      return;
-    }
-    all.delete(processGeneration);
-    const [left] = all;
-    this.#byHash.set(processGeneration.hash, left!);
-    if (all.size === 1) this.#shared.delete(processGeneration.hash);
+    const all = this.#byHash.get(hash);
+    return all && all.length > 1 ? "ambiguous" : all?.[0];
   }
 }
 

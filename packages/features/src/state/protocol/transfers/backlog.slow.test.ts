@@ -29,13 +29,12 @@ describe("bulk writes into a map that holds keys already", () => {
     write(net, 0, 2000);
     net.until(() => net.isEqual(), 60_000);
     net.run(20_000);
-    const streams = () => net.nodes.reduce((sum, { counters }) => sum + counters.streams, 0);
-    const before = streams();
+    const before = net.streams;
     for (let i = 0; i < 200; i++) {
       write(net, (i * 10) % 2000, 10, `at ${i}`);
       net.run(100);
     }
-    expect(streams() - before).toBeLessThan(20);
+    expect(net.streams - before).toBeLessThan(20);
   });
 });
 
