@@ -5,12 +5,14 @@
  */
 import { jsonFormOf } from "@hearsay/node/values/encode";
 import { roundedInteger } from "../rounded-integer.ts";
-import { MAX_SENT_VALUE_BYTES } from "../rpc/messages/value-splitter.ts";
 import { Refusal } from "./refusal.ts";
 import * as s from "./shape.ts";
 
 type Json = null | boolean | number | string | readonly Json[] | { readonly [key: string]: Json };
 type Value = Json | Uint8Array;
+
+/** Longest value of a request, as JSON or bytes. With the other fields it must fit the RPC's limit of 256 KiB. */
+export const MAX_SENT_VALUE_BYTES = 255 * 1024;
 
 const badRequest = (problem: string) => new Refusal(400, "BAD_REQUEST", problem);
 const noValue = () => badRequest("The value must be JSON or bytes");

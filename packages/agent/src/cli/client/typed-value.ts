@@ -1,7 +1,7 @@
 /** Values that a user types, or passes in a file or by standard input. */
 
+import { MAX_SENT_VALUE_BYTES } from "../../operations/values.ts";
 import { roundedInteger } from "../../rounded-integer.ts";
-import { MAX_SENT_VALUE_BYTES } from "../../rpc/messages/value-splitter.ts";
 import { fileProblem } from "../output.ts";
 import { CommandError, UsageError } from "../spec.ts";
 import { isText, wordBytes } from "../typed-words.ts";

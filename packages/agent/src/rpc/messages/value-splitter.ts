@@ -5,9 +5,6 @@
  */
 import { Scanner } from "@hearsay/wire";
 
-/** Longest value, as JSON or bytes. With the other fields it must fit the agent's limit of 256 KiB for a request. */
-export const MAX_SENT_VALUE_BYTES = 255 * 1024;
-
 /** The stream is invalid. It cannot be split any further. */
 export class SplitError extends Error {
   override readonly name = "SplitError";
