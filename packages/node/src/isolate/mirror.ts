@@ -102,7 +102,7 @@ export class Mirror {
   }
 
   /** Returns all changes since the last call. */
-  take(source: MirrorSource, mirrors: Batch["mirrors"] = {}): Batch {
+  take(source: MirrorSource, mirrors: Batch["mirrors"] = []): Batch {
     const members: Member[] = [];
     const forgotten: string[] = [];
     const evidence: [string, readonly WallEvidence[]][] = [];

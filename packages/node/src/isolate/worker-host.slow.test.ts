@@ -11,7 +11,7 @@ import { initialMeasures, packMeasures } from "../metrics/measures.ts";
 import { checkQuery } from "../options/call-checks.ts";
 import { features, settingsOf } from "../testing/all-features.ts";
 import { turns, until } from "../testing/fake-machine.ts";
-import { type Batch, MEASURES, type Method, type ToMain, type ToWorker } from "./protocol.ts";
+import { type Batch, MEASURES, type Method, type Report, type ToWorker } from "./protocol.ts";
 import { WorkerHost } from "./worker-host.ts";
 
 const opened: { close(): unknown }[] = [];
@@ -21,11 +21,11 @@ afterEach(async () => {
   for (const one of opened.splice(0)) await one.close();
 });
 
-type Answer = Extract<ToMain, { type: "answer" | "refusal" }>;
+type Answer = Extract<Report, { type: "answer" | "refusal" }>;
 
 /** The main thread's end of the connection. */
 class FakePort extends EventEmitter {
-  readonly received: ToMain[] = [];
+  readonly received: Report[] = [];
   isClosed = false;
   /** Whether the main thread reads each batch at once. */
   #isReading = false;
@@ -34,10 +34,11 @@ class FakePort extends EventEmitter {
     this.#isReading = true;
     this.emit("message", { type: "taken" });
   }
-  postMessage(message: ToMain): void {
+  postMessage(reports: readonly Report[]): void {
     if (this.isClosed) return;
-    this.received.push(structuredClone(message));
-    if (this.#isReading && message.type === "batch") queueMicrotask(() => this.emit("message", { type: "taken" }));
+    this.received.push(...structuredClone(reports));
+    if (this.#isReading && reports.some((report) => report.type === "batch" && report.needsReceipt))
+      queueMicrotask(() => this.emit("message", { type: "taken" }));
   }
   close(): void {
     this.isClosed = true;
@@ -72,12 +73,15 @@ function begin(options: NodeOptions = {}) {
 const namesIn = ({ members }: Batch) => members.map(({ name }) => name);
 
 test("a call's changes come before its answer, and others when the main thread has read the last batch", async () => {
-  const { received, send, call, batches } = begin();
+  const { host, received, send, call, batches } = begin();
   const started = await call("start");
   expect(received.map(({ type }) => type)).toEqual(["batch", "answer"]);
   expect(started).toMatchObject({ value: expect.any(Number) });
   const [first] = batches();
   expect([namesIn(first!), first!.coordinates.map(([name]) => name)]).toEqual([["me"], ["me"]]);
+  host.onChanged("me");
+  await until(() => batches().length === 2);
+  expect(received.flatMap((one) => (one.type === "batch" ? one.needsReceipt : []))).toEqual([false, true]);
   const seed = `${first!.members[0]!.address}:${(started as { value: number }).value}`;
   const other = await createNode({
     name: "other",
@@ -89,11 +93,11 @@ test("a call's changes come before its answer, and others when the main thread h
   opened.push(other);
   await until(() => other.members().length === 2);
   await turns();
-  expect(batches()).toHaveLength(1);
+  expect(batches()).toHaveLength(2);
   send({ type: "taken" });
-  await until(() => batches().length === 2);
-  const [, second] = batches();
-  expect([namesIn(second!), second!.events]).toEqual([
+  await until(() => batches().length === 3);
+  const [, , third] = batches();
+  expect([namesIn(third!), third!.events]).toEqual([
     expect.arrayContaining(["other"]),
     expect.arrayContaining([expect.objectContaining({ kind: "member" })]),
   ]);

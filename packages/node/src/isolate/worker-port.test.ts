@@ -17,8 +17,8 @@ import {
   type Batch,
   MEASURES,
   plainError,
+  type Report,
   statNames,
-  type ToMain,
   type ToWorker,
   type WorkerStart,
 } from "./protocol.ts";
@@ -71,10 +71,11 @@ async function setUp(options: NodeOptions = {}) {
   /** The data of the port when an event is reported. */
   const describe = (event: PortEvent) =>
     event.kind === "member" ? `${event.event.type} ${port.member(event.event.member.name)?.status}` : event.kind;
-  const receive = (message: ToMain) => void worker.emit("message", message);
+  const receive = (...reports: Report[]) => void worker.emit("message", reports);
   const batch = (parts: Partial<Batch>) =>
     receive({
       type: "batch",
+      needsReceipt: true,
       batch: {
         members: [],
         forgotten: [],
@@ -84,7 +85,7 @@ async function setUp(options: NodeOptions = {}) {
         droppedEvents: 0,
         droppedOthers: 0,
         lines: [],
-        mirrors: {},
+        mirrors: [],
         drops: {},
         joinState: { is: "joined" } as const,
         isSyncing: false,
@@ -157,7 +158,7 @@ test("a batch is applied before its events are reported, and the next one is req
   batch({ coordinates: [["a", coordinate]] });
   const counts = { id: "00000000000000aa", writer: "a", from: 0, to: 1 };
   const generations = [{ ...counts, tallies: [{ counter: "n", plus: 5, minus: 0, version: 1 }] }];
-  batch({ mirrors: { "counters zone": { generations, hasErased: false } } });
+  batch({ mirrors: [["counters zone", { generations, hasErased: false }]] });
   const { counters } = port.portOf("counters", "zone") as CounterPort;
   expect([counters.value("n"), counters.contribution("a", "n")]).toEqual([5n, 5n]);
   batch({ forgotten: ["a"], evidence: [["a", []]] });
@@ -275,6 +276,19 @@ test("a thread that ends by itself is a failure: all calls and queries reject, a
   }
 });
 
+test("the reports that a thread has sent before its end are read first", async () => {
+  const { port, open, worker, failures, calls, receive } = await setUp();
+  await open();
+  const outcomes = [0, 1, 2].map(() => codeOf(port.setTags({}, undefined)));
+  const [first, second] = calls().map(({ id }) => ({ type: "answer", id, value: undefined }) as const);
+  // Node.js emits the last messages and the exit without microtasks between them.
+  receive(first!, second!);
+  receive({ type: "stopped", error: plainError(new NodeError("INTERNAL", "a bug")) });
+  worker.emit("exit", 0);
+  expect(await Promise.all(outcomes)).toEqual(["resolved", "resolved", "INTERNAL"]);
+  expect(failures).toMatchObject([{ code: "INTERNAL" }]);
+});
+
 test("a failure during the start is that of the start alone", async () => {
   const { port, worker, failures, receive } = await setUp();
   const started = port.start(undefined);
@@ -388,7 +402,9 @@ test("each scope of a feature has its own copy, and a call names the feature and
     keys: [],
     shared: [{ key, value: Uint8Array.of(1), writer: "me.eu-1", ms: 1 }],
   });
-  batch({ mirrors: { "state zone": changed("x"), "state region": changed("y"), "state all": changed("z") } });
+  batch({
+    mirrors: Object.entries({ "state zone": changed("x"), "state region": changed("y"), "state all": changed("z") }),
+  });
   expect(seen).toEqual(["zone x", "all z", "region y"]);
   expect([region.getShared("y")?.ms, all.getShared("y")]).toEqual([1, undefined]);
   await open();
