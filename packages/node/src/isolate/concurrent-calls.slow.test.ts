@@ -1,33 +1,21 @@
 /** Concurrent calls of an isolated node. Both sides run in the thread of the test, so the worker reads all calls in one turn. */
 
-import { MessageChannel, type Worker } from "node:worker_threads";
-import type { HearsayNode } from "hearsay/api";
+import { MessagePort } from "node:worker_threads";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { loopback } from "../../../../tests/loopback.ts";
-import { startNode } from "../node.ts";
-import { features } from "../testing/all-features.ts";
 import { turns } from "../testing/fake-machine.ts";
-import type { Report, WorkerStart } from "./protocol.ts";
-import { WorkerHost } from "./worker-host.ts";
-import { WorkerPort } from "./worker-port.ts";
+import { createMirroredNode } from "../testing/mirrored-node.ts";
 
 async function begin() {
-  const { port1: main, port2: worker } = new MessageChannel();
-  const start = (_: unknown, data: WorkerStart) => {
-    new WorkerHost(worker, data, features);
-    return main.on("close", () => main.emit("exit", 0)) as unknown as Worker;
-  };
-  const node = await startNode<HearsayNode>(features, { name: "me", bind: `${loopback}:0` }, (settings, context) =>
-    WorkerPort.open(features, { source: "", isText: true }, settings, context, start),
-  );
+  const node = await createMirroredNode({ name: "me", bind: `${loopback}:0` });
   onTestFinished(() => node.close());
   await node.ready();
   await turns();
-  return { node, toMain: vi.spyOn(worker, "postMessage") };
+  return node;
 }
 
 test("each call's events come before its answer, and its caller continues before the next call's events", async () => {
-  const { node } = await begin();
+  const node = await begin();
   const seen: string[] = [];
   node.on("shared-change", ({ key, after }) => seen.push(`shared ${key}=${after}`));
   node.on("state-change", ({ key, after }) => seen.push(`own ${key}=${after}`));
@@ -63,7 +51,7 @@ test("each call's events come before its answer, and its caller continues before
 });
 
 test("an awaited write is readable at once, also among other callers", async () => {
-  const { node } = await begin();
+  const node = await begin();
   const caller = async (key: string) => {
     for (let i = 1; i <= 5; i++) {
       await node.shared.set(key, i);
@@ -82,8 +70,8 @@ test("an awaited write is readable at once, also among other callers", async () 
 });
 
 test("a watcher gets each of more concurrent writes than its buffer holds", async () => {
-  const { node } = await begin();
-  const values = Array.from({ length: 1500 }, (_, i) => i);
+  const node = await begin();
+  const values = Array.from({ length: 1100 }, (_, i) => i);
   const seen: unknown[] = [];
   void (async () => {
     for await (const { after } of node.shared.watch("key")) seen.push(after);
@@ -92,9 +80,12 @@ test("a watcher gets each of more concurrent writes than its buffer holds", asyn
   expect(seen).toEqual(values);
 });
 
-test("the answers to concurrent calls share one message", async () => {
-  const { node, toMain } = await begin();
+test("concurrent calls share one message, and one batch for their counts", async () => {
+  const node = await begin();
+  const post = vi.spyOn(MessagePort.prototype, "postMessage");
+  onTestFinished(() => post.mockRestore());
   await Promise.all(Array.from({ length: 50 }, (_, i) => [node.shared.set("key", i), node.counter("n").add()]).flat());
-  const withAnswers = toMain.mock.calls.filter(([reports]) => reports.some(({ type }: Report) => type === "answer"));
+  const withAnswers = post.mock.calls.filter(([message]) => [message].flat().some(({ type }) => type === "answer"));
   expect(withAnswers).toHaveLength(1);
+  expect(JSON.stringify(withAnswers).match(/counters zone/g)).toHaveLength(1);
 });

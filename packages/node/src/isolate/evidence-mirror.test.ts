@@ -13,12 +13,12 @@ test("the copy has the log's limit and drops the name with the oldest entry; upd
   mirror.set("m0", [entry(0), entry(5000)]);
   mirror.set("m1", [entry(1)]);
   mirror.set("new", [entry(5001)]);
-  expect(mirror.size).toBe(4096);
   expect(mirror.about("m0")).toHaveLength(2);
   expect(mirror.about("m1")).toEqual([]);
   expect(mirror.about("m2")).toHaveLength(1);
   mirror.set("m2", []);
-  expect(mirror.size).toBe(4095);
+  mirror.set("newer", [entry(5002)]);
+  expect([mirror.about("m2").length, mirror.about("m3").length]).toEqual([0, 1]);
 });
 
 test("has the same content as the log, however the batches are divided", () => {

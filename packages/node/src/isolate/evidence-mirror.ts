@@ -10,15 +10,9 @@ import type { WallEvidence } from "../api/api.ts";
 /** The same limit as in the log. */
 const MAX_NAMES = 4096;
 
-const none: readonly WallEvidence[] = [];
-
 export class EvidenceMirror {
   /** In the order of the latest entry; the first member has the oldest one. */
   readonly #byName = new Map<string, readonly WallEvidence[]>();
-
-  get size(): number {
-    return this.#byName.size;
-  }
 
   /** Replaces the evidence about a member, oldest first. An empty list removes it. */
   set(name: string, evidence: readonly WallEvidence[]): void {
@@ -36,6 +30,6 @@ export class EvidenceMirror {
   }
 
   about(name: string): readonly WallEvidence[] {
-    return this.#byName.get(name) ?? none;
+    return this.#byName.get(name) ?? [];
   }
 }

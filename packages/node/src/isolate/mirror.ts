@@ -18,8 +18,7 @@ type MirrorSource = Pick<
 
 const MAX_LINES = 256;
 
-const groups = ["member", "message", "other"] as const;
-type Group = (typeof groups)[number];
+type Group = "member" | "message" | "other";
 /** Largest size of the messages that wait, together: bytes. */
 const MAX_MESSAGE_BYTES = 32 * 1024 * 1024;
 /** Most events of each group that wait. */
@@ -39,7 +38,7 @@ export class Mirror {
   readonly #coordinates = new Set<string>();
   #events: PortEvent[] = [];
   /** Number of events in `#events`, by group. */
-  readonly #counts = new Map<Group, number>(groups.map((group) => [group, 0]));
+  #counts = { member: 0, message: 0, other: 0 };
   #messageBytes = 0;
   #droppedEvents = 0;
   #droppedOthers = 0;
@@ -75,14 +74,9 @@ export class Mirror {
   event(event: PortEvent): void {
     const group = groupOf(event);
     this.#events.push(event);
-    this.#counts.set(group, this.#counts.get(group)! + 1);
+    this.#counts[group]++;
     this.#messageBytes += bytesOf(event);
-    while (
-      this.#counts.get(group)! > limits[group] ||
-      (group === "message" && this.#messageBytes > MAX_MESSAGE_BYTES)
-    ) {
-      this.#dropOldest(group);
-    }
+    while (this.#counts[group] > limits[group] || this.#messageBytes > MAX_MESSAGE_BYTES) this.#dropOldest(group);
   }
 
   #dropOldest(group: Group): void {
@@ -90,7 +84,7 @@ export class Mirror {
       this.#events.findIndex((event) => groupOf(event) === group),
       1,
     );
-    this.#counts.set(group, this.#counts.get(group)! - 1);
+    this.#counts[group]--;
     this.#messageBytes -= bytesOf(dropped!);
     if (group === "member") this.#droppedEvents++;
     else if (group === "other") this.#droppedOthers++;
@@ -133,7 +127,7 @@ export class Mirror {
     this.#changed.clear();
     this.#coordinates.clear();
     this.#events = [];
-    for (const group of groups) this.#counts.set(group, 0);
+    this.#counts = { member: 0, message: 0, other: 0 };
     this.#messageBytes = 0;
     this.#droppedEvents = 0;
     this.#droppedOthers = 0;

@@ -9,6 +9,7 @@ import { afterEach, expect, test, vi } from "vitest";
 import { loopback } from "../../../../tests/loopback.ts";
 import { initialMeasures, packMeasures } from "../metrics/measures.ts";
 import { checkQuery } from "../options/call-checks.ts";
+import { LocalPort } from "../port/local-port.ts";
 import { features, settingsOf } from "../testing/all-features.ts";
 import { turns, until } from "../testing/fake-machine.ts";
 import { type Batch, MEASURES, type Method, type Report, type ToWorker } from "./protocol.ts";
@@ -148,7 +149,9 @@ test("statistics are written ten times a second, measures each second; coordinat
 test("the thread ends after a leave, and after an internal error, which it reports", async () => {
   const leaving = begin();
   await leaving.call("start");
-  expect(await leaving.call("leave")).toMatchObject({ type: "answer" });
+  const leave = vi.spyOn(LocalPort.prototype, "leave");
+  expect(await leaving.call("leave", [], true)).toMatchObject({ type: "answer" });
+  expect(leave).toHaveBeenCalledWith([], true);
   await until(() => leaving.port.isClosed);
   const failing = begin();
   await failing.call("start");

@@ -194,14 +194,16 @@ export function packMeasures(measures: Measures, initial: Measures): number[] {
   );
 }
 
+/** The inverse of `packMeasures`, as a view: each property reads the array when it is used. */
 export function unpackMeasures(packed: Float64Array, initial: Measures): NodeMeasures {
-  let at = 0;
-  const read = (like: Measures[string]) => {
-    if (typeof like === "number") return packed[at++];
-    at += like.counts.length;
-    return { counts: packed.slice(at - like.counts.length, at), sumMs: packed[at++] };
-  };
-  return Object.fromEntries(
-    Object.entries(initial).map(([name, like]) => [name, read(like)]),
-  ) as unknown as NodeMeasures;
+  const view = {} as NodeMeasures;
+  let end = 0;
+  for (const [name, like] of Object.entries(initial)) {
+    const start = end;
+    const last = typeof like === "number" ? start : start + like.counts.length;
+    const get = () => (last === start ? packed[last] : { counts: packed.slice(start, last), sumMs: packed[last] });
+    Object.defineProperty(view, name, { get, enumerable: true });
+    end = last + 1;
+  }
+  return view;
 }

@@ -50,6 +50,7 @@ export function copy(link: Link): (CounterPort & Copy<CounterBatch>) | undefined
 
 /** Collects the generations that have changed since the last batch. */
 class SentGenerations implements Collector<CounterBatch> {
+  readonly isUnordered = true;
   readonly #source: Pick<CounterCalls, "table">;
   /** The sent versions. A generation whose contents were replaced is another object. */
   readonly #reported = new Map<CounterGeneration, number>();
