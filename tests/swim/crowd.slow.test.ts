@@ -1,14 +1,9 @@
 /** The short form of `bench/crowd.mjs`, whose played members use the build in `dist`. It counts the members that a node reads, not time. */
-import { EventEmitter } from "node:events";
-import { MessageChannel, type Worker } from "node:worker_threads";
 import { Swim } from "@hearsay/core";
-import type { WorkerStart } from "@hearsay/node/isolate/protocol";
-import { WorkerHost } from "@hearsay/node/isolate/worker-host";
 import { WorkerPort } from "@hearsay/node/isolate/worker-port";
 import { LivingMembers } from "@hearsay/node/members/living-members";
-import { startNode } from "@hearsay/node/node";
-import { features } from "@hearsay/node/testing/all-features";
-import { createNode, type HearsayNode, type NodeOptions } from "hearsay";
+import { createMirroredNode } from "@hearsay/node/testing/mirrored-node";
+import { createNode } from "hearsay";
 import { schedule } from "hearsay/app";
 import { createCache } from "hearsay/cache";
 import { expressStore } from "hearsay/rate-limit";
@@ -24,22 +19,6 @@ const SIZE = 200;
 const FEW = SIZE / 10;
 const ATTEMPTS = 31;
 const patience = { timeout: 10_000, interval: 5 };
-
-/** A node with `isolate` whose worker runs in this thread, so that the spies see both sides. */
-function createMirroredNode(options: NodeOptions): Promise<HearsayNode> {
-  const start = (_: unknown, data: WorkerStart) => {
-    const { port1, port2 } = new MessageChannel();
-    const postMessage = (message: unknown) => port1.postMessage(message);
-    const worker = Object.assign(new EventEmitter(), { postMessage, terminate: () => port1.close() });
-    port1.on("message", (message) => worker.emit("message", message)).on("close", () => worker.emit("exit", 0));
-    new WorkerHost(port2, data, features);
-    return worker as unknown as Worker;
-  };
-  const program = { source: "", isText: true };
-  return startNode(features, options, (settings, context) =>
-    WorkerPort.open(features, program, settings, context, start),
-  );
-}
 
 /** Returns a function that counts the members that were decoded, copied or listed since its last call. */
 function countReads(): () => number {
@@ -80,6 +59,7 @@ for (const [kind, create] of Object.entries({ plain: createNode, isolate: create
       expect(ring.owner("key")?.name).toBe(node.owner("key")?.name);
       node.alive({ role: "web" });
       node.metrics();
+      expect(node.members().length).toBeGreaterThan(SIZE);
       node.health();
       await cache.set("key", 1);
     };
@@ -97,7 +77,7 @@ for (const [kind, create] of Object.entries({ plain: createNode, isolate: create
       const median = counts.toSorted((a, b) => a - b)[Math.floor(ATTEMPTS / 2)];
       expect(median, `${change}: ${counts}`).toBeLessThanOrEqual(FEW);
     }
-    node.members();
+    for (const { name } of node.members()) node.member(name);
     expect(reads()).toBeGreaterThan(SIZE);
 
     // A change without an event reaches the program, too.

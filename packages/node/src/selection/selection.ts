@@ -1,5 +1,6 @@
 /** The members that pass a test, sorted by name. All reads are as of the last `update`. */
 
+import type { MemberStatus } from "@hearsay/serf";
 import { type Listed, MemberIndex, type MemberSource } from "../members/member-index.ts";
 import { type Difference, patchSorted } from "../members/sorted-lists.ts";
 import { Candidates } from "./rendezvous.ts";
@@ -17,8 +18,8 @@ export class Selection<M extends Listed> {
   #candidates: Candidates | undefined;
 
   /** @param passes must depend on the member alone */
-  constructor(source: MemberSource<M>, passes: (member: M) => boolean) {
-    this.#index = new MemberIndex(source, (member) => (passes(member) ? member : undefined));
+  constructor(source: MemberSource<M>, passes: (member: M) => boolean, statuses?: readonly MemberStatus[]) {
+    this.#index = new MemberIndex(source, (member) => (passes(member) ? member : undefined), statuses);
   }
 
   /** An update replaces the array, so a caller may keep it. */
