@@ -140,18 +140,19 @@ export interface FilterBody {
 // ---- member records
 
 export function memberBody(member: Member): MsgpackInput {
+  // The writer sorts the keys, which is quickest when they are in order.
   return {
-    Name: member.name,
     Addr: addressBytes(member.address) ?? new Uint8Array(0),
-    Port: member.port,
-    Tags: wireTags(member),
-    Status: member.status,
-    ProtocolMin: member.protocolMin,
-    ProtocolMax: member.protocolMax,
-    ProtocolCur: member.protocolCur,
-    DelegateMin: member.delegateMin,
-    DelegateMax: member.delegateMax,
     DelegateCur: member.delegateCur,
+    DelegateMax: member.delegateMax,
+    DelegateMin: member.delegateMin,
+    Name: member.name,
+    Port: member.port,
+    ProtocolCur: member.protocolCur,
+    ProtocolMax: member.protocolMax,
+    ProtocolMin: member.protocolMin,
+    Status: member.status,
+    Tags: wireTags(member),
     // Not in Serf, whose clients ignore it.
     ...(member.state === "suspect" ? { Suspect: true } : {}),
     ...(member.damped ? { Damped: true } : {}),
