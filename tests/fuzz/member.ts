@@ -55,7 +55,7 @@ const digester = new Digester([
   "TokenBucket.taken",
   "TokenBucket.secondAt",
   "TokenBucket.tokens",
-  "Aggregate.stats",
+  "Aggregate.drops",
   "AggregatesExtension.stats",
   "ChannelsExtension.stats",
   "Identity.dropped",
