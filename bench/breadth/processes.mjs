@@ -124,13 +124,16 @@ async function rpcClient(address) {
  *  @returns {(method: string, path: string, body?: object) => Promise<void>} */
 export function httpClient(address) {
   const options = { agent: new Agent({ keepAlive: true }), headers: { authorization: `Bearer ${TOKEN}` } };
-  return (method, path, body) =>
+  /** @type {ReturnType<typeof httpClient>} */
+  const call = (method, path, body) =>
     new Promise((resolve, reject) => {
-      request(`http://${address}${path}`, { ...options, method }, (response) => {
+      const sent = request(`http://${address}${path}`, { ...options, method }, (response) => {
         if (Number(response.statusCode) >= 300) reject(new Error(`${method} ${path}: status ${response.statusCode}`));
         response.resume().on("end", resolve);
-      })
-        .on("error", reject)
-        .end(body && JSON.stringify(body));
+      });
+      // The server closes connections that are idle during the other build's turn.
+      sent.on("error", (error) => (sent.reusedSocket ? resolve(call(method, path, body)) : reject(error)));
+      sent.end(body && JSON.stringify(body));
     });
+  return call;
 }
