@@ -21,6 +21,7 @@ export const treeOverhead = 1;
 export const broadcastOverhead = 3;
 const idsOverhead = 3;
 const idBytes = 6;
+const idKinds = ["graft", "have", "ask"] as const;
 
 /** The parts for one receiver. */
 export interface TreeParts {
@@ -57,12 +58,16 @@ export function idOf(broadcast: Uint8Array): number {
 
 /** One or more messages of at most `maxBytes`, with all parts. Broadcasts keep their order. */
 export function encodeTreeParts(parts: TreeParts, maxBytes: number): Uint8Array[] {
+  // A writer that has to grow copies its bytes, which costs more than the encoding.
+  let totalBytes = treeOverhead + (parts.prune ? 1 : 0);
+  for (const { length } of parts.broadcasts) totalBytes += broadcastOverhead + length;
+  for (const kind of idKinds) if (parts[kind].length > 0) totalBytes += idsOverhead + parts[kind].length * idBytes;
   const messages: FixedWriter[] = [];
   let leftBytes = 0;
   /** Begins a part, in the next message if this one is full. */
   const begin = (kind: number, bytes: number) => {
     if (bytes > leftBytes) {
-      messages.push(new FixedWriter(treeOverhead + bytes).u8(treeMessageType));
+      messages.push(new FixedWriter(Math.min(totalBytes, maxBytes)).u8(treeMessageType));
       leftBytes = maxBytes - treeOverhead;
     }
     leftBytes -= bytes;
@@ -71,7 +76,7 @@ export function encodeTreeParts(parts: TreeParts, maxBytes: number): Uint8Array[
   if (parts.prune) begin(kinds.prune, 1);
   for (const broadcast of parts.broadcasts)
     begin(kinds.broadcast, broadcastOverhead + broadcast.length).block("u16", broadcast);
-  for (const kind of ["graft", "have", "ask"] as const) {
+  for (const kind of idKinds) {
     for (let next = 0; next < parts[kind].length; ) {
       const space = leftBytes < idsOverhead + idBytes ? maxBytes - treeOverhead : leftBytes;
       const ids = parts[kind].slice(next, next + Math.floor((space - idsOverhead) / idBytes));
