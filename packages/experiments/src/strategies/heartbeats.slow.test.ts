@@ -134,6 +134,13 @@ describe.each(kinds)("a machine of %s", (name, make) => {
     expect(machine.pollEvent()).toBeUndefined();
   });
 
+  it("declares no member dead in its first five seconds alone", () => {
+    const machine = make(1, roster(20));
+    machine.start(0);
+    while (machine.nextDeadline() <= 5000) machine.handleTimeout(machine.nextDeadline());
+    expect(machine.pollEvent()).toBeUndefined();
+  });
+
   it("declares all watched members dead when alone, but never itself", () => {
     const machine = make(1, roster(20));
     alone(machine, 60);
