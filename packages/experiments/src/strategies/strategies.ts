@@ -116,10 +116,9 @@ class Strategies {
     this.#theory(busiest, known);
     for (const nodes of this.#sizes) {
       for (const strategy of this.#names) {
-        const [doing, steps] = [`${strategy}, ${nodes} nodes`, this.#measure(strategy, nodes)];
         const { costs, crashes } = yield* this.#tracker.follow(
-          doing,
-          steps,
+          `${strategy}, ${nodes} nodes`,
+          this.#measure(strategy, nodes),
           60 * this.#intervalMs,
           work(strategy, nodes),
         );
@@ -276,8 +275,7 @@ class Strategies {
   }
 
   #explain(): void {
-    const { missed, phi, suspicionMult } = this.#settings;
-    const { troubleNodes } = this.#settings;
+    const { missed, phi, suspicionMult, troubleNodes } = this.#settings;
     const silence = silenceMs(this.#intervalMs, missed) / 1000;
     const arrivals = (phi * Math.LN10).toFixed(1);
     this.#report.notes.push(

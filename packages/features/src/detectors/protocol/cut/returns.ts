@@ -52,8 +52,16 @@ export class Returns {
   add(name: string, endpoint: Endpoint, now: number): void {
     const before = this.#removed.get(name);
     const times = before && now - before.at < rememberedMs ? before.times + 1 : 1;
-    const unclaimed = { hasReturned: false, claim: undefined, askedAt: Number.NEGATIVE_INFINITY };
-    setNewest(this.#removed, name, { endpoint, at: now, times, reachedBy: new Map(), ...unclaimed }, maxRemoved);
+    const removed = {
+      endpoint,
+      at: now,
+      times,
+      hasReturned: false,
+      claim: undefined,
+      askedAt: Number.NEGATIVE_INFINITY,
+      reachedBy: new Map(),
+    };
+    setNewest(this.#removed, name, removed, maxRemoved);
   }
 
   /** The member was not removed: its observers have reached it in time, or it has restarted. Returns the claim that was kept. */
