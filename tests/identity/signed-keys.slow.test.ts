@@ -10,7 +10,7 @@ import { expect, it } from "vitest";
 import { readQuery } from "../../packages/serf/src/model/decode.ts";
 import { encodeQuery } from "../../packages/serf/src/model/encode.ts";
 import type { Query } from "../../packages/serf/src/model/messages.ts";
-import { encodeKeyRequest, readSignedKeyRequest } from "../../packages/serf/src/queries/key-messages.ts";
+import { encodeKeyRequest, readKeyRequest } from "../../packages/serf/src/queries/key-messages.ts";
 import type { Facade } from "../facade.ts";
 import { type ExtendedNode, ExtendedPool } from "../facade.ts";
 import { identities, keyPairOf, signerOf } from "../identities.ts";
@@ -122,7 +122,7 @@ it("a signature covers the whole query, and a copy has no second effect", () => 
     (sender.machine as Facade).scope.get(Identity).keyGuard.sign(encodeQuery(plain)),
   );
   const signed = readQuery(new Reader(encodeQuery({ ...plain, payload }), 1));
-  const { signature } = readSignedKeyRequest(payload)!;
+  const { signature } = readKeyRequest(payload)!;
   const altered: Partial<Query>[] = [
     { lTime: 10 },
     { id: 2 },

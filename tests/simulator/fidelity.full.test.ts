@@ -106,7 +106,7 @@ function roughHistory(fidelity: FidelityName, seed: number, size: number): Histo
     seen,
     drops: { ...world.network.drops },
     traffic: pool.nodes.map(({ traffic }) => ({ ...traffic })),
-    views: living().map(({ machine }) => machine.inspect().members),
+    views: living().map(({ machine }) => machine.members()),
     settled,
   };
 }

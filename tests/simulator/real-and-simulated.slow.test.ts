@@ -160,7 +160,7 @@ function simulated(seedNumber: number): Stage {
     },
     async leave(index) {
       pool.leave(node(index));
-      wait("the end of the leave", () => node(index).machine.inspect().leavePhase === "done");
+      wait("the end of the leave", () => node(index).machine.leavePhase === "done");
       world.crash(node(index));
     },
     async stop(index) {

@@ -25,7 +25,7 @@ export {
   type PacketSource,
   sameAddress,
 } from "./model/endpoint.ts";
-export type { MemberView, SwimEvent } from "./model/events.ts";
+export type { SwimEvent } from "./model/events.ts";
 export type { Evidence, EvidenceType } from "./model/evidence.ts";
 export * from "./model/extension-types.ts";
 export {
@@ -48,7 +48,7 @@ export type {
   StreamReply,
   StreamRequest,
 } from "./model/machine.ts";
-export type { Member } from "./model/member.ts";
+export type { Member, MemberView } from "./model/member.ts";
 export * from "./model/messages.ts";
 export { isOtherProcess, namedVersionBytes, processIdIn, versionBytes, withProcessId } from "./model/process-id.ts";
 export { settingWord, swimSettings } from "./model/settings.ts";

@@ -177,7 +177,7 @@ it("an event that has to wait must still fit a packet when the clock has moved",
 it("at most 64 members are looked at to find some for a message", () => {
   const member = { endpoint: { address: "10.0.0.1", port: 7946 } } as MemberView;
   const all = Array.from({ length: 500 }, (_, i) => ({ ...member, name: `n${i}` }));
-  const peers = new Peers({ all: () => all, find: (name) => ({ ...member, name }) });
+  const peers = new Peers({ members: () => all, member: (name) => ({ ...member, name }) });
   const seen = new Set<string>();
   expect(peers.pick(3, new Rng(1), ({ name }) => !seen.add(name), 0)).toEqual([]);
   expect(seen.size).toBe(64);

@@ -40,7 +40,7 @@ it.each(["intent", "linger"])("a leave in the phase %s ends at once when the las
   const solo = new Solo();
   solo.meet(2);
   solo.act((serf, now) => serf.leave(now));
-  while (solo.serf.inspect().leavePhase !== phase) solo.advance(10);
+  while (solo.serf.leavePhase !== phase) solo.advance(10);
   solo.clear();
   solo.lose(2, true);
   expect(typesOf(solo)).toContain("left-pool");

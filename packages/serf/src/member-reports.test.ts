@@ -79,10 +79,10 @@ it("a leave with others alive takes little more than its last second, in which p
   const solo = new Solo();
   solo.meet(2);
   solo.act((serf, now) => serf.leave(now));
-  const phases = [solo.serf.inspect().leavePhase];
+  const phases = [solo.serf.leavePhase];
   while (!solo.events.some(({ type }) => type === "left-pool")) {
     solo.advance(10);
-    const { leavePhase } = solo.serf.inspect();
+    const { leavePhase } = solo.serf;
     if (leavePhase !== phases.at(-1)) phases.push(leavePhase);
   }
   expect(phases).toEqual(["intent", "detector", "linger", "done"]);

@@ -4,7 +4,7 @@ import type { UserEvents } from "./events/user-events.ts";
 import type { Intents } from "./membership/intents.ts";
 import { SerfType } from "./model/messages.ts";
 import type { SerfDropReason } from "./model/types.ts";
-import type { OutgoingQueries } from "./queries/outgoing-queries.ts";
+import type { PendingResponses } from "./queries/pending-responses.ts";
 import type { Queries } from "./queries/queries.ts";
 import type { Responses } from "./queries/responses.ts";
 
@@ -18,7 +18,7 @@ interface DispatcherParts {
   readonly intents: Intents;
   readonly userEvents: UserEvents;
   readonly queries: Queries;
-  readonly outgoingQueries: OutgoingQueries;
+  readonly pending: PendingResponses;
   readonly responses: Responses;
   /** Handles messages outside Serf's range. Undefined: they are refused. */
   readonly onExtension: ((message: Uint8Array, from: PacketSource | undefined) => void) | undefined;
@@ -48,7 +48,7 @@ export class MessageDispatcher {
 
   /** Handles any message, also one that this node sends to itself. `message` is owned by this method. */
   handle(message: Uint8Array, from: PacketSource | undefined, now: number): boolean {
-    const { intents, userEvents, queries, outgoingQueries, responses, onExtension, onDrop } = this.#parts;
+    const { intents, userEvents, queries, pending, responses, onExtension, onDrop } = this.#parts;
     if (message.length > maxMessageBytes) {
       onDrop("serf-too-long", from);
       return true;
@@ -68,7 +68,7 @@ export class MessageDispatcher {
       case SerfType.query:
         return queries.handleMessage(message, from, now);
       case SerfType.queryResponse:
-        outgoingQueries.handleResponse(message);
+        pending.handleMessage(message);
         return true;
       case SerfType.relay:
         responses.handleRelay(message, now);

@@ -403,7 +403,7 @@ describe("keys", () => {
     solo.advance(200);
     const query = asked(solo);
     expect(query).toMatchObject({ name: "_serf_install-key", flags: 0, relayFactor: 0, timeoutNs: 3.2e9 });
-    expect(readKeyRequest(query.payload)).toEqual(key(2));
+    expect(readKeyRequest(query.payload)?.key).toEqual(key(2));
     respond(solo, query, "n2", done);
     expect(told(solo)).toEqual([
       expect.objectContaining({ type: "keyring-change", operation: "install", key: key(2), from: solo.serf.name }),

@@ -15,7 +15,15 @@ import type { Evidence } from "../model/evidence.ts";
 import { Lateness } from "../model/lateness.ts";
 import type { StreamRequest } from "../model/machine.ts";
 import type { Member } from "../model/member.ts";
-import type { Alive, Dead, PacketMessage, PushPullNode, Suspect } from "../model/messages.ts";
+import {
+  type Alive,
+  type Dead,
+  MessageType,
+  type PacketMessage,
+  type Ping,
+  type PushPullNode,
+  type Suspect,
+} from "../model/messages.ts";
 import { withProcessId } from "../model/process-id.ts";
 import { emptyBytes } from "../util/bytes.ts";
 import { Fifo } from "../util/fifo.ts";
@@ -131,27 +139,28 @@ export interface PreparedPacket {
   readonly bytes: number;
 }
 
-export interface SwimCounters {
-  packetsReceived: number;
-  packetsBuilt: number;
-  probes: number;
-  probesFailed: number;
-  indirectPings: number;
-  relays: number;
-  suspicions: number;
-  refutations: number;
-  deaths: number;
+const newCounters = () => ({
+  packetsReceived: 0,
+  packetsBuilt: 0,
+  probes: 0,
+  probesFailed: 0,
+  indirectPings: 0,
+  relays: 0,
+  suspicions: 0,
+  refutations: 0,
+  deaths: 0,
   /** Alive and dead messages that changed the member list, also this node's own. */
-  aliveClaims: number;
-  deadClaims: number;
-  gossipRounds: number;
-  pushPulls: number;
-  pushPullFailures: number;
-  stalls: number;
-  sendFailures: number;
+  aliveClaims: 0,
+  deadClaims: 0,
+  gossipRounds: 0,
+  pushPulls: 0,
+  pushPullFailures: 0,
+  stalls: 0,
+  sendFailures: 0,
   /** Key: `DropReason`. */
-  readonly drops: Record<string, number>;
-}
+  drops: {} as Record<string, number>,
+});
+export type SwimCounters = ReturnType<typeof newCounters>;
 
 /** memberlist protocol versions: the lowest and highest that this node understands, and the version that it uses. */
 const protocolVersions = [1, 5, 2] as const;
@@ -174,7 +183,6 @@ export class Shared {
   readonly blockedPackets = new BlockedPackets();
   readonly awareness: Awareness;
   readonly log: EvidenceLog;
-  readonly keepsEvidence: boolean;
   readonly memberQueue: BroadcastQueue;
   /** User queues 0 and 1, in send order. Empty until the first user message. */
   userQueues: readonly BroadcastQueue[] = [];
@@ -187,25 +195,7 @@ export class Shared {
   readonly sends = new Fifo<SendIntent | PreparedPacket | GossipIntent>();
   readonly streams = new Fifo<StreamRequest>();
   readonly rng: { probe: Rng; ring: Rng; gossip: Rng; jitter: Rng; relays: Rng; pushPull: Rng };
-  readonly counters: SwimCounters = {
-    packetsReceived: 0,
-    packetsBuilt: 0,
-    probes: 0,
-    probesFailed: 0,
-    indirectPings: 0,
-    relays: 0,
-    suspicions: 0,
-    refutations: 0,
-    deaths: 0,
-    aliveClaims: 0,
-    deadClaims: 0,
-    gossipRounds: 0,
-    pushPulls: 0,
-    pushPullFailures: 0,
-    stalls: 0,
-    sendFailures: 0,
-    drops: {},
-  };
+  readonly counters = newCounters();
   /** Monotonic ms of the call being handled. */
   now = 0;
   started = false;
@@ -243,7 +233,6 @@ export class Shared {
     this.members = new MemberList(options.seen);
     this.peers = new PeerChoice(this.members, options.zone, options.config.probeIntervalMs);
     this.log = new EvidenceLog(options.evidencePerMember);
-    this.keepsEvidence = options.evidencePerMember !== 0;
     this.awareness = new Awareness(options.config.awarenessMaxMult);
     this.memberQueue = new BroadcastQueue(this.#onFinished);
     this.rng = {
@@ -323,13 +312,19 @@ export class Shared {
     if (this.accepts(to.address, to)) this.sends.push({ to, head, extra, piggyback, crc });
   }
 
+  /** A ping that names this node as its source. */
+  pingOf(seqNo: number, node: string): Ping {
+    const { addr, options, name } = this;
+    return { type: MessageType.ping, seqNo, node, sourceAddr: addr, sourcePort: options.port, sourceNode: name };
+  }
+
   /** See `ClaimGuard.isProtected`. */
   isProtected(name: string): boolean {
     return this.options.guard?.isProtected(name) ?? false;
   }
 
   evidence(name: string, evidence: Evidence): void {
-    if (!this.keepsEvidence) return;
+    if (this.options.evidencePerMember === 0) return;
     this.log.add(name, evidence);
     this.events.push({ type: "evidence", name, evidence });
   }

@@ -49,14 +49,12 @@ export class Gossip {
     const s = this.#s;
     if (this.#waiting() === 0) return;
     const targets = this.targets(s.config.gossipNodes);
-    if (targets.length > 0) {
-      s.counters.gossipRounds++;
-      this.#lastRound = s.now;
-    }
-    for (const gossipTo of targets) s.sends.push({ gossipTo });
     // Without a target, the broadcasts wait for the next member to join.
-    if (targets.length > 0)
-      s.timers.set(TimerKind.gossip, 0, s.now + s.rng.jitter.jitter(s.config.gossipIntervalMs, 0.1));
+    if (targets.length === 0) return;
+    s.counters.gossipRounds++;
+    this.#lastRound = s.now;
+    for (const gossipTo of targets) s.sends.push({ gossipTo });
+    s.timers.set(TimerKind.gossip, 0, s.now + s.rng.jitter.jitter(s.config.gossipIntervalMs, 0.1));
   }
 
   /**

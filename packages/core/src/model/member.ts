@@ -1,8 +1,7 @@
 /** Member record, with its forms for events (`viewOf`) and for gossip (`aliveOf`). */
 
 import type { Endpoint } from "./endpoint.ts";
-import type { MemberView } from "./events.ts";
-import { type Alive, type Dead, MemberState, MessageType, memberStateNames } from "./messages.ts";
+import { type Alive, type Dead, MemberState, type MemberStateName, MessageType, memberStateNames } from "./messages.ts";
 import { processIdIn } from "./process-id.ts";
 
 /** A member as this node sees it. Immutable: a change replaces the record, so that lists and packets may keep it. */
@@ -23,6 +22,11 @@ export interface Member {
   readonly vsn: Uint8Array;
   /** Time of the last state change: ms. */
   readonly since: number;
+}
+
+/** Snapshot of a member as this node sees it. The bytes are shared and must not be changed. */
+export interface MemberView extends Omit<Member, "state"> {
+  readonly state: MemberStateName;
 }
 
 export function isDeadOrLeft({ state }: Member): boolean {

@@ -13,7 +13,7 @@ import { type Member, viewOf } from "../model/member.ts";
 import { MemberState, type PushPullNode } from "../model/messages.ts";
 import { equalBytes } from "../util/bytes.ts";
 import { RateLimiter } from "../util/rate-limiter.ts";
-import type { Reclaimer } from "./reclaim.ts";
+import type { OldAddress, Reclaimer } from "./reclaim.ts";
 
 /** Time for gossip to spread a new form or address, before members with the old one are corrected: ms. */
 const correctionDelayMs = 5000;
@@ -53,7 +53,7 @@ export class OwnAddress {
   }
 
   /** Changes the address without gossiping it. Returns the old one, or undefined if both are the same. */
-  change(addr: Uint8Array): { readonly addr: Uint8Array; readonly endpoint: Endpoint } | undefined {
+  change(addr: Uint8Array): OldAddress | undefined {
     const s = this.#s;
     if (sameAddress(addr, s.addr)) return undefined;
     const old = { addr: s.addr, endpoint: s.endpoint };

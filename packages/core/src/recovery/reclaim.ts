@@ -20,8 +20,8 @@
 import { type Shared, Urgency } from "../context/shared.ts";
 import { TimerKind } from "../context/timers.ts";
 import { addressText, type Endpoint, formatEndpoint } from "../model/endpoint.ts";
-import { aliveOf, viewOf } from "../model/member.ts";
-import { MemberState, MessageType, type Ping, type PushPullNode } from "../model/messages.ts";
+import { aliveOf, type Member, viewOf } from "../model/member.ts";
+import { MemberState, type PushPullNode } from "../model/messages.ts";
 import type { Exchanges } from "../push-pull/exchanges.ts";
 
 /** Exchanges at a time. */
@@ -34,11 +34,7 @@ const betweenClaimsMs = 5000;
 const conflictBackoffMs = 30_000;
 const maxConflictBackoffMs = 3600_000;
 
-interface OldAddress {
-  readonly addr: Uint8Array;
-  readonly port: number;
-  readonly endpoint: Endpoint;
-}
+export type OldAddress = Pick<Member, "addr" | "endpoint">;
 
 export class Reclaimer {
   readonly #s: Shared;
@@ -84,7 +80,7 @@ export class Reclaimer {
       this.#conflict(endpoint);
       return;
     }
-    this.#old = { addr: addr.slice(), port, endpoint };
+    this.#old = { addr: addr.slice(), endpoint };
     this.#highest = incarnation;
     this.#holders.clear();
     if (isOwn) this.#claim();
@@ -92,9 +88,9 @@ export class Reclaimer {
   }
 
   /** This process has a new address, and the pool still holds the old one. */
-  onMoved(old: { readonly addr: Uint8Array; readonly endpoint: Endpoint }, incarnation: number): void {
+  onMoved(old: OldAddress, incarnation: number): void {
     this.stop();
-    this.#old = { addr: old.addr, port: old.endpoint.port, endpoint: old.endpoint };
+    this.#old = old;
     this.#highest = incarnation;
     this.#claim();
   }
@@ -142,14 +138,7 @@ export class Reclaimer {
     const s = this.#s;
     this.#phase = "asking";
     this.#seqNo = s.nextSeqNo();
-    const ping: Ping = {
-      type: MessageType.ping,
-      seqNo: this.#seqNo,
-      node: s.name,
-      sourceAddr: s.addr,
-      sourcePort: s.options.port,
-      sourceNode: s.name,
-    };
+    const ping = s.pingOf(this.#seqNo, s.name);
     s.send(old, ping, false);
     // Sent twice: after one lost packet, this node would take a name that is in use.
     s.send(old, ping, false);
@@ -170,13 +159,7 @@ export class Reclaimer {
     const s = this.#s;
     this.#nextAttemptAt = s.now + Math.min(maxConflictBackoffMs, conflictBackoffMs * 2 ** this.#conflicts);
     this.#conflicts++;
-    s.events.push({
-      type: "conflict",
-      held: viewOf(s.self),
-      address: rival.address,
-      port: rival.port,
-      own: true,
-    });
+    s.events.push({ type: "conflict", held: viewOf(s.self), address: rival.address, port: rival.port, own: true });
   }
 
   #askMore(): void {
@@ -223,13 +206,13 @@ export class Reclaimer {
     const { name, addr, port, meta, vsn } = s.self;
     const base = { name, meta, vsn };
     return [
-      { ...base, addr: old.addr, port: old.port, incarnation: first, state: MemberState.alive },
-      { ...base, addr: old.addr, port: old.port, incarnation: first, state: MemberState.left },
+      { ...base, addr: old.addr, port: old.endpoint.port, incarnation: first, state: MemberState.alive },
+      { ...base, addr: old.addr, port: old.endpoint.port, incarnation: first, state: MemberState.left },
       { ...base, addr, port, incarnation: s.incarnation, state: MemberState.alive },
     ];
   }
 
   #isPreviousAddress(address: string, port: number): boolean {
-    return this.#old?.endpoint.address === address && this.#old.port === port;
+    return this.#old?.endpoint.address === address && this.#old.endpoint.port === port;
   }
 }

@@ -17,7 +17,6 @@ import { evictOldest } from "../util/bounded.ts";
 const maxLost = 4096;
 
 interface Lost {
-  readonly name: string;
   readonly endpoint: Endpoint;
   /** When the member was lost: ms. */
   readonly since: number;
@@ -28,11 +27,6 @@ export class Reconnector {
   readonly #exchanges: Exchanges;
   readonly #onExchanged: (peer: Endpoint, result: MergeResult) => void;
   readonly #lost = new Map<string, Lost>();
-  /**
-   * Lost members that are not yet in `#lost`. They are added together, because many may fail at once, long before the first
-   * attempt.
-   */
-  readonly #justLost: Lost[] = [];
   /** When this node last had no other living member: ms. */
   #aloneAt = Number.NEGATIVE_INFINITY;
   /** Time until the next attempt after `hurry`: ms. It doubles with each attempt, and counts while it is below the interval. */
@@ -45,13 +39,12 @@ export class Reconnector {
   }
 
   get lostCount(): number {
-    this.#addJustLost();
     return this.#lost.size;
   }
 
   onLost(name: string, endpoint: Endpoint): void {
-    this.#justLost.push({ name, endpoint, since: this.#s.now });
-    if (this.#justLost.length > maxLost) this.#addJustLost();
+    this.#lost.set(name, { endpoint, since: this.#s.now });
+    evictOldest(this.#lost, maxLost);
     this.#arm();
   }
 
@@ -63,13 +56,11 @@ export class Reconnector {
   }
 
   forget(name: string): void {
-    this.#addJustLost();
     this.#lost.delete(name);
   }
 
   onTick(): void {
     const s = this.#s;
-    this.#addJustLost();
     // An isolated node forgets no lost member: it could not find its pool again.
     if (s.members.aliveCount <= 1) this.#aloneAt = s.now;
     for (const [name, lost] of this.#lost) {
@@ -82,14 +73,6 @@ export class Reconnector {
     this.#exchanges.pushPull(chosen.endpoint, true, (_error, result) => {
       if (result && result.refused === undefined) this.#onExchanged(chosen.endpoint, result);
     });
-  }
-
-  #addJustLost(): void {
-    for (const lost of this.#justLost) {
-      this.#lost.set(lost.name, lost);
-      evictOldest(this.#lost, maxLost);
-    }
-    this.#justLost.length = 0;
   }
 
   #arm(): void {

@@ -23,7 +23,7 @@ export const minHeight = 1e-5;
 /** s: largest absolute value of a component. Ten times the longest accepted measurement, so no real pool reaches it. */
 const maxExtent = 100;
 
-export function freshCoordinate(): Coordinate {
+export function freshCoordinate() {
   return { vec: [0, 0, 0, 0, 0, 0, 0, 0], error: maxError, adjustment: 0, height: minHeight };
 }
 

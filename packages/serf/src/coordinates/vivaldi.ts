@@ -32,14 +32,6 @@ const gravityRho = 150;
 const maxRtt = 10;
 const zeroThreshold = 1e-6;
 
-/** A mutable `Coordinate`. */
-interface MutableCoordinate {
-  vec: number[];
-  error: number;
-  adjustment: number;
-  height: number;
-}
-
 const origin = freshCoordinate();
 
 /** Median filter over the last three round-trip times to one peer. */
@@ -67,7 +59,7 @@ export class Vivaldi {
   /** Ring of samples. They are summed anew each time, because a running sum would accumulate rounding errors. */
   readonly #adjustments = new Float64Array(adjustmentWindow);
   readonly #direction = new Float64Array(dimensions);
-  readonly #own: MutableCoordinate = freshMutable();
+  readonly #own = freshCoordinate();
   /** Snapshot of `#own`, until the next update. */
   #shown: Coordinate | undefined;
   #nextAdjustment = 0;
@@ -159,15 +151,10 @@ export class Vivaldi {
    * updates.
    */
   #reset(): void {
-    Object.assign(this.#own, freshMutable());
+    Object.assign(this.#own, freshCoordinate());
     this.#adjustments.fill(0);
     this.#resets++;
   }
-}
-
-function freshMutable(): MutableCoordinate {
-  const { vec, error, adjustment, height } = freshCoordinate();
-  return { vec: [...vec], error, adjustment, height };
 }
 
 /** Normalises the vector and returns its old length. Returns 0, and changes nothing, if it is too short to have a direction. */

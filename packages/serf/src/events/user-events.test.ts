@@ -116,3 +116,19 @@ describe("events of a peer's buffer", () => {
     expect(copied.map(({ lTime }) => lTime)).toEqual([400, 401, 600, 601]);
   });
 });
+
+it("remembers the ids of a limited number of events that cross zones, the latest ones", () => {
+  const { copied, events } = bench();
+  const isDelivered = (id: number) => {
+    const before = copied.length;
+    const origin = { id, scope: "all", zone: "eu" };
+    events.originate({ lTime: events.clock.time, name: "deploy", payload: null, coalesce: false, origin }, 0);
+    return copied.length > before;
+  };
+  const seen = events.origins;
+  for (let id = 1; id <= 4096; id++) expect(isDelivered(id)).toBe(true);
+  expect([seen.has(1), isDelivered(4097), seen.has(1), seen.has(2)]).toEqual([true, true, false, true]);
+  for (let id = 4098; id <= 5000; id++) expect(isDelivered(id)).toBe(true);
+  expect(isDelivered(5000)).toBe(false);
+  expect([seen.has(5000), seen.has(1000), seen.has(1)]).toEqual([true, true, false]);
+});

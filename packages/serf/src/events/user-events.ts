@@ -1,9 +1,9 @@
 /** Handles user events: checks each event once, delivers it, and rebroadcasts it unchanged (Serf's `handleUserEvent`). */
+import { evictOldest } from "@hearsay/core";
 import { Reader } from "@hearsay/wire";
 import { maxUserEventBytes } from "../model/config.ts";
 import { readUserEvent } from "../model/decode.ts";
 import { encodeUserEvent } from "../model/encode.ts";
-import { SeenOrigins } from "../model/event-origin.ts";
 import { LamportClock } from "../model/lamport.ts";
 import type { EventSlot, SlotEvent, UserEvent } from "../model/messages.ts";
 import type { SeenEvents, SerfDropReason, SerfUserEvent } from "../model/types.ts";
@@ -23,14 +23,18 @@ interface UserEventListener {
 /** `since-join`: in a push/pull, with an age that shows it to be later than this node's join. */
 type Arrival = "gossip" | "push-pull" | "since-join";
 
+/** Limit of remembered ids. The event buffers of two pools hold fewer events that cross zones, except in long bursts. */
+const maxOrigins = 4096;
+
 export class UserEvents {
   readonly clock = new LamportClock();
   readonly times = new EventTimes(this.clock);
   readonly buffer: EventBuffer;
+  /** The ids of the latest events that cross zones. */
+  readonly origins = new Set<number>();
   readonly #listener: UserEventListener;
   /** Recently accepted events, from gossip or from this node. */
   readonly #recent = new RecentMessages();
-  readonly #origins = new SeenOrigins();
   /** Undefined: events from before the start are delivered, too. */
   #startFilter: StartFilter | undefined;
   /** Undefined until the first push/pull with another member. */
@@ -153,11 +157,6 @@ export class UserEvents {
     }
   }
 
-  /** Whether an event that crosses zones has been in this pool. */
-  hasSeen(originId: number): boolean {
-    return this.#origins.has(originId);
-  }
-
   /** A time of the machine on the clock of `EventDate.sentAt`. */
   #dateOf(now: number): number {
     return now + this.#suspendedMs();
@@ -185,7 +184,8 @@ export class UserEvents {
     if (verdict === "past" && arrival === "gossip") return verdict;
     // Noted for events from before this node joined or restarted, too: a bridge may put them into the pool again.
     const isInPool = verdict !== "too-old" && verdict !== "buffer-full";
-    const isFirst = origin === undefined || (isInPool && this.#origins.add(origin.id));
+    const isFirst = origin === undefined || (isInPool && !this.origins.has(origin.id));
+    if (origin && isFirst) evictOldest(this.origins.add(origin.id), maxOrigins);
     if (verdict === "new" && isFirst) {
       if (this.#startFilter?.admit(lTime, event) === false) event.isWithheld = true;
       else this.#deliver(lTime, event, coalesce);

@@ -7,12 +7,9 @@ import { Reader } from "@hearsay/wire";
 import { type Broadcasts, Queue } from "../model/broadcasts.ts";
 import { readJoin, readLeave } from "../model/decode.ts";
 import { encodeJoin, encodeLeave } from "../model/encode.ts";
-import { SerfType } from "../model/messages.ts";
+import { isName, SerfType } from "../model/messages.ts";
 import type { SerfDropReason } from "../model/types.ts";
 import type { Membership } from "./membership.ts";
-
-/** Longest accepted name in an intent: UTF-16 units. */
-const maxNameLength = 255;
 
 export class Intents {
   readonly #swim: Swim;
@@ -57,9 +54,4 @@ export class Intents {
     const processId = name === this.#swim.name ? processIdIn(this.#swim.member(name)?.vsn) : undefined;
     return encodeLeave({ lTime, node: name, prune, processId });
   }
-}
-
-/** Whether a member may have this name. */
-export function isName(name: string): boolean {
-  return name !== "" && name.length <= maxNameLength;
 }

@@ -27,8 +27,6 @@ const maxAgeMs = 2 ** 40;
 // In declaration order, for peers that encode a structure as an array.
 const stateFields = ["LTime", "StatusLTimes", "LeftMembers", "EventLTime", "Events", "QueryLTime"] as const;
 const slotFields = ["LTime", "Events"] as const;
-const relayFields = ["DestAddr", "DestName"] as const;
-const addressFields = ["IP", "Port", "Zone"] as const;
 
 export const readLeave = field.struct<LeaveIntent>({
   lTime: readLTime,
@@ -100,22 +98,15 @@ export const readQueryResponse = field.struct<QueryResponse>({
   payload: field.viewOrNull,
 });
 
+const readRelayHeader = field.struct({
+  destAddr: field.struct({ addr: { name: "IP", read: field.viewOrNull }, port: field.u16, zone: field.lossyText }),
+  destName: field.text,
+});
+
 /** Reads to the end of the input: the wrapped message is the rest after the header. */
 export function readRelay(reader: Reader): Relay {
-  const relay: Relay = { addr: null, port: 0, zone: "", destName: "", message: new Uint8Array(0) };
-  reader.struct(relayFields, (index) => {
-    if (index === 1) {
-      relay.destName = reader.text();
-      return;
-    }
-    reader.struct(addressFields, (part) => {
-      if (part === 0) relay.addr = reader.blobView();
-      else if (part === 1) relay.port = field.u16(reader);
-      else relay.zone = reader.textLossy();
-    });
-  });
-  relay.message = reader.bytes.subarray(reader.offset, reader.end);
-  return relay;
+  const { destAddr, destName } = readRelayHeader(reader);
+  return { ...destAddr, destName, message: reader.bytes.subarray(reader.offset, reader.end) };
 }
 
 const memberRecord = field.struct<MemberRecordMessage>({

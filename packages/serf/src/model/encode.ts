@@ -75,12 +75,7 @@ export function encodeUserEvent(event: UserEvent): Uint8Array {
 export function encodeQuery(query: Query): Uint8Array {
   const writer = begin(SerfType.query).map(11);
   writer.text("Addr").bytes(query.addr);
-  writer.text("Filters");
-  if (query.filters === null) writer.nil();
-  else {
-    writer.array(query.filters.length);
-    for (const filter of query.filters) writer.bytes(filter);
-  }
+  writer.text("Filters").value(query.filters);
   writer.text("Flags").uint(query.flags);
   writer.text("ID").uint(query.id);
   writer.text("LTime").uint(query.lTime);

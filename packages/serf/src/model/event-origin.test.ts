@@ -2,7 +2,6 @@ import { Reader } from "@hearsay/wire";
 import { expect, test } from "vitest";
 import { readUserEvent } from "./decode.ts";
 import { encodeUserEvent } from "./encode.ts";
-import { SeenOrigins } from "./event-origin.ts";
 
 const payload = Uint8Array.of(1, 2);
 const event = { lTime: 7, name: "deploy", payload, coalesce: false };
@@ -30,13 +29,4 @@ test.each([
   const reader = new Reader(encodeUserEvent({ ...event, origin: wrong }), 1);
   readUserEvent(reader);
   expect(reader.failure).toBe("field-range");
-});
-
-test("remembers a limited number of ids, the latest ones", () => {
-  const seen = new SeenOrigins();
-  for (let id = 1; id <= 4096; id++) expect(seen.add(id)).toBe(true);
-  expect([seen.has(1), seen.add(4097), seen.has(1), seen.has(2)]).toEqual([true, true, false, true]);
-  for (let id = 4098; id <= 5000; id++) expect(seen.add(id)).toBe(true);
-  expect(seen.add(5000)).toBe(false);
-  expect([seen.has(5000), seen.has(1000), seen.has(1)]).toEqual([true, true, false]);
 });

@@ -2,7 +2,6 @@
  * Origin of a user event that crosses zones: an additional field of Serf's message. Serf's agents ignore the field, and gossip
  * the message unchanged. Two nodes may put the same event into one pool, so receivers recognise it by its id.
  */
-import { evictOldest } from "@hearsay/core";
 import { field, type Reader, type Writer } from "@hearsay/wire";
 
 export interface EventOrigin {
@@ -33,8 +32,6 @@ export interface CrossingEvent {
 
 /** Longest accepted scope and zone: characters. */
 const maxTextLength = 64;
-/** Limit of remembered ids. The event buffers of two pools hold fewer events of this kind, except in long bursts. */
-const maxIds = 4096;
 
 const originTable = field.struct({
   id: { name: "ID", read: field.u53 },
@@ -59,23 +56,4 @@ export function readOrigin(reader: Reader): EventOrigin | undefined {
   const { id, scope, zone, region, priorAgeMs } = originTable(reader);
   if (id === 0 || [scope, zone, region ?? ""].some(({ length }) => length > maxTextLength)) reader.fail("field-range");
   return { id, scope, zone, ...(region && { region }), ...(priorAgeMs > 0 && { priorAgeMs }) };
-}
-
-/** The ids of the latest events. */
-export class SeenOrigins {
-  /** Created when the first id arrives: most pools have none. */
-  #ids: Set<number> | undefined;
-
-  has(id: number): boolean {
-    return this.#ids?.has(id) ?? false;
-  }
-
-  /** Returns whether the id is new. */
-  add(id: number): boolean {
-    this.#ids ??= new Set();
-    if (this.#ids.has(id)) return false;
-    this.#ids.add(id);
-    evictOldest(this.#ids, maxIds);
-    return true;
-  }
 }

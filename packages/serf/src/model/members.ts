@@ -33,8 +33,10 @@ export class SerfMembers {
   /** Undefined while all are 0, as in a pool that starts complete. */
   #statusLTimes: Float64Array<ArrayBuffer> | undefined;
   #since = new Float64Array(16);
-  readonly #failed = new Map<number, Gone>();
-  readonly #left = new Map<number, Gone>();
+  /** Failed members by number, oldest first. */
+  readonly failed = new Map<number, Gone>();
+  /** Left members by number, in the order in which they were declared left. */
+  readonly left = new Map<number, Gone>();
   /** The left members that had failed before. Only their times are out of order in `left`. */
   readonly backdated = new Map<number, Gone>();
   #length = 0;
@@ -48,16 +50,6 @@ export class SerfMembers {
   /** Number of known members of any status. */
   get length(): number {
     return this.#length;
-  }
-
-  /** Failed members by number, oldest first. */
-  get failed(): ReadonlyMap<number, Gone> {
-    return this.#failed;
-  }
-
-  /** Left members by number, in the order in which they were declared left. */
-  get left(): ReadonlyMap<number, Gone> {
-    return this.#left;
   }
 
   /** The number of a member in this table, or -1. */
@@ -88,7 +80,7 @@ export class SerfMembers {
   }
 
   gone(id: number): Gone | undefined {
-    return this.#failed.get(id) ?? this.#left.get(id);
+    return this.failed.get(id) ?? this.left.get(id);
   }
 
   add(name: string, statusLTime: number, now: number): number {
@@ -104,8 +96,8 @@ export class SerfMembers {
 
   /** Removes a member of any status. */
   remove(id: number): void {
-    this.#failed.delete(id);
-    this.#left.delete(id);
+    this.failed.delete(id);
+    this.left.delete(id);
     this.backdated.delete(id);
     this.#statuses[id] = Status.none;
     this.#length--;
@@ -120,16 +112,16 @@ export class SerfMembers {
 
   /** Sets a member alive or leaving, and removes it from both lists. */
   setPresent(id: number, status: typeof Status.alive | typeof Status.leaving, now: number): void {
-    this.#failed.delete(id);
-    this.#left.delete(id);
+    this.failed.delete(id);
+    this.left.delete(id);
     this.backdated.delete(id);
     this.#setStatus(id, status, now);
   }
 
   /** Sets a member failed or left, and moves it to that list. */
   setGone(id: number, status: typeof Status.failed | typeof Status.left, gone: Gone, now: number): void {
-    (status === Status.left ? this.#failed : this.#left).delete(id);
-    (status === Status.left ? this.#left : this.#failed).set(id, gone);
+    (status === Status.left ? this.failed : this.left).delete(id);
+    (status === Status.left ? this.left : this.failed).set(id, gone);
     if (status === Status.left && gone.at < now) this.backdated.set(id, gone);
     this.#setStatus(id, status, now);
   }

@@ -19,6 +19,14 @@ export const SerfType = {
   relay: 9,
 } as const;
 
+/** Longest accepted name of a member in a message: UTF-16 units. */
+export const maxNameLength = 255;
+
+/** Whether a member may have this name. */
+export function isName(name: string): boolean {
+  return name !== "" && name.length <= maxNameLength;
+}
+
 /** Leave intent: `node` leaves, or another node declares that it has left (force-leave). */
 export interface LeaveIntent {
   lTime: number;

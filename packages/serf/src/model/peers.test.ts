@@ -6,7 +6,7 @@ import { Peers } from "./peers.ts";
 const members = new Map<string, MemberView>();
 const place = (name: string, port: number) =>
   members.set(name, { name, endpoint: { address: "10.0.0.1", port } } as MemberView);
-const peers = () => new Peers({ all: () => [...members.values()], find: (name) => members.get(name) });
+const peers = () => new Peers({ members: () => [...members.values()], member: (name) => members.get(name) });
 const at = (port: number) => ({ address: "10.0.0.1", port });
 
 beforeEach(() => {

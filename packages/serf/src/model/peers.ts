@@ -3,13 +3,9 @@
  * second, so that a message does not cost a scan of all members. Each entry is checked against the table before use. Members
  * that joined in the last second may be missing.
  */
-import type { Endpoint, MemberView, Rng } from "@hearsay/core";
+import { type Endpoint, formatEndpoint, type MemberView, type Rng, type Swim } from "@hearsay/core";
 
-interface PeerSource {
-  /** All members that the detector knows, in any state. */
-  all(): readonly MemberView[];
-  find(name: string): MemberView | undefined;
-}
+type PeerSource = Pick<Swim, "member" | "members">;
 
 /** Shortest time between two refreshes of the list: ms. */
 const maxAgeMs = 1000;
@@ -33,7 +29,7 @@ export class Peers {
    */
   isAt(to: Endpoint, name: string, now: number): boolean {
     if (name !== "" && this.#lives(name, to)) return true;
-    const key = addressKey(to);
+    const key = formatEndpoint(to);
     const known = this.#nameByAddress.get(key);
     if (known !== undefined && this.#lives(known, to)) return true;
     return this.#refresh(now) && this.#nameByAddress.has(key);
@@ -50,14 +46,14 @@ export class Peers {
       const name = names[j]!;
       names[j] = names[i]!;
       names[i] = name;
-      const member = this.#source.find(name);
+      const member = this.#source.member(name);
       if (member && accept(member)) chosen.push(member);
     }
     return chosen;
   }
 
   #lives(name: string, at: Endpoint): boolean {
-    const endpoint = this.#source.find(name)?.endpoint;
+    const endpoint = this.#source.member(name)?.endpoint;
     return endpoint !== undefined && endpoint.port === at.port && endpoint.address === at.address;
   }
 
@@ -65,13 +61,9 @@ export class Peers {
   #refresh(now: number): boolean {
     if (now - this.#madeAt < maxAgeMs) return false;
     this.#madeAt = now;
-    const all = this.#source.all();
+    const all = this.#source.members();
     this.#names = all.map((member) => member.name);
-    this.#nameByAddress = new Map(all.map((member) => [addressKey(member.endpoint), member.name]));
+    this.#nameByAddress = new Map(all.map((member) => [formatEndpoint(member.endpoint), member.name]));
     return true;
   }
-}
-
-function addressKey(endpoint: Endpoint): string {
-  return `${endpoint.address} ${endpoint.port}`;
 }

@@ -22,6 +22,8 @@ export type Tree =
   | { readonly type: "sequence" | "choice"; readonly parts: readonly Tree[] }
   | { readonly type: "repeat"; readonly part: Tree; readonly min: number; readonly max: number };
 
+const escapedAssertions = Object.entries<Assertion>({ A: "text-start", z: "text-end", b: "word", B: "not-word" });
+
 interface Flags {
   fold: boolean;
   multiline: boolean;
@@ -150,24 +152,8 @@ export class Parser {
   }
 
   #escaped(): Tree | undefined {
-    const letter = this.#source[this.#at];
-    switch (letter) {
-      case "A":
-        this.#at++;
-        return { type: "assert", assertion: "text-start" };
-      case "z":
-        this.#at++;
-        return { type: "assert", assertion: "text-end" };
-      case "b":
-        this.#at++;
-        return { type: "assert", assertion: "word" };
-      case "B":
-        this.#at++;
-        return { type: "assert", assertion: "not-word" };
-      case "Q":
-        this.#at++;
-        return this.#quoted();
-    }
+    for (const [letter, assertion] of escapedAssertions) if (this.#take(letter)) return { type: "assert", assertion };
+    if (this.#take("Q")) return this.#quoted();
     const named = this.#namedClass();
     if (named) return this.#char(this.#folded(named));
     return this.#char(this.#literal(this.#escapedCode()));
@@ -177,17 +163,13 @@ export class Parser {
   #quoted(): Tree | undefined {
     const end = this.#source.indexOf("\\E", this.#at);
     const text = this.#source.slice(this.#at, end < 0 ? undefined : end);
-    const last = [...text].at(-1);
-    if (last === undefined) {
-      this.#at = end < 0 ? this.#source.length : end + 2;
-      return undefined;
-    }
+    this.#at = end < 0 ? this.#source.length : end + 2;
+    if (text === "") return undefined;
     const parts = [...text].map((c): Tree => {
       this.#cost = 1;
       this.#spend(Cost.piece);
       return this.#char(this.#literal(c.codePointAt(0)!));
     });
-    this.#at = end < 0 ? this.#source.length : end + 2;
     const repeat = this.#repetition();
     if (repeat) parts.push({ type: "repeat", part: parts.pop()!, ...repeat });
     return { type: "sequence", parts };

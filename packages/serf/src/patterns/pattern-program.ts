@@ -15,57 +15,33 @@ const nodeCost = 4;
 const Op = { match: 0, char: 1, assert: 2, split: 3, jump: 4 } as const;
 
 /** Instructions, stored in columns. `x` and `y` are targets of split and jump, or an index into `tests` or `assertions`. */
-export interface Program {
-  readonly ops: readonly number[];
-  readonly x: readonly number[];
-  readonly y: readonly number[];
-  readonly tests: readonly CharTest[];
+export class Program {
+  readonly ops: number[] = [];
+  readonly x: number[] = [];
+  readonly y: number[] = [];
+  readonly tests: CharTest[] = [];
   /** Cost of each of `tests`: steps. */
-  readonly costs: readonly number[];
-  readonly assertions: readonly Assertion[];
-}
-
-/** Compiles a parsed pattern. Throws PatternFault if it is too large, or if `meter` ran out of steps. */
-export function compile(tree: Tree, meter: StepMeter): Program {
-  return new Compiler(meter).compile(tree);
-}
-
-class Compiler {
-  readonly #ops: number[] = [];
-  readonly #x: number[] = [];
-  readonly #y: number[] = [];
-  readonly #tests: CharTest[] = [];
-  readonly #costs: number[] = [];
+  readonly costs: number[] = [];
+  readonly assertions: Assertion[] = [];
   readonly #meter: StepMeter;
-  readonly #assertions: Assertion[] = [];
   #work = 0;
 
-  constructor(meter: StepMeter) {
+  /** Compiles a parsed pattern. Throws PatternFault if it is too large, or if `meter` ran out of steps. */
+  constructor(tree: Tree, meter: StepMeter) {
     this.#meter = meter;
-  }
-
-  compile(tree: Tree): Program {
     this.#emit(tree);
     this.#add(Op.match, 0, 0);
-    return {
-      ops: this.#ops,
-      x: this.#x,
-      y: this.#y,
-      tests: this.#tests,
-      costs: this.#costs,
-      assertions: this.#assertions,
-    };
   }
 
   #emit(tree: Tree): void {
     if (++this.#work > maxWork || (this.#meter.left -= nodeCost) < 0) throw new PatternFault("too large");
     switch (tree.type) {
       case "char":
-        this.#add(Op.char, this.#tests.push(tree.test) - 1, 0);
-        this.#costs.push(tree.cost);
+        this.#add(Op.char, this.tests.push(tree.test) - 1, 0);
+        this.costs.push(tree.cost);
         return;
       case "assert":
-        this.#add(Op.assert, this.#assertions.push(tree.assertion) - 1, 0);
+        this.#add(Op.assert, this.assertions.push(tree.assertion) - 1, 0);
         return;
       case "sequence":
         for (const part of tree.parts) this.#emit(part);
@@ -84,37 +60,37 @@ class Compiler {
     for (const [i, part] of parts.entries()) {
       if (i === parts.length - 1) this.#emit(part);
       else {
-        const split = this.#add(Op.split, this.#ops.length + 1, 0);
+        const split = this.#add(Op.split, this.ops.length + 1, 0);
         this.#emit(part);
         exits.push(this.#add(Op.jump, 0, 0));
-        this.#y[split] = this.#ops.length;
+        this.y[split] = this.ops.length;
       }
     }
-    for (const exit of exits) this.#x[exit] = this.#ops.length;
+    for (const exit of exits) this.x[exit] = this.ops.length;
   }
 
   #emitRepeat(part: Tree, min: number, max: number): void {
     for (let i = 0; i < min; i++) this.#emit(part);
     if (max === Number.POSITIVE_INFINITY) {
-      const split = this.#add(Op.split, this.#ops.length + 1, 0);
+      const split = this.#add(Op.split, this.ops.length + 1, 0);
       this.#emit(part);
       this.#add(Op.jump, split, 0);
-      this.#y[split] = this.#ops.length;
+      this.y[split] = this.ops.length;
       return;
     }
     const splits: number[] = [];
     for (let i = min; i < max; i++) {
-      splits.push(this.#add(Op.split, this.#ops.length + 1, 0));
+      splits.push(this.#add(Op.split, this.ops.length + 1, 0));
       this.#emit(part);
     }
-    for (const split of splits) this.#y[split] = this.#ops.length;
+    for (const split of splits) this.y[split] = this.ops.length;
   }
 
   #add(op: number, x: number, y: number): number {
-    if (this.#ops.length >= maxProgram) throw new PatternFault("too large");
-    this.#x.push(x);
-    this.#y.push(y);
-    return this.#ops.push(op) - 1;
+    if (this.ops.length >= maxProgram) throw new PatternFault("too large");
+    this.x.push(x);
+    this.y.push(y);
+    return this.ops.push(op) - 1;
   }
 }
 

@@ -9,7 +9,7 @@
  * Differences from Go: case folding knows one upper and one lower form of a letter. Text is matched by code point.
  */
 import { Parser, PatternFault, type StepMeter } from "./pattern-parser.ts";
-import { compile, type Program, run } from "./pattern-program.ts";
+import { Program, run } from "./pattern-program.ts";
 
 /** Longest accepted pattern: UTF-16 units, the default size of a whole query. Longer ones count as invalid. */
 export const maxPatternLength = 1024;
@@ -31,7 +31,7 @@ export class Pattern {
   static compile(source: string, meter: StepMeter = { left: Number.POSITIVE_INFINITY }): Pattern | undefined {
     if (source.length > maxPatternLength) return undefined;
     try {
-      return new Pattern(compile(new Parser(source, meter).parse(), meter));
+      return new Pattern(new Program(new Parser(source, meter).parse(), meter));
     } catch (error) {
       if (error instanceof PatternFault) return undefined;
       throw error;

@@ -18,7 +18,7 @@ const query = {
 
 function bench(limit = 1024) {
   const sent: { to: string; message: Uint8Array }[] = [];
-  const peers = new Peers({ all: () => [], find: () => undefined });
+  const peers = new Peers({ members: () => [], member: () => undefined });
   const responses = new Responses("n1", new Rng(1), limit, peers, {
     send: (to: Endpoint, message) => sent.push({ to: formatEndpoint(to), message }),
     memberCount: () => 1,

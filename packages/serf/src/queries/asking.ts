@@ -18,11 +18,7 @@ export const maxQueryTimeoutMs = 24 * 3600 * 1000;
 export function encodeFilters(request: QueryRequest): Uint8Array[] | null {
   const filters: Uint8Array[] = [];
   const names = request.filterNodes ?? [];
-  if (names.length > 0) {
-    const writer = new Writer().byte(FilterType.node).array(names.length);
-    for (const name of names) writer.text(name);
-    filters.push(writer.finish());
-  }
+  if (names.length > 0) filters.push(new Writer().byte(FilterType.node).value(names).finish());
   for (const [tag, expression] of Object.entries(request.filterTags ?? {})) {
     if (!request.uncheckedPatterns && !Pattern.compile(expression)) {
       const quoted = expression.length > 60 ? `${expression.slice(0, 57)}…` : expression;
@@ -31,9 +27,7 @@ export function encodeFilters(request: QueryRequest): Uint8Array[] | null {
         `the filter for tag "${tag}" is not a valid RE2 pattern or is too long: "${quoted}"`,
       );
     }
-    const writer = new Writer().byte(FilterType.tag).map(2);
-    writer.text("Expr").text(expression).text("Tag").text(tag);
-    filters.push(writer.finish());
+    filters.push(new Writer().byte(FilterType.tag).value({ Expr: expression, Tag: tag }).finish());
   }
   return filters.length > 0 ? filters : null;
 }
@@ -43,12 +37,7 @@ export function defaultQueryTimeoutMs(gossipIntervalMs: number, mult: number, al
   return gossipIntervalMs * mult * Math.ceil(Math.log10(alive + 1));
 }
 
-export interface Stamp {
-  readonly lTime: number;
-  readonly id: number;
-  readonly addr: Uint8Array;
-  readonly port: number;
-  readonly sourceNode: string;
+export interface Stamp extends Pick<Query, "lTime" | "id" | "addr" | "port" | "sourceNode"> {
   /** 0 … `maxQueryTimeoutMs`. */
   readonly timeoutMs: number;
 }

@@ -12,14 +12,6 @@ const bytesPerKey = 25;
 const noKeyring = "No keyring to modify (encryption not enabled)";
 const emptyKeyring = "Keyring is empty (encryption not enabled)";
 
-/** Operation by the name of the query without the prefix `_serf_`. */
-export const keyQueries: ReadonlyMap<string, KeyOperation> = new Map([
-  ["install-key", "install"],
-  ["use-key", "use"],
-  ["remove-key", "remove"],
-  ["list-keys", "list"],
-]);
-
 /**
  * Carries out the operation and returns the encoded response.
  * @param fits whether an encoded response of this many bytes is within the size limit
@@ -33,7 +25,7 @@ export function answerKeyQuery(
   sizeLimit: number,
   usage?: KeyUsage,
 ): Uint8Array {
-  const key = readKeyRequest(payload);
+  const key = readKeyRequest(payload)?.key;
   const response =
     operation === "list" ? listKeys(keyring, fits, sizeLimit) : changeKeys(operation, key, keyring, fits);
   if (usage) {

@@ -19,7 +19,7 @@ describe("vectors from Serf agents", () => {
     const requests = messages.filter(({ value }) => value.type === SerfType.keyRequest);
     expect(requests.length).toBeGreaterThan(3);
     for (const { value } of requests) {
-      const key = readKeyRequest(fromHex(value.hex))!;
+      const key = readKeyRequest(fromHex(value.hex))!.key;
       expect(toHex(key)).toBe(value.body?.Key === null ? "" : rawHex(value.body?.Key));
       if (key.length > 0) expect(toHex(encodeKeyRequest(key))).toBe(value.hex);
     }
@@ -60,7 +60,7 @@ describe("key messages", () => {
     });
     fc.assert(
       fc.property(fc.uint8Array({ maxLength: 64 }), response, (key, said) => {
-        expect(readKeyRequest(encodeKeyRequest(key))).toEqual(key);
+        expect(readKeyRequest(encodeKeyRequest(key))?.key).toEqual(key);
         expect(readKeyResponse(encodeKeyResponse(said))).toEqual(said);
       }),
     );
@@ -94,9 +94,9 @@ describe("key messages", () => {
   });
 
   it("read fields that are missing or nil as empty, and pass over unknown ones", () => {
-    expect(readKeyRequest(Uint8Array.of(SerfType.keyRequest, 0x80))).toEqual(new Uint8Array(0));
+    expect(readKeyRequest(Uint8Array.of(SerfType.keyRequest, 0x80))?.key).toEqual(new Uint8Array(0));
     const nil = new Writer().byte(SerfType.keyRequest).map(2).text("Key").nil().text("What").text("ever").finish();
-    expect(readKeyRequest(nil)).toEqual(new Uint8Array(0));
+    expect(readKeyRequest(nil)?.key).toEqual(new Uint8Array(0));
     const empty = { result: false, message: "", keys: null, primaryKey: "" };
     expect(readKeyResponse(Uint8Array.of(SerfType.keyResponse, 0x80))).toEqual(empty);
   });

@@ -44,13 +44,8 @@ export function encodeKeyRequest(key: Uint8Array, signature?: Uint8Array): Uint8
   return writer.finish();
 }
 
-/** The key, a view of the input; undefined if the payload is not a key request. */
-export function readKeyRequest(payload: Uint8Array | null): Uint8Array | undefined {
-  return readSignedKeyRequest(payload)?.key;
-}
-
-/** As `readKeyRequest`, with the signature if there is one. */
-export function readSignedKeyRequest(
+/** The key and the signature, as views of the input; undefined if the payload is not a key request. */
+export function readKeyRequest(
   payload: Uint8Array | null,
 ): { key: Uint8Array; signature: Uint8Array | undefined } | undefined {
   return payload?.[0] === SerfType.keyRequest ? field.decode(requestTable, payload, 1) : undefined;
@@ -58,12 +53,7 @@ export function readSignedKeyRequest(
 
 export function encodeKeyResponse(response: KeyResponse): Uint8Array {
   const writer = new Writer({ initialBytes: 128 }).byte(SerfType.keyResponse).map(response.usage ? 5 : 4);
-  writer.text("Keys");
-  if (response.keys === null) writer.nil();
-  else {
-    writer.array(response.keys.length);
-    for (const key of response.keys) writer.text(key);
-  }
+  writer.text("Keys").value(response.keys);
   writer.text("Message").text(response.message);
   writer.text("PrimaryKey").text(response.primaryKey);
   writer.text("Result").bool(response.result);

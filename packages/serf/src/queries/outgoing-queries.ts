@@ -2,22 +2,20 @@
  * The queries that this node sends: the application's queries, key operations, and votes on a name conflict. Each is broadcast,
  * and also handled by this node itself. They differ in the receiver of the responses (`QuerySink`).
  */
-import { emptyBytes, type MemberView, type Rng, type Swim } from "@hearsay/core";
+import type { MemberView, Rng, Swim } from "@hearsay/core";
 import { encodeUtf8 } from "@hearsay/wire";
 import type { SerfConfig } from "../model/config.ts";
 import { SerfError } from "../model/errors.ts";
-import type { KeyGuard, KeyOperation, QueryRequest, QueryTicket, SerfDropReason, SerfEvent } from "../model/types.ts";
+import type { KeyGuard, KeyOperation, QueryRequest, QueryTicket, SerfEvent } from "../model/types.ts";
 import { buildQuery, defaultQueryTimeoutMs, maxQueryTimeoutMs } from "./asking.ts";
 import { encodeKeyRequest } from "./key-messages.ts";
 import { KeyTally, keyQueryNames } from "./key-operation.ts";
 import { conflictQueryName, NameVote, voteIntervalMs } from "./name-vote.ts";
-import { PendingResponses, type QuerySink } from "./pending-responses.ts";
-import type { Queries } from "./queries.ts";
+import type { PendingResponses, QuerySink } from "./pending-responses.ts";
+import { pingQueryName, type Queries } from "./queries.ts";
 
 /** First Serf protocol version with queries. */
 const queryProtocol = 4;
-
-const pingQueryName = "_serf_ping";
 
 interface OutgoingQueriesParts {
   readonly name: string;
@@ -32,79 +30,47 @@ interface OutgoingQueriesParts {
   /** Largest message that a packet can carry: bytes. */
   readonly maxMessageBytes: () => number;
   readonly onEvent: (event: SerfEvent) => void;
-  /** A query has ended: at its deadline, early, or by `end`. */
-  readonly onEnded: (queryId: number) => void;
-  readonly onDrop: (reason: SerfDropReason) => void;
-}
-
-interface Asker extends QuerySink {
-  /** Called before the first response. */
-  onAsked?(ticket: QueryTicket): void;
-  /** The payload with a signature of the encoded query. */
-  signed?(message: Uint8Array): Uint8Array;
+  readonly pending: PendingResponses;
 }
 
 export class OutgoingQueries {
   readonly #parts: OutgoingQueriesParts;
-  readonly #asked: PendingResponses;
-  /** Whether a key operation of this node is running. */
-  #keysBusy = false;
+  /** The query of the latest key operation of this node. */
+  #keyQuery: QueryTicket | undefined;
   #voting = false;
   #votedAt = Number.NEGATIVE_INFINITY;
 
   constructor(parts: OutgoingQueriesParts) {
     this.#parts = parts;
-    this.#asked = new PendingResponses(parts.onDrop, parts.onEnded);
-  }
-
-  /** Number of open queries of this node. */
-  get open(): number {
-    return this.#asked.length;
-  }
-
-  /** The earliest deadline of an open query: ms; Infinity if there is none. */
-  get deadline(): number {
-    return this.#asked.deadline;
   }
 
   /** As `Serf.query`. */
   query(request: QueryRequest, now: number): QueryTicket {
-    const { onEvent } = this.#parts;
-    // The events carry the handle that this method returns. They are read only after it has returned.
-    let handle = 0;
+    const { onEvent, pending } = this.#parts;
+    const handle = pending.nextHandle;
     return this.#ask(request, now, {
       onAck: (from) => onEvent({ type: "query-ack", handle, from }),
       onResponse: (from, payload) => onEvent({ type: "query-response", handle, from, payload }),
       onDone: () => onEvent({ type: "query-done", handle }),
-      onAsked: (ticket) => {
-        handle = ticket.handle;
-      },
     });
-  }
-
-  end(handle: number): void {
-    this.#asked.end(handle);
   }
 
   /** As `Serf.keys`. */
-  keys(operation: KeyOperation, key: Uint8Array | undefined, now: number): number {
-    if (this.#keysBusy) throw new SerfError("key-operation-busy", "another key operation is in progress on this node");
-    let handle = 0;
-    const tally = new KeyTally(new Set(this.#aliveNames()), (result) => {
-      this.#keysBusy = false;
-      this.#parts.onEvent({ type: "key-result", handle, result });
-    });
-    const request = { name: keyQueryNames[operation], payload: encodeKeyRequest(key ?? emptyBytes), endEarly: true };
-    const { keyGuard } = this.#parts;
-    this.#ask(request, now, {
-      ...(keyGuard ? { signed: (message) => encodeKeyRequest(key ?? emptyBytes, keyGuard.sign(message)) } : {}),
-      onResponse: (from, payload) => tally.onResponse(from, payload),
-      onDone: () => tally.onDone(),
-      onAsked: (ticket) => {
-        handle = ticket.handle;
-        this.#keysBusy = true;
-      },
-    });
+  keys(operation: KeyOperation, key: Uint8Array, now: number): number {
+    const { keyGuard, onEvent, pending } = this.#parts;
+    if (this.#keyQuery && pending.isOpen(this.#keyQuery))
+      throw new SerfError("key-operation-busy", "another key operation is in progress on this node");
+    const handle = pending.nextHandle;
+    const tally = new KeyTally(new Set(this.#aliveNames()), (result) =>
+      onEvent({ type: "key-result", handle, result }),
+    );
+    const request = { name: keyQueryNames[operation], payload: encodeKeyRequest(key), endEarly: true };
+    this.#keyQuery = this.#ask(
+      request,
+      now,
+      tally,
+      keyGuard && ((message) => encodeKeyRequest(key, keyGuard.sign(message))),
+    );
     return handle;
   }
 
@@ -130,18 +96,12 @@ export class OutgoingQueries {
     }
   }
 
-  /** Handles a response, type byte first. */
-  handleResponse(message: Uint8Array): void {
-    this.#asked.handleMessage(message);
-  }
-
-  handleTimeout(now: number): void {
-    this.#asked.handleTimeout(now);
-  }
-
-  /** Broadcasts a query, and handles it on this node as every member does. */
-  #ask(request: QueryRequest, now: number, sink: Asker): QueryTicket {
-    const { protocol, queries, swim, config, gossipIntervalMs, rng, name } = this.#parts;
+  /**
+   * Broadcasts a query, and handles it on this node as every member does.
+   * @param signed returns the payload with a signature of the encoded query
+   */
+  #ask(request: QueryRequest, now: number, sink: QuerySink, signed?: (message: Uint8Array) => Uint8Array): QueryTicket {
+    const { protocol, queries, pending, swim, config, gossipIntervalMs, rng, name } = this.#parts;
     if (protocol < queryProtocol) {
       throw new SerfError(
         "unsupported",
@@ -149,7 +109,7 @@ export class OutgoingQueries {
       );
     }
     const lTime = queries.clock.time;
-    this.#asked.requireCapacity(lTime);
+    pending.requireCapacity(lTime);
     const alive = swim.aliveCount;
     const byDefault = defaultQueryTimeoutMs(gossipIntervalMs, config.queryTimeoutMult, alive);
     const timeoutMs = Math.min(Math.max(0, request.timeoutMs || byDefault), maxQueryTimeoutMs);
@@ -157,15 +117,14 @@ export class OutgoingQueries {
     const stamp = { lTime, id, addr: swim.addr, port: swim.endpoint.port, sourceNode: name, timeoutMs };
     const limits = { limit: config.querySizeLimit, packetLimit: this.#parts.maxMessageBytes() };
     const plain = buildQuery(request, stamp, limits);
-    const payload = sink.signed?.(plain.message);
+    const payload = signed?.(plain.message);
     const { query, message } = payload ? buildQuery({ ...request, payload }, stamp, limits) : plain;
     const relayed = query.relayFactor > 0;
     const isAlive = (member: string) => isLiving(swim.member(member));
     const asked = { lTime, id, deadline: now + timeoutMs, alive, isAlive, relayed, ...this.#expectation(request) };
-    const ticket = this.#asked.add(asked, sink);
-    sink.onAsked?.(ticket);
+    const ticket = pending.add(asked, sink);
     queries.handleOwn(query, message, now);
-    this.#asked.settle(ticket);
+    pending.settle(ticket);
     return ticket;
   }
 

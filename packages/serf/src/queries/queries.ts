@@ -8,7 +8,7 @@ import { Reader, readUtf8 } from "@hearsay/wire";
 import { readQuery } from "../model/decode.ts";
 import { encodeMemberRecord, encodeQuery } from "../model/encode.ts";
 import { LamportClock } from "../model/lamport.ts";
-import { type MemberRecordMessage, type Query, QueryFlag } from "../model/messages.ts";
+import { type MemberRecordMessage, maxNameLength, type Query, QueryFlag } from "../model/messages.ts";
 import type { Tags } from "../model/tags.ts";
 import type {
   KeyGuard,
@@ -22,8 +22,10 @@ import type {
 import { AnswerableQueries } from "./answerable-queries.ts";
 import { maxQueryTimeoutMs } from "./asking.ts";
 import { Filters } from "./filters.ts";
-import { answerKeyQuery, keyQueries } from "./key-answers.ts";
-import { encodeKeyRequest, readKeyRequest, readSignedKeyRequest } from "./key-messages.ts";
+import { answerKeyQuery } from "./key-answers.ts";
+import { encodeKeyRequest, readKeyRequest } from "./key-messages.ts";
+import { keyQueryNames } from "./key-operation.ts";
+import { conflictQueryName } from "./name-vote.ts";
 import { QueryBuffer } from "./query-buffer.ts";
 import type { Responses } from "./responses.ts";
 
@@ -44,9 +46,11 @@ interface QueryListener {
 
 /** Prefix of Serf's internal queries, which are not delivered to the application. */
 const internalPrefix = "_serf_";
+export const pingQueryName = "_serf_ping";
 
-/** Longest accepted name of a query's source node: UTF-16 units. It is kept until the deadline of the query. */
-const maxNameLength = 255;
+const keyOperations = new Map(
+  Object.entries(keyQueryNames).map(([operation, name]) => [name, operation as KeyOperation]),
+);
 
 /**
  * Limit of new queries: per second, and at once. Far above what pools send, and far below what a full packet could hold. Half of them
@@ -102,33 +106,15 @@ export class Queries {
   handleMessage(message: Uint8Array, from: PacketSource | undefined, now: number): boolean {
     const reader = new Reader(message, 1);
     const query = readQuery(reader);
-    if (!reader.ok) {
-      this.#listener.onDrop("serf-malformed");
-      return true;
-    }
-    if (!this.clock.accepts(query.lTime, now)) {
-      this.#listener.onDrop("serf-ltime");
-      return true;
-    }
-    if (query.sourceNode.length > maxNameLength) {
-      this.#listener.onDrop("serf-name");
-      return true;
-    }
+    if (!reader.ok) return this.#refuse("serf-malformed", "final");
+    if (!this.clock.accepts(query.lTime, now)) return this.#refuse("serf-ltime", "final");
+    if (query.sourceNode.length > maxNameLength) return this.#refuse("serf-name", "final");
     if (this.buffer.knows(query.lTime, query.id)) return true;
-    if (from?.delayMs && from.delayMs > timeoutMsOf(query)) {
-      this.#listener.onDrop("serf-too-old");
-      return false;
-    }
+    if (from?.delayMs && from.delayMs > timeoutMsOf(query)) return this.#refuse("serf-too-old", "for-now");
     // Checked before the query is added to the buffer, so that a later copy can still be accepted.
-    if (!this.#rate.takeFor(from && formatEndpoint(from), now)) {
-      this.#listener.onDrop("serf-query-limit");
-      return false;
-    }
+    if (!this.#rate.takeFor(from && formatEndpoint(from), now)) return this.#refuse("serf-query-limit", "for-now");
     const admitted = this.#admit(query);
-    if (admitted === undefined) {
-      this.#listener.onDrop("serf-key-unsigned");
-      return false;
-    }
+    if (admitted === undefined) return this.#refuse("serf-key-unsigned", "for-now");
     this.clock.witness(query.lTime, now);
     const outcome = this.buffer.add(query.lTime, query.id, this.clock.time);
     if (outcome !== "new") {
@@ -142,12 +128,17 @@ export class Queries {
     return true;
   }
 
+  /** Counts a dropped query. Returns the result of `handleMessage`. */
+  #refuse(reason: SerfDropReason, refusal: "final" | "for-now"): boolean {
+    this.#listener.onDrop(reason);
+    return refusal === "final";
+  }
+
   /** The query as it is to be answered. Undefined for a key query that the guard refuses. */
   #admit(query: Query): Query | undefined {
     const { keyGuard } = this.#listener;
-    if (!keyGuard || !query.name.startsWith(internalPrefix) || !keyQueries.has(query.name.slice(internalPrefix.length)))
-      return query;
-    const { key = emptyBytes, signature } = readSignedKeyRequest(query.payload) ?? {};
+    if (!keyGuard || !keyOperations.has(query.name)) return query;
+    const { key = emptyBytes, signature } = readKeyRequest(query.payload) ?? {};
     const verdict = keyGuard.judge(
       query.sourceNode,
       encodeQuery({ ...query, payload: encodeKeyRequest(key) }),
@@ -189,33 +180,26 @@ export class Queries {
     const answer = answerKeyQuery(operation, query.payload, keyring, fits, this.#responses.limit, usage);
     if (operation !== "list" && String(keyring?.keys()) !== before) {
       const endpoint = { address: addressText(query.addr ?? emptyBytes), port: query.port };
-      const key = readKeyRequest(query.payload)!.slice();
+      const key = readKeyRequest(query.payload)!.key.slice();
       this.#listener.onKeyringChange?.({ type: "keyring-change", operation, key, from: query.sourceNode, endpoint });
     }
     this.#responses.respond(query, answer, now);
   }
 
+  /** Serf's ping only needs the acknowledgement. */
   #answerInternal(query: Query, now: number): void {
-    const word = query.name.slice(internalPrefix.length);
-    const keyOperation = keyQueries.get(word);
-    if (keyOperation) {
-      this.#answerKeys(keyOperation, query, now);
-      return;
-    }
-    switch (word) {
-      case "ping":
-        return; // Serf's ping only needs the acknowledgement.
-      case "conflict": {
-        const payload = query.payload ?? new Uint8Array(0);
-        const name = readUtf8(payload, 0, payload.length);
-        // A node with the disputed name does not vote.
-        if (name === undefined || name === this.#self) return;
-        this.#responses.respond(query, encodeMemberRecord(this.#listener.record(name)), now);
-        return;
-      }
-      default:
-        this.#listener.onDrop("serf-internal-query");
-    }
+    const keyOperation = keyOperations.get(query.name);
+    if (keyOperation) this.#answerKeys(keyOperation, query, now);
+    else if (query.name === conflictQueryName) this.#vote(query, now);
+    else if (query.name !== pingQueryName) this.#listener.onDrop("serf-internal-query");
+  }
+
+  #vote(query: Query, now: number): void {
+    const payload = query.payload ?? emptyBytes;
+    const name = readUtf8(payload, 0, payload.length);
+    // A node with the disputed name does not vote.
+    if (name === undefined || name === this.#self) return;
+    this.#responses.respond(query, encodeMemberRecord(this.#listener.record(name)), now);
   }
 }
 

@@ -97,25 +97,13 @@ export class Responses {
   handleRelay(message: Uint8Array, now: number): void {
     const reader = new Reader(message, 1);
     const relay = readRelay(reader);
-    if (!reader.ok || relay.message.length === 0) {
-      this.#actions.onDrop("serf-malformed");
-      return;
-    }
-    // No valid response is larger if all members use this node's limit or the default.
-    if (relay.message.length > Math.max(this.limit, this.#actions.maxMessageBytes())) {
-      this.#actions.onDrop("serf-relay");
-      return;
-    }
     const to = endpointOf(relay.addr, relay.port);
-    if (!to || !this.#peers.isAt(to, relay.destName, now)) {
-      this.#actions.onDrop("serf-relay");
-      return;
-    }
-    if (!this.#relays.take(now)) {
-      this.#actions.onDrop("serf-relay-limit");
-      return;
-    }
-    this.#actions.send(to, relay.message.slice());
+    // No valid response is larger if all members use this node's limit or the default.
+    const isTooLarge = relay.message.length > Math.max(this.limit, this.#actions.maxMessageBytes());
+    if (!reader.ok || relay.message.length === 0) this.#actions.onDrop("serf-malformed");
+    else if (isTooLarge || !to || !this.#peers.isAt(to, relay.destName, now)) this.#actions.onDrop("serf-relay");
+    else if (!this.#relays.take(now)) this.#actions.onDrop("serf-relay-limit");
+    else this.#actions.send(to, relay.message.slice());
   }
 
   #send(query: ResponseTarget, flags: number, payload: Uint8Array | null, now: number): boolean {
@@ -139,13 +127,7 @@ export class Responses {
     if (query.relayFactor === 0) return;
     // As in Serf, a pool with too few members for the requested relay factor relays nothing.
     if (this.#actions.memberCount() < query.relayFactor + 1) return;
-    const wrapped = encodeRelay({
-      addr: query.addr,
-      port: query.port,
-      zone: "",
-      destName: query.sourceNode,
-      message,
-    });
+    const wrapped = encodeRelay({ addr: query.addr, port: query.port, zone: "", destName: query.sourceNode, message });
     // The response itself has been sent, so a wrapped copy over the limit is not an error. Serf reports one, at a time when the
     // caller can no longer change anything.
     if (wrapped.length > this.limit) return;

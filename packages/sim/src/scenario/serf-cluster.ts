@@ -40,7 +40,7 @@ export class SerfCluster extends Cluster<HearsayMachine, ExtendedEvent, SerfOpti
 
   /** A leave in progress continues. */
   override leave(node: number): void {
-    if (this.nodes[node]?.machine.serf.inspect().leavePhase === "none") super.leave(node);
+    if (this.nodes[node]?.machine.serf.leavePhase === "none") super.leave(node);
   }
 
   override holds(node: number, about: number): SeenState {
