@@ -22,8 +22,6 @@ const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
 const maxScratchUnits = 1024;
 /** A UTF-16 unit takes at most three bytes. */
 const scratch = new Uint8Array(3 * maxScratchUnits);
-/** Longest ASCII text, such as a tag, that is quicker to join from its letters than to decode. V8 does not flatten longer ones. */
-const maxJoinedBytes = 12;
 
 /** Encodes the text into a new array. Unpaired surrogates become U+FFFD. */
 export function encodeUtf8(text: string): Uint8Array {
@@ -48,8 +46,5 @@ export function readUtf8(bytes: Uint8Array, start: number, end: number): string 
 
 /** Same as `readUtf8`, but malformed bytes become U+FFFD. For log lines and error texts, never for names. */
 export function readUtf8Lossy(bytes: Uint8Array, start = 0, end = bytes.length): string {
-  let text = "";
-  let at = start;
-  if (end - start <= maxJoinedBytes) while (at < end && bytes[at]! < 0x80) text += String.fromCharCode(bytes[at++]!);
-  return at === end ? text : decoder.decode(bytes.slice(start, end));
+  return decoder.decode(bytes.slice(start, end));
 }

@@ -102,7 +102,6 @@ export class Writer {
   }
 
   text(value: string): this {
-    if (value.length <= 31 && this.shortAscii(value)) return this;
     const bytes = encodeUtf8(value);
     const length = bytes.length;
     if (length <= 31) this.byte(0xa0 | length);
@@ -185,19 +184,6 @@ export class Writer {
     this.map(keys.length);
     for (const key of keys) this.text(key).value(input[key]);
     return this;
-  }
-
-  /** Most texts are names of fields, for which the platform's encoder is slow. Returns false, with nothing written, for other letters. */
-  private shortAscii(value: string): boolean {
-    this.reserve(1 + value.length);
-    for (let i = 0; i < value.length; i++) {
-      const unit = value.charCodeAt(i);
-      if (unit > 0x7f) return false;
-      this.buffer[this.bytesWritten + 1 + i] = unit;
-    }
-    this.byte(0xa0 | value.length);
-    this.bytesWritten += value.length;
-    return true;
   }
 
   private bigUint(value: bigint): this {

@@ -61,15 +61,6 @@ describe("Writer", () => {
     );
   });
 
-  test("texts around the limits of the short ASCII form are those of another implementation", () => {
-    for (const length of [0, 1, 29, 30, 31, 32]) {
-      for (const last of ["", "\x7f", "\x80", "ł"]) {
-        const value = ["x".repeat(length) + last, "next"];
-        expect(hex(new Writer({ dialect: "new", initialBytes: 1 }).value(value).finish())).toBe(hex(encode(value)));
-      }
-    }
-  });
-
   test("the old dialect never writes str8 or bin", () => {
     const w = new Writer();
     expect(hex(w.text("x".repeat(32)).finish().subarray(0, 3))).toBe("da0020");
