@@ -7,7 +7,7 @@ import { systemCode } from "@hearsay/node/api/errors";
 import { HttpProblem } from "./base/problem.ts";
 import { Pages } from "./pages.ts";
 
-/** Whether a path is that of a page or one of its files. No route of the API has such a path. */
+/** Whether a path names a page or one of its files. No route of the API has such a path. */
 export function isPagePath(path: string): boolean {
   return path === "/" || /^\/(assets\/)?[\w.-]+\.(html|js|css|svg)$/.test(path);
 }

@@ -70,7 +70,7 @@ export class MemberList {
     this.#shuffle(rng);
   }
 
-  /** A member in state alive. Its bytes may be kept: they are those of a known member if equal, else copies. */
+  /** A member in state alive. Its bytes may be kept: they are a known member's bytes if equal, else copies. */
   describe({ name, addr, port, meta, vsn, incarnation, since }: Omit<Member, "endpoint" | "state">): Member {
     const known = this.get(name) ?? this.#seen?.get(name);
     const isSamePlace = known?.port === port && equalBytes(known.addr, addr);

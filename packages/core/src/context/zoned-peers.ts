@@ -31,7 +31,7 @@ export class ZonedPeers<T> {
   }
 
   /**
-   * The peers from which the next one is to be drawn: all, those of this node's zone, or those of other zones.
+   * The peers from which the next one is to be drawn: all, the peers in this node's zone, or the peers in other zones.
    * @param perMember choices that each member makes, while its whole zone makes `perZone` outside
    */
   candidates(perMember: number, perZone: number, rng: Rng): readonly T[] {

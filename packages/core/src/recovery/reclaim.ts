@@ -95,7 +95,7 @@ export class Reclaimer {
     this.#claim();
   }
 
-  /** Whether a received ping is that of the phase `asking`: the old address leads to this process, too. */
+  /** Whether a received ping belongs to the phase `asking`: the old address leads to this process, too. */
   isOwnPing(seqNo: number): boolean {
     return this.#phase === "asking" && seqNo === this.#seqNo;
   }

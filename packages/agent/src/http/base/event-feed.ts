@@ -32,7 +32,7 @@ interface FeedEvent {
 }
 
 export class EventFeed {
-  /** Part of all ids, so that ids of an earlier run of the agent are not taken for those of this run. */
+  /** Part of all ids, so that the agent recognises the ids of its earlier runs. */
   readonly #run = Date.now().toString(36);
   readonly #queries = new PendingQueries();
   #events: FeedEvent[] = [];

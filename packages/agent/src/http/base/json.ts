@@ -91,18 +91,13 @@ export function payloadJson(bytes: Uint8Array): PayloadJson {
   try {
     return { payload: utf8.decode(bytes) };
   } catch {
-    return { payloadBase64: toBase64(bytes) };
+    return { payloadBase64: Buffer.from(bytes).toString("base64") };
   }
 }
 
 /** @throws HttpProblem */
 export function payloadBytes({ payload, payloadBase64 }: PayloadJson): Uint8Array {
-  if (payload !== undefined && payloadBase64 !== undefined) throw oneOf("payload", "payloadBase64");
+  if (payload !== undefined && payloadBase64 !== undefined)
+    throw new HttpProblem(400, "BAD_REQUEST", "specify either payload or payloadBase64");
   return payloadBase64 === undefined ? new TextEncoder().encode(payload ?? "") : Buffer.from(payloadBase64, "base64");
-}
-
-const toBase64 = (bytes: Uint8Array): string => Buffer.from(bytes).toString("base64");
-
-function oneOf(a: string, b: string): HttpProblem {
-  return new HttpProblem(400, "BAD_REQUEST", `specify either ${a} or ${b}`);
 }

@@ -21,10 +21,7 @@ const memberEvent = v.object({
 });
 
 const eventsOf = (tables: readonly OperationTable[]) => ({
-  ...(Object.fromEntries(MEMBER_EVENTS.map((type) => [type, memberEvent])) as Record<
-    (typeof MEMBER_EVENTS)[number],
-    typeof memberEvent
-  >),
+  ...Object.fromEntries(MEMBER_EVENTS.map((type) => [type, memberEvent])),
   "user-event": v.object({
     time,
     name: v.string(),

@@ -1,5 +1,5 @@
 /**
- * Anti-entropy: one node compares its replicated keys with those of a peer, and each sends what the other lacks. An
+ * Anti-entropy: one node compares its replicated keys with a peer's keys, and each sends what the other lacks. An
  * exchange begins with one small packet, and ends with it if both nodes hold the same data:
  *
  *   initiator                      peer

@@ -94,7 +94,7 @@ export class HashTree {
 
   /** The list that contains the items of a leaf. */
   #listOf(leaf: number): [node: number, list: ItemList] {
-    for (const node of [0, ancestor(leaf, 2), ancestor(leaf, 1), leaf]) {
+    for (const node of [0, parentOf(parentOf(leaf)), parentOf(leaf), leaf]) {
       const list = this.#lists.get(node);
       if (list) return [node, list];
     }
@@ -162,11 +162,6 @@ export function isUnderAny(name: string, nodes: ReadonlySet<number>): boolean {
 
 function parentOf(node: number): number {
   return Math.floor((node - 1) / fanOut);
-}
-
-/** @param levels how many levels above the leaf */
-function ancestor(leaf: number, levels: 1 | 2): number {
-  return levels === 1 ? parentOf(leaf) : parentOf(parentOf(leaf));
 }
 
 /** The first leaf under a node, and the one after the last. */

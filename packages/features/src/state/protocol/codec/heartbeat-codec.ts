@@ -6,7 +6,7 @@
  *
  * which takes five bytes up to heartbeat 127, six up to 16,383 and seven up to 2,097,151.
  */
-import { Writer } from "@hearsay/wire";
+import { FixedReader, Writer } from "@hearsay/wire";
 import { maxCounter } from "../config/config.ts";
 import type { ShortHeartbeat } from "./messages.ts";
 
@@ -60,29 +60,25 @@ export class ShortHeartbeatWriter {
  */
 export function readShortHeartbeats(bytes: Uint8Array, most: number): ShortHeartbeat[] | undefined {
   const heartbeats: ShortHeartbeat[] = [];
-  for (let at = 0; at < bytes.length; ) {
-    if (heartbeats.length >= most || bytes.length - at <= hashBytes) return undefined;
-    const hash = ((bytes[at]! << 24) | (bytes[at + 1]! << 16) | (bytes[at + 2]! << 8) | bytes[at + 3]!) >>> 0;
-    at += hashBytes;
-    const end = endOfHeartbeat(bytes, at);
-    const heartbeat = end === undefined ? maxCounter + 1 : readHeartbeat(bytes, at, end);
-    if (heartbeat > maxCounter) return undefined;
+  const reader = new FixedReader(bytes);
+  while (reader.remaining > 0) {
+    const hash = reader.u32();
+    const heartbeat = readVarint(reader);
+    reader.check(heartbeat <= maxCounter && heartbeats.length < most);
     heartbeats.push({ hash, heartbeat });
-    at = end!;
   }
-  return heartbeats;
+  return reader.ok ? heartbeats : undefined;
 }
 
-function endOfHeartbeat(bytes: Uint8Array, start: number): number | undefined {
-  const last = Math.min(bytes.length, start + maxHeartbeatBytes);
-  for (let at = start; at < last; at++) if (bytes[at]! < 0x80) return at + 1;
-  return undefined;
-}
-
-function readHeartbeat(bytes: Uint8Array, start: number, end: number): number {
-  let heartbeat = 0;
-  for (let at = end - 1; at >= start; at--) heartbeat = heartbeat * 0x80 + (bytes[at]! & 0x7f);
-  return heartbeat;
+/** Infinity if the number has more than `maxHeartbeatBytes`. */
+function readVarint(reader: FixedReader): number {
+  let value = 0;
+  for (let i = 0, weight = 1; i < maxHeartbeatBytes; i++, weight *= 0x80) {
+    const byte = reader.u8();
+    value += (byte & 0x7f) * weight;
+    if (byte < 0x80) return value;
+  }
+  return Number.POSITIVE_INFINITY;
 }
 
 function heartbeatBytes(heartbeat: number): number {

@@ -21,13 +21,8 @@ export function compareStamps(a: Stamp, b: Stamp): number {
 }
 
 export class HybridClock {
-  #ms = 0;
-  #count = 0;
-
   /** The latest stamp issued or seen. */
-  get latest(): Stamp {
-    return { ms: this.#ms, count: this.#count };
-  }
+  latest = noStamp;
 
   /**
    * Issues the stamp of a write at `wallMs`, later than all stamps issued or seen before. If the counter is full, it
@@ -35,21 +30,14 @@ export class HybridClock {
    */
   next(wallMs: number): Stamp {
     const wall = Math.min(Math.max(0, Math.floor(wallMs)), maxStampMs);
-    if (wall > this.#ms) {
-      this.#ms = wall;
-      this.#count = 0;
-    } else if (this.#count < maxStampCount) this.#count++;
-    else {
-      this.#ms++;
-      this.#count = 0;
-    }
+    const { ms, count } = this.latest;
+    if (wall > ms) this.latest = { ms: wall, count: 0 };
+    else this.latest = count < maxStampCount ? { ms, count: count + 1 } : { ms: ms + 1, count: 0 };
     return this.latest;
   }
 
   /** Takes a remote stamp into account. The caller has checked that it is not too far ahead. */
   witness(stamp: Stamp): void {
-    if (compareStamps(stamp, this.latest) <= 0) return;
-    this.#ms = stamp.ms;
-    this.#count = stamp.count;
+    if (compareStamps(stamp, this.latest) > 0) this.latest = { ms: stamp.ms, count: stamp.count };
   }
 }

@@ -3,6 +3,7 @@
  *
  *   clock u16, echo u16, and then for each receipt: item u24, version u16
  */
+import { FixedReader, FixedWriter } from "@hearsay/wire";
 
 /** Says that the sender holds a version of a shared key, or of an owner's map. */
 export interface Receipt {
@@ -25,34 +26,21 @@ const headBytes = 4;
 const receiptBytes = 5;
 
 export function encodeReceipts({ clock, echo, receipts }: ReceiptList): Uint8Array {
-  const bytes = new Uint8Array(headBytes + receipts.length * receiptBytes);
-  writeU16(bytes, 0, clock);
-  writeU16(bytes, 2, echo);
-  let at = headBytes;
-  for (const { item, version } of receipts) {
-    bytes[at] = item >> 16;
-    writeU16(bytes, at + 1, item);
-    writeU16(bytes, at + 3, version);
-    at += receiptBytes;
-  }
-  return bytes;
+  const writer = new FixedWriter(headBytes + receipts.length * receiptBytes).u16(clock).u16(echo);
+  for (const { item, version } of receipts)
+    writer
+      .u8(item >> 16)
+      .u16(item)
+      .u16(version);
+  return writer.finish();
 }
 
 /** Undefined: the length fits no list of up to `maxReceipts` receipts. */
 export function decodeReceipts(bytes: Uint8Array): ReceiptList | undefined {
   const count = (bytes.length - headBytes) / receiptBytes;
   if (!Number.isInteger(count) || count > maxReceipts) return undefined;
-  const receipts: Receipt[] = [];
-  for (let at = headBytes; at < bytes.length; at += receiptBytes)
-    receipts.push({ item: (bytes[at]! << 16) | readU16(bytes, at + 1), version: readU16(bytes, at + 3) });
-  return { clock: readU16(bytes, 0), echo: readU16(bytes, 2), receipts };
-}
-
-function writeU16(bytes: Uint8Array, at: number, value: number): void {
-  bytes[at] = value >> 8;
-  bytes[at + 1] = value;
-}
-
-function readU16(bytes: Uint8Array, at: number): number {
-  return (bytes[at]! << 8) | bytes[at + 1]!;
+  const reader = new FixedReader(bytes);
+  const list = { clock: reader.u16(), echo: reader.u16(), receipts: [] as Receipt[] };
+  while (reader.remaining > 0) list.receipts.push({ item: (reader.u8() << 16) | reader.u16(), version: reader.u16() });
+  return list;
 }

@@ -33,13 +33,7 @@ export class Rewrites {
     for (const delta of deltas) {
       const id = idOf(delta);
       const times = delta.writes.slice(-maxListed).map(({ key }) => this.#takeToken(`${id}\0${key}`, now));
-      if (times.length > 0)
-        setNewest(
-          this.#fullAt,
-          id,
-          times.reduce((a, b) => Math.min(a, b)),
-          maxWaiting,
-        );
+      if (times.length > 0) setNewest(this.#fullAt, id, Math.min(...times), maxWaiting);
     }
   }
 

@@ -30,7 +30,7 @@ import { HeartbeatQueue } from "./heartbeat-queue.ts";
 const minTransmissions = 3;
 /**
  * Differences that the network may cause between heartbeats received over different paths: this many heartbeats, plus
- * those of this many rounds.
+ * the heartbeats of this many rounds.
  */
 const slack = 16;
 /**
@@ -182,7 +182,7 @@ export class Heartbeats {
     return heartbeat <= map.heartbeat + this.#slack + (maxSpeedup * (now - heardAt)) / this.everyMs;
   }
 
-  /** Differences caused by different network paths: 16 heartbeats, plus those of 16 rounds. */
+  /** Differences caused by different network paths: 16 heartbeats, plus the heartbeats of 16 rounds. */
   get #slack(): number {
     return slack * (1 + this.#config.syncIntervalMs / this.everyMs);
   }

@@ -1,7 +1,7 @@
 /**
  * Registry of the process generations of all owners, and of their short names in heartbeats: a u32 hash of owner and
  * generation. If two generations have the same hash, their heartbeats are sent with the full name. A node that knows
- * only one of the two takes the short heartbeats of the other for those of the one it knows, until it has received both
+ * only one of the two attributes the short heartbeats of both to the one it knows, until it has received both
  * maps.
  */
 import { finish, hashNumber, hashText } from "@hearsay/mesh/peers/hash";
