@@ -23,7 +23,7 @@ export const cache = (kind: "plain" | "majority"): Feature => ({
         record("sent", { id });
         await Promise.all([id, self].map((key) => repeated(() => cache.set(key, count))));
         record("done", { key: id, value: count });
-        // A `set` that waits for a hand-over can end as a deletion, because it must not replace a later write (`set-fence.ts`).
+        // A `set` that waits for a hand-over can end as a deletion, because it must not replace a later write (`write-attempts.ts`).
         if ((await cache.get(id)) === undefined) record("refused", { key: id });
         if (count % 5 === 0) {
           await repeated(() => cache.delete(`${self}/${count - 1}`));

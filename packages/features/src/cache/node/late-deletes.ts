@@ -9,8 +9,8 @@ import type { TimeSource } from "@hearsay/node/time/scheduler";
 import { Clearing } from "./clearing.ts";
 import { BATCH_BYTES, BATCH_ITEMS, type Operation, WRITE_MS } from "./messages.ts";
 import type { Owners } from "./owners.ts";
-import { PROMPT_MS } from "./set-fence.ts";
 import { sizeOf } from "./table.ts";
+import { PROMPT_MS } from "./write-attempts.ts";
 
 /** Most bytes of the waiting keys and prefixes. Beyond this, one `clear` of their owners replaces them. */
 const MAX_BYTES = 4 * 1024 * 1024;

@@ -54,7 +54,7 @@ export class NodeCounts {
     host.activities.add(() => ({ kind: "rate-limit", ...this.measures, ...this.numbers().stats }));
     host.metrics.push(() => readMetrics(rateLimitMetricSpecs, this.numbers()));
     host.stop.add({
-      handOver: (phase) => Promise.all(Array.from(this.#rings.values(), (counts) => counts.leave(phase))),
+      handOver: (phase) => Promise.all(Array.from(this.#rings.values(), ({ mover }) => mover.leave(phase))),
       leftBehind: () => {
         const keys = [...this.#rings.values()].reduce((sum, counts) => sum + counts.reportLeftBehind(), 0);
         return keys > 0 ? `${keys} rate limit keys` : undefined;

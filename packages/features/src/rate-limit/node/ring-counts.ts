@@ -1,6 +1,5 @@
 /** The counts of one ring in a node: takes each hit to the owner of its key, and counts the hits of this node's own keys. */
 
-import type { Phase } from "@hearsay/node/port/stop";
 import { pause } from "@hearsay/node/time/pause";
 import type { NodeRing } from "../../ring/node/node-ring.ts";
 import type { KeyCount } from "./messages.ts";
@@ -63,7 +62,7 @@ export class RingCounts {
   readonly seen = new Windows(MAX_SEEN);
   /** Number of this node's limiters without a prefix, by window. */
   readonly limiters = new Map<string, number>();
-  readonly #mover: Mover;
+  readonly mover: Mover;
   readonly #measures: Measures;
   /** The calls of this turn of the event loop: by owner, separately if they are forwarded, and those that need the former owners. */
   readonly #batches = { hits: new Map<string, Call[]>(), forwarded: new Map<string, Call[]>() };
@@ -78,8 +77,8 @@ export class RingCounts {
 
   constructor(ring: NodeRing, measures: Measures) {
     this.#measures = measures;
-    this.owners = new Owners(ring, () => this.#mover.restart());
-    this.#mover = new Mover(this.owners, this.owned, this.seen);
+    this.owners = new Owners(ring, () => this.mover.restart());
+    this.mover = new Mover(this.owners, this.owned, this.seen);
     this.owners.start();
   }
 
@@ -123,13 +122,9 @@ export class RingCounts {
 
   merge(counts: readonly KeyCount[], now: number): void {
     for (const [key, ...count] of counts) this.owned.merge(key, count, now, now - (count[3] ?? 0));
-    if (counts.some(([key]) => this.owners.ownerOf(key) !== this.owners.host.name)) this.#mover.repeat();
+    if (counts.some(([key]) => this.owners.ownerOf(key) !== this.owners.host.name)) this.mover.repeat();
     // A mover still sends. Without a change of owners, the counts are only those that a server has restored.
     if (counts.length > 0 && !this.owners.isSettled(now)) this.owners.unsettle();
-  }
-
-  leave(phase: Phase): Promise<void> | undefined {
-    return this.#mover.leave(phase);
   }
 
   /** Returns the number of keys that have not moved, or 0 for the last owner. */
@@ -140,7 +135,7 @@ export class RingCounts {
     this.#measures.leftBehind += size;
     // The metrics of this process are unlikely to be read again.
     if (size > 0 && heir !== undefined) void this.owners.send(heir, ["left-behind", [size]], MOVE_TIMEOUT_MS);
-    return heir === undefined && !this.#mover.hasLostHeir ? 0 : size;
+    return heir === undefined && !this.mover.heirs?.hasAnyFailed ? 0 : size;
   }
 
   #route(call: Call, now: number): void {
@@ -162,7 +157,7 @@ export class RingCounts {
       owned.merge(key, seen.read(key, now), now);
       seen.delete(key);
       this.#finish(call, owned.count(call.hit, now));
-      if (!isOwn) this.#mover.repeat();
+      if (!isOwn) this.mover.repeat();
     }
   }
 

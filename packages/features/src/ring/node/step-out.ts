@@ -9,6 +9,7 @@ import type { HealthReason } from "@hearsay/node/api/api";
 import { pause } from "@hearsay/node/time/pause";
 import type { Survey } from "../../dial-back/protocol/witnesses.ts";
 import type { HandOverHost, RingView } from "./hand-over-contract.ts";
+import type { RingCalls } from "./hand-over-host.ts";
 
 /** In a larger ring, the witnesses are a sample of the owners. */
 const MAX_WITNESSES = 32;
@@ -17,13 +18,9 @@ const ENOUGH_WITNESSES = 28;
 /** Time between two surveys: ms. */
 const PAUSE_MS = 5000;
 
-export interface SurveyCalls {
-  survey(witnesses: readonly string[]): Promise<Survey>;
-}
-
 export class StepOut {
   readonly #host: HandOverHost;
-  readonly #calls: SurveyCalls;
+  readonly #calls: RingCalls;
   readonly #rings: () => Iterable<RingView>;
   /** The rings that this node has stepped out of. */
   readonly #out = new Set<RingView>();
@@ -33,7 +30,7 @@ export class StepOut {
   #isSurveying = false;
   #hasLackedSpace = false;
 
-  constructor(host: HandOverHost, calls: SurveyCalls, rings: () => Iterable<RingView>) {
+  constructor(host: HandOverHost, calls: RingCalls, rings: () => Iterable<RingView>) {
     this.#host = host;
     this.#calls = calls;
     this.#rings = rings;

@@ -57,9 +57,10 @@ export class HandOver {
   readonly #peers: Peers;
   readonly #verdicts: Verdicts;
   readonly #earlier: EarlierOwners;
-  readonly #asker: Asker;
+  readonly asker: Asker;
   #stage: Stage = Stage.out;
-  #term: string;
+  /** Changes when this node has lost its keys, or enters the ring again. */
+  term: string;
   #entry: Entry = "joining";
   /** A stall postpones this time, because the end of the join may be unread. */
   #overdueAt: number;
@@ -81,24 +82,19 @@ export class HandOver {
     this.#peers = new Peers(this.#s);
     this.#verdicts = new Verdicts(this.#s, this.#peers, this.releases);
     this.#earlier = new EarlierOwners(this.#s, this.#peers, this.#verdicts);
-    this.#asker = new Asker(this.#s, this.#peers, this.#verdicts, this.#earlier, {
+    this.asker = new Asker(this.#s, this.#peers, this.#verdicts, this.#earlier, {
       need: () => this.#need,
       isJoined: () => this.#entry === "joined",
       question: (to) => this.question(to),
     });
     this.#overdueAt = now + JOINING_MS;
     this.#seen = { version: -1, ring: view.ring(), isSteppedOut: view.isSteppedOut() };
-    this.#term = newTerm();
+    this.term = newTerm();
     // A member outside the ring has a mark, too, which reserves the space.
     this.#announce(this.#belongs ? Stage.owning : Stage.out);
   }
 
   // Reads
-
-  /** Changes when this node has lost its keys, or enters the ring again. */
-  get term(): string {
-    return this.#term;
-  }
 
   /** False from this node's exit on, which the ring may show later. */
   get isOwning(): boolean {
@@ -107,11 +103,6 @@ export class HandOver {
 
   get isSettled(): boolean {
     return this.#earlier.isSettled;
-  }
-
-  /** See `Asker.awaitsList`. */
-  get awaitsList(): boolean {
-    return this.#asker.awaitsList;
   }
 
   /** Whether a release with the cause `lost` may follow. */
@@ -133,7 +124,7 @@ export class HandOver {
   get states() {
     return {
       now: this.#s.now,
-      term: this.#term,
+      term: this.term,
       entry: this.#entry,
       phase: this.#earlier.phase,
       hasServed: this.#hasServed,
@@ -149,10 +140,6 @@ export class HandOver {
   isUninformed(member: string): boolean {
     const peer = this.#peers.get(member);
     return peer?.failedAs !== undefined && !peer.stay?.outcome;
-  }
-
-  nextDeadline(): number {
-    return this.#asker.nextDeadline();
   }
 
   pollEvent(): HandOverEvent | undefined {
@@ -185,10 +172,10 @@ export class HandOver {
     this.#s.emit({ type: "progress" });
   }
 
-  /** To be called at `nextDeadline`, soon after `progress`, and every `CHECK_MS`. */
+  /** To be called at `asker.nextDeadline`, soon after `progress`, and every `CHECK_MS`. */
   handleTimeout(): void {
     if (this.#stage === Stage.releasing && !this.releases.isBusy && !this.#hasExited) this.#announce(Stage.out);
-    this.#asker.advance();
+    this.asker.advance();
     for (const { name, told } of this.#peers.told)
       if (this.#stateFor(name) !== told) this.#s.emit({ type: "notice", question: this.question(name) });
   }
@@ -197,7 +184,7 @@ export class HandOver {
     const { from, standing } = question;
     const { view } = this.#s;
     this.#onStanding(from, standing);
-    this.#asker.onQuestion(from, standing);
+    this.asker.onQuestion(from, standing);
     const own = this.#standing(from);
     const asker = view.member(from);
     this.#peers.change(this.#peers.recordOf(from), { told: asker && isPassing(own.state) ? own.state : undefined });
@@ -207,7 +194,7 @@ export class HandOver {
   /** @param answer undefined after a failure */
   handleAnswer(ask: Ask, answer: Answer | undefined): void {
     if (answer?.standing) this.#onStanding(ask.question.to, answer.standing);
-    this.#asker.onAnswer(ask, answer);
+    this.asker.onAnswer(ask, answer);
   }
 
   /** The holder wants to serve a key. */
@@ -334,7 +321,7 @@ export class HandOver {
     const keepsTerm = from === "overdue" && this.releases.isBusy && !this.isInDoubt;
     if (!keepsTerm) {
       this.#wasOut = true;
-      this.#term = this.#s.newTerm();
+      this.term = this.#s.newTerm();
       this.#earlier.onEntry();
     }
     this.#announce(Stage.owning);
@@ -342,7 +329,7 @@ export class HandOver {
 
   #onStanding(from: string, standing: Standing): void {
     if (!this.isOwning) return;
-    if (this.#verdicts.hasTakenOver(from, standing, this.#term)) this.#lose();
+    if (this.#verdicts.hasTakenOver(from, standing, this.term)) this.#lose();
     else if (this.#entry === "heir" && standing.state === "settled" && this.#s.view.ring().has(from)) {
       this.#entry = "overdue";
       this.#releaseAll("exit");
@@ -350,8 +337,8 @@ export class HandOver {
   }
 
   #lose(): void {
-    this.#verdicts.onOwnLoss(this.#term);
-    this.#term = this.#s.newTerm();
+    this.#verdicts.onOwnLoss(this.term);
+    this.term = this.#s.newTerm();
     this.#earlier.onLoss();
     this.releases.add("lost");
     this.#announce(Stage.owning);
@@ -364,13 +351,13 @@ export class HandOver {
 
   #announce(stage: Stage): void {
     this.#stage = stage;
-    this.#s.emit({ type: "mark", mark: { stage, term: this.#term } });
+    this.#s.emit({ type: "mark", mark: { stage, term: this.term } });
     this.#s.emit({ type: "progress" });
   }
 
   #standing(to: string): Standing {
     const { failed, account, late } = this.#verdicts.towards(to, this.isOwning);
-    return { term: this.#term, state: this.#stateFor(to), failed, account, late };
+    return { term: this.term, state: this.#stateFor(to), failed, account, late };
   }
 
   #stateFor(member: string): State {

@@ -14,19 +14,15 @@ export interface Batch {
 
 export class ReleaseQueue {
   readonly #s: Shared;
-  #next: Batch | undefined;
+  next: Batch | undefined;
   #running: Batch | undefined;
 
   constructor(shared: Shared) {
     this.#s = shared;
   }
 
-  get next(): Batch | undefined {
-    return this.#next;
-  }
-
   get isBusy(): boolean {
-    return (this.#next ?? this.#running) !== undefined;
+    return (this.next ?? this.#running) !== undefined;
   }
 
   isIn(batch: Batch | undefined, key: string): boolean {
@@ -34,19 +30,19 @@ export class ReleaseQueue {
   }
 
   covers(key: string): boolean {
-    return this.isIn(this.#next, key) || this.isIn(this.#running, key);
+    return this.isIn(this.next, key) || this.isIn(this.#running, key);
   }
 
   owes(member: string): boolean {
     const running = this.#s.view.isDoneWith(member) ? undefined : this.#running;
-    return [this.#next, running].some((batch) => batch && (!batch.rivals || batch.gainers.has(member)));
+    return [this.next, running].some((batch) => batch && (!batch.rivals || batch.gainers.has(member)));
   }
 
   add(cause: Cause, entered: readonly string[] = []): void {
-    const before = this.#next;
+    const before = this.next;
     const gainers = new Set([...(before?.gainers ?? []), ...entered]);
     const keepsSome = cause === "join" && (!before || before.rivals);
-    this.#next = {
+    this.next = {
       gainers,
       rivals: keepsSome ? this.#s.view.ring().with([this.#s.name, ...gainers]) : undefined,
       isLost: cause === "lost" || before?.isLost === true,
@@ -57,7 +53,7 @@ export class ReleaseQueue {
 
   /** The member may have written the keys for which it ranks above this node. Its return has put them into a batch. */
   outdateShareOf(member: string): void {
-    for (const batch of [this.#next, this.#running])
+    for (const batch of [this.next, this.#running])
       if (batch) batch.writers = (batch.writers ?? this.#s.view.rankingOf([this.#s.name])).with([member]);
   }
 
@@ -69,8 +65,8 @@ export class ReleaseQueue {
 
   /** The driver begins to release the next batch. */
   begin(): Batch {
-    this.#running = this.#next!;
-    this.#next = undefined;
+    this.#running = this.next!;
+    this.next = undefined;
     return this.#running;
   }
 

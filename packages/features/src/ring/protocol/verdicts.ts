@@ -23,7 +23,7 @@ export class Verdicts {
   readonly #peers: Peers;
   readonly #releases: ReleaseQueue;
   /** The term with which this node was last lost. */
-  #lostAs: string | undefined;
+  lostAs: string | undefined;
   /** Until then an unknown peer counts as a member of the other side of a partition: monotonic ms. */
   #reunionUntil = Number.NEGATIVE_INFINITY;
 
@@ -32,10 +32,6 @@ export class Verdicts {
     this.#peers = peers;
     this.#releases = releases;
     this.absences = new Absences(shared);
-  }
-
-  get lostAs(): string | undefined {
-    return this.#lostAs;
   }
 
   get isInReunion(): boolean {
@@ -51,7 +47,7 @@ export class Verdicts {
   }
 
   onOwnLoss(term: string): void {
-    this.#lostAs = term;
+    this.lostAs = term;
     this.absences.onOwnLoss();
   }
 
@@ -129,7 +125,7 @@ export class Verdicts {
     const { stay, failedAs, isListed } = this.#peers.recordOf(name);
     const failed = [...this.#peers.failed].map((peer) => peer.name + peer.failedAs);
     if (failedAs !== undefined && !isListed) failed.push(name + failedAs);
-    if (this.#lostAs !== undefined) failed.push(this.#s.name + this.#lostAs);
+    if (this.lostAs !== undefined) failed.push(this.#s.name + this.lostAs);
     // A node that has exited is not lost, so `failed` stays empty even if the member has a verdict on it.
     const isOwed = failed.length > 0 || !isOwning;
     const hasAccount = reportsWrites && isOwed && view.member(name) !== undefined;

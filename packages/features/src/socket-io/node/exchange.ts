@@ -121,7 +121,8 @@ export class Exchange implements PeerEvents {
    */
   ask(call: Call, asking: Asking): Promise<void> {
     const { peers, questions } = this;
-    peers.greetStarting();
+    const now = peers.now();
+    for (const peer of peers.all.values()) peer.greetIfStarting(now);
     const { receivers, source } = this.send(call, asking.timeoutMs);
     return new Promise((resolve, reject) => {
       const cancel = peers.limit(asking.timeoutMs, () => question.timeOut());
@@ -138,12 +139,6 @@ export class Exchange implements PeerEvents {
     });
   }
 
-  /** Has a peer replay its calls for the sessions that are behind it. */
-  catchUp(peer: Peer): void {
-    peer.doubtAllCalls();
-    this.#resume(peer);
-  }
-
   /** Tells a peer that it has been sent all calls so far that it needs. */
   tellPosition(peer: Peer | undefined): void {
     if (!peer?.subscription.isOpen) return;
@@ -157,7 +152,7 @@ export class Exchange implements PeerEvents {
     if (now - this.#reviewedAt > LONG_PAUSE_MS) this.#longPause = { start: this.#reviewedAt, end: now };
     this.#reviewedAt = now;
     this.peers.readMembers();
-    this.peers.greetAgain();
+    for (const peer of this.peers.all.values()) peer.greetIfDue(now);
     this.peers.checkWaits();
     this.#log.trim(now);
     for (const question of this.questions.values()) {
@@ -260,8 +255,8 @@ export class Exchange implements PeerEvents {
     this.routes?.onUp(peer);
     const origin = this.origins.of(peer)!;
     peer.subscription.awaitsRooms = origin.hasBacklog && !origin.kept;
-    peer.openIntake(new HoldBack(origin, (call) => this.#accept(peer, origin, call)));
-    this.#resume(peer, this.peers.startedAt);
+    peer.holdBack = new HoldBack(origin, (call) => this.#accept(peer, origin, call));
+    this.resume(peer, this.peers.startedAt);
   }
 
   onGone(peer: Peer): void {
@@ -272,10 +267,6 @@ export class Exchange implements PeerEvents {
       else question.stopAwaiting(peer.name);
     }
     this.origins.onGone(origin, peer, peer.status === "absent");
-  }
-
-  onHeard(peer: Peer): void {
-    this.#resume(peer);
   }
 
   onItem(peer: Peer, kind: number, text: string): void {
@@ -349,7 +340,7 @@ export class Exchange implements PeerEvents {
         peer.reply(control, this.seq);
         break;
       case "reply":
-        peer.requests.onReply(control.id, control.value);
+        peer.requests.get(control.id)?.(control.value);
         break;
       case "resume":
         this.#replay(peer, control);
@@ -404,8 +395,8 @@ export class Exchange implements PeerEvents {
       origin.at = at;
       origin.afterCalls(() => this.#host.sessions?.onReplayed(origin.id));
     }
-    if (peer.holdBack!.hasGap) this.#resume(peer);
-    else peer.trust();
+    if (peer.holdBack!.hasGap) this.resume(peer);
+    else peer.unconfirmedSince = Number.POSITIVE_INFINITY;
   }
 
   #onSync(peer: Peer, origin: Origin, request: Control & { is: "sync" }): void {
@@ -424,7 +415,7 @@ export class Exchange implements PeerEvents {
   }
 
   /** Requests a replay, if one is due. */
-  #resume(peer: Peer, from = peer.unconfirmedSince): void {
+  resume(peer: Peer, from = peer.unconfirmedSince): void {
     if (peer.isSilent || !peer.holdBack?.takeRequest()) return;
     const origin = this.origins.of(peer)!;
     let [after, since] = [origin.seq, Math.max(from, this.peers.startedAt)];

@@ -166,17 +166,6 @@ export function malformed(cause?: unknown): NodeError {
   return new NodeError("BAD_VALUE", "the message is malformed", { cause });
 }
 
-/** Without its lists, a call would select all clients. */
-function checkCall(call: NumberedCall): NumberedCall {
-  const { type, rooms, except, flags, argument } = call;
-  const list = type === CallType.broadcast ? (argument as Packet | undefined)?.data : argument;
-  const needsList =
-    type === CallType.broadcast || type === CallType.join || type === CallType.leave || type === CallType.serverSide;
-  if (!Array.isArray(rooms) || !Array.isArray(except) || !flags || (needsList && !Array.isArray(list)))
-    throw malformed();
-  return call;
-}
-
 /**
  * A call travels as a list, which is shorter than an object, and faster to parse.
  * @throws NodeError BAD_VALUE, VALUE_TOO_LARGE
@@ -195,7 +184,12 @@ export function readCall(text: string): NumberedCall {
   if (!Array.isArray(fields)) throw malformed();
   const [seq, microseconds, timeoutMs, type, nsp, rooms, except, flags, argument] = fields;
   if (!Number.isFinite(seq) || !Number.isFinite(microseconds) || !Number.isFinite(timeoutMs)) throw malformed();
-  return checkCall({ type, nsp, rooms, except, flags, argument, seq, at: microseconds / 1000, timeoutMs });
+  // Without its lists, a call would select all clients.
+  if (!Array.isArray(rooms) || !Array.isArray(except) || !flags) throw malformed();
+  if (type === CallType.broadcast && !Array.isArray(argument?.data)) throw malformed();
+  const takesList = type === CallType.join || type === CallType.leave || type === CallType.serverSide;
+  if (takesList && !Array.isArray(argument)) throw malformed();
+  return { type, nsp, rooms, except, flags, argument, seq, at: microseconds / 1000, timeoutMs };
 }
 
 export function readControl(text: string): Control {

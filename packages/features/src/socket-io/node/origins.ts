@@ -150,7 +150,7 @@ export class Origins {
   onUp(peer: Peer, before: Hello | undefined): void {
     const hello = peer.hello!;
     const origin = this.all.get(hello.id) ?? new Origin(peer.name, hello, this.#backlogOf(peer.name));
-    peer.countBacklog(origin.backlog);
+    peer.backlog = origin.backlog;
     origin.goneAt = undefined;
     origin.hasEnded = false;
     origin.isFinal = false;

@@ -1,6 +1,6 @@
 /**
- * A member that may have a Socket.IO server, and the state of the link to it. Only `Peer` changes that state. `Presence` says whether
- * a link is wanted. `Peer.intake` says whether arriving calls are held back.
+ * A member that may have a Socket.IO server, and the state of the link to it. `Presence` says whether a link is wanted.
+ * `Peer.intake` says whether arriving calls are held back.
  */
 
 import { FrameKind } from "../protocol/frames.ts";
@@ -8,7 +8,6 @@ import type { LoggedCall } from "./call-log.ts";
 import { ANY_TIME, type HoldBack } from "./hold-back.ts";
 import { Link, type LinkHost, type LinkListener, MAX_QUEUE_BYTES } from "./link.ts";
 import { type Control, encode, type Hello, ItemKind, isUrgent, type Request, type RoomState } from "./messages.ts";
-import { OpenRequests } from "./open-requests.ts";
 
 /** Pause before the second attempt to open a link, and before each further one: ms. */
 const FIRST_RETRY_MS = 50;
@@ -27,8 +26,8 @@ export interface PeerEvents {
   onUp(peer: Peer, before: Hello | undefined): void;
   /** The member has failed or left, or has no server. */
   onGone(peer: Peer): void;
-  /** A silent peer has sent a frame. */
-  onHeard(peer: Peer): void;
+  /** Requests a replay, if one is due. */
+  resume(peer: Peer): void;
   onItem(peer: Peer, kind: number, text: string): void;
 }
 
@@ -78,28 +77,40 @@ type Presence = { readonly is: "alive" | "absent"; readonly refusedAt: number | 
 export class Peer implements LinkListener {
   readonly name: string;
   readonly link: Link;
-  readonly requests: OpenRequests;
+  /** The open requests by id. Each gets its reply, or undefined at the loss of the link, and then removes itself. */
+  readonly requests = new Map<number, (reply?: unknown) => void>();
+  /** The time of the first request after the peer's last frame. */
+  askedAt: number | undefined;
+  /** When a frame of the peer last arrived while a request was open, or a part of a frame at any time. */
+  heardAt = Number.NEGATIVE_INFINITY;
+  /** The member's latest entry in the member list. */
+  listing: Listing = { hasFailed: false, refusesConnections: false };
+  /** Whether the member has left while its link was up. The link is then half-closed. */
+  hasLeft = false;
+  /** When the link last went down, or the member was last awaited anew. */
+  downSince: number;
+  /** The peer's server on the present or last link. */
+  hello: Hello | undefined;
+  /** Replaced when the link goes down. */
+  subscription = new Subscription();
+  /** Whether the peer has not answered in time, and has sent no frame since. Joins do not wait for it. */
+  isSilent = false;
+  /** From this time on, this server may need calls that the peer has routed to others only. */
+  unconfirmedSince = Number.NEGATIVE_INFINITY;
+  /** The calls of the server of `hello` that wait for the time budget. They stay in the link's window. */
+  backlog: { readonly bytes: number } | undefined;
+  /** Set while the link is up or half-closed. */
+  holdBack: HoldBack | undefined;
   readonly #context: PeerContext;
-  #listing: Listing = { hasFailed: false, refusesConnections: false };
   #presence: Presence = { is: "alive", refusedAt: undefined };
-  #hasLeft = false;
-  #downSince: number;
   /** When the next hello is due, while the link is down. */
   #greetAt = 0;
-  #hello: Hello | undefined;
-  /** The calls of the server of `#hello` that wait for the time budget. */
-  #backlog: { readonly bytes: number } | undefined;
-  #subscription = new Subscription();
-  #holdBack: HoldBack | undefined;
-  #isSilent = false;
-  #unconfirmedSince = Number.NEGATIVE_INFINITY;
 
   constructor(name: string, context: PeerContext) {
     this.name = name;
     this.#context = context;
     this.link = new Link(name, context, this);
-    this.requests = new OpenRequests(context);
-    this.#downSince = context.now();
+    this.downSince = context.now();
   }
 
   get status(): Presence["is"] {
@@ -108,7 +119,7 @@ export class Peer implements LinkListener {
 
   /**
    *     intake     the peer's calls                     next
-   *     down       none arrive, except a leaver's last  resuming: `openIntake`, when the link has come up
+   *     down       none arrive, except a leaver's last  resuming: `PeerEvents.onUp`
    *     resuming   wait for a replay that fills a gap   live: the gap is filled. silent: `distrust`
    *     live       are never held back                  silent: `distrust`. resuming: `doubtAllCalls`
    *     silent     no frame has come since `distrust`   resuming: `onHeard`, because `distrust` has added a gap
@@ -117,52 +128,12 @@ export class Peer implements LinkListener {
    * arrives, or `LEAVER_MS` has passed, and then discards this object. A member that returns gets a new `Peer`.
    */
   get intake(): "down" | "silent" | "resuming" | "live" {
-    if (!this.#holdBack || this.#hasLeft) return "down";
-    return this.#isSilent ? "silent" : this.#holdBack.hasGap ? "resuming" : "live";
-  }
-
-  /** The member's latest entry in the member list. */
-  get listing(): Listing {
-    return this.#listing;
-  }
-
-  /** Whether the member has left while its link was up. The link is then half-closed. */
-  get hasLeft(): boolean {
-    return this.#hasLeft;
-  }
-
-  /** When the link last went down, or the member was last awaited anew. */
-  get downSince(): number {
-    return this.#downSince;
-  }
-
-  /** The peer's server on the present or last link. */
-  get hello(): Hello | undefined {
-    return this.#hello;
-  }
-
-  /** Replaced when the link goes down. */
-  get subscription(): Subscription {
-    return this.#subscription;
-  }
-
-  /** Set while the link is up or half-closed. */
-  get holdBack(): HoldBack | undefined {
-    return this.#holdBack;
-  }
-
-  /** Whether the peer has not answered in time, and has sent no frame since. Joins do not wait for it. */
-  get isSilent(): boolean {
-    return this.#isSilent;
-  }
-
-  /** From this time on, this server may need calls that the peer has routed to others only. */
-  get unconfirmedSince(): number {
-    return this.#unconfirmedSince;
+    if (!this.holdBack || this.hasLeft) return "down";
+    return this.isSilent ? "silent" : this.holdBack.hasGap ? "resuming" : "live";
   }
 
   get backlogBytes(): number {
-    return this.#backlog?.bytes ?? 0;
+    return this.backlog?.bytes ?? 0;
   }
 
   /** @throws NodeError BAD_VALUE, VALUE_TOO_LARGE */
@@ -177,11 +148,11 @@ export class Peer implements LinkListener {
 
   /** Follows the member's entry in the member list. */
   onListed(listing: Listing): void {
-    this.#listing = listing;
+    this.listing = listing;
     if (listing.hasFailed) this.drop("failed");
     else if (this.#presence.is === "failed") {
       this.#presence = { is: "alive", refusedAt: undefined };
-      this.#downSince = this.#context.now();
+      this.downSince = this.#context.now();
       this.#greetAt = 0;
     }
     this.greetIfDue(this.#context.now());
@@ -189,13 +160,13 @@ export class Peer implements LinkListener {
 
   /** The member has left while its link is up. Its last frames are still read. */
   halfClose(): void {
-    this.#hasLeft = true;
+    this.hasLeft = true;
     this.link.halfClose();
   }
 
   /** Ends the link to a member that has failed or left, or that has no server. */
   drop(is: "absent" | "failed"): void {
-    if (!this.#hasLeft) this.link.reset();
+    if (!this.hasLeft) this.link.reset();
     const before = this.#presence;
     if (before.is === is) return;
     this.#presence =
@@ -215,16 +186,17 @@ export class Peer implements LinkListener {
     const presence = this.#presence;
     if (presence.is !== "absent" || presence.refusedAt === undefined || now > presence.refusedAt + STARTING_MS) return;
     this.#presence = { ...presence, is: "alive" };
-    this.#downSince = now;
+    this.downSince = now;
     this.link.greet();
   }
 
   /** To be called for each frame, before `read`. */
   onHeard(): void {
-    this.requests.onFrame();
-    if (!this.#isSilent) return;
-    this.#isSilent = false;
-    this.#context.events.onHeard(this);
+    this.askedAt = undefined;
+    if (this.requests.size > 0) this.heardAt = this.#context.now();
+    if (!this.isSilent) return;
+    this.isSilent = false;
+    this.#context.events.resume(this);
   }
 
   /** @throws if the frame is malformed */
@@ -247,30 +219,20 @@ export class Peer implements LinkListener {
   }
 
   onUp(hello: Hello): void {
-    const before = this.#hello;
-    this.#hello = hello;
+    const before = this.hello;
+    this.hello = hello;
     this.#presence = { is: "alive", refusedAt: undefined };
-    if (before?.id !== hello.id) this.#unconfirmedSince = Number.NEGATIVE_INFINITY;
+    if (before?.id !== hello.id) this.unconfirmedSince = Number.NEGATIVE_INFINITY;
     this.#context.events.onUp(this, before);
   }
 
-  /** Keeps the waiting calls of the peer's server in the link's window. To be called from `PeerEvents.onUp`. */
-  countBacklog(backlog: { readonly bytes: number }): void {
-    this.#backlog = backlog;
-  }
-
-  /** To be called from `PeerEvents.onUp`. */
-  openIntake(holdBack: HoldBack): void {
-    this.#holdBack = holdBack;
-  }
-
   onDown(): void {
-    this.#isSilent = false;
-    if (!this.#hasLeft) this.#holdBack = undefined;
-    this.#subscription = new Subscription();
-    this.#downSince = this.#context.now();
-    this.#greetAt = this.#downSince + FIRST_RETRY_MS;
-    this.requests.onLinkDown();
+    this.isSilent = false;
+    if (!this.hasLeft) this.holdBack = undefined;
+    this.subscription = new Subscription();
+    this.downSince = this.#context.now();
+    this.#greetAt = this.downSince + FIRST_RETRY_MS;
+    for (const end of this.requests.values()) end();
   }
 
   onItem(kind: number, text: string): void {
@@ -279,22 +241,18 @@ export class Peer implements LinkListener {
 
   /** Holds back the peer's calls from `since` on, until it has replayed those that it has skipped. */
   distrust(since: number): void {
-    if (this.#hasLeft) return;
-    this.#unconfirmedSince = Math.min(this.#unconfirmedSince, since);
-    this.#holdBack?.addGap(since);
-    if (!this.link.isUp || this.#isSilent) return;
-    this.#isSilent = true;
+    if (this.hasLeft) return;
+    this.unconfirmedSince = Math.min(this.unconfirmedSince, since);
+    this.holdBack?.addGap(since);
+    if (!this.link.isUp || this.isSilent) return;
+    this.isSilent = true;
     void this.#context.check(this);
   }
 
-  /** Holds back the peer's calls until a replay, because a session may lack calls of any age. */
+  /** Requests a replay, and holds back the peer's calls until then, because a session may lack calls of any age. */
   doubtAllCalls(): void {
-    this.#unconfirmedSince = Math.min(this.#unconfirmedSince, this.#context.now());
-    this.#holdBack?.addGap(ANY_TIME);
-  }
-
-  /** The replays have filled all gaps. */
-  trust(): void {
-    this.#unconfirmedSince = Number.POSITIVE_INFINITY;
+    this.unconfirmedSince = Math.min(this.unconfirmedSince, this.#context.now());
+    this.holdBack?.addGap(ANY_TIME);
+    this.#context.events.resume(this);
   }
 }

@@ -91,7 +91,7 @@ export class Process {
     const checkAt = isCalm ? Number.POSITIVE_INFINITY : this.#ranAt + TICK_MS;
     const releaseAt = this.#release?.until ?? checkAt;
     // Coarse timers keep the number of repeated questions small.
-    const askAt = Math.max(machine.nextDeadline(), this.#ranAt + TICK_MS);
+    const askAt = Math.max(machine.asker.nextDeadline(), this.#ranAt + TICK_MS);
     return Math.min(checkAt, releaseAt, askAt, ...this.#asks.values());
   }
 
