@@ -39,8 +39,10 @@ export class Connection {
   readonly #driver: MachineDriver<LinkEvent>;
   readonly #requests = new Map<number, OpenRequest>();
   readonly #time: TimeSource;
-  #answering = 0;
-  #isClosed = false;
+  /** Answers of this device that are on their way. */
+  answering = 0;
+  /** An internal error closes the connection, too. */
+  isClosed = false;
 
   /** @throws NodeError as `createNode`, if the port cannot be bound */
   static async open(
@@ -85,25 +87,15 @@ export class Connection {
     this.#driver.start();
   }
 
-  /** An internal error closes the connection, too. */
-  get isClosed(): boolean {
-    return this.#isClosed;
-  }
-
   /** Requests of this device that have no reply yet. */
   get open(): number {
     return this.#requests.size;
   }
 
-  /** Answers of this device that are on their way. */
-  get answering(): number {
-    return this.#answering;
-  }
-
   /** Undefined if there is no reply. `timeoutMs`: time limit for connecting, and again for the reply. */
   request(to: Endpoint, body: Uint8Array, timeoutMs: number): Promise<Uint8Array | undefined> {
     return new Promise((resolve) => {
-      if (this.#isClosed) return resolve(undefined);
+      if (this.isClosed) return resolve(undefined);
       this.#driver.run(() => {
         const id = this.#link.request(to, body, timeoutMs);
         if (id === undefined) return resolve(undefined);
@@ -116,20 +108,20 @@ export class Connection {
 
   /** Resolves when the answer was sent, or cannot be. Undefined: no answer. */
   async answer(id: number, head: Uint8Array | undefined, data: Uint8Array): Promise<void> {
-    if (this.#isClosed) return;
-    this.#answering++;
+    if (this.isClosed) return;
+    this.answering++;
     await new Promise<void>((resolve) => this.#driver.run(() => this.#link.answer(id, head, data, resolve)));
-    this.#answering--;
+    this.answering--;
   }
 
   /** Counts a malformed message. */
   refuse(id: number, from: Endpoint): void {
     void this.answer(id, undefined, new Uint8Array(0));
-    if (!this.#isClosed) this.#driver.run(() => this.#link.drop("extension-malformed", from));
+    if (!this.isClosed) this.#driver.run(() => this.#link.drop("extension-malformed", from));
   }
 
   async close(): Promise<void> {
-    this.#isClosed = true;
+    this.isClosed = true;
     const closed = this.#driver.close();
     for (const id of [...this.#requests.keys()]) this.#onReply(id, undefined);
     await closed;

@@ -55,8 +55,6 @@ export function deviceFileNetwork(
       if (isChunk && !book.isGateway(peer)) fedAt = time.now();
       return reply;
     },
-    // Only members of a pool use this: `deviceRequests` answers devices.
-    answer: async () => {},
     published,
     publish: refuse,
     unpublish: refuse,

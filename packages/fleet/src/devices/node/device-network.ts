@@ -32,7 +32,7 @@ export class DeviceNetwork {
   readonly #parts: NetworkParts;
   readonly #schedule: SleepSchedule;
   readonly #drops: Record<string, number> = {};
-  #port: number;
+  port: number;
   #connection: Connection | undefined;
   #isRefusing = false;
   #sent = 0;
@@ -41,14 +41,10 @@ export class DeviceNetwork {
   /** @param port the port of the last time awake, which other devices know. 0: none */
   constructor(name: string, port: number, settings: DeviceSettings, parts: NetworkParts, schedule: SleepSchedule) {
     this.#name = name;
-    this.#port = settings.bindPort || port;
+    this.port = settings.bindPort || port;
     this.#settings = settings;
     this.#parts = parts;
     this.#schedule = schedule;
-  }
-
-  get port(): number {
-    return this.#port;
   }
 
   get isOpen(): boolean {
@@ -63,7 +59,7 @@ export class DeviceNetwork {
   async open(onRequest: (received: ReceivedRequest) => void): Promise<Connection> {
     const connection = await this.#connect(onRequest);
     this.#connection = connection;
-    if (connection.port > 0) this.#port = connection.port;
+    if (connection.port > 0) this.port = connection.port;
     return connection;
   }
 
@@ -104,7 +100,13 @@ export class DeviceNetwork {
     const { logger } = this.#parts;
     const handler = {
       serves: () => this.#schedule.power === "mains" && !this.#isRefusing,
-      onRequest: (id: number, from: Endpoint, body: Uint8Array) => this.#onRequest(id, from, body, onRequest),
+      onRequest: (id: number, from: Endpoint, body: Uint8Array) => {
+        const connection = this.#connection;
+        const decoded = decodeDeviceRequest(body, this.#now);
+        if (decoded === undefined || connection === undefined) return connection?.refuse(id, from);
+        this.#answered++;
+        onRequest({ ...decoded, from, answer: (head, data) => connection.answer(id, head, data) });
+      },
       onDrop: (reason: string, peer: string) => {
         this.#drops[reason] = (this.#drops[reason] ?? 0) + 1;
         logger?.debug({ reason, peer }, `refused a message of ${peer}: ${reason}`);
@@ -112,7 +114,7 @@ export class DeviceNetwork {
       onFailure: (error: unknown) => logger?.error({ err: error }, `internal error: ${String(error)}`),
     };
     try {
-      return await Connection.open(this.#parts, this.#settings, this.#port, handler);
+      return await Connection.open(this.#parts, this.#settings, this.port, handler);
     } catch (error) {
       if (this.#settings.bindPort > 0) {
         const text = `other devices cannot reach this one: ${error instanceof Error ? error.message : String(error)}`;
@@ -122,16 +124,5 @@ export class DeviceNetwork {
       // The port of the last time may be taken.
       return Connection.open(this.#parts, this.#settings, 0, handler);
     }
-  }
-
-  #onRequest(id: number, from: Endpoint, body: Uint8Array, handle: (received: ReceivedRequest) => void): void {
-    const connection = this.#connection;
-    const decoded = decodeDeviceRequest(body, this.#now);
-    if (decoded === undefined || connection === undefined) {
-      connection?.refuse(id, from);
-      return;
-    }
-    this.#answered++;
-    handle({ ...decoded, from, answer: (head, data) => connection.answer(id, head, data) });
   }
 }

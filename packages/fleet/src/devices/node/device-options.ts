@@ -1,30 +1,20 @@
 /** Checks the options of `createDevice`. */
 
 import { optionError } from "@hearsay/node/api/errors";
-import type { PoolSettings } from "@hearsay/node/api/settings";
 import { parseTarget, seedFunction } from "@hearsay/node/network/target";
 import { checkSetting } from "@hearsay/node/options/option-checks";
 import { poolSettings } from "@hearsay/node/options/options";
-import type { FileSettings } from "../../files/node/file-options.ts";
 import { fileSettings } from "../../files/node/file-options.ts";
 import type { BaseDeviceOptions, DevicePower } from "./device-api.ts";
 
-export interface DeviceSettings extends PoolSettings {
-  /** Whether `name` was given. */
-  readonly isNamed: boolean;
-  readonly files: FileSettings;
-  readonly awakeMs: number;
-  /** 0: the program decides when the device wakes up. */
-  readonly periodMs: number;
-  readonly power: DevicePower;
-}
+export type DeviceSettings = Readonly<ReturnType<typeof deviceSettings>>;
 
 const weekMs = 7 * 86_400_000;
 /** Chunks that a device requests at the same time. More would take too long on a weak link. */
 const maxRequests = 2;
 
 /** @throws NodeError BAD_OPTION, BAD_KEY */
-export function deviceSettings(options: BaseDeviceOptions): DeviceSettings {
+export function deviceSettings(options: BaseDeviceOptions) {
   const { files, awakeMs = 60_000, periodMs = 600_000, power = "mains", ...others } = options;
   const pool = poolSettings({ bind: "0.0.0.0:0", ...others }, []);
   if (pool.seeds.some((seed) => seed === seedFunction || "lastPort" in parseTarget(seed)))
@@ -35,6 +25,7 @@ export function deviceSettings(options: BaseDeviceOptions): DeviceSettings {
     isNamed: options.name !== undefined,
     files: fileSettings({ maxRequests, ...files }),
     awakeMs: Number(checkSetting("awakeMs", awakeMs, [100, weekMs, true])),
+    /** 0: the program decides when the device wakes up. */
     periodMs: Number(checkSetting("periodMs", periodMs, [0, weekMs, true])),
     power: checkPower(power),
   };

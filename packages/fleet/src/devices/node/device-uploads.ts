@@ -53,6 +53,10 @@ export class DeviceUploads {
   /** Devices that answer no requests get chunks from other devices, and from the gateway only if those send none. */
   #forGateway(rng: Rng, passesOn: boolean, isStarving: boolean): UploadFiles {
     const now = this.#service.now();
+    const sourceOf = (file: StoredFile) => {
+      if (!this.#sources.has(file)) this.#sources.set(file, new ChunkSource(file.chunks));
+      return this.#sources.get(file)!;
+    };
     return {
       ...this.#forDevice,
       find: (root) => this.#service.obtain(root),
@@ -60,12 +64,12 @@ export class DeviceUploads {
       offer: (file, have) => {
         if (isStarving) return file.have;
         const offered = new Uint8Array(file.have.length);
-        const chunk = passesOn ? this.#sourceOf(file).offer(have, pauseMs, now, rng, file.have) : -1;
+        const chunk = passesOn ? sourceOf(file).offer(have, pauseMs, now, rng, file.have) : -1;
         if (chunk >= 0) addChunk(offered, chunk);
         return offered;
       },
       grant: (file, chunk) => {
-        const source = this.#sourceOf(file);
+        const source = sourceOf(file);
         const isGranted = isStarving || (passesOn && source.isDue(chunk, pauseMs, now));
         if (isGranted && passesOn) source.onSent(chunk, now);
         return isGranted;
@@ -79,12 +83,6 @@ export class DeviceUploads {
     if (known === undefined) this.#peers.set(file, (known = new KnownPeers()));
     if (peer !== "") known.note(peer, this.#service.now());
     return known.others(peer).filter(this.#isAwake);
-  }
-
-  #sourceOf(file: StoredFile): ChunkSource {
-    let source = this.#sources.get(file);
-    if (source === undefined) this.#sources.set(file, (source = new ChunkSource(file.chunks)));
-    return source;
   }
 }
 

@@ -3,12 +3,9 @@
 import { type Endpoint, emptyBytes, formatEndpoint, Rng } from "@hearsay/core";
 import type { StatePort } from "@hearsay/features/state/node/state-port";
 import { filePrefix } from "@hearsay/features/state/protocol/config/reserved-keys";
-import type { ExtendedSerf } from "@hearsay/mesh/extended-serf";
 import { Capability } from "@hearsay/mesh/peers/capabilities";
-import type { Logger } from "@hearsay/node/api/api";
-import type { CommandRunner } from "@hearsay/node/calls/serf-calls";
 import { ConditionLog } from "@hearsay/node/log/condition-log";
-import type { Platform } from "@hearsay/node/platform/platform";
+import type { Host } from "@hearsay/node/port/feature";
 import { crc32 } from "@hearsay/wire";
 import type { FileCalls } from "../../files/node/file-calls.ts";
 import { type DeviceKeys, expectedPeriodMs } from "../protocol/device-keys.ts";
@@ -27,16 +24,10 @@ import { homeGateway } from "./home-gateway.ts";
 import { SharedNames } from "./shared-names.ts";
 import { longestSharedPeriodMs, sharePeriod } from "./shared-periods.ts";
 
-export interface GatewayContext {
-  readonly machine: ExtendedSerf;
-  readonly commands: CommandRunner;
-  readonly platform: Platform;
+export interface GatewayContext extends Pick<Host, "machine" | "commands" | "platform" | "logger" | "hasJoined"> {
   readonly files: FileCalls;
   readonly keys: DeviceKeys;
   readonly state: StatePort;
-  readonly logger: Logger | undefined;
-  /** False while this node has not found its pool. */
-  readonly hasJoined: () => boolean;
 }
 
 /** Other gateways, and devices that are awake, in a reply to a greeting. */
@@ -65,7 +56,8 @@ export class DeviceGateway {
     this.#duty = makeDuty?.(() => this.#gateways());
   }
 
-  onRequest({ id, from, body, key }: DeviceRequestEvent): void {
+  onRequest(event: DeviceRequestEvent): void {
+    const { id, from, body } = event;
     const { commands, machine } = this.#context;
     if (commands.closed) return;
     const now = this.#now;
@@ -80,7 +72,7 @@ export class DeviceGateway {
     const { sender, request } = decoded;
     const place = { address: from.address, port: sender.port };
     if (sender.port > 0) this.#table.set(place, sender.schedule, now);
-    this.#answer(id, sender, place, request, key).catch((error: unknown) => {
+    this.#answer(event, sender, place, request).catch((error: unknown) => {
       if (commands.closed) return;
       const problem = error instanceof Error ? error.message : String(error);
       this.#conditions.warn("device-unanswered", problem, { err: error }, `cannot respond to devices: ${problem}`);
@@ -96,13 +88,7 @@ export class DeviceGateway {
     return this.#context.platform.scheduler.time.now();
   }
 
-  async #answer(
-    id: number,
-    sender: DeviceSender,
-    place: Endpoint,
-    request: DeviceRequest,
-    key: Uint8Array | undefined,
-  ): Promise<void> {
+  async #answer({ id, key }: DeviceRequestEvent, sender: DeviceSender, place: Endpoint, request: DeviceRequest) {
     if (request.kind === "greeting") {
       await this.#send(id, await this.#greet(sender, place, request, key), emptyBytes);
       return;

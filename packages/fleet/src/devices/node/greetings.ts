@@ -110,7 +110,8 @@ export class Greetings {
         if (!closed.aborted) logger?.warn({ seed }, error instanceof Error ? error.message : String(error));
       }
     }
-    if (await greetFirst(this.#shuffled(seeds))) return true;
+    const shuffled = seeds.map((seed) => ({ seed, rank: this.#context.rng.float() })).sort((a, b) => a.rank - b.rank);
+    if (await greetFirst(shuffled.map(({ seed }) => seed))) return true;
     const rule =
       "a gateway is an agent started with -devices, and the device must use the same encryption key and label";
     const hint = settings.usesAccountKey ? `${rule}; ${ACCOUNT_KEY_REMEDY}` : rule;
@@ -161,12 +162,5 @@ export class Greetings {
     // Reports about further roll-outs are sent with the orders' `exchange`.
     if (reply.isHome && equalBytes(report, this.#handler.report())) this.#lastReport = report;
     return reply;
-  }
-
-  #shuffled<T>(list: readonly T[]): T[] {
-    return list
-      .map((item) => ({ item, rank: this.#context.rng.float() }))
-      .sort((a, b) => a.rank - b.rank)
-      .map(({ item }) => item);
   }
 }

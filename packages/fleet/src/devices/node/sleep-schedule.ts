@@ -1,7 +1,7 @@
 /** When a device is awake. This follows from its name, its settings and its power supply. */
 
 import { crc32 } from "@hearsay/wire";
-import { maxScheduleMs, type Schedule } from "../protocol/schedule.ts";
+import { maxScheduleMs, msSinceWake, type Schedule } from "../protocol/schedule.ts";
 import type { DevicePower } from "./device-api.ts";
 import type { DeviceSettings } from "./device-options.ts";
 
@@ -32,7 +32,6 @@ export class SleepSchedule {
   /** Devices wake up evenly spread over the period, each at a time that follows from its name. */
   untilWakeMs(wallNow: number): number {
     const phaseMs = crc32(new TextEncoder().encode(this.#name)) % this.#periodMs;
-    const sinceWakeMs = (((wallNow - phaseMs) % this.#periodMs) + this.#periodMs) % this.#periodMs;
-    return this.#periodMs - sinceWakeMs;
+    return this.#periodMs - msSinceWake({ wokeAt: phaseMs, awakeMs: this.#awakeMs, periodMs: this.#periodMs }, wallNow);
   }
 }

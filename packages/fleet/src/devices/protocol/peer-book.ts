@@ -15,7 +15,7 @@ const maxGateways = 8;
 export class PeerBook {
   readonly #rng: Rng;
   /** By `ADDRESS:PORT`, the one that has answered last at the end. */
-  readonly #gateways = new Map<string, DevicePeer>();
+  #gateways = new Map<string, DevicePeer>();
   readonly #devices = new Map<string, DevicePeer>();
 
   constructor(rng: Rng) {
@@ -77,7 +77,9 @@ export class PeerBook {
     for (const peer of received) {
       const address = formatEndpoint(peer.endpoint);
       if (peer.schedule === undefined) {
-        if (!this.#gateways.has(address) && this.#gateways.size < maxGateways) this.#addOldest(address, peer);
+        // A gateway that has not answered this device yet is asked after the others.
+        if (!this.#gateways.has(address) && this.#gateways.size < maxGateways)
+          this.#gateways = new Map([[address, peer], ...this.#gateways]);
         continue;
       }
       if (this.#gateways.has(address) || !areAwakeTogether(own, peer.schedule)) continue;
@@ -87,13 +89,6 @@ export class PeerBook {
       }
       this.#devices.set(address, peer);
     }
-  }
-
-  /** Adds a gateway that has not answered this device yet: it is asked after the others. */
-  #addOldest(address: string, peer: DevicePeer): void {
-    const known = [...this.#gateways];
-    this.#gateways.clear();
-    for (const [other, gateway] of [[address, peer] as const, ...known]) this.#gateways.set(other, gateway);
   }
 
   #shuffled<T>(list: T[]): T[] {

@@ -1,6 +1,6 @@
 /** A file that a client sends to the agent, to be published. */
 
-import { type FileHandle, open } from "node:fs/promises";
+import { open } from "node:fs/promises";
 import type { Context } from "@hearsay/agent/operations/operation";
 import { Refusal } from "@hearsay/agent/operations/refusal";
 import { onAbort } from "@hearsay/node/api/on-abort";
@@ -8,40 +8,30 @@ import type { FileApi, PoolFile } from "../node/file-api.ts";
 import { type ScratchFile, scratchFile } from "../node/leftovers.ts";
 import type { FilesConfig } from "./part.ts";
 
-class Upload {
-  readonly path: string;
-  readonly #scratch: ScratchFile;
-  readonly #file: FileHandle;
-  bytes = 0;
+interface Upload extends ScratchFile {
+  bytes: number;
+  append(data: Uint8Array): Promise<void>;
+}
 
-  private constructor(scratch: ScratchFile, file: FileHandle) {
-    this.#scratch = scratch;
-    this.path = scratch.path;
-    this.#file = file;
-  }
-
-  /** @param folder the node's folder of files, if it has one that is not temporary */
-  static async begin(node: FileApi, folder: string | undefined): Promise<Upload> {
-    // The node creates and locks its folder at the first use, and then deletes the uploads in it.
-    if (folder) await node.files();
-    const scratch = await scratchFile(folder);
-    try {
-      return new Upload(scratch, await open(scratch.path, "wx", 0o600));
-    } catch (error) {
-      await scratch.remove();
-      throw error;
-    }
-  }
-
-  async append(data: Uint8Array): Promise<void> {
-    await this.#file.appendFile(data);
-    this.bytes += data.length;
-  }
-
-  async remove(): Promise<void> {
-    await this.#file.close();
-    await this.#scratch.remove();
-  }
+/** @param folder the node's folder of files, if it has one that is not temporary */
+async function beginUpload(node: FileApi, folder: string | undefined): Promise<Upload> {
+  // The node creates and locks its folder at the first use, and then deletes the uploads in it.
+  if (folder) await node.files();
+  const { path, remove } = await scratchFile(folder);
+  const file = await open(path, "wx", 0o600).catch(async (error: unknown) => {
+    await remove();
+    throw error;
+  });
+  const upload: Upload = {
+    path,
+    bytes: 0,
+    async append(data) {
+      await file.appendFile(data);
+      upload.bytes += data.length;
+    },
+    remove: () => file.close().then(remove),
+  };
+  return upload;
 }
 
 interface Target {
@@ -67,7 +57,7 @@ export async function receivePart(
   };
   if (offset === 0) {
     await end();
-    uploads.set(signal, await Upload.begin(node, (config as FilesConfig).filesDir));
+    uploads.set(signal, await beginUpload(node, (config as FilesConfig).filesDir));
     const warn = ({ message }: Error) =>
       log.warn({}, `failed to delete an aborted upload: ${message}; check the agent's disk`);
     onAbort(signal, () => void end().catch(warn));
@@ -105,7 +95,7 @@ export async function receiveWhole(
   bodies.set(node, open + 1);
   let upload: Upload | undefined;
   try {
-    upload = await Upload.begin(node, filesDir);
+    upload = await beginUpload(node, filesDir);
     for await (const part of content) {
       if (upload.bytes + part.length > filesMaxBytes) {
         throw new Refusal(413, "BODY_TOO_LARGE", `the file is larger than files_max_bytes (${filesMaxBytes} bytes)`);

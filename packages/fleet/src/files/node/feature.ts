@@ -22,13 +22,10 @@ export const filesFeature: Feature<FileCalls, Calls<FileCalls>> = {
   settings: ({ files }: FileNodeOptions): WithFiles => ({ files: fileSettings(files) }),
   extensions: ({ isExtended }) => (isExtended ? [filesExtension()] : []),
   open(host: Host<WithFiles & WithIdentity>) {
-    const { machine, commands, platform, logger, settings } = host;
+    const { settings } = host;
     const levels = host.service(levelsFeature);
     const calls = new FileCalls({
-      machine,
-      commands,
-      platform,
-      logger,
+      ...host,
       settings: settings.files,
       state: host.service(stateFeature),
       wide: host.service(stateFeature, "all"),
@@ -41,7 +38,7 @@ export const filesFeature: Feature<FileCalls, Calls<FileCalls>> = {
       types: ["file-request", "file-reply"],
       onOpened: () => calls.reviewBridge(),
       handOver: () => calls.handOver?.(),
-      onEvent: (event: FileStreamEvent, pool) => calls.onBridgeEvent(event, pool),
+      onEvent: (event: FileStreamEvent, pool) => calls.onEvent(event, pool),
     });
     return calls;
   },

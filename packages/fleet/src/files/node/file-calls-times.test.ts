@@ -38,7 +38,7 @@ function stand(options: object = {}, shared: readonly string[] = []) {
     publish: () => "published",
     publications: { onReplaced: ({ value }: { value: Uint8Array }) => void replaced.push(value), setPublishers() {} },
     forZones: "for zones",
-    onRequest: (id: number, from: string) => note(`request ${id} of ${from}`),
+    forMembers: "for members",
     answer: (from: string, _: unknown, files: string) => note(`${from} asks ${files}`),
   };
   vi.spyOn(FileService, "open").mockImplementation(async () => {
@@ -159,14 +159,14 @@ test("a bridge offers the files of all zones as soon as one is published", async
   calls.reviewBridge();
   await until(() => notes.includes("0 resumes"));
   calls.onEvent({ type: "file-request", id: 2, from: "b", body: new Uint8Array() });
-  calls.onBridgeEvent({ type: "file-request", id: 3, from: "c.us", body: new Uint8Array() }, bridges as never);
+  calls.onEvent({ type: "file-request", id: 3, from: "c.us", body: new Uint8Array() }, bridges as never);
   expect(notes).toEqual([
     "0 opens",
     "0 opens",
     "0 serves members",
     "0 serves bridges",
     "0 resumes",
-    "0 request 2 of b",
+    "0 b asks for members",
     "0 c.us asks for zones",
   ]);
   expect([member.notes, idle.notes]).toEqual([[], []]);

@@ -24,14 +24,6 @@ import { type FilePool, keyFile, MemberNetwork, type MemberNetworkOptions } from
 const FIRST_RETRY_MS = 1000;
 const LONGEST_RETRY_MS = 60_000;
 
-/** A signature by the key that signs files. Key and signature are base64url. */
-interface FileSignature {
-  readonly key: string;
-  readonly signature: string;
-  /** The key outlasts this process. */
-  readonly isKept: boolean;
-}
-
 interface FileCallsOptions extends Omit<MemberNetworkOptions, "state" | "isNeeded"> {
   readonly settings: FileSettings;
   /** Undefined if replicated state is disabled. */
@@ -94,28 +86,18 @@ export class FileCalls implements Service {
     }
   }
 
-  async publishFile(
-    path: string,
-    name: string,
-    version: string | undefined,
-    isWide: boolean,
-    signal: AbortSignal | undefined,
-  ): Promise<PoolFile> {
+  async publishFile(...call: Parameters<FileService["publish"]>): Promise<PoolFile> {
     if (this.#options.settings.maxUploads === 0)
       throw optionError("files.maxUploads", 0, "must be at least 1 to publish a file");
-    return (await this.serve()).publish(path, name, version, isWide, signal);
+    return (await this.serve()).publish(...call);
   }
 
-  async fetchFile(
-    name: string,
-    version: string | undefined,
-    pin: boolean,
-    signal: AbortSignal | undefined,
-  ): Promise<PoolFile> {
-    return (await this.serve()).fetch(name, version, pin, signal);
+  async fetchFile(...call: Parameters<FileService["fetch"]>): Promise<PoolFile> {
+    return (await this.serve()).fetch(...call);
   }
 
-  async signAsPublisher(bytes: Uint8Array, isNeeded: boolean): Promise<FileSignature | undefined> {
+  /** Signs with the key that signs files. Key and signature are base64url. `isKept`: the key outlasts this process. */
+  async signAsPublisher(bytes: Uint8Array, isNeeded: boolean) {
     const { signer: identity, settings, isIdentityKept } = this.#options;
     if (!identity && !isNeeded && settings.folder === undefined && !this.#opening) return undefined;
     const signer = identity ?? (await this.#open()).publications.signer;
@@ -131,23 +113,15 @@ export class FileCalls implements Service {
     return (await this.#open()).remove(name, version, everywhere);
   }
 
-  onEvent(event: FileStreamEvent): void {
-    if (event.type === "file-request") {
-      const { machine, commands } = this.#options;
-      if (!this.#answersAsHeir(event, { machine, run: (command) => commands.run(command) }))
-        this.#service?.onRequest(event.id, event.from, event.body);
-      return;
-    }
-    if (event.type === "file-reply") this.#network?.onReply(event);
-  }
-
-  /** An event of the pool of the bridges. */
-  onBridgeEvent(event: FileStreamEvent, pool: FilePool): void {
-    if (event.type === "file-reply") this.#network?.onReply(event, pool);
-    else if (!this.#answersAsHeir(event, pool) && this.#service && this.#network) {
-      const { forZones } = this.#service;
-      this.#service.answer(event.from, event.body, forZones, this.#network.answerIn(pool, event.id));
-    }
+  /** @param bridges given for an event of the pool of the bridges */
+  onEvent(event: FileStreamEvent, bridges?: FilePool): void {
+    if (event.type === "file-reply") this.#network?.onReply(event, bridges);
+    if (event.type !== "file-request") return;
+    const { machine, commands } = this.#options;
+    const service = this.#service;
+    if (this.#answersAsHeir(event, bridges ?? { machine, run: (command) => commands.run(command) }) || !service) return;
+    const files = bridges ? service.forZones : service.forMembers;
+    service.answer(event.from, event.body, files, this.#network!.replyTo(event.id, bridges));
   }
 
   /** Answers a member that leaves. Returns false for other requests. */

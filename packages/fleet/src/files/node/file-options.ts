@@ -4,19 +4,7 @@ import { badOption, optionError } from "@hearsay/node/api/errors";
 import { checkNames, checkPath, checkSetting } from "@hearsay/node/options/option-checks";
 import type { FileOptions } from "./file-api.ts";
 
-export interface FileSettings {
-  /** Undefined: a temporary folder. */
-  readonly folder: string | undefined;
-  readonly maxBytes: number;
-  /** Bytes a second; Infinity: no limit. */
-  readonly uploadRate: number;
-  readonly downloadRate: number;
-  /** Undefined: the option is not set. */
-  readonly maxUploads: number | undefined;
-  readonly maxRequests: number;
-  /** Undefined: any member may publish. */
-  readonly publishers: readonly string[] | undefined;
-}
+export type FileSettings = Readonly<ReturnType<typeof fileSettings>>;
 
 export interface WithFiles {
   readonly files: FileSettings;
@@ -33,7 +21,7 @@ export const optionNames: readonly (keyof FileOptions)[] = [
 ];
 
 /** @throws NodeError BAD_OPTION */
-export function fileSettings(options: unknown = {}): FileSettings {
+export function fileSettings(options: unknown = {}) {
   const given = checkNames("files", options, optionNames) as FileOptions;
   const folder = checkPath("files.folder", given.folder);
   const { publishers } = given;
@@ -48,12 +36,16 @@ export function fileSettings(options: unknown = {}): FileSettings {
   const few = (name: "maxUploads" | "maxRequests", least: number) =>
     Number(checkSetting(`files.${name}`, given[name] ?? 8, [least, 64, true]));
   return {
+    /** Undefined: a temporary folder. */
     folder: folder === undefined ? undefined : resolve(folder),
     maxBytes: number("maxBytes", 10 * 1024 ** 3),
+    /** Bytes a second; Infinity: no limit. */
     uploadRate: number("uploadRate", Number.POSITIVE_INFINITY),
     downloadRate: number("downloadRate", Number.POSITIVE_INFINITY),
+    /** Undefined: the option is not set. */
     maxUploads: given.maxUploads === undefined ? undefined : few("maxUploads", 0),
     maxRequests: few("maxRequests", 1),
+    /** Undefined: any member may publish. */
     publishers,
   };
 }

@@ -43,8 +43,6 @@ class Pool {
   chunkMs = 0;
   /** Chunks that are on their way. */
   #travelling = 0;
-  readonly #replies = new Map<number, (body: Uint8Array | undefined) => void>();
-  #lastId = 0;
 
   async start(name: string, options: object = {}, more: Partial<FileNetwork> = {}) {
     const { time, keys } = this;
@@ -70,7 +68,6 @@ class Pool {
         this.#travelling--;
         return this.ask(member, name, body);
       },
-      answer: async (id, head, data) => this.#replies.get(id)?.(head && Buffer.concat([head, data])),
       published: () => Array.from(keys, ([key, value]) => ({ key, value })),
       publish: async (key, value) => void keys.set(key, value),
       unpublish: async (key) => void keys.delete(key),
@@ -85,9 +82,10 @@ class Pool {
 
   ask(member: string, from: string, body: Uint8Array): Promise<Uint8Array | undefined> {
     return new Promise((resolve) => {
-      const id = ++this.#lastId;
-      this.#replies.set(id, resolve);
-      this.services.get(member)!.onRequest(id, from, body);
+      const service = this.services.get(member)!;
+      service.answer(from, body, service.forMembers, async (head, data) =>
+        resolve(head && Buffer.concat([head, data])),
+      );
     });
   }
 

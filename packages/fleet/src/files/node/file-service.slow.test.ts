@@ -42,8 +42,6 @@ class Pool {
   readonly needed = new Set<string>();
   /** Replies are sent when this has resolved. */
   sending: Promise<void> | undefined;
-  readonly #replies = new Map<number, (body: Uint8Array | undefined) => void>();
-  #lastId = 0;
 
   async start(name: string, options: object = {}): Promise<FileService> {
     const signer = createSigner(newKeyPair(), 1);
@@ -57,10 +55,6 @@ class Pool {
       servers: () => [...this.services.keys()].filter((other) => other !== name),
       isNear: () => true,
       request: (member, body) => this.ask(member, name, body),
-      answer: async (id, head, data) => {
-        this.#replies.get(id)?.(head && Buffer.concat([head, data]));
-        await this.sending;
-      },
       published: () => Array.from(this.keys, ([key, value]): StoredKey => ({ key, value })),
       publish: async (key, value) => void this.keys.set(key, value),
       isNeeded: (file, version) => this.needed.has(`${file} ${version}`),
@@ -77,9 +71,10 @@ class Pool {
     return new Promise((resolve) => {
       const service = this.services.get(member);
       if (service === undefined) return void setImmediate(resolve, undefined);
-      const id = ++this.#lastId;
-      this.#replies.set(id, (reply) => resolve(this.meddle(member, from, reply, body)));
-      service.onRequest(id, from, body);
+      service.answer(from, body, service.forMembers, async (head, data) => {
+        resolve(this.meddle(member, from, head && Buffer.concat([head, data]), body));
+        await this.sending;
+      });
     });
   }
 

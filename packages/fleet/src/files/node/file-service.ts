@@ -114,10 +114,6 @@ export class FileService {
     return this.#active.size > 0;
   }
 
-  onRequest(id: number, from: string, body: Uint8Array): void {
-    this.answer(from, body, this.#forMembers, (head, data) => this.#network.answer(id, head, data));
-  }
-
   /** Answers a request for a part of a file. */
   answer(from: string, body: Uint8Array, files: UploadFiles, send: SendReply): void {
     void this.#uploads.answer(from, body, files, send);
@@ -248,7 +244,7 @@ export class FileService {
     return this.#network.remote?.() ?? [];
   }
 
-  readonly #forMembers: UploadFiles = {
+  readonly forMembers: UploadFiles = {
     find: (root) =>
       this.#remote.length > 0 ? this.#findOfAllZones(root, (key) => this.#network.isWide!(key)) : this.withRoot(root),
     onPeer: (file, peer, have) => {
@@ -272,7 +268,7 @@ export class FileService {
    * would make each other look for a file that no member has any more.
    */
   readonly forZones: UploadFiles = {
-    ...this.#forMembers,
+    ...this.forMembers,
     expectsChunks: (file) => this.#active.get(file.id)?.download.hasHolder ?? false,
     find: (root) => this.#findOfAllZones(root, (key) => this.#network.isOwnZone!(key)),
     onPeer: (file, peer, have) => {
@@ -415,14 +411,15 @@ export class FileService {
         if (active.waiting > 0) download.stop(unavailableFile(manifest));
       },
     });
+    const forget = () => this.#active.get(file.id)?.download === download && this.#active.delete(file.id);
     const done = download.done.then(
       () => {
-        this.#forget(file, download);
+        forget();
         this.#network.logger?.info({ file: manifest.name }, `fetched ${manifest.name} ${manifest.version}`);
         this.#report(manifest, 0);
       },
       (error: unknown) => {
-        this.#forget(file, download);
+        forget();
         // Without this, its missing parts would keep the space from other files. After a restart of the node it continues.
         if (!this.#closed) file.set({ wanted: false }).catch(() => {});
         throw this.#failed(manifest, error);
@@ -435,10 +432,6 @@ export class FileService {
     if (this.#isPaused) download.pause();
     download.start();
     return active;
-  }
-
-  #forget({ id }: StoredFile, download: RunningDownload): void {
-    if (this.#active.get(id)?.download === download) this.#active.delete(id);
   }
 
   /** A chunk is damaged on the disk, and is fetched again. */

@@ -95,19 +95,16 @@ export class FileStore {
     const id = idOf(manifest);
     let file = this.#creating.get(id);
     if (file === undefined) {
-      file = this.#create(manifest, pinned, wallMs).finally(() => this.#creating.delete(id));
+      const add = async () => {
+        await this.#removing.get(id);
+        const created = await StoredFile.create(this.folder, manifest, pinned, wallMs, this.#disk);
+        this.#files.set(id, created);
+        return created;
+      };
+      file = this.#withSpace(manifest.size, manifest, add).finally(() => this.#creating.delete(id));
       this.#creating.set(id, file);
     }
     return file;
-  }
-
-  #create(manifest: Manifest, pinned: boolean, wallMs: number): Promise<StoredFile> {
-    return this.#withSpace(manifest.size, manifest, async () => {
-      await this.#removing.get(idOf(manifest));
-      const file = await StoredFile.create(this.folder, manifest, pinned, wallMs, this.#disk);
-      this.#files.set(file.id, file);
-      return file;
-    });
   }
 
   /**

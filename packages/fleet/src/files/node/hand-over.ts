@@ -89,7 +89,7 @@ export class FileHandOver {
     const since = this.#now;
     const endsAt = () => since + (has("absent") ? PATIENCE_MS : STALLED_MS);
     while (open.size > 0 && !has("complete") && this.#now < endsAt() && !this.#isOver)
-      await this.#awaitAnswer(Promise.race(open.values()));
+      await within(this.#network.time, CHECK_MS, Promise.race(open.values()), () => {});
     if (this.#now >= since + STALLED_MS) for (const member of open.keys()) this.#silent.add(member);
     return statuses;
   }
@@ -103,7 +103,8 @@ export class FileHandOver {
       const answered = this.#ask(member, { root, wants: "copy" }).then((status) => {
         answer = { status };
       });
-      while (answer === undefined && isAwaited() && !this.#isOver) await this.#awaitAnswer(answered);
+      while (answer === undefined && isAwaited() && !this.#isOver)
+        await within(this.#network.time, CHECK_MS, answered, () => {});
       const status = answer?.status;
       // On a thin link, the next request can wait behind a chunk.
       if (status === "fetching") endsAt = this.#now + requestMs;
@@ -116,10 +117,5 @@ export class FileHandOver {
   async #ask(member: string, request: HeirRequest): Promise<HeirStatus | undefined> {
     const reply = await this.#network.request(member, encodeHeirRequest(request), requestMs);
     return reply && decodeHeirReply(reply);
-  }
-
-  /** Resolves at an answer, or when the deadline is due for a check. */
-  async #awaitAnswer(answer: Promise<unknown>): Promise<void> {
-    await within(this.#network.time, CHECK_MS, answer, () => {});
   }
 }

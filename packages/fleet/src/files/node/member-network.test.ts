@@ -102,16 +102,16 @@ test("`close` ends all requests with their timers, and later ones at once", asyn
   network.close();
   expect(time.timers).toEqual([]);
   ask("b");
-  await network.answer(1, undefined, new Uint8Array(0));
+  await network.replyTo(1)(undefined, new Uint8Array(0));
   await turns();
   expect([replies, zone.asked]).toEqual([["a: undefined", "c.us: undefined", "b: undefined"], ["a"]]);
 });
 
 test("a closed node sends neither requests nor answers", async () => {
   const { ask, commands, network, replies, zone } = stand(undefined);
-  await network.answer(1, undefined, new Uint8Array(0));
+  await network.replyTo(1)(undefined, new Uint8Array(0));
   commands.closed = true;
-  await network.answer(2, undefined, new Uint8Array(0));
+  await network.replyTo(2)(undefined, new Uint8Array(0));
   ask("a");
   await turns();
   expect([replies, zone.asked]).toEqual([["a: undefined"], ["answer 1"]]);
@@ -121,8 +121,10 @@ test("an answer whose end is never reported ends at a time limit among bridges, 
   const bridges = fakePool(["c.us"]);
   const { network, time } = stand(bridges);
   const ended: string[] = [];
-  void network.answer(-1, undefined, new Uint8Array(1)).then(() => ended.push("zone"));
-  const send = network.answerIn(bridges, -1);
+  void network
+    .replyTo(-1)(undefined, new Uint8Array(1))
+    .then(() => ended.push("zone"));
+  const send = network.replyTo(-1, bridges);
   void send(undefined, new Uint8Array(1)).then(() => ended.push("bridges"));
   time.advance(60_000);
   await turns();

@@ -19,18 +19,13 @@ import { addChunk, allChunks, chunkSetBytes, countChunks, hasChunk } from "../pr
 import { chunkCount, chunkLength, decodeManifest, encodeManifest, type Manifest } from "../protocol/manifest.ts";
 import { hashBytes, leafHash, merkleRoot } from "../protocol/merkle.ts";
 import { sha256 } from "./hash.ts";
+import { readSavedJson } from "./saved-json.ts";
 import { SharedReader } from "./shared-reader.ts";
 
 /** Chunks that a check reads at the same time, so that the disk works while one is hashed. */
 const checkedAtOnce = 4;
 /** A download syncs in the background after this number of chunks, so that little is left to sync at its end. */
 const chunksPerSync = 64;
-
-interface Record {
-  manifest: string;
-  pinned: boolean;
-  wanted: boolean;
-}
 
 /** The name of a file in the folder: the same content may have several names and versions. */
 export function idOf({ name, version, root }: Pick<Manifest, "name" | "version" | "root">): string {
@@ -46,7 +41,10 @@ export class StoredFile {
   readonly have: Uint8Array;
   hashes: Uint8Array | undefined;
   /** Wall-clock ms. */
-  usedAt: number;
+  usedAt = 0;
+  pinned = false;
+  /** Whether the download continues after a restart. */
+  wanted = true;
   isComplete = false;
   #isClosed = false;
   #isRemoved = false;
@@ -55,7 +53,6 @@ export class StoredFile {
   #checking: Promise<boolean> | undefined;
   readonly #disk: Disk;
   readonly #base: string;
-  readonly #record: Record;
   readonly #handles = new Map<string, Promise<DiskFile>>();
   /** Number of chunks in the list. */
   #listed = 0;
@@ -63,13 +60,11 @@ export class StoredFile {
   /** The sync in the background. One that has failed stays here until `finish` reports it: the system reports an error only once. */
   #syncing: Promise<void> | undefined;
 
-  private constructor(folder: string, manifest: Manifest, record: Record, usedAt: number, disk: Disk) {
+  private constructor(folder: string, manifest: Manifest, disk: Disk) {
     this.#disk = disk;
     this.id = idOf(manifest);
     this.manifest = manifest;
     this.#base = join(folder, this.id);
-    this.#record = record;
-    this.usedAt = usedAt;
     this.chunks = chunkCount(manifest);
     this.have = new Uint8Array(chunkSetBytes(this.chunks));
   }
@@ -82,29 +77,24 @@ export class StoredFile {
     usedAt: number,
     disk: Disk,
   ): Promise<StoredFile> {
-    const record = { manifest: textOf(manifest), pinned, wanted: true };
-    const file = new StoredFile(folder, manifest, record, usedAt, disk);
+    const file = new StoredFile(folder, manifest, disk);
+    file.pinned = pinned;
+    file.usedAt = usedAt;
     await file.#save();
     return file;
   }
 
   /** Reads a file of an earlier run. Undefined if it is damaged. */
   static async read(folder: string, id: string, disk: Disk): Promise<StoredFile | undefined> {
-    const record = parsed(String(await disk.readFile(join(folder, `${id}.json`))));
-    const manifest = record && decodeManifest(Buffer.from(record.manifest, "base64"));
+    const record = Object(await readSavedJson(join(folder, `${id}.json`), disk));
+    if (typeof record.manifest !== "string") return undefined;
+    const manifest = decodeManifest(Buffer.from(record.manifest, "base64"));
     if (manifest === undefined || idOf(manifest) !== id) return undefined;
-    const file = new StoredFile(folder, manifest, record!, 0, disk);
+    const file = new StoredFile(folder, manifest, disk);
+    file.pinned = record.pinned === true;
+    file.wanted = record.wanted === true;
     await file.#restore();
     return file;
-  }
-
-  get pinned(): boolean {
-    return this.#record.pinned;
-  }
-
-  /** Whether the download continues after a restart. */
-  get wanted(): boolean {
-    return this.#record.wanted;
   }
 
   get isChecking(): boolean {
@@ -125,10 +115,8 @@ export class StoredFile {
 
   async set(change: { pinned?: boolean; wanted?: boolean; manifest?: Manifest }): Promise<void> {
     const { pinned = this.pinned, wanted = this.wanted, manifest = this.manifest } = change;
-    const text = textOf(manifest);
-    if (pinned === this.pinned && wanted === this.wanted && text === this.#record.manifest) return;
-    this.manifest = manifest;
-    Object.assign(this.#record, { pinned, wanted, manifest: text });
+    if (pinned === this.pinned && wanted === this.wanted && textOf(manifest) === textOf(this.manifest)) return;
+    Object.assign(this, { pinned, wanted, manifest });
     await this.#save();
   }
 
@@ -347,9 +335,8 @@ export class StoredFile {
   }
 
   #save(): Promise<void> {
-    return this.#inTurn(() =>
-      replaceFile(`${this.#base}.json`, [`${JSON.stringify(this.#record)}\n`], { disk: this.#disk }),
-    );
+    const text = () => JSON.stringify({ manifest: textOf(this.manifest), pinned: this.pinned, wanted: this.wanted });
+    return this.#inTurn(() => replaceFile(`${this.#base}.json`, [`${text()}\n`], { disk: this.#disk }));
   }
 
   /** Replaces files one after the other: two replacements of one file at the same time would fail. */
@@ -366,14 +353,5 @@ async function writeAll(file: DiskFile, data: Uint8Array, position: number): Pro
   for (let at = 0; at < data.length; ) {
     const { bytesWritten } = await file.write(data, at, data.length - at, position + at);
     at += bytesWritten;
-  }
-}
-
-function parsed(text: string): Record | undefined {
-  try {
-    const { manifest, pinned, wanted } = JSON.parse(text) as Partial<Record>;
-    return typeof manifest === "string" ? { manifest, pinned: pinned === true, wanted: wanted === true } : undefined;
-  } catch {
-    return undefined;
   }
 }

@@ -6,7 +6,7 @@
  *     reply     0xf1   status, u8
  */
 import { fileMessageType } from "@hearsay/core";
-import { FixedReader, FixedWriter } from "@hearsay/wire";
+import { FixedReader } from "@hearsay/wire";
 import { hashBytes } from "./merkle.ts";
 
 /** The first revision of the protocol whose members answer these requests. */
@@ -26,11 +26,7 @@ const kinds = ["status", "copy"] as const;
 const statuses = ["complete", "fetching", "absent", "refused"] as const;
 
 export function encodeHeirRequest({ root, wants }: HeirRequest): Uint8Array {
-  return new FixedWriter()
-    .u8(fileMessageType)
-    .bytes(root)
-    .u8(firstKind + kinds.indexOf(wants))
-    .finish();
+  return Uint8Array.of(fileMessageType, ...root, firstKind + kinds.indexOf(wants));
 }
 
 /** Undefined for another or a malformed request. */

@@ -27,14 +27,10 @@ export function takePart(
   checkTimeoutMs?: number,
   ofAgent?: Readonly<Record<string, string>>,
 ): void {
-  for (const [name, command] of Object.entries(commands))
-    void begin(
-      node,
-      name,
-      commandOptions(() => node.name, name, command, signal, checkTimeoutMs, ofAgent),
-      log,
-      signal,
-    );
+  for (const [name, command] of Object.entries(commands)) {
+    const options = commandOptions(() => node.name, name, command, signal, checkTimeoutMs, ofAgent);
+    void begin(node, name, options, log, signal);
+  }
 }
 
 /**

@@ -15,6 +15,8 @@ const change = (name: string, summary: string, about: string): CommandSpec => ({
   load: async () => ({ run: (await load()).change }),
 });
 
+const ABOUT_BACK = "Ends a roll-out for good. All members roll back to the version that they had before it.";
+
 const ROLLOUT_SPEC: CommandSpec = family(
   "rollout",
   [
@@ -86,16 +88,8 @@ all roll-outs, a line each. The exit code is 1 if NAME has no roll-out.`,
       "Ends a roll-out",
       "Ends a roll-out for good. The members keep the version that they have. A new start is a new roll-out.",
     ),
-    change(
-      "back",
-      "Rolls back a roll-out",
-      "Ends a roll-out for good. All members roll back to the version that they had before it.",
-    ),
-    change(
-      "rollback",
-      "The same as back",
-      "Ends a roll-out for good. All members roll back to the version that they had before it.",
-    ),
+    change("back", "Rolls back a roll-out", ABOUT_BACK),
+    change("rollback", "The same as back", ABOUT_BACK),
     {
       name: "rollout key",
       summary: "Prints the key with which the agent signs",

@@ -2,12 +2,12 @@
  * The state of a member in the roll-outs of one name, and its transitions as pure functions. `device-part.ts` is the same for devices.
  *
  *     state      report                             next
- *     settled    not `hasFailed`; the checks        applying: `whileApplying`. failed: `afterLosingVersion` or
- *                decide its health                  `afterRestartWithoutTarget`, each followed by `afterFailure`
+ *     settled    not `hasFailed`; the checks        applying: `whileApplying`. failed: `afterFailure`, if the wanted version
+ *                decide its health                  is lost or after `afterRestartWithoutTarget`
  *     applying   has the target, and `isFetching`   settled: `afterApplying`. failed: `afterFailure`.
- *                while it waits for the file        The state before: `afterCancelling`
+ *                while it waits for the file        The report before, if the attempt ends before `apply` is called
  *     failed     `hasFailed`, and `unhealthy`       applying: `whileApplying`, for the same target from `retryAt` on.
- *                                                   settled: `withoutTarget`, or `withVersion` of the target unless `isTorn`
+ *                                                   settled: without the target, or with it as the version unless `isTorn`
  *
  * `hasFailed` is also true while the member applies another version. `RolloutParticipant` tells these cases apart by its `#applying`.
  */
@@ -41,20 +41,6 @@ export function hasFailed({ report: { version, target }, isTorn }: MemberState):
   return target !== undefined && (isTorn || target !== version);
 }
 
-export function withVersion(state: MemberState, version: string): MemberState {
-  return changed(state, { version });
-}
-
-/** The state when no roll-out asks for the version that has failed. */
-export function withoutTarget(state: MemberState): MemberState {
-  return without(state, "target");
-}
-
-/** An earlier process has applied the version that is installed. */
-export function afterRestartWithTarget(state: MemberState, plan: Plan, { before }: Attempt): MemberState {
-  return changed(state, { rollout: plan.id, before });
-}
-
 /** An earlier process has ended while it applied a version that is not installed. */
 export function afterRestartWithoutTarget(state: MemberState, plan: Plan, attempt: Attempt): MemberState {
   const { version, before, failures } = attempt;
@@ -73,43 +59,12 @@ export function whileApplying(state: MemberState, version: string, plan: Plan): 
   return { ...state, report: { version: own.version, target: version, ...health, rollout: plan.id, before } };
 }
 
-export function whileFetching(state: MemberState): MemberState {
-  return changed(state, { isFetching: true });
-}
-
-/** The member rolls back without the published file of its target. */
-export function withoutFile(state: MemberState): MemberState {
-  return changed(state, { lacksFile: true });
-}
-
-export function afterFetching(state: MemberState): MemberState {
-  return without(state, "isFetching");
-}
-
-/** The program's `apply` is called. */
-export function whileCalling(state: MemberState): MemberState {
-  return { ...state, isTorn: true };
-}
-
-/** The program's `apply` has resolved. The version is still to be read. */
-export function afterCalling(state: MemberState): MemberState {
-  return { ...state, isTorn: false };
-}
-
 /** The target is installed. */
 export function afterApplying(state: MemberState, hasCheck: boolean): MemberState {
   return {
     ...changed(without(state, "problem"), { health: hasCheck ? "applying" : "healthy" }),
     retryMs: firstRetryMs,
   };
-}
-
-/**
- * The attempt has ended before the program's `apply` was called.
- * @param report the report before `whileApplying`
- */
-export function afterCancelling(state: MemberState, report: Report): MemberState {
-  return { ...state, report };
 }
 
 /** The attempt has failed, and is repeated with exponential backoff. */
@@ -128,22 +83,17 @@ export function unhealthy(state: MemberState, problem: string): MemberState {
   return changed(state, { health: "unhealthy", problem: problem.slice(0, maxProblemLength) });
 }
 
-/** Another version has replaced the one that the roll-out wants. */
-export function afterLosingVersion(state: MemberState, version: string): MemberState {
-  return changed(state, { version, target: state.report.version });
-}
-
 /** The installed version has changed, and no roll-out wants the earlier version. */
 export function afterChangeByHand(state: MemberState, version: string): MemberState {
   const { health } = state.report;
   return { ...state, report: { version, health: health === "healthy" ? "applying" : health }, isTorn: false };
 }
 
-function changed(state: MemberState, fields: Partial<Report>): MemberState {
+export function changed(state: MemberState, fields: Partial<Report>): MemberState {
   return { ...state, report: { ...state.report, ...fields } };
 }
 
-function without(state: MemberState, field: "target" | "problem" | "isFetching"): MemberState {
+export function without(state: MemberState, field: "target" | "problem" | "isFetching"): MemberState {
   const { [field]: _, ...report } = state.report;
   return { ...state, report };
 }

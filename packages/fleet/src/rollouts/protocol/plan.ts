@@ -63,10 +63,8 @@ export interface Marks {
   readonly takenBack?: string;
 }
 
-export type RolloutPhase = "running" | "paused" | "complete" | "stopped" | "back";
-
 /** The end that changes most wins: a roll-out that was stopped and rolled back at the same time is rolled back. */
-export function phaseOf({ takenBack, stopped, isComplete, isPaused }: Marks): RolloutPhase {
+export function phaseOf({ takenBack, stopped, isComplete, isPaused }: Marks) {
   if (takenBack !== undefined) return "back";
   if (stopped !== undefined) return "stopped";
   if (isComplete) return "complete";

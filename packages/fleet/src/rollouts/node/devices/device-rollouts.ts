@@ -46,7 +46,7 @@ export class DeviceRollouts implements DeviceDuty {
     options: Readonly<Record<string, PartOptions>>,
     context: DevicePartContext,
   ): Promise<DeviceRollouts> {
-    const parts = Object.entries(options).map(([name, one]) => DeviceRolloutPart.open(name, one, context));
+    const parts = Object.entries(options).map(([name, one]) => new DeviceRolloutPart(name, one, context).load());
     return new DeviceRollouts(context.periodMs, await Promise.all(parts));
   }
 

@@ -3,25 +3,22 @@
 import { join } from "node:path";
 import type { Disk } from "@hearsay/node/disk/disk";
 import { replaceFile } from "@hearsay/node/disk/replace-file";
+import { readSavedJson } from "../../../files/node/saved-json.ts";
 import type { DeviceState } from "../../protocol/device-part.ts";
 import { fieldsOf, isCount } from "../../protocol/json-fields.ts";
 import { readReport } from "../../protocol/member.ts";
-import { readSavedJson } from "../model/saved-json.ts";
 
-export interface StateFiles {
-  /** Undefined if there is no valid state. */
-  load(name: string): Promise<DeviceState | undefined>;
-  save(name: string, state: DeviceState): Promise<void>;
-}
+export type StateFiles = ReturnType<typeof stateFiles>;
 
 /** @param folder undefined: nothing is kept */
-export function stateFiles(folder: string | undefined, disk: Disk): StateFiles {
+export function stateFiles(folder: string | undefined, disk: Disk) {
   const pathOf = (name: string) => join(folder!, `rollout-${name}.state`);
   return {
-    async load(name) {
+    /** Undefined if there is no valid state. */
+    async load(name: string) {
       return folder === undefined ? undefined : readState(await readSavedJson(pathOf(name), disk));
     },
-    async save(name, state) {
+    async save(name: string, state: DeviceState) {
       if (folder !== undefined) await replaceFile(pathOf(name), [JSON.stringify(state)], { disk });
     },
   };

@@ -87,7 +87,7 @@ export class GatewayRollouts {
     if (report && log && isAnnouncement(log.plan, report)) {
       if (order.isNew) return this.#begin(device, message, log);
       // Without the order the device does not begin, and its earlier report stays true.
-      if (!log.has(device)) return encodeAnswer(message, order, known);
+      if (!log.store.has(device)) return encodeAnswer(message, order, known);
     }
     this.#note(device, message, known?.plan, report && log?.healthyAt(device, report));
     if (report && log && !isOpen(known.marks)) log.noteReturn(device, report);
@@ -276,11 +276,11 @@ export class GatewayRollouts {
     const logged = new Map<string, LoggedRollout>();
     for (const [name, known] of rollouts) {
       const log = this.#logs.get(name);
-      const unaccounted = log?.count() ?? noDevices;
+      const unaccounted = log?.store.count() ?? noDevices;
       const isStageBad = this.#wasBad(name, known.plan);
       const sampled = log?.sample.count(known.marks.stage, isStageBad || !isOpen(known.marks)) ?? noDevices;
       const markedAt = this.#settling.get(name)!.at;
-      const isFull = log?.isFull === true && isOpen(known.marks) && protectsOthers(known);
+      const isFull = log?.store.ledger.isFull === true && isOpen(known.marks) && protectsOthers(known);
       logged.set(name, {
         ...known,
         plannedAt: log?.openedAt ?? markedAt,
@@ -288,7 +288,7 @@ export class GatewayRollouts {
         unaccounted,
         sampled,
         isFull,
-        isBlocked: isFull && log?.isBlocked === true,
+        isBlocked: isFull && log?.store.ledger.isBlocked(this.#now) === true,
         isStageBad,
       });
     }

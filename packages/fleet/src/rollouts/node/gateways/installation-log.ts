@@ -1,9 +1,7 @@
 /** A gateway's write-ahead log for one roll-out: puts each installation into the pool's records before the device may begin it. */
 
 import { pause } from "@hearsay/node/time/pause";
-import type { Unaccounted } from "../../protocol/device-count.ts";
 import { expectedPeriod, hasTried, isAway, mayRun } from "../../protocol/device-reports.ts";
-import type { Ledger } from "../../protocol/ledger.ts";
 import { type Report, targetOf } from "../../protocol/member.ts";
 import type { Plan } from "../../protocol/plan.ts";
 import { CanarySample } from "./canary-sample.ts";
@@ -24,9 +22,9 @@ export class InstallationLog {
   readonly openedAt: number;
   /** Follows some devices from the end of their installation on. */
   readonly sample: CanarySample;
+  /** The open installations. */
+  readonly store: LedgerStore;
   readonly #context: LedgerContext;
-  readonly #store: LedgerStore;
-  readonly #ledger: Ledger;
   /** Devices whose installation is open only for an announcement that has no answer yet. */
   readonly #unanswered = new Set<string>();
 
@@ -35,27 +33,13 @@ export class InstallationLog {
     this.openedAt = context.time.now();
     this.sample = new CanarySample(name, plan, context);
     this.#context = context;
-    this.#store = new LedgerStore(installationsKind, name, plan, context);
-    this.#ledger = this.#store.ledger;
-  }
-
-  get isFull(): boolean {
-    return this.#ledger.isFull;
-  }
-
-  get isBlocked(): boolean {
-    return this.#ledger.isBlocked(this.#context.time.now());
-  }
-
-  /** Whether the device has an open installation. */
-  has(device: string): boolean {
-    return this.#store.has(device);
+    this.store = new LedgerStore(installationsKind, name, plan, context);
   }
 
   /** For a device that this process has not heard from: a time at which it was already healthy with the version, if the records prove one. */
   healthyAt(device: string, report: Report): number | undefined {
     const sampledAt = this.sample.heardAt(device);
-    if (this.has(device) || report.version !== this.plan.version) return undefined;
+    if (this.store.has(device) || report.version !== this.plan.version) return undefined;
     // An earlier healthy report has closed the installation.
     return sampledAt ?? (hasTried(this.plan, report) ? Number.NEGATIVE_INFINITY : undefined);
   }
@@ -63,38 +47,38 @@ export class InstallationLog {
   /** Records an announced installation. Resolves to false if the record is full or cannot be written. `answer` must follow. */
   async begin(device: string, periodMs: number): Promise<boolean> {
     const { time } = this.#context;
-    if (!this.has(device)) this.#unanswered.add(device);
-    const isRecorded = this.#store.isStored(device);
-    if (!this.#ledger.open(device, "announced", expectedPeriod(periodMs), time.now())) return false;
-    const written = this.#store.write();
+    if (!this.store.has(device)) this.#unanswered.add(device);
+    const isRecorded = this.store.isStored(device);
+    if (!this.store.ledger.open(device, "announced", expectedPeriod(periodMs), time.now())) return false;
+    const written = this.store.write();
     // A device that has fallen asleep during the wait must not wait again at each wake-up.
     if (isRecorded) return true;
     if (!(await written)) return false;
-    await pause(time, SPREAD_MS, this.#store.closed);
+    await pause(time, SPREAD_MS, this.store.closed);
     // The refusal of a repeated announcement may have withdrawn the installation.
-    return this.has(device);
+    return this.store.has(device);
   }
 
   /** Takes in the answer to an announcement. A refusal withdraws the installation, unless the device may have begun earlier. */
   answer(device: string, mayBegin: boolean): void {
     const isFirst = this.#unanswered.delete(device);
-    if (mayBegin || !isFirst || !this.has(device)) return;
-    this.#ledger.withdraw(device);
-    void this.#store.write();
+    if (mayBegin || !isFirst || !this.store.has(device)) return;
+    this.store.ledger.withdraw(device);
+    void this.store.write();
   }
 
   /** Takes in a report after the rollback. The records keep a device until it has another version. */
   noteReturn(device: string, report: Report): void {
     if (mayRun(this.plan, report)) return;
     this.sample.remove(device);
-    if (!this.has(device)) return;
-    this.#ledger.succeed(device);
-    void this.#store.write();
+    if (!this.store.has(device)) return;
+    this.store.ledger.succeed(device);
+    void this.store.write();
   }
 
   /** Takes in a report that announces no installation. */
   note(device: string, report: Report, periodMs: number): void {
-    const isOpen = this.has(device);
+    const isOpen = this.store.has(device);
     const isHealthy = report.version === this.plan.version && report.health === "healthy";
     const isCanary = isOpen || hasTried(this.plan, report) || this.sample.heardAt(device) !== undefined;
     if (isHealthy && isCanary) this.sample.add(device, periodMs);
@@ -104,19 +88,19 @@ export class InstallationLog {
     if (!isOpen && !isUnproven) return;
     if (hasTarget) this.#unanswered.delete(device);
     const progress = report.health === "unhealthy" ? "unhealthy" : "tried";
-    if (hasTarget && report.health === "healthy") this.#ledger.succeed(device);
+    if (hasTarget && report.health === "healthy") this.store.ledger.succeed(device);
     else
-      this.#ledger.open(device, hasTarget ? progress : "untried", expectedPeriod(periodMs), this.#context.time.now());
-    void this.#store.write();
-  }
-
-  /** The open installations that are in no gateway's memory, as far as this gateway answers for them. */
-  count(): Unaccounted {
-    return this.#store.count();
+      this.store.ledger.open(
+        device,
+        hasTarget ? progress : "untried",
+        expectedPeriod(periodMs),
+        this.#context.time.now(),
+      );
+    void this.store.write();
   }
 
   close(): void {
-    this.#store.close();
+    this.store.close();
     this.sample.close();
   }
 }

@@ -7,11 +7,11 @@ import type { Logger } from "@hearsay/node/api/api";
 import type { Disk } from "@hearsay/node/disk/disk";
 import { fileProblem } from "@hearsay/node/disk/file-problem";
 import { replaceFile } from "@hearsay/node/disk/replace-file";
+import { readSavedJson } from "../../../files/node/saved-json.ts";
 import { type Attempt, readAttempt, remembersAttempts } from "../../protocol/attempt.ts";
 import { fieldsOf } from "../../protocol/json-fields.ts";
 import type { Plan } from "../../protocol/plan.ts";
 import type { Records } from "../model/records.ts";
-import { readSavedJson } from "../model/saved-json.ts";
 
 interface AttemptsContext {
   /** Name of this member. */

@@ -6,9 +6,9 @@ import type { Disk } from "@hearsay/node/disk/disk";
 import { fileProblem } from "@hearsay/node/disk/file-problem";
 import { replaceFile } from "@hearsay/node/disk/replace-file";
 import type { PoolFile } from "../../../files/node/file-api.ts";
+import { readSavedJson } from "../../../files/node/saved-json.ts";
 import { obeyedRollout, readSignedRollout, type SignedRollout } from "../../protocol/signed.ts";
 import type { Records } from "./records.ts";
-import { readSavedJson } from "./saved-json.ts";
 
 export interface GuardContext {
   /** Public keys of the operators. Undefined: any member is obeyed. */

@@ -1,4 +1,4 @@
-/** Reads the small JSON files in which members and devices keep the state of their roll-outs. */
+/** Reads the small JSON files in which members and devices keep the state of their files and roll-outs. */
 
 import { systemCode } from "@hearsay/node/api/errors";
 import type { Disk } from "@hearsay/node/disk/disk";
