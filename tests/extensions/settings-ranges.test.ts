@@ -21,7 +21,6 @@ const ranges: Record<string, [check: (settings: object) => unknown, Record<strin
       maxBuckets: [8, 96],
       extrema: [8, 64],
       maxPending: [1, 64],
-      readyError: [0, 1],
     },
   ],
   "flow control": [
