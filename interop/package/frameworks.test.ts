@@ -47,7 +47,7 @@ describe.skipIf(!hasFrameworks)("frameworks", () => {
   });
 
   test.each(jestRuns)("Jest %i runs tests that are %s", async (version, form) => {
-    expect(await projects.jest(version, form)).toMatch(/^Tests: +9 passed, 9 total$/m);
+    expect(await projects.jest(version, form)).toMatch(/^Tests: +10 passed, 10 total$/m);
   });
 
   async function nestExample(): Promise<string> {

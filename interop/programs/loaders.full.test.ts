@@ -17,7 +17,7 @@ describe.skipIf(!hasFrameworks).each(["20.19.0", "22.12.0", "26.10.0"])("Node.js
   });
 
   test.each(jestRuns)("Jest %i runs tests that are %s", async (version, form) => {
-    expect(await projects.jest(version, form, node)).toMatch(/^Tests: +9 passed, 9 total$/m);
+    expect(await projects.jest(version, form, node)).toMatch(/^Tests: +10 passed, 10 total$/m);
   });
 });
 
