@@ -62,7 +62,7 @@ export function endOf(subject: Subject): "all" | "clear" {
   return subject.kind === "accused" ? "clear" : "all";
 }
 
-/** Longest curve. Some stories never end, for example that of a broken link. */
+/** Longest curve. Some stories never end, for example the story of a broken link. */
 const mostPoints = 10_000;
 
 export class Story {

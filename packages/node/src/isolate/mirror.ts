@@ -1,7 +1,7 @@
 /**
  * Collects the changes that the worker has not sent to the main thread yet. Its size is bounded: of members and evidence only
  * the latest version is kept, and of events and log lines the oldest are dropped. Member events, messages of features and other
- * events have separate limits, so that many of one group do not displace those of another. If the main thread is blocked for an
+ * events have separate limits, so that many of one group do not displace another group's. If the main thread is blocked for an
  * hour, it then receives a single batch.
  */
 

@@ -41,7 +41,7 @@ const POSSIBLE_TOKEN = /^[!-~]{0,8000}$/;
 const DOT_SEGMENT = /\/\.\.?(\/|\?|$)/;
 
 export class Api {
-  /** The time of the agent's clock minus that of the browser's clock: ms. Up to a second too low. */
+  /** The agent's time minus the browser's time: ms. Up to a second too low. */
   clockOffsetMs = 0;
   /** Set if a program serves the page, instead of an agent. */
   readonly poll: Poll | undefined;

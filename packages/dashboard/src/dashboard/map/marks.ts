@@ -1,7 +1,7 @@
 /** Shapes of the member statuses on a canvas. Each status has its own shape: colour is never the only difference. */
 import type { Look } from "../pool/look.ts";
 
-/** Below this radius all points are squares, and those of members in trouble are larger. */
+/** Below this radius all points are squares, and members in trouble have larger ones. */
 export const isTiny = (radius: number): boolean => radius < 3;
 
 export const isTrouble = (look: Look): boolean => look === "failed" || look === "flapping" || look === "suspect";

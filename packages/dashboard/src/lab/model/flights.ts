@@ -1,4 +1,4 @@
-/** Messages on their way across the picture. Their times are those of the picture's clock, which stands still during a pause. */
+/** Messages on their way across the picture. Their times follow the picture's clock, which stands still during a pause. */
 import type { Content } from "@hearsay/experiments/lab/index";
 import { messageColumns } from "../simulator/protocol.ts";
 

@@ -19,7 +19,7 @@ public key. Agents also make their file themselves.`,
     {
       name: "identity show",
       args: "[FILE]",
-      summary: "Shows the keys that an agent knows, or that of a file",
+      summary: "Shows the keys that an agent knows, or a file's key",
       about: `Shows the agent's own key, its ticket and its authority, the revoked keys, and the key of each member with the
 reason why the name has it. With FILE: prints the public key in an identity file, and needs no agent.`,
       flags: [FORMAT, ...RPC_FLAGS],
@@ -41,7 +41,7 @@ admission_ticket. A later ticket for another key replaces it.`,
       name: "identity revoke",
       args: "KEY",
       summary: "Excludes a key from the pool, for good",
-      about: `Revokes a public key, such as that of a stolen identity file. The agent passes the revocation on to all
+      about: `Revokes a public key, such as a stolen identity file's key. The agent passes the revocation on to all
 members that know the authority. In the mode enforce they declare the member with this key left, and refuse
 it from then on. On a machine without an agent, -print prints the revocation. Give that text in place of KEY,
 without -authority, to any agent of the pool.`,

@@ -180,7 +180,7 @@ export interface NodeState extends MemberState, WriteValue {
  *
  * With `levels`, all zones share a further map (`scope: "all"`), and the zones of each region share another
  * (`scope: "region"`). In these maps, a writer is named `name.zone`. Both scopes give UNSUPPORTED without `levels`,
- * and `"region"` also does if this node has no region. `ready()` waits for these maps only if another member of the zone is ready.
+ * and `"region"` also does if this node has no region. `ready()` also waits for these maps.
  */
 export interface SharedState extends ReadValue, WriteValue {
   /** The value of a shared key; undefined if this node knows none. */
