@@ -1,5 +1,6 @@
 /** Presents a node's member list to the machine of a hand-over. */
 
+import { isStarting } from "@hearsay/mesh/peers/capabilities";
 import { isJoining } from "@hearsay/node/engine/join-state";
 import { Candidates } from "@hearsay/node/selection/rendezvous";
 import type { HolderList, View } from "../protocol/contract.ts";
@@ -30,6 +31,7 @@ export function viewOf(host: HandOverHost, ring: RingView, holders: HolderList, 
       const awaitsPool = isJoining(node.joinState) ? host.awaitsJoin() : node.isSyncing;
       return awaitsPool || holder.isUnprepared?.() === true;
     },
+    isStarting: () => isStarting(node.member(host.name)!.reservedTags),
     isSteppedOut: () => ring.isSteppedOut,
     isDoneWith: (member) => holder.isDoneWith?.(member) === true,
   };

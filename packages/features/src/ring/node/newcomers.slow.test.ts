@@ -288,3 +288,22 @@ test.each([
   await pool.advance("15s");
   expect(servers[0]!.reasons.includes("lost")).toBe(isLost);
 });
+
+test.each([1, 2, 3])(
+  "a newcomer that has served keys while it was cut off saves none of them: seed %i",
+  async (seed) => {
+    const { pool, add, edit, editAll } = await documents({ seed });
+    await editAll();
+    pool.partition([...pool.nodes.keys()]);
+    const node = await pool.add({ tags: { role: "editor" } }, { wait: false });
+    const newcomer = await add(node);
+    await pool.until(Promise.all(ids.map((id) => edit(id, 1, newcomer.ring))));
+    expect(newcomer.open.size).toBe(ids.length);
+    await editAll();
+    pool.heal();
+    await pool.until(node.ready());
+    await pool.advance("3s");
+    expect([newcomer.reasons[0], newcomer.open.size]).toEqual(["lost", 0]);
+    await editAll();
+  },
+);

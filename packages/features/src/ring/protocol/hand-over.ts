@@ -311,9 +311,18 @@ export class HandOver {
   #followRing(entryBefore: Entry, entered: readonly string[]): void {
     if (!this.isOwning) {
       if (this.#belongs && !this.#hasExited) this.#enter(entryBefore);
-    } else if (!this.#belongs) this.#releaseAll("exit");
-    else if (this.#earlier.mustAssumeLoss) this.#lose();
+    } else if (!this.#belongs) {
+      if (this.#isDisplacedBy(entered)) this.releases.add("lost");
+      this.#releaseAll("exit");
+    } else if (this.#earlier.mustAssumeLoss) this.#lose();
     else if (entered.length > 0) this.releases.add("join", entered);
+  }
+
+  /** Whether this node has served keys as the last resort of its start, beside serving members that it did not know. */
+  #isDisplacedBy(entered: readonly string[]): boolean {
+    const { view, isNamed } = this.#s;
+    const wasLastResort = !isNamed && view.isStarting();
+    return wasLastResort && this.#hasServed && entered.length > 0;
   }
 
   #enter(from: Entry): void {
