@@ -261,7 +261,7 @@ test("malformed frames and items do not stop a server", async () => {
   const other = await pool.add({ name: "other" });
   const switchboard = (other as unknown as Record<symbol, () => Switchboard>)[switchboardMethod]!();
   const nothing = () => {};
-  const events = { onUp: nothing, onGone: nothing, onHeard: nothing, onItem: nothing };
+  const events = { onUp: nothing, onGone: nothing, resume: nothing, onItem: nothing };
   const host = { ownName: "other", report: nothing, onNodeEnd: nothing };
   const abilities = { routesByRooms: true, recovers: true };
   const peers = new Peers(switchboard, "default", abilities, events, host);
