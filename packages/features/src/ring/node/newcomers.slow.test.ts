@@ -289,21 +289,19 @@ test.each([
   expect(servers[0]!.reasons.includes("lost")).toBe(isLost);
 });
 
-test.each([1, 2, 3])(
-  "a newcomer that has served keys while it was cut off saves none of them: seed %i",
-  async (seed) => {
-    const { pool, add, edit, editAll } = await documents({ seed });
-    await editAll();
-    pool.partition([...pool.nodes.keys()]);
-    const node = await pool.add({ tags: { role: "editor" } }, { wait: false });
-    const newcomer = await add(node);
-    await pool.until(Promise.all(ids.map((id) => edit(id, 1, newcomer.ring))));
-    expect(newcomer.open.size).toBe(ids.length);
-    await editAll();
-    pool.heal();
-    await pool.until(node.ready());
-    await pool.advance("3s");
-    expect([newcomer.reasons[0], newcomer.open.size]).toEqual(["lost", 0]);
-    await editAll();
-  },
-);
+test.each([1, 2, 3])("both sides lose the keys that a cut-off newcomer has served: seed %i", async (seed) => {
+  const { pool, servers, add, edit, editAll } = await documents({ seed });
+  await editAll();
+  pool.partition([...pool.nodes.keys()]);
+  const node = await pool.add({ tags: { role: "editor" } }, { wait: false });
+  const newcomer = await add(node);
+  await pool.until(Promise.all(ids.map((id) => edit(id, 1, newcomer.ring))));
+  expect(newcomer.open.size).toBe(ids.length);
+  await editAll();
+  pool.heal();
+  await pool.until(() => node.alive().length > 1);
+  await pool.advance("3s");
+  expect(newcomer.reasons[0]).toBe("lost");
+  expect(servers.map(({ reasons, open }) => [reasons.includes("lost"), open.size])).toEqual(Array(4).fill([true, 0]));
+  await editAll();
+});

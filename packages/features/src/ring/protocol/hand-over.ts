@@ -311,10 +311,13 @@ export class HandOver {
   #followRing(entryBefore: Entry, entered: readonly string[]): void {
     if (!this.isOwning) {
       if (this.#belongs && !this.#hasExited) this.#enter(entryBefore);
-    } else if (!this.#belongs) {
-      if (this.#isDisplacedBy(entered)) this.releases.add("lost");
+    } else if (this.#isDisplacedBy(entered)) {
+      this.#lose();
       this.#releaseAll("exit");
-    } else if (this.#earlier.mustAssumeLoss) this.#lose();
+      // The peers do not ask a member outside their ring, and so would miss its verdicts.
+      for (const name of entered) this.#s.emit({ type: "notice", question: this.question(name) });
+    } else if (!this.#belongs) this.#releaseAll("exit");
+    else if (this.#earlier.mustAssumeLoss) this.#lose();
     else if (entered.length > 0) this.releases.add("join", entered);
   }
 
@@ -322,7 +325,7 @@ export class HandOver {
   #isDisplacedBy(entered: readonly string[]): boolean {
     const { view, isNamed } = this.#s;
     const wasLastResort = !isNamed && view.isStarting();
-    return wasLastResort && this.#hasServed && entered.length > 0;
+    return wasLastResort && this.#hasServed && !this.#belongs && entered.length > 0;
   }
 
   #enter(from: Entry): void {
