@@ -31,6 +31,7 @@ export function viewOf(host: HandOverHost, ring: RingView, holders: HolderList, 
       const awaitsPool = isJoining(node.joinState) ? host.awaitsJoin() : node.isSyncing;
       return awaitsPool || holder.isUnprepared?.() === true;
     },
+    seeksPool: () => isJoining(node.joinState),
     isStarting: () => isStarting(node.member(host.name)!.reservedTags),
     isSteppedOut: () => ring.isSteppedOut,
     isDoneWith: (member) => holder.isDoneWith?.(member) === true,

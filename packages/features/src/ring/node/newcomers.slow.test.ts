@@ -305,3 +305,32 @@ test.each([1, 2, 3])("both sides lose the keys that a cut-off newcomer has serve
   expect(servers.map(({ reasons, open }) => [reasons.includes("lost"), open.size])).toEqual(Array(4).fill([true, 0]));
   await editAll();
 });
+
+test("a newcomer that has served keys alone saves them for a member that has no listener yet", async () => {
+  const { pool, add, edit, lostEdits } = await documents({ nodes: 0 });
+  const client = pool.nodes[0]!;
+  pool.partition([0]);
+  const newcomer = await add(await pool.add({ tags: { role: "editor" } }, { wait: false }));
+  await pool.until(Promise.all(ids.map((id) => edit(id, 1, newcomer.ring))));
+  await pool.until(client.setTags({ role: "editor" }));
+  pool.heal();
+  await pool.until(newcomer.node.ready());
+  await pool.advance("2s");
+  await add(client);
+  expect(await lostEdits()).toEqual([]);
+  expect(newcomer.reasons).not.toContain("lost");
+});
+
+test("a newcomer that serves keys in its long start beside a Serf agent saves them for a new owner", async () => {
+  const { pool, add, edit, lostEdits } = await documents({ nodes: 0 });
+  await pool.add({ state: false });
+  const successor = await add(pool.nodes[0]);
+  const newcomer = await add(await pool.add({ tags: { role: "editor" } }, { wait: false }));
+  await pool.until(Promise.all(ids.map((id) => edit(id, 1, newcomer.ring))));
+  // The tags and the mark of the new owner arrive together.
+  pool.pause(2, 500);
+  await pool.until(successor.node.setTags({ role: "editor" }));
+  await pool.advance("6s");
+  expect(await lostEdits()).toEqual([]);
+  expect(newcomer.reasons).not.toContain("lost");
+});

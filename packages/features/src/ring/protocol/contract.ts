@@ -47,6 +47,8 @@ export interface View {
   /** All tags of this node, as one text. */
   ownTags(): string;
   isJoining(): boolean;
+  /** Whether no seed has let this node in yet. The node can serve alone meanwhile. */
+  seeksPool(): boolean;
   /** Whether this node's start lasts. The node is then in a ring of tags only while that ring has no serving member. */
   isStarting(): boolean;
   /** Whether this node stays out of the ring, because its peers cannot reach it. */

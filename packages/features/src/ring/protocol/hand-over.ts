@@ -66,6 +66,8 @@ export class HandOver {
   #overdueAt: number;
   #hasMetOwner = false;
   #hasServed = false;
+  /** Whether this node served its first key before it had found its pool. */
+  #hasServedAlone = false;
   #wasOut = false;
   #hasExited = false;
   /** The latest key that had to wait. */
@@ -205,6 +207,7 @@ export class HandOver {
       this.#wanted = key;
       return "waiting";
     }
+    if (!this.#hasServed) this.#hasServedAlone = this.#s.view.seeksPool();
     this.#hasServed = true;
     return "open";
   }
@@ -321,11 +324,12 @@ export class HandOver {
     else if (entered.length > 0) this.releases.add("join", entered);
   }
 
-  /** Whether this node has served keys as the last resort of its start, beside serving members that it did not know. */
+  /** Whether this node has served keys as the last resort of its start, beside holders that it did not know. */
   #isDisplacedBy(entered: readonly string[]): boolean {
     const { view, isNamed } = this.#s;
     const wasLastResort = !isNamed && view.isStarting();
-    return wasLastResort && this.#hasServed && !this.#belongs && entered.length > 0;
+    const meetsHolder = entered.some((name) => view.holders.terms.has(name));
+    return wasLastResort && this.#hasServedAlone && !this.#belongs && meetsHolder;
   }
 
   #enter(from: Entry): void {

@@ -71,6 +71,7 @@ export class Process {
       arbitersOf: () => list.living,
       ownTags: () => this.claim.stage + this.claim.term,
       isJoining: () => this.isJoining,
+      seeksPool: () => false,
       isStarting: () => false,
       isSteppedOut: () => this.isSteppedOut,
       isDoneWith: () => false,
