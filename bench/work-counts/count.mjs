@@ -37,7 +37,7 @@ const pool = await createTestPool({ nodes: 1, seed: 1 });
 async function takeCalls() {
   const { result } = await session.post("Profiler.takePreciseCoverage");
   return result
-    .filter(({ url }) => url.startsWith(dist) && !/\/(testing|sim\d*)\.js$/.test(url))
+    .filter(({ url }) => url.startsWith(dist) && !/\/(testing|sim[\w-]*)\.js$/.test(url))
     .flatMap(({ functions }) => functions)
     .reduce((sum, { ranges }) => sum + (ranges[0]?.count ?? 0), 0);
 }

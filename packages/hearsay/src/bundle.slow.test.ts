@@ -39,9 +39,8 @@ test.skipIf(!existsSync(join(dist, "index.js"))).each([
   ["app.js", [...ofNode, "follow", "options-from-env"]],
   ["cache.js", ["create-cache", ...ofNode]],
   ["client.js", []],
-  ["sim.js", ["channels", "mesh", "msgpack", "protocol", "registry", "settings", "sim", "syntax"]],
-  // The chunk of the simulator is named after its last module.
-  ["testing.js", [...ofNode, "syntax"]],
+  ["sim.js", ["channels", "mesh", "msgpack", "protocol", "registry", "settings", "sim", "sim-world"]],
+  ["testing.js", [...ofNode, "sim-world"]],
   ["rate-limit.js", ofNode],
   ["socket.io.js", ofNode],
   ["dashboard.js", ["agent", "agent-settings", "cli", "client", "http", ...ofNode]],
