@@ -15,6 +15,8 @@ interface Row {
   readonly warning: readonly [code: string, message: RegExp];
   /** The reasons of `health()` with their severity. */
   readonly health: readonly string[];
+  /** The reasons that remain when the firewall has opened. Default: none. */
+  readonly healed?: readonly string[];
 }
 
 const otherKey = Buffer.alloc(32, 2).toString("base64");
@@ -38,6 +40,8 @@ const rows: Record<string, Row> = {
     blocked: "ip saddr 10.0.0.1",
     warning: ["HEARSAY_NO_SEED", /10\.0\.0\.\d:7946 .*open its port/],
     health: joining,
+    // The three seeds without a host outnumber the hosts of the pool.
+    healed: ["seeds-unreached warning"],
   },
   "the name of the seed does not resolve": {
     node: { seeds: ["web.invalid"] },
@@ -133,7 +137,7 @@ describe.skipIf(!canNetns)("a mistake speaks", () => {
     if (!row.blocked) return;
 
     site.network.heal();
-    const healed = await node.until(({ health }) => health.reasons.length === 0);
+    const healed = await node.until((report) => `${reasonsOf(report)}` === `${row.healed ?? []}`);
     expect(healed.warnings).toEqual(warnings);
   });
 });
