@@ -511,3 +511,30 @@ test("a subscription that began during a cut counts the messages that have left 
       { do: "publish", on: "n0", scope: "all", count: 12, bytes: 200 },
     ],
   }));
+
+test("a device that two gateways have counted excuses no silent canary", () =>
+  expectNoViolation({
+    seed: 8100024,
+    firmware: { bricks: 1, healthy: 0.99, installMs: 12000, neverWakes: true },
+    nodes: [
+      { name: "g1", isGateway: true },
+      { name: "g3", isGateway: true },
+      { name: "p4", isGuest: true },
+    ],
+    devices: [
+      { name: "d5", power: "battery" },
+      { name: "d6", power: "battery" },
+      { name: "d7", power: "battery" },
+      { name: "d8", power: "battery" },
+      { name: "d9", power: "battery" },
+    ],
+    steps: [
+      { do: "start", on: "p4" },
+      { do: "await", on: "p4" },
+      { do: "wait", ms: 22000 },
+      { do: "roll-out", on: "p4", version: "v1", hasFile: true },
+      { do: "wait", ms: 2525 },
+      { do: "stop", on: "g1", by: "close" },
+      { do: "wait", ms: 2000 },
+    ],
+  }));

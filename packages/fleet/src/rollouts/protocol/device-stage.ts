@@ -25,7 +25,7 @@ export interface Checkpoint {
   readonly outside: number;
 }
 
-type Census = Pick<Checkpoint, "inside" | "outside">;
+export type Census = Pick<Checkpoint, "inside" | "outside">;
 
 export interface DeviceStage extends StageCount, Census {
   /** The stage has more silent devices than it tolerates. */

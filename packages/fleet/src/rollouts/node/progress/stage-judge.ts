@@ -6,7 +6,8 @@
 import type { Logger } from "@hearsay/node/api/api";
 import type { MemberStage } from "../../protocol/departures.ts";
 import { addCounts, type DeviceCount, type RolloutCount, type Unaccounted } from "../../protocol/device-count.ts";
-import { atWorst, type DeviceStage } from "../../protocol/device-stage.ts";
+import { returnMs } from "../../protocol/device-reports.ts";
+import { atWorst, type Census } from "../../protocol/device-stage.ts";
 import type { Findings } from "../../protocol/findings.ts";
 import { GateWatch, judge, type StageCount, type Verdict } from "../../protocol/gate.ts";
 import { compacted } from "../../protocol/installations.ts";
@@ -33,6 +34,8 @@ const WRITERS = 3;
 /** A checkpoint is written this often in the time of the gate, and whenever the stage has grown by this factor. */
 const CHECKPOINTS = 12;
 const GROWTH = 1.01;
+/** Time after the gateways' learning in which a device that has moved can still be in two counts: ms. */
+const DOUBLE_COUNT_MS = 2 * returnMs;
 
 export interface JudgeContext {
   readonly self: string;
@@ -52,6 +55,8 @@ export class StageJudge {
   #waiting = new Map<string, number>();
   /** The most devices that the stage has had while no gateway was learning. 0: unknown. */
   #stageSize = 0;
+  /** When a gateway was last seen learning. */
+  #learningAt = Number.NEGATIVE_INFINITY;
   /** Number of members that take part, at the last look. */
   participants = 0;
 
@@ -105,6 +110,7 @@ export class StageJudge {
     const late = { pending: members.pending - stuck.size, unhealthy: members.unhealthy + stuck.size };
     // Devices that have not reported to a new gateway yet may be unhealthy.
     const isLearning = devices.length > 0 && gateways.some((one) => one.count.isLearning);
+    if (isLearning) this.#learningAt = now;
     const knowsAll = !isLearning && devices.every((one) => one.devices > 0);
     if (knowsAll) this.#stageSize = Math.max(this.#stageSize, insideOf(deviceStage));
     const withMembers = (ofDevices: StageCount) => addCounts([{ ...members, ...late }, ofDevices]);
@@ -123,7 +129,9 @@ export class StageJudge {
     const observed = isFirst ? "widen" : gate.watch.observe(withBlocked, now, isExceeded, lacksMean);
     if (knowsAll && counting.some(({ name }) => name === self)) {
       const isBad = judge(plan.gate, withBlocked, isExceeded) === "bad";
-      this.#saveCheckpoint(plan, marks, deviceStage, isBad ? "bad" : gate.watch.goodMs);
+      // A device that was counted twice would later seem to have fallen silent.
+      const census = now - this.#learningAt > DOUBLE_COUNT_MS ? deviceStage : { inside: 0, outside: 0 };
+      this.#saveCheckpoint(plan, marks, census, isBad ? "bad" : gate.watch.goodMs);
     }
     const longestPeriodMs = Math.max(0, ...gateways.map(({ count: { longestPeriodMs: ms } }) => ms));
     const ofRollout = devices.flatMap(({ rollout }) => rollout ?? []);
@@ -182,7 +190,7 @@ export class StageJudge {
    * Keeps the good time and the size of a stage with devices for the judges that follow. After an error, such as a full map, the next look
    * tries again.
    */
-  #saveCheckpoint(plan: Plan, marks: Marks, { inside, outside }: DeviceStage, good: number | "bad"): void {
+  #saveCheckpoint(plan: Plan, marks: Marks, { inside, outside }: Census, good: number | "bad"): void {
     const { records } = this.#context;
     const last = records.checkpoint(this.#name, plan, marks) ?? { goodMs: 0, inside: 0, outside: 0 };
     const goodMs = good === "bad" ? 0 : Math.max(Math.floor(Math.min(good, plan.gate.forMs)), last.goodMs);
