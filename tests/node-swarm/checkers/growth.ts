@@ -50,7 +50,8 @@ export class GrowthChecker implements Checker {
     const run = this.#run;
     this.#traffic.push(this.#meter!());
     this.#meter = meterTraffic(run);
-    this.#downloads.push(Math.min(...this.#joins));
+    // Single downloads of one period differ by up to a half, so the rule compares their means.
+    this.#downloads.push(Math.round(this.#joins.reduce((sum, bytes) => sum + bytes, 0) / this.#joins.length));
     this.#joins = [];
     this.#entries.push(
       run.history.shop!.samples.includes("carts") ? totalOf(run.started[0]!, /^hearsay_counters_entries$/) : 0,
