@@ -2,7 +2,7 @@
 import type { ChannelMessage, HearsayNode, StateChange, SubscribeOptions } from "hearsay";
 import type { ExpressStore } from "hearsay/rate-limit";
 import { expect, vi } from "vitest";
-import { StateStore } from "../../packages/features/src/state/node/store/state-store.ts";
+import { KeyLog } from "../../packages/features/src/state/node/store/key-log.ts";
 import { EARLY_MS } from "../channel-model.ts";
 import { type History, RESET, type Step } from "./history.ts";
 import { type Outcome, type RunOptions, runHistory } from "./run.ts";
@@ -102,7 +102,12 @@ const subscribeWith =
     }));
 
 export const losesWrites: Plant = (node) => patch(node, "saveState", () => async () => {});
-const logsNoKeys: SourceBug = { spy: () => vi.spyOn(StateStore.prototype, "logKeys").mockResolvedValue() };
+const logsNoKeys: SourceBug = {
+  spy: () =>
+    vi.spyOn(KeyLog.prototype, "append").mockImplementation(function (this: KeyLog) {
+      for (const key of [...this.unsaved.keys()]) this.unsaved.delete(key);
+    }),
+};
 const guests = ["g0", "g1", "g2"];
 
 const hit = (on: string): Step[] => [{ do: "hit", on, count: 1 }, wait(1000)];
