@@ -68,8 +68,8 @@ export function App(): JSX.Element {
       <header class="top">
         <h1>Hearsay lab: how gossip spreads through a pool of machines</h1>
         <p class="prose">
-          Each dot is a machine that knows the others. {settings.mode !== "central" && "There is no master."} Infect a
-          member, <a href="#course">take the course</a>, or <a href="#manual">find the manual</a>.
+          Each dot is a machine that knows the others. Gossip needs no master. Infect a member,{" "}
+          <a href="#course">take the course</a>, or <a href="#manual">find the manual</a>.
         </p>
         {unknownTour !== undefined && !visit && (
           <p role="alert">The lab has no tour “{unknownTour}”. Choose a tour from the course.</p>
