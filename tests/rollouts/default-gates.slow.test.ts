@@ -24,16 +24,29 @@ test.each([
   },
 );
 
+const deploys = ["restartGateways", "replaceGateways", "restartGateways"] as const;
+/** The only gateway's successor has no living seed, so it cannot join after a restart. The last test has that history. */
+const withoutLastRestart = ["restartGateways", "restartGateways", "replaceGateways"] as const;
+
 test.each(fullOnly(1, 3))(
   "a good image completes with an offline device and deploys of %i gateways",
   async (gateways) => {
     await using fleet = await DefaultFleet.start({ devices: 50, gateways });
     fleet.pool.crash(fleet.devices[0]!, { powerCut: true });
     await fleet.rollOut();
-    for (const change of ["restartGateways", "replaceGateways", "restartGateways"] as const) {
+    for (const change of gateways === 1 ? withoutLastRestart : deploys) {
       await fleet.run(5);
       await fleet[change]();
     }
     expect([(await fleet.end(20)).phase, fleet.installations]).toEqual(["complete", 49]);
   },
 );
+
+test("a gateway that has not joined gives no orders, and so rolls no good image back", async () => {
+  await using fleet = await DefaultFleet.start({ devices: 10 });
+  await fleet.rollOut();
+  await fleet.replaceGateways();
+  await fleet.restartGateways();
+  expect(fleet.pool.nodes[1]!.health().reasons).toMatchObject([{ code: "joining" }]);
+  expect([(await fleet.end(20)).phase, fleet.installations]).toEqual(["running", 3]);
+});

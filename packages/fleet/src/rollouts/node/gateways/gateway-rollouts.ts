@@ -298,7 +298,9 @@ export class GatewayRollouts {
     for (const [name, { plan, marks }] of rollouts) {
       const judge = this.#judges.get(name) ?? new StageJudge(name, this.#context);
       this.#judges.set(name, judge);
-      if (phaseOf(marks) === "running" && count.rollouts[name]) judge.look(plan, marks, now);
+      // Before its join, the gateway records no reports, so its devices would seem lost.
+      if (phaseOf(marks) === "running" && count.rollouts[name] && this.#context.hasJoined())
+        judge.look(plan, marks, now);
       else judge.reset();
     }
   }
