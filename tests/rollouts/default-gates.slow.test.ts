@@ -49,4 +49,7 @@ test("a gateway that has not joined gives no orders, and so rolls no good image 
   await fleet.restartGateways();
   expect(fleet.pool.nodes[1]!.health().reasons).toMatchObject([{ code: "joining" }]);
   expect([(await fleet.end(20)).phase, fleet.installations]).toEqual(["running", 3]);
+
+  await fleet.pool.add({});
+  expect([(await fleet.end()).phase, fleet.installations]).toEqual(["complete", 10]);
 });

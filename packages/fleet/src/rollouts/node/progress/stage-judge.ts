@@ -130,7 +130,8 @@ export class StageJudge {
     if (knowsAll && counting.some(({ name }) => name === self)) {
       const isBad = judge(plan.gate, withBlocked, isExceeded) === "bad";
       // A device that was counted twice would later seem to have fallen silent.
-      const census = now - this.#learningAt > DOUBLE_COUNT_MS ? deviceStage : { inside: 0, outside: 0 };
+      const mayCountTwice = counting.length > 1 && now - this.#learningAt <= DOUBLE_COUNT_MS;
+      const census = mayCountTwice ? { inside: 0, outside: 0 } : deviceStage;
       this.#saveCheckpoint(plan, marks, census, isBad ? "bad" : gate.watch.goodMs);
     }
     const longestPeriodMs = Math.max(0, ...gateways.map(({ count: { longestPeriodMs: ms } }) => ms));
