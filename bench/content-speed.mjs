@@ -96,7 +96,7 @@ try {
   await exec("sync", [source]);
   const digest = await digestOf(source);
   const http = await serve("python3", ["-u", "-m", "http.server", "0", "-b", host, "-d", folder], /port (\d+) /);
-  const flags = values.encrypt ? [`-encrypt=${randomBytes(32).toString("base64")}`] : [];
+  const flags = values.encrypt ? [`-encrypt=${randomBytes(32).toString("base64")}`] : ["-insecure"];
   const publisher = await startAgent("publisher", flags);
   const names = Array.from({ length: Math.max(...counts) }, (_, i) => `receiver-${i}`);
   const agents = await Promise.all(names.map((name) => startAgent(name, [...flags, `-join=${publisher.address}`])));
