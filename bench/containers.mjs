@@ -106,8 +106,9 @@ async function serve(member) {
   }
   await node.ready();
   if (seeds.length === 0) await fillSharedMap(node, member);
+  if (node.members().length <= seeds.length) throw new Error(`${name} has not joined the other members`);
   process.on("disconnect", () => process.exit());
-  process.send?.(node.address);
+  process.send?.(`${node.address}:${node.port}`);
   await new Promise((resolve) => process.once("message", resolve));
 
   let written = 0;
