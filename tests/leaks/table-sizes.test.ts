@@ -115,7 +115,8 @@ describe("a table reaches its limit and does not pass it", () => {
 
   it.each(["Checks.#checks", "Checks.#names"])("%s", async (table) => {
     let seqNo = 0;
-    const shared = { now: 0, options: {}, members: { get: () => ({ vsn: [] }) }, nextSeqNo: () => seqNo++, send() {} };
+    const members = { get: () => ({ vsn: [] }) };
+    const shared = { now: 0, options: {}, members, nextSeqNo: () => seqNo++, pingOf: () => ({}), send() {} };
     const checks = new Checks(shared as unknown as Shared, { stepMs: 0 } as never);
     await expectLimit(table, checks, (i) => checks.ping(`member ${i}`));
   });
