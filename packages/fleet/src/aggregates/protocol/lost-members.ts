@@ -22,8 +22,7 @@ export class LostMembers {
   /** A member has returned, or a new one takes the place of the earliest loss. */
   onLiving(name: string): void {
     if (this.#names.delete(name)) return;
-    this.#prune();
-    const [earliest] = this.#names;
+    const earliest = this.#earliest();
     if (earliest === undefined) this.#vacancies = 0;
     else if (this.#vacancies > 0) this.#vacancies--;
     else this.#names.delete(earliest);
@@ -36,6 +35,15 @@ export class LostMembers {
   hidden(living: number): number {
     if (this.#names.size >= living) this.#prune();
     return this.#names.size >= living ? this.#names.size : 0;
+  }
+
+  /** Prunes only up to the earliest failed member, so that a newcomer costs no scan of all losses. */
+  #earliest(): string | undefined {
+    for (const name of this.#names) {
+      if (this.#isFailed(name)) return name;
+      this.#names.delete(name);
+    }
+    return undefined;
   }
 
   /** No event reports that `forceLeave` has removed a failed member. */
