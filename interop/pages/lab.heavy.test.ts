@@ -48,6 +48,16 @@ describe.skipIf(!hasChromium)("the lab", () => {
     page.getByRole("combobox", { name: "Speed" }).selectOption(speed);
   const press = ({ page }: Visit, name: string | RegExp) => page.getByRole("button", { name }).first().click();
 
+  /**
+   * The headline after a pause. Probes choose their targets at random, so about one pause in 50 ends before a probe has reached the
+   * member. The page then says that the member is back, and the visitor pauses another member.
+   */
+  async function afterNoticedPause(visit: Visit): Promise<string> {
+    const said = await headline(visit);
+    if (/^Member \d+ is back/.test(said)) await press(visit, "Pause a member");
+    return said;
+  }
+
   test("a new visitor follows the highlighted buttons: epidemic, death, crash, refutation, partition and healing", async () => {
     await visiting({}, async (visit) => {
       await setSpeed(visit, "10 times faster");
@@ -59,7 +69,7 @@ describe.skipIf(!hasChromium)("the lab", () => {
       await next();
       await expect.poll(() => headline(visit)).toMatch(/^All 49 others know that member \d+ is dead, after \d+ ms/);
       await next();
-      await expect.poll(() => headline(visit)).toMatch(/^Member \d+ is cleared/);
+      await expect.poll(() => afterNoticedPause(visit)).toMatch(/^Member \d+ is cleared/);
       await next();
       await expect.poll(() => headline(visit)).toContain("The network is cut. Each side");
       await next();

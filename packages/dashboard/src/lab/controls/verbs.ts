@@ -81,7 +81,7 @@ function offer(icon: IconName, label: string, hint: string, obstacle: string | f
   return { icon, label, hint: obstacle || hint, action: obstacle ? undefined : action };
 }
 
-/** Long enough for a suspicion, and with SWIM too short for a verdict. */
+/** Nearly always long enough for a suspicion, and with SWIM too short for a verdict. */
 function pauseMs({ mode, members, intervalMs }: LabSettings): number {
   if (mode === "swim") return Math.round(3000 + 1500 * Math.log10(members));
   return isEpidemic(mode) ? 5 * intervalMs : 9 * intervalMs;
