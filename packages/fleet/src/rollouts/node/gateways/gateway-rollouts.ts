@@ -20,6 +20,7 @@ import { applyTimeoutOf, isOpen, type Plan, phaseOf, versionProblem } from "../.
 import { shareOf } from "../../protocol/share.ts";
 import type { SignedRollout } from "../../protocol/signed.ts";
 import { isRolloutName } from "../model/option-checks.ts";
+import { CountWatch } from "../progress/count-watch.ts";
 import { deviceStageOf } from "../progress/gateway-counts.ts";
 import { type JudgeContext, StageJudge } from "../progress/stage-judge.ts";
 import { GatewayImages, type GatewayImagesContext } from "./gateway-images.ts";
@@ -59,6 +60,7 @@ export class GatewayRollouts {
   /** The roll-outs whose stage was bad at the last count. */
   #bad = new Map<string, KnownRollout>();
   #gateways = "";
+  readonly #counts = new CountWatch();
   #published = "";
   #countAt = 0;
   /** Devices whose home has to be checked. */
@@ -321,6 +323,9 @@ export class GatewayRollouts {
   }
 
   #followGateways(now: number): void {
+    const counting = this.#context.records.gateways().filter((one) => one.isReachable);
+    // A restart gives no device another home, so this gateway forgets none.
+    if (this.#counts.ended(counting).length > 0) this.#reports.onGatewaysChanged(now);
     const text = this.#context.gateways().toSorted().join("\n");
     if (text === this.#gateways) return;
     if (this.#gateways !== "") this.#moving = this.#reports.onGatewaysChanged(now);

@@ -6,7 +6,7 @@
 import type { Logger } from "@hearsay/node/api/api";
 import type { MemberStage } from "../../protocol/departures.ts";
 import { addCounts, type DeviceCount, type RolloutCount, type Unaccounted } from "../../protocol/device-count.ts";
-import { returnMs } from "../../protocol/device-reports.ts";
+import { learningMs, returnMs } from "../../protocol/device-reports.ts";
 import { atWorst, type Census } from "../../protocol/device-stage.ts";
 import type { Findings } from "../../protocol/findings.ts";
 import { GateWatch, judge, type StageCount, type Verdict } from "../../protocol/gate.ts";
@@ -17,6 +17,7 @@ import { shareOf } from "../../protocol/share.ts";
 import { cutoffOver } from "../../protocol/stage.ts";
 import { judgeWakeUps, type WakeUps } from "../../protocol/wake-ups.ts";
 import { type DeviceList, hasStopped, type Records } from "../model/records.ts";
+import { CountWatch } from "./count-watch.ts";
 import { DepartureWatch } from "./departure-watch.ts";
 import { deviceStageOf } from "./gateway-counts.ts";
 import { allFindings } from "./status.ts";
@@ -57,6 +58,9 @@ export class StageJudge {
   #stageSize = 0;
   /** When a gateway was last seen learning. */
   #learningAt = Number.NEGATIVE_INFINITY;
+  #counts = new CountWatch();
+  /** Until this time, the devices of an ended count may be in no other count. */
+  #uncountedUntil = Number.NEGATIVE_INFINITY;
   /** Number of members that take part, at the last look. */
   participants = 0;
 
@@ -68,6 +72,7 @@ export class StageJudge {
   /** Forgets how long the stage has been healthy. To be called while the roll-out does not run. */
   reset(): void {
     this.#gate = undefined;
+    this.#counts = new CountWatch();
     this.#waiting.clear();
   }
 
@@ -103,13 +108,17 @@ export class StageJudge {
     const gateways = records.gateways().filter((one) => one.isReachable);
     const devices = gateways.flatMap(({ count: { rollouts } }) => rollouts[this.#name] ?? []);
     const counting = gateways.filter((one) => one.count.rollouts[this.#name] !== undefined);
+    // The other gateways report their learning only some seconds later, and the only gateway has no others.
+    for (const { longestPeriodMs } of this.#counts.ended(counting))
+      this.#uncountedUntil = Math.max(this.#uncountedUntil, now + learningMs(longestPeriodMs));
     const members = this.countMembers(plan, marks, now, participants);
     const deviceStage = deviceStageOf(records, this.#name, plan, marks, devices);
     if (deviceStage === undefined || (devices.length > 0 && !records.reachesMost())) return;
     const stuck = this.#stuck(plan, marks, participants, now);
     const late = { pending: members.pending - stuck.size, unhealthy: members.unhealthy + stuck.size };
     // Devices that have not reported to a new gateway yet may be unhealthy.
-    const isLearning = devices.length > 0 && gateways.some((one) => one.count.isLearning);
+    const isLearning =
+      now < this.#uncountedUntil || (devices.length > 0 && gateways.some((one) => one.count.isLearning));
     if (isLearning) this.#learningAt = now;
     const knowsAll = !isLearning && devices.every((one) => one.devices > 0);
     if (knowsAll) this.#stageSize = Math.max(this.#stageSize, insideOf(deviceStage));
