@@ -16,8 +16,15 @@ interface Story {
   readonly returns: boolean;
 }
 
-/** Two gateways and an operator's node. The gateway that stays is the home of `staying` devices, and the other one of the rest. */
-async function startFleet({ devices: size, members = 0 }: Pick<Story, "devices" | "members">, staying = 3) {
+/**
+ * Two gateways and an operator's node. The gateway that stays is the home of `staying` devices, and the other one of the rest.
+ * @param restPeriodMs the period of the rest
+ */
+async function startFleet(
+  { devices: size, members = 0 }: Pick<Story, "devices" | "members">,
+  staying = 3,
+  restPeriodMs = periodMs,
+) {
   const gateways = ["stays", "ends"];
   const nodes = [...gateways.map((name) => ({ name, devices: true, stateFile: "/state" })), { name: "desk" }];
   const pool = await createTestPool({ disk: "memory", nodes });
@@ -27,17 +34,19 @@ async function startFleet({ devices: size, members = 0 }: Pick<Story, "devices" 
   const devices = new Map<string, Device>();
   for (let i = 0; devices.size < size; i++) {
     const name = `meter-${i}`;
-    if (homeGateway(name, gateways) !== (devices.size < staying ? "stays" : "ends")) continue;
-    const options = { name, periodMs, awakeMs: 10_000, power: "battery" } as const;
+    const stays = devices.size < staying;
+    if (homeGateway(name, gateways) !== (stays ? "stays" : "ends")) continue;
+    const options = { name, periodMs: stays ? periodMs : restPeriodMs, awakeMs: 10_000, power: "battery" } as const;
     devices.set(name, await pool.addDevice({ ...options, rollouts: { firmware: part(name) } }));
   }
-  await pool.advance(2.5 * periodMs);
+  await pool.advance(2.5 * restPeriodMs);
   const { rollouts } = pool.nodes[2]!;
   const status = async () => (await rollouts.status("firmware"))!;
   return {
     pool,
     devices,
     installed,
+    rollouts,
     status,
     start: () => pool.until(rollouts.start("firmware", "2")),
     async until(holds: (now: Awaited<ReturnType<typeof status>>) => boolean, periods = 12) {
@@ -122,6 +131,33 @@ test("members wait for the devices if the only gateway with devices restarts jus
   await fleet.start();
   await fleet.pool.advance(50);
   await fleet.endGateway(story);
+  await fleet.until(({ stage }) => stage === 1);
+  await fleet.pool.advance(3 * periodMs);
+  expect(fleet.installed.size).toBe(3);
+});
+
+test.each(stories({ devices: 10, ending: "kill", returns: true }).filter(({ devices }) => devices === 10))(
+  "the first stage waits for the longer period of the devices whose gateway has ended: %j",
+  async (story) => {
+    await using fleet = await startFleet(story, 3, 10 * periodMs);
+    // An early check-in would tell the restarted gateway the period.
+    for (const device of [...fleet.devices.values()].slice(3)) fleet.pool.pause(device, 2 * periodMs);
+    await fleet.endGateway(story);
+    await fleet.start();
+    await fleet.until(({ stage }) => stage === 1, 25);
+    await fleet.pool.advance(15 * periodMs);
+    expect(fleet.installed.size).toBe(3);
+  },
+);
+
+test("members wait for the devices if the only gateway with devices restarts during a pause", async () => {
+  const story = { devices: 10, members: 2, ending: "kill", returns: true } as const;
+  await using fleet = await startFleet(story, 0);
+  await fleet.start();
+  await fleet.pool.until(fleet.rollouts.pause("firmware"));
+  await fleet.pool.advance(2 * periodMs);
+  await fleet.endGateway(story);
+  await fleet.pool.until(fleet.rollouts.resume("firmware"));
   await fleet.until(({ stage }) => stage === 1);
   await fleet.pool.advance(3 * periodMs);
   expect(fleet.installed.size).toBe(3);

@@ -295,8 +295,9 @@ export class GatewayRollouts {
       });
     }
     const count = this.#reports.count(logged, longest, now);
-    this.#publish({ ...count, ...(operators && { operators }) });
-    this.#bad = new Map([...rollouts].filter(([name, known]) => this.#isBad(name, known, count.isLearning)));
+    const isLearning = count.isLearning || this.#counts.lacksDevices(now);
+    this.#publish({ ...count, isLearning, ...(operators && { operators }) });
+    this.#bad = new Map([...rollouts].filter(([name, known]) => this.#isBad(name, known, isLearning)));
     for (const [name, { plan, marks }] of rollouts) {
       const judge = this.#judges.get(name) ?? new StageJudge(name, this.#context);
       this.#judges.set(name, judge);
@@ -324,8 +325,7 @@ export class GatewayRollouts {
 
   #followGateways(now: number): void {
     const counting = this.#context.records.gateways().filter((one) => one.isReachable);
-    // A restart gives no device another home, so this gateway forgets none.
-    if (this.#counts.ended(counting).length > 0) this.#reports.onGatewaysChanged(now);
+    this.#counts.follow(counting, now);
     const text = this.#context.gateways().toSorted().join("\n");
     if (text === this.#gateways) return;
     if (this.#gateways !== "") this.#moving = this.#reports.onGatewaysChanged(now);

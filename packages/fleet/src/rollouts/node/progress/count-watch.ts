@@ -4,6 +4,7 @@
  */
 
 import type { GatewayCount } from "../../protocol/device-count.ts";
+import { learningMs } from "../../protocol/device-reports.ts";
 
 interface Counting {
   readonly name: string;
@@ -12,15 +13,20 @@ interface Counting {
 
 export class CountWatch {
   #last: readonly Counting[] = [];
+  #uncountedUntil = Number.NEGATIVE_INFINITY;
 
-  /**
-   * Returns the counts that have ended since the last call.
-   * @param living the living gateways that have a count now
-   */
-  ended(living: readonly Counting[]): GatewayCount[] {
+  /** @param living the living gateways that have a count now */
+  follow(living: readonly Counting[], now: number): void {
     const names = new Set(living.map(({ name }) => name));
-    const ended = this.#last.filter(({ name }) => !names.has(name));
+    for (const { name, count } of this.#last) {
+      if (names.has(name)) continue;
+      this.#uncountedUntil = Math.max(this.#uncountedUntil, now + learningMs(count.longestPeriodMs));
+    }
     this.#last = living;
-    return ended.map(({ count }) => count);
+  }
+
+  /** Whether the devices of an ended count may still be in no other count. */
+  lacksDevices(now: number): boolean {
+    return now < this.#uncountedUntil;
   }
 }

@@ -6,7 +6,7 @@
 import type { Logger } from "@hearsay/node/api/api";
 import type { MemberStage } from "../../protocol/departures.ts";
 import { addCounts, type DeviceCount, type RolloutCount, type Unaccounted } from "../../protocol/device-count.ts";
-import { learningMs, returnMs } from "../../protocol/device-reports.ts";
+import { returnMs } from "../../protocol/device-reports.ts";
 import { atWorst, type Census } from "../../protocol/device-stage.ts";
 import type { Findings } from "../../protocol/findings.ts";
 import { GateWatch, judge, type StageCount, type Verdict } from "../../protocol/gate.ts";
@@ -58,9 +58,8 @@ export class StageJudge {
   #stageSize = 0;
   /** When a gateway was last seen learning. */
   #learningAt = Number.NEGATIVE_INFINITY;
-  #counts = new CountWatch();
-  /** Until this time, the devices of an ended count may be in no other count. */
-  #uncountedUntil = Number.NEGATIVE_INFINITY;
+  /** Outlasts a pause, in which a gateway can restart. */
+  #counts: { readonly plan: string; readonly watch: CountWatch } | undefined;
   /** Number of members that take part, at the last look. */
   participants = 0;
 
@@ -72,17 +71,26 @@ export class StageJudge {
   /** Forgets how long the stage has been healthy. To be called while the roll-out does not run. */
   reset(): void {
     this.#gate = undefined;
-    this.#counts = new CountWatch();
     this.#waiting.clear();
   }
 
-  /** Counts the members of the stage. To be called during a pause, too: a deploy in that time explains the departure of canaries. */
-  countMembers(
-    plan: Plan,
-    marks: Marks,
-    now: number,
-    participants = this.#context.records.participants(this.#name),
-  ): MemberStage {
+  /** A deploy during a pause explains the departure of canaries, and can end a gateway's count. */
+  lookDuringPause(plan: Plan, marks: Marks, now: number): void {
+    this.#followCounts(plan, now);
+    this.#countMembers(plan, marks, now, this.#context.records.participants(this.#name));
+  }
+
+  /** The other gateways report their learning only some seconds after the end of a count, and the only gateway has no others. */
+  #followCounts(plan: Plan, now: number): CountWatch {
+    if (this.#counts?.plan !== plan.id) this.#counts = { plan: plan.id, watch: new CountWatch() };
+    const gateways = this.#context.records.gateways();
+    const counting = gateways.filter(({ isReachable, count }) => isReachable && count.rollouts[this.#name]);
+    this.#counts.watch.follow(counting, now);
+    return this.#counts.watch;
+  }
+
+  /** Counts the members of the stage. */
+  #countMembers(plan: Plan, marks: Marks, now: number, participants: readonly Participant[]): MemberStage {
     const stage = `${plan.id}/${marks.stage}`;
     if (this.#departures?.stage !== stage)
       this.#departures = { stage, watch: new DepartureWatch(this.#name, this.#context.records) };
@@ -108,17 +116,14 @@ export class StageJudge {
     const gateways = records.gateways().filter((one) => one.isReachable);
     const devices = gateways.flatMap(({ count: { rollouts } }) => rollouts[this.#name] ?? []);
     const counting = gateways.filter((one) => one.count.rollouts[this.#name] !== undefined);
-    // The other gateways report their learning only some seconds later, and the only gateway has no others.
-    for (const { longestPeriodMs } of this.#counts.ended(counting))
-      this.#uncountedUntil = Math.max(this.#uncountedUntil, now + learningMs(longestPeriodMs));
-    const members = this.countMembers(plan, marks, now, participants);
+    const counts = this.#followCounts(plan, now);
+    const members = this.#countMembers(plan, marks, now, participants);
     const deviceStage = deviceStageOf(records, this.#name, plan, marks, devices);
     if (deviceStage === undefined || (devices.length > 0 && !records.reachesMost())) return;
     const stuck = this.#stuck(plan, marks, participants, now);
     const late = { pending: members.pending - stuck.size, unhealthy: members.unhealthy + stuck.size };
     // Devices that have not reported to a new gateway yet may be unhealthy.
-    const isLearning =
-      now < this.#uncountedUntil || (devices.length > 0 && gateways.some((one) => one.count.isLearning));
+    const isLearning = counts.lacksDevices(now) || (devices.length > 0 && gateways.some((one) => one.count.isLearning));
     if (isLearning) this.#learningAt = now;
     const knowsAll = !isLearning && devices.every((one) => one.devices > 0);
     if (knowsAll) this.#stageSize = Math.max(this.#stageSize, insideOf(deviceStage));
