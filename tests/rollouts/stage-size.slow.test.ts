@@ -163,6 +163,35 @@ test("members wait for the devices if the only gateway with devices restarts dur
   expect(fleet.installed.size).toBe(3);
 });
 
+test("a slow device that takes no part does not delay the first stage after a restart of its gateway", async () => {
+  const story = { devices: 10, ending: "kill", returns: true } as const;
+  await using fleet = await startFleet(story);
+  const names = Array.from({ length: 20 }, (_, i) => `sensor-${i}`);
+  const name = names.find((one) => homeGateway(one, ["stays", "ends"]) === "ends")!;
+  const sensor = await fleet.pool.addDevice({ name, periodMs: 10 * periodMs, awakeMs: 10_000, power: "battery" });
+  await fleet.pool.advance(11 * periodMs);
+  // An early check-in would tell the restarted gateway the period.
+  fleet.pool.pause(sensor, 5 * periodMs);
+  await fleet.endGateway(story);
+  await fleet.start();
+  await fleet.until(({ stage }) => stage === 1, 3);
+});
+
+test("a gateway that has left early in a long pause does not delay the first stage", async () => {
+  await using fleet = await startFleet({ devices: 10 });
+  // During the wait after a restart, the gateways judge the roll-out, but begin no stage.
+  await fleet.endGateway({ devices: 10, ending: "kill", returns: true });
+  await fleet.start();
+  await fleet.pool.advance(0.75 * periodMs);
+  await fleet.pool.until(fleet.rollouts.pause("firmware"));
+  await fleet.pool.advance(periodMs);
+  await fleet.endGateway({ devices: 10, ending: "leave", returns: false });
+  await fleet.pool.advance(5 * periodMs);
+  expect((await fleet.status()).stage).toBe(0);
+  await fleet.pool.until(fleet.rollouts.resume("firmware"));
+  await fleet.until(({ stage }) => stage === 1, 0.25);
+});
+
 test("a gateway without devices does not delay the first stage", async () => {
   await using fleet = await startFleet({ devices: 2 });
   await fleet.start();

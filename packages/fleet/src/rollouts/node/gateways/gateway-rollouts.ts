@@ -302,9 +302,10 @@ export class GatewayRollouts {
       const judge = this.#judges.get(name) ?? new StageJudge(name, this.#context);
       this.#judges.set(name, judge);
       // Before its join, the gateway records no reports, so its devices would seem lost.
-      if (phaseOf(marks) === "running" && count.rollouts[name] && this.#context.hasJoined())
-        judge.look(plan, marks, now);
+      const mayJudge = count.rollouts[name] !== undefined && this.#context.hasJoined();
+      if (mayJudge && phaseOf(marks) === "running") judge.look(plan, marks, now);
       else judge.reset();
+      if (mayJudge && phaseOf(marks) === "paused") judge.lookDuringPause(plan, marks, now);
     }
   }
 

@@ -20,7 +20,7 @@ export class CountWatch {
     const names = new Set(living.map(({ name }) => name));
     for (const { name, count } of this.#last) {
       if (names.has(name)) continue;
-      this.#uncountedUntil = Math.max(this.#uncountedUntil, now + learningMs(count.longestPeriodMs));
+      this.#uncountedUntil = Math.max(this.#uncountedUntil, now + learningMs(periodOf(count)));
     }
     this.#last = living;
   }
@@ -29,4 +29,10 @@ export class CountWatch {
   lacksDevices(now: number): boolean {
     return now < this.#uncountedUntil;
   }
+}
+
+/** The period of the reachable devices that take part in roll-outs: ms. A gateway's other devices delay no stage. */
+function periodOf({ rollouts, longestPeriodMs }: GatewayCount): number {
+  const reachable = Object.values(rollouts).filter(({ devices }) => devices > 0);
+  return Math.max(0, ...reachable.map(({ periodMs }) => periodMs ?? longestPeriodMs));
 }
