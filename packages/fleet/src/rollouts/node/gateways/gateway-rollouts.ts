@@ -305,7 +305,7 @@ export class GatewayRollouts {
       const mayJudge = count.rollouts[name] !== undefined && this.#context.hasJoined();
       if (mayJudge && phaseOf(marks) === "running") judge.look(plan, marks, now);
       else judge.reset();
-      if (mayJudge && phaseOf(marks) === "paused") judge.lookDuringPause(plan, marks, now);
+      if (mayJudge && phaseOf(marks) === "paused") judge.followCounts(plan, now);
     }
   }
 

@@ -74,14 +74,17 @@ export class StageJudge {
     this.#waiting.clear();
   }
 
-  /** A deploy during a pause explains the departure of canaries, and can end a gateway's count. */
+  /** Called by members that take part. A deploy during a pause explains the departure of canaries, and can end a gateway's count. */
   lookDuringPause(plan: Plan, marks: Marks, now: number): void {
-    this.#followCounts(plan, now);
+    this.followCounts(plan, now);
     this.#countMembers(plan, marks, now, this.#context.records.participants(this.#name));
   }
 
-  /** The other gateways report their learning only some seconds after the end of a count, and the only gateway has no others. */
-  #followCounts(plan: Plan, now: number): CountWatch {
+  /**
+   * Notes which gateways count devices. To be called during a pause, too. The other gateways report their learning only some seconds after
+   * the end of a count, and the only gateway has no others.
+   */
+  followCounts(plan: Plan, now: number): CountWatch {
     if (this.#counts?.plan !== plan.id) this.#counts = { plan: plan.id, watch: new CountWatch() };
     const gateways = this.#context.records.gateways();
     const counting = gateways.filter(({ isReachable, count }) => isReachable && count.rollouts[this.#name]);
@@ -116,7 +119,7 @@ export class StageJudge {
     const gateways = records.gateways().filter((one) => one.isReachable);
     const devices = gateways.flatMap(({ count: { rollouts } }) => rollouts[this.#name] ?? []);
     const counting = gateways.filter((one) => one.count.rollouts[this.#name] !== undefined);
-    const counts = this.#followCounts(plan, now);
+    const counts = this.followCounts(plan, now);
     const members = this.#countMembers(plan, marks, now, participants);
     const deviceStage = deviceStageOf(records, this.#name, plan, marks, devices);
     if (deviceStage === undefined || (devices.length > 0 && !records.reachesMost())) return;
