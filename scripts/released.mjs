@@ -13,7 +13,7 @@ import { isMain, root, run, runMain, SetupError } from "./bootstrap.mjs";
 import { cached } from "./cache.mjs";
 
 /** The last release: the only one that works in one pool with this checkout. */
-export const lastRelease = { version: "0.13.0", commit: "7e7e2f309e0ef401bb875def1df9c50b00fa4710" };
+export const lastRelease = { version: "0.14.0", commit: "87517a2505e22ebb21acdc3ae7b424e4345db5fa" };
 /** The time limit of a hook that builds the release on a busy machine. */
 export const buildTimeoutMs = 600_000;
 

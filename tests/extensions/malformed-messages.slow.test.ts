@@ -374,12 +374,12 @@ describe("the capability tag", () => {
   it("is added to the program's tags, and cannot be overridden", () => {
     expect(announcedTags({ role: "web", [capabilityTag]: "9zz" }, {})).toEqual({
       role: "web",
-      [capabilityTag]: `10${all}`,
+      [capabilityTag]: `11${all}`,
     });
   });
 
   it("has the letters of the settings", () => {
-    expect(announcedTags({ t: "x" }, { usesPhi: true })[capabilityTag]).toBe(`10${all.replace("q", "")}`);
+    expect(announcedTags({ t: "x" }, { usesPhi: true })[capabilityTag]).toBe(`11${all.replace("q", "")}`);
     expect(announcedTags({ t: "x" }, { detector: "cut" })[capabilityTag]).toContain(Capability.cuts);
   });
 

@@ -43,7 +43,7 @@ test.each<[string, Partial<ExtensionSettings>, string, Partial<ExtendedOptions>?
   ["an authority", { identity: { ...identity, trust: { authority: "a" } } }, "scadwqkhtirpm"],
 ])("a member with %s says so", (_, settings, letters, more) => {
   const { tags } = network.add(settings, {}, more).serf.local();
-  expect([tags[capabilityTag], tags.hk]).toEqual([`10${letters}`, settings.identity && signer.publicKey]);
+  expect([tags[capabilityTag], tags.hk]).toEqual([`11${letters}`, settings.identity && signer.publicKey]);
 });
 
 test("what is announced already is not announced again", () => {

@@ -96,11 +96,11 @@ test("a member announces what it begins or ceases to do", () => {
     return lettersOf(machine);
   };
   const { now } = network;
-  expect(lettersOf(machine)).toBe("10scadwqkhztlbgeuxm");
-  expect(after(() => machine.setCanBridge(false, now))).toBe("10scadwqkhztlgeum");
-  expect(after(() => machine.setCanBridge(true, now))).toBe("10scadwqkhztlbgeuxm");
-  expect(after(() => machine.usePhi(now))).toBe("10scadwkhztlbgeuxm");
-  expect(after(() => machine.setTags({}, now))).toBe("10scadwkhtlbgeuxm");
+  expect(lettersOf(machine)).toBe("11scadwqkhztlbgeuxm");
+  expect(after(() => machine.setCanBridge(false, now))).toBe("11scadwqkhztlgeum");
+  expect(after(() => machine.setCanBridge(true, now))).toBe("11scadwqkhztlbgeuxm");
+  expect(after(() => machine.usePhi(now))).toBe("11scadwkhztlbgeuxm");
+  expect(after(() => machine.setTags({}, now))).toBe("11scadwkhtlbgeuxm");
   expect(machine.serf.local().tags.zone).toBeUndefined();
 });
 
@@ -220,7 +220,7 @@ test("requests of strangers get no answer, and drops of the extensions are count
 });
 
 test("a member that learns its zone goes on without one if its tags have no space for the name", () => {
-  const tagsWith = (zone: string, length: number) => ({ zone, x: "x".repeat(length), [capabilityTag]: "10scadwqkhtm" });
+  const tagsWith = (zone: string, length: number) => ({ zone, x: "x".repeat(length), [capabilityTag]: "11scadwqkhtm" });
   const length = Array.from({ length: 512 }, (_, i) => i).findLast((i) => fits(tagsWith("auto", i)))!;
   expect(fits(tagsWith("auto-n0", length))).toBe(false);
   const zonesAfter = (more: object) => {

@@ -4,9 +4,9 @@ import { createMemberlist, createNode } from "hearsay";
 import { expect, test } from "vitest";
 import { endpointOf, Network } from "../machine-network.ts";
 
-const tooOld = { hs: "8scadwqkhtn" };
+const tooOld = { hs: "9scadwqkhtnm" };
 const refusal = (name: string) =>
-  `member "${name}" runs a release of Hearsay that is too old (protocol revision 8); upgrade that member to 0.13.0 or later`;
+  `member "${name}" runs a release of Hearsay that is too old (protocol revision 9); upgrade that member to 0.14.0 or later`;
 const namesAt = (network: Network, n: number) =>
   network.machines[n]!.serf.members()
     .map(({ name }) => name)
@@ -72,8 +72,8 @@ test("a node's health names such a member", async () => {
 });
 
 test.each([
-  ["the previous release", {}, { hs: "9scadwqkhtnm" }],
-  ["a later release", {}, { hs: "11scadwqkhtnm" }],
+  ["the previous release", {}, { hs: "10scadwqkhtnm" }],
+  ["a later release", {}, { hs: "12scadwqkhtnm" }],
   ["a Serf agent", {}, {}],
   ["any tag `hs`, at a seed without replicated state,", undefined, tooOld],
 ])("a member with the tags of %s joins", (_, seedSettings, tags) => {

@@ -13,8 +13,8 @@ import {
 
 test("letters have one order on the wire, whichever extension announces them", () => {
   const letters = Object.values(Capability).reverse().join("");
-  expect(withCapabilities({}, letters)).toEqual({ [capabilityTag]: "10scadwqkjhztoirplbgeuyfvxnm" });
-  expect(withCapabilities({ role: "web" }, "tcs")).toEqual({ role: "web", [capabilityTag]: "10sct" });
+  expect(withCapabilities({}, letters)).toEqual({ [capabilityTag]: "11scadwqkjhztoirplbgeuyfvxnm" });
+  expect(withCapabilities({ role: "web" }, "tcs")).toEqual({ role: "web", [capabilityTag]: "11sct" });
 });
 
 test.each([

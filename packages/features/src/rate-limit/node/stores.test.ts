@@ -66,7 +66,7 @@ test.each(["Express", "Fastify"] as const)("limiters of %s count apart, unless t
   expect(counts).toEqual([1, 1, 1, 1, 2, 2, 2, 2, 3, 4]);
 });
 
-test("the first limiter of each window has the name that 0.13.0 gives it", async () => {
+test("the first limiter of each window has the name that the last release gives it", async () => {
   await using pool = await createTestPool(1);
   const prefixes = [60_000, 1000, 60_000].map((windowMs) => storeOf(pool.nodes[0]!, windowMs).prefix);
   expect(prefixes).toEqual([" 60000 ", " 1000 ", " 60000#2 "]);
@@ -80,15 +80,6 @@ test.each(Object.entries<Open>(frameworks))("a window of %s may be a text, and m
   expect(await pool.until(first())).toBe(1);
   for (const window of [Number.NaN, "", "1m", null, -1])
     await expect(async () => open(pool.nodes[0]!, window)()).rejects.toMatchObject({ code: "BAD_OPTION" });
-});
-
-test("a hit ends the endless window that 0.13.0 has made of a text, and no intended one", () => {
-  const endless = Number.MAX_SAFE_INTEGER;
-  const windows = new Windows(10);
-  for (const key of ["text", "window", "block"]) windows.merge(key, [7, endless, 0], 0);
-  expect(windows.count(["text", 1000, 1], 5).slice(0, 2)).toEqual([1, 1000]);
-  expect(windows.count(["window", endless, 1], 5)[0]).toBe(8);
-  expect(windows.count(["block", 1000, 1, 9, 0, endless], 5)[0]).toBe(8);
 });
 
 test("long keys stay distinct", async () => {

@@ -68,7 +68,7 @@ export class LinkedMember<T> {
       const known = this.#known.get(fullName(name));
       if (known === undefined || (level === "upper" && zoneIn(name) === zoneIn(own))) return undefined;
       const status = known.alive ? (zones.members.get(fullName(name))?.isStaying ? "alive" : "leaving") : "failed";
-      return { name, status, tags: { hs: `10sca${known.can}` } };
+      return { name, status, tags: { hs: `11sca${known.can}` } };
     };
     const options = { name: from, addr: Uint8Array.of(10, 0, 0, 1), port: 1, config: lanConfig, rng: new Rng(1) };
     const extensions = [stateExtension(1), channelsExtension(), countersExtension(1)];
