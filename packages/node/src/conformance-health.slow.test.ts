@@ -82,7 +82,7 @@ describe.each(variants)("$where", (variant) => {
     const second = await nodes.start("second", { bind: other, seeds: [other, address] });
     await until(() => second.health().ready && second.members().length === 2);
     await first.close();
-    await until(() => second.health().reasons[0]?.code === "isolated");
+    await until(() => second.stats().failed === 1);
     expect(second.health()).toMatchObject({ live: true, ready: true });
   });
 });

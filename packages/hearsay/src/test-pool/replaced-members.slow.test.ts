@@ -1,4 +1,4 @@
-/** Failed members are a sign of a partition only until other members have replaced them, and only if their hosts are silent. */
+/** Failed members are a sign of a partition only until other members have replaced or outlived them, and only if their hosts are silent. */
 
 import { expect, test } from "vitest";
 import type { HearsayNode } from "../index.ts";
@@ -37,6 +37,11 @@ test("visitors do not hide that most members have failed", async () => {
     await pool.until(visitor.ready());
     await pool.until(visitor.leave());
   }
+  expect(codes(pool.nodes[0]!)).toEqual(["minority"]);
+
+  const together = [await pool.add(), await pool.add(), await pool.add()];
+  await pool.advance("15s");
+  for (const visitor of together) await pool.until(visitor.leave());
   expect(codes(pool.nodes[0]!)).toEqual(["minority"]);
 });
 
@@ -78,4 +83,36 @@ test("a member that has crashed and returned counts again if a partition hides i
   pool.partition([0, 1]);
   await pool.until(() => pool.nodes[0]!.stats().alive === 2);
   expect(codes(pool.nodes[0]!)).toEqual(["minority"]);
+});
+
+test.each([true, false])("outlived losses and a scale-in cause no warning, with UDP %s", async (hasUdp) => {
+  await using pool = await createTestPool(7);
+  const [lasting] = pool.nodes;
+  if (!hasUdp) pool.setLink(0, { blocksUdp: true });
+  const alarms = () => codes(lasting!).filter((code) => code === "minority" || code === "isolated");
+  for (const lost of [[6, 5], [4], [3]]) {
+    for (const i of lost) pool.crash(i, { powerCut: true });
+    await pool.until(() => lost.every((i) => lasting!.member(`node-${i}`)!.status === "failed"), "2m");
+    await pool.advance("15s");
+    expect(alarms()).toEqual([]);
+  }
+  await pool.until(pool.nodes[2]!.leave());
+  expect(alarms()).toEqual([]);
+
+  pool.partition([0]);
+  await pool.until(() => alarms().length > 0, "2m");
+  expect(lasting!.health().reasons).toContainEqual(
+    expect.objectContaining({ code: "isolated", message: expect.stringContaining("(1 failed)") }),
+  );
+});
+
+test.each([
+  { powerCut: false, reasons: [] },
+  { powerCut: true, reasons: ["isolated"] },
+])("the end of the only peer, with powerCut $powerCut, causes $reasons", async ({ powerCut, reasons }) => {
+  await using pool = await createTestPool(2);
+  await pool.advance("3s");
+  pool.crash(1, { powerCut });
+  await pool.until(() => pool.nodes[0]!.stats().failed === 1);
+  expect(codes(pool.nodes[0]!)).toEqual(reasons);
 });

@@ -48,7 +48,7 @@ const measureNames = [
   "recentlyLeft",
   /** See `ReplacedMembers`. */
   "replaced",
-  "crashed",
+  "settled",
   /** Time since the last successful push/pull, or since the start: ms. */
   "exchangeAgeMs",
   /** See `Lateness.ms`; and 1 if the lateness lasts, else 0. */
@@ -118,7 +118,7 @@ interface MeasuredParts {
   readonly traffic: StreamTraffic;
   readonly events: EventCounts;
   readonly replaced: number;
-  readonly crashed: number;
+  readonly settled: number;
   readonly beacons: Pick<Beacons, "receivers" | "delay">;
   readonly loopDelay: HistogramValues;
 }
@@ -147,7 +147,7 @@ export function poolMeasuresOf(
 }
 
 export function measuresOf(
-  { machine, traffic, events, replaced, crashed, beacons, loopDelay }: MeasuredParts,
+  { machine, traffic, events, replaced, settled, beacons, loopDelay }: MeasuredParts,
   now: number,
 ): NodeMeasures {
   const { serf, swim } = machine;
@@ -167,7 +167,7 @@ export function measuresOf(
     recentlyDead: swim.memberCount - swim.aliveCount - recentlyLeft,
     recentlyLeft,
     replaced,
-    crashed,
+    settled,
     flaps: serf.stats().flaps,
     intentQueueAgeMs: ages.intentQueue,
     eventQueueAgeMs: ages.eventQueue,

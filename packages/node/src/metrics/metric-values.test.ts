@@ -86,7 +86,7 @@ test("measures are the same after they were packed for another thread", () => {
   };
   const events = { counts: { joins: 5, queries: 6 }, probeRtt: histograms.probeRtt };
   const parts = { machine, traffic: numbered({}), events, beacons: { receivers: 8, delay: histograms.beaconDelay } };
-  const measures = measuresOf({ ...parts, replaced: 0, crashed: 0, loopDelay: histograms.loopDelay } as never, 1000);
+  const measures = measuresOf({ ...parts, replaced: 0, settled: 0, loopDelay: histograms.loopDelay } as never, 1000);
   const { writeDelay: _, ...ofFrame } = histograms;
   expect(measures).toMatchObject({
     suspects: 3,
