@@ -29,6 +29,8 @@ const ORDER_MS = 0.001;
 const RETURN_MS = 6000;
 /** A minority confirms writes again after this time of a partition. */
 const QUORUM_MS = 90_000;
+/** Among this many owners, a single cut-off owner confirms no write at any time. */
+const MANY_OWNERS = 5;
 /** The time in which the members learn of a new process. */
 const MEETING_MS = 2000;
 const SLACK_MS = 100;
@@ -68,7 +70,17 @@ function mayLackQuorum(timeline: Timeline, call: Span): boolean {
   const staying = timeline.staying(call);
   const recent = withPast(call, QUORUM_MS + AFTERMATH_MS);
   const lost = timeline.lives.filter(({ hasCrashed, to }) => hasCrashed && overlaps(instant(to), recent));
-  return lost.filter(({ member }) => !staying.some((life) => life.member === member)).length > staying.length;
+  const missing = lost.filter(({ member }) => !staying.some((life) => life.member === member));
+  return missing.filter((life) => !isOutlived(timeline, life)).length > staying.length;
+}
+
+/** Whether more than half of the owners have reached each other throughout the detection of a crash. */
+function isOutlived(timeline: Timeline, crashed: Life): boolean {
+  const detection = { from: crashed.to, to: crashed.to + AFTERMATH_MS };
+  if (!timeline.isResponsive(detection) || timeline.during(detection, "cut").length > 0) return false;
+  const isCounted = (life: Life) =>
+    overlaps(life, life.hasCrashed ? withPast(detection, QUORUM_MS + AFTERMATH_MS) : detection);
+  return 2 * timeline.staying(detection).length > timeline.lives.filter(isCounted).length;
 }
 
 const isAwake = (timeline: Timeline, call: Span) =>
@@ -118,7 +130,8 @@ function mayBeLost(timeline: Timeline, write: Span, read: Span): boolean {
     if (timeline.lives.some((life) => life.joinedAt > split.from && life.from < healedAt)) return true;
     const owners = timeline.staying(instant(split.from));
     const hasHalf = 2 * owners.filter(isOnSide).length >= owners.length;
-    if (!hasHalf && write.to < split.from + QUORUM_MS) return false;
+    const isAlone = owners.length >= MANY_OWNERS && owners.filter(isOnSide).length === 1;
+    if (isAlone || (!hasHalf && write.to < split.from + QUORUM_MS)) return false;
     const replacements = timeline.lives.filter((life) => life.from > write.to && (hasHalf || isOnSide(life)));
     return !replacements.some(({ joinedAt }) => Math.max(joinedAt, split.to) + MEETING_MS < read.from);
   });

@@ -131,8 +131,8 @@ test.each(["restarts soon", "is replaced", "returns after a long pause"])(
   },
 );
 
-test("a write asks no further owner in a healthy pool, and each owner at most once a second beside a failed one", async () => {
-  const { pool, caches, keyAt } = await setUp({ nodes: 3 });
+test("a write asks no further owner in a healthy pool, and each owner at most once a second while failures count", async () => {
+  const { pool, caches, keyAt } = await setUp({ nodes: 4 });
   const key = keyAt(0);
   const send = vi.spyOn(NodeRequests.prototype, "request");
   async function countRequests() {
@@ -141,8 +141,9 @@ test("a write asks no further owner in a healthy pool, and each owner at most on
     return send.mock.calls.filter(([, handler]) => handler.startsWith("hearsay:cache")).length;
   }
   expect(await countRequests()).toBe(0);
-  pool.crash(2, { powerCut: true });
-  await pool.advance("20s");
+  for (const i of [2, 3]) pool.crash(i, { powerCut: true });
+  await pool.until(() => pool.nodes.slice(0, 2).every((node) => node.stats().failed === 2), "2m");
+  await pool.advance("15s");
   expect(await countRequests()).toBeOneOf([5, 6]);
   await pool.advance("90s");
   expect(await countRequests()).toBe(0);

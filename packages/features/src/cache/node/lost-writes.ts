@@ -1,17 +1,21 @@
 /**
  * Detects that failed owners may have confirmed writes that they will never report, because they were replaced or removed.
- * That is possible only where `Quorum` has not stopped them: with half of the owners, or in a long absence. All times are monotonic ms.
+ * That is possible only where `Quorum` has not stopped them: with half of the owners, or in a long absence, except for a single
+ * owner among many. All times are monotonic ms.
  */
 
+import { revisionOf } from "@hearsay/mesh/peers/capabilities";
 import type { Member } from "@hearsay/node/api/api";
 import type { MemberIndex } from "@hearsay/node/members/member-index";
 import type { RingHost } from "../../ring/node/node-ring.ts";
 import { RETURN_MS } from "../../ring/protocol/limits.ts";
+import { COUNTED_MS, type FailedOwners, MANY_OWNERS } from "./failed-owners.ts";
 import { type Listing, listedPeers, type Owners } from "./owners.ts";
-import { COUNTED_MS } from "./quorum.ts";
 
 /** An owner confirms writes again after this absence. The margin allows for its verdicts to precede this node's verdicts. */
 const LONG_MS = COUNTED_MS - 30_000;
+/** The first revision of the protocol that has the rule of `MANY_OWNERS`. An owner of 0.14.0 confirms writes after `COUNTED_MS`. */
+const RULE_REVISION = 11;
 
 /** The failure of an owner, without proof of its end. */
 interface Absence {
@@ -20,21 +24,28 @@ interface Absence {
   readonly failedAt: number;
   /** Half of the owners have been absent together. */
   hadQuorum: boolean;
+  /** The owner confirms no write however long it is absent: see `MANY_OWNERS`. */
+  isAlone: boolean;
   /** Since when the name is alive in another term. Its process id follows a round trip later. */
   returnedAt?: number;
 }
 
-const mayHaveWritten = ({ hadQuorum, failedAt }: Absence, until: number) => hadQuorum || until > failedAt + LONG_MS;
+const mayHaveWritten = ({ hadQuorum, isAlone, failedAt }: Absence, until: number) =>
+  hadQuorum || (!isAlone && until > failedAt + LONG_MS);
 
 export class LostWrites {
   readonly #host: RingHost;
+  readonly #owners: Owners;
+  readonly #failed: FailedOwners;
   readonly #onOutdated: () => void;
   readonly #listed: MemberIndex<Member, Listing>;
   readonly #absences = new Map<string, Absence>();
 
   /** @param onOutdated called if any entry may be older than a lost write */
-  constructor(host: RingHost, owners: Owners, onOutdated: () => void) {
+  constructor(host: RingHost, owners: Owners, failed: FailedOwners, onOutdated: () => void) {
     this.#host = host;
+    this.#owners = owners;
+    this.#failed = failed;
     this.#onOutdated = onOutdated;
     this.#listed = listedPeers(host, owners.ring.id);
     owners.ring.on("change", () => this.follow());
@@ -53,6 +64,7 @@ export class LostWrites {
   /** Catches up with the member list. */
   follow(): void {
     if (this.#listed.isCurrent) return;
+    this.#owners.ring.refresh();
     const now = this.#host.node.scheduler.time.now();
     let hasVerdict = false;
     let hasNewcomer = false;
@@ -68,14 +80,24 @@ export class LostWrites {
   }
 
   #noteFailure(name: string, term: string, failedAt: number): void {
-    const { processId } = this.#host.node.member(name)!;
-    this.#absences.set(name, { term, processId, failedAt, hadQuorum: false });
+    const { processId, reservedTags } = this.#host.node.member(name)!;
+    const heardAt = this.#failed.heardAt(name);
+    // Two owners may be on one side, unless one has replied after the other's verdict.
+    const companions = [...this.#absences.values()].filter(
+      (other) => other.returnedAt === undefined && heardAt < other.failedAt,
+    );
+    for (const companion of companions) companion.isAlone = false;
+    const remaining = this.#owners.ring.names.length;
+    const isAlone =
+      companions.length === 0 && remaining + 1 >= MANY_OWNERS && revisionOf(reservedTags) >= RULE_REVISION;
+    this.#absences.set(name, { term, processId, failedAt, hadQuorum: false, isAlone });
   }
 
   #noteQuorum(now: number): void {
     const living = [...this.#listed.values.values()].filter(({ hasFailed }) => !hasFailed).length + 1;
+    const verdicts = this.#failed.counted();
     const counted = [...this.#absences].filter(
-      ([name, { failedAt }]) => this.#listed.values.get(name)?.hasFailed && now < failedAt + COUNTED_MS,
+      ([name, { failedAt }]) => verdicts.has(name) && now < failedAt + COUNTED_MS,
     );
     if (counted.length >= living) for (const [, absence] of counted) absence.hadQuorum = true;
   }

@@ -8,11 +8,13 @@ import { callOptions, refuseFilter } from "@hearsay/node/options/call-options";
 import { LRUCache } from "lru-cache";
 import type { RingHost } from "../../ring/node/node-ring.ts";
 import type { Cache, CacheFetchOptions, CacheLoad, CacheOptions, CacheSetOptions } from "./cache-api.ts";
+import { FailedOwners } from "./failed-owners.ts";
 import { READ_MS } from "./lane.ts";
 import { LateDeletes } from "./late-deletes.ts";
 import { Loads } from "./loads.ts";
 import { FOREVER, MAX_KEY_LENGTH, MAX_VALUE_BYTES, type Operation, valueOfItem } from "./messages.ts";
 import { Owners } from "./owners.ts";
+import { Quorum } from "./quorum.ts";
 import { RecentReads } from "./recent-reads.ts";
 import { Router } from "./router.ts";
 import { Shard } from "./shard.ts";
@@ -48,6 +50,7 @@ export class NodeCache implements Cache {
   readonly majority: boolean;
   readonly #host: RingHost;
   readonly #shard: Shard | undefined;
+  readonly #quorum: Quorum | undefined;
   readonly #router: Router;
   readonly #loads: Loads;
   readonly #counts = { hits: 0, misses: 0 };
@@ -67,8 +70,11 @@ export class NodeCache implements Cache {
     this.majority = majority;
     this.#host = host;
     const late = new LateDeletes(host.node.scheduler.time, owners);
-    this.#shard = maxBytes > 0 ? new Shard(host, owners, late, options) : undefined;
-    this.#router = new Router(host, owners, this.#shard, late);
+    // An owner with `majority` has a stricter rule.
+    const failed = majority && maxBytes > 0 ? undefined : new FailedOwners(host, owners);
+    this.#shard = maxBytes > 0 ? new Shard(host, owners, late, failed, options) : undefined;
+    this.#quorum = failed && new Quorum(host, owners, failed);
+    this.#router = new Router(host, owners, this.#shard, late, this.#quorum);
     this.#writes = new Writes(host, owners, this.#router, late);
     this.#loads = new Loads(host, this.#router);
   }
@@ -79,6 +85,7 @@ export class NodeCache implements Cache {
   }
 
   reasons(): HealthReason[] {
+    if (this.#quorum) return this.#quorum.reasons();
     return this.#shard?.handOver.machine.isOwning ? (this.#shard.majority?.reasons() ?? []) : [];
   }
 
