@@ -65,35 +65,56 @@ const haltedRollout: OperatorState = {
   },
 };
 
-/** Whether the lost machines had half of the owners, or more owners than have run without a restart since. */
-function hasLostMajority({ history, started, nodes }: Context): boolean {
-  if (!(history.owners ?? history.servers)?.hasMajority) return false;
-  // The crash of a blocked process can lack a proof, like a power cut.
+/** The retired machines that a node lists as failed without a proof. The crash of a blocked process can lack one, like a power cut. */
+function lostMachines({ started, nodes }: Context): string[] {
   const isSilent = (member: Member | undefined) => member?.status === "failed" && member.cause === undefined;
   const retired = new Set(started.flatMap(({ machine }) => (machine.isRetired ? machine.name : [])));
-  const lost = [...retired].filter((name) => nodes.some(({ api }) => isSilent(api.member(name))));
+  return [...retired].filter((name) => nodes.some(({ api }) => isSilent(api.member(name))));
+}
+
+/** Calls `forceLeave` for the names in the printed commands of a health reason. */
+function removeNamedOwners({ nodes }: Context, code: string): Promise<unknown> {
+  const reasons = nodes.flatMap(({ api }) => api.health().reasons).filter((reason) => reason.code === code);
+  const names = reasons.flatMap(({ message }): string[] => JSON.parse(/\[.*\]/.exec(message)?.[0] ?? "[]"));
+  return Promise.all(Array.from(new Set(names), (name) => nodes.at(-1)!.api.forceLeave(name)));
+}
+
+/** Whether the lost machines had half of the owners, or more owners than have run without a restart since. */
+function hasLostMajority(run: Context): boolean {
+  const { history, started, nodes } = run;
+  if (!(history.owners ?? history.servers)?.hasMajority) return false;
+  const lost = lostMachines(run);
   const founders = nodes.filter(({ machine }) => !machine.spec.isGuest);
   const steady = founders.filter(({ startedAt }) => startedAt === started[0]!.startedAt);
   return lost.length >= founders.length || lost.length > Math.max(1, steady.length);
 }
 
-/**
- * docs/production/troubleshooting.md, "A cache has lost its majority". The operator takes the names from the printed commands.
- */
+/** docs/production/troubleshooting.md, "A cache has lost its majority". */
 const lostMajority: OperatorState = {
   code: "cache-minority",
   remedyText: "forceLeave",
   excuses: /^recovery: cache /,
   // An owner that has admitted replacements just before the verdicts keeps its majority.
   reporters: (run) => (hasLostMajority(run) ? run.nodes.filter(({ service }) => service?.missesOwnKey) : []),
-  remedy({ nodes }) {
-    const reasons = nodes.flatMap(({ api }) => api.health().reasons).filter(({ code }) => code === this.code);
-    const names = reasons.flatMap(({ message }): string[] => JSON.parse(/\[.*\]/.exec(message)?.[0] ?? "[]"));
-    return Promise.all(Array.from(new Set(names), (name) => nodes.at(-1)!.api.forceLeave(name)));
-  },
+  remedy: (run) => removeNamedOwners(run, "cache-minority"),
 };
 
-export const operatorStates: readonly OperatorState[] = [lostKey, delayedJob, haltedRollout, lostMajority];
+/** docs/guides/cache.md, "Partitions": the only survivor of five or more owners. */
+const onlySurvivor: OperatorState = {
+  code: "cache-isolated",
+  remedyText: "forceLeave",
+  excuses: /^recovery: cache rejects$/,
+  reporters: (run) => (run.nodes.length === 1 && lostMachines(run).length >= 4 ? run.nodes : []),
+  remedy: (run) => removeNamedOwners(run, "cache-isolated"),
+};
+
+export const operatorStates: readonly OperatorState[] = [
+  lostKey,
+  delayedJob,
+  haltedRollout,
+  lostMajority,
+  onlySurvivor,
+];
 
 /** A violation for each process whose health lacks the state or its remedy. */
 export function* missingReports(run: Context, state: OperatorState): Iterable<Violation> {

@@ -61,7 +61,8 @@ const series: readonly Series[] = [
   { base: SHOP_SEEDS, last: 100, inCi: [6, 19, 26] },
   { base: AGGREGATE_SEEDS, last: 100, inCi: [1, 2, 3, 4] },
   // These fail if a merge deletes keys that a peer merely lacks, or if flap damping outlasts a crash loop by minutes.
-  { base: RECOVERY_SEEDS, last: 60, inCi: [1, 2, 3, 4, 5] },
+  // 268 leaves one of five owners of a cache.
+  { base: RECOVERY_SEEDS, last: 60, inCi: [1, 2, 3, 4, 5, 268] },
 ];
 
 export const ciSeeds = series.flatMap(({ base, inCi }) => inCi.map((n) => base + n));
