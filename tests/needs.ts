@@ -23,6 +23,8 @@ export const needsShell = needsUnix("/bin/sh");
 
 export const needsFileModes = needsUnix("file modes");
 
+export const needsRoot = needs("root (other accounts)", process.geteuid?.() === 0);
+
 export const needsLoopbackAddresses = needsLinux("several loopback addresses");
 
 export const needsIpv6 = needs(

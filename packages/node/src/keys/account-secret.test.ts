@@ -1,6 +1,8 @@
 import { execFileSync } from "node:child_process";
 import {
   chmodSync,
+  chownSync,
+  fchmodSync,
   mkdirSync,
   openSync,
   readdirSync,
@@ -11,10 +13,10 @@ import {
   writeFileSync,
 } from "node:fs";
 import { join } from "node:path";
-import { expect, onTestFinished, test, vi } from "vitest";
-import { needsFileModes, needsUnix } from "../../../../tests/needs.ts";
-import { temporaryHome } from "../testing/temporary-home.ts";
-import { accountSecret } from "./account-secret.ts";
+import { expect, test, vi } from "vitest";
+import { needsFileModes, needsRoot, needsUnix } from "../../../../tests/needs.ts";
+import { asAccount, temporaryHome } from "../testing/temporary-home.ts";
+import { accountSecret, hasAccountSecret } from "./account-secret.ts";
 
 vi.mock("node:fs", { spy: true });
 
@@ -51,15 +53,57 @@ test.each(["", "password\n", `${"z".repeat(64)}\n`])("the content %j is refused,
   expect(accountSecret("gossip")).toMatch(/^[0-9a-f]{64}$/);
 });
 
-test.for([0o640, 0o604, 0o602])("a file with the mode %d is refused", needsFileModes, (mode) => {
+test.for([0o644, 0o604, 0o602])("a file with the mode %d is refused", needsFileModes, (mode) => {
   chmodSync(createdFile(), mode);
   expect(() => accountSecret("rpc")).toThrow(/^other accounts have access to .*chmod 600, or set an RPC token/);
 });
 
-test("a file of another account is refused", needsFileModes, () => {
-  const { uid } = statSync(createdFile());
-  const user = vi.spyOn(process as Required<typeof process>, "geteuid").mockReturnValue(uid + 1);
-  onTestFinished(() => user.mockRestore());
+test.for([0o660, 0o640, 0o440])("the group loses its access to a file with the mode %d", needsFileModes, (mode) => {
+  const file = createdFile();
+  const secret = accountSecret("rpc");
+  chmodSync(file, mode);
+  expect([accountSecret("rpc"), statSync(file).mode & 0o777]).toEqual([secret, mode & 0o700]);
+});
+
+test("a file that stays open to the group is refused", needsFileModes, () => {
+  chmodSync(createdFile(), 0o660);
+  vi.mocked(fchmodSync).mockImplementationOnce(() => {
+    throw Object.assign(new Error("read-only"), { code: "EROFS" });
+  });
+  expect(() => accountSecret("rpc")).toThrow(/^cannot remove the group's access .*read-only; .*chmod 600, or set an RPC/);
+});
+
+test.for([
+  [0, 54321],
+  [54321, 0],
+  [54321, 54322],
+] as const)("the accounts %d and then %d share a home, and each keeps its own secret", needsRoot, ([first, second]) => {
+  const home = temporaryHome();
+  chmodSync(home, 0o777);
+  const secretOf = (uid: number) => asAccount(uid, () => accountSecret("gossip"));
+  const firstSecret = secretOf(first);
+  expect(asAccount(second, hasAccountSecret)).toBe(false);
+  const secondSecret = secretOf(second);
+  expect(secondSecret).not.toBe(firstSecret);
+  expect([secretOf(first), secretOf(second)]).toEqual([firstSecret, secondSecret]);
+  expect(readdirSync(home).sort()).toEqual([".hearsay", `.hearsay-${second}`]);
+  rmSync(join(home, ".hearsay"), { recursive: true });
+  expect(secretOf(second)).toBe(secondSecret);
+});
+
+test("an account uses its file in a folder of root, such as a volume", needsRoot, () => {
+  const file = createdFile();
+  const secret = accountSecret("rpc");
+  for (const folder of ["..", "../.."]) chmodSync(join(file, folder), 0o755);
+  chownSync(file, 54321, 54321);
+  expect(asAccount(54321, () => accountSecret("rpc"))).toBe(secret);
+});
+
+test("a file that another account has put into the account's folder is refused", needsRoot, () => {
+  const file = createdFile();
+  chownSync(file, 54321, 54321);
+  accountSecret("gossip");
+  chownSync(join(file, "../../.hearsay-0/secret"), 54321, 54321);
   expect(() => accountSecret("gossip")).toThrow("belongs to another account; set HOME");
 });
 

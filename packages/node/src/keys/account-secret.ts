@@ -8,6 +8,7 @@ import {
   closeSync,
   constants,
   existsSync,
+  fchmodSync,
   fstatSync,
   linkSync,
   mkdirSync,
@@ -15,6 +16,7 @@ import {
   readFileSync,
   rmSync,
   type Stats,
+  statSync,
   writeFileSync,
 } from "node:fs";
 import { homedir } from "node:os";
@@ -41,7 +43,7 @@ class Unusable extends Error {}
 
 /**
  * The account's secret for one purpose: 32 bytes in hexadecimal digits, which reveal nothing about the other secrets.
- * The first call creates the file `~/.hearsay/secret`.
+ * The first call creates the account's secret file.
  * @throws NodeError BAD_KEY
  */
 export function accountSecret(purpose: SecretPurpose): string {
@@ -55,7 +57,39 @@ export function accountSecret(purpose: SecretPurpose): string {
   }
 }
 
+/** Whether the account has a secret file. A client creates none: an agent that accepts the account's token has done that. */
+export function hasAccountSecret(): boolean {
+  try {
+    return existsSync(secretPath());
+  } catch (error) {
+    if (error instanceof Unusable) return false;
+    throw error;
+  }
+}
+
+/**
+ * Accounts can share a home directory, as under `sudo -E`. The first one gets the usual folder, and each further one a folder with
+ * its user id. An account keeps that folder when the usual one becomes free, because its running processes have the secret.
+ */
 function secretPath(): string {
+  const home = homeDirectory();
+  const usual = join(home, ".hearsay", "secret");
+  const uid = process.geteuid?.();
+  if (uid === undefined) return usual;
+  const further = join(home, `.hearsay-${uid}`, "secret");
+  return ownerOf(further) === "this account" || ownerOf(usual) === "another account" ? further : usual;
+}
+
+function ownerOf(path: string): "this account" | "another account" | "no account" {
+  try {
+    return statSync(path).uid === process.geteuid?.() ? "this account" : "another account";
+  } catch (error) {
+    // The folder of another account is closed.
+    return (error as NodeJS.ErrnoException).code === "EACCES" ? "another account" : "no account";
+  }
+}
+
+function homeDirectory(): string {
   const problem = "this account has no home directory for its secret file; set HOME to a private, writable directory";
   let home: string;
   try {
@@ -64,7 +98,7 @@ function secretPath(): string {
     throw new Unusable(problem, { cause });
   }
   if (!isAbsolute(home)) throw new Unusable(problem);
-  return join(home, ".hearsay", "secret");
+  return home;
 }
 
 /** A link never replaces a file. Of processes that start together one wins, and none reads a partly written file. */
@@ -94,8 +128,10 @@ function read(path: string): Buffer {
     const stats = fstatSync(file);
     checkPrivate(path, stats);
     const text = stats.isFile() && stats.size === FILE_BYTES ? readFileSync(file, "latin1") : "";
-    if (CONTENT.test(text)) return Buffer.from(text.trim(), "hex");
-    throw new Unusable(`the account's secret file ${path} is damaged; delete it to get a new one`);
+    if (!CONTENT.test(text))
+      throw new Unusable(`the account's secret file ${path} is damaged; delete it to get a new one`);
+    if (process.geteuid && stats.mode & 0o070) closeToGroup(path, file, stats);
+    return Buffer.from(text.trim(), "hex");
   } catch (cause) {
     if (cause instanceof Unusable) throw cause;
     const problem = `cannot read the account's secret file ${path}: ${fileProblem(cause)}`;
@@ -110,6 +146,16 @@ function checkPrivate(path: string, { uid, mode }: Stats): void {
   if (!process.geteuid) return;
   if (uid !== process.geteuid())
     throw new Unusable(`the secret file ${path} belongs to another account; set HOME to this account's directory`);
-  if (mode & 0o077)
+  if (mode & 0o007)
     throw new Unusable(`other accounts have access to the secret file ${path}; restrict it with chmod 600`);
+}
+
+/** With `fsGroup`, Kubernetes opens all files of a volume to the pod's group whenever a pod starts. */
+function closeToGroup(path: string, file: number, { mode }: Stats): void {
+  try {
+    fchmodSync(file, mode & 0o700);
+  } catch (cause) {
+    const problem = `cannot remove the group's access to the secret file ${path}: ${fileProblem(cause)}`;
+    throw new Unusable(`${problem}; restrict it with chmod 600`, { cause });
+  }
 }

@@ -14,3 +14,13 @@ export function temporaryHome(): string {
   });
   return home;
 }
+
+/** Does synchronous work with the rights of another account. The process must run as root. */
+export function asAccount<T>(uid: number, work: () => T): T {
+  process.seteuid!(uid);
+  try {
+    return work();
+  } finally {
+    process.seteuid!(0);
+  }
+}

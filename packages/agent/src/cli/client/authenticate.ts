@@ -1,5 +1,5 @@
 /** Chooses the token that a command sends to its agent. It sends the account's token only to a loopback address. */
-import { accountSecret } from "@hearsay/node/keys/account-secret";
+import { accountSecret, hasAccountSecret } from "@hearsay/node/keys/account-secret";
 import type { RpcClient, RpcError } from "../../rpc/client/client.ts";
 
 /**
@@ -10,7 +10,8 @@ import type { RpcClient, RpcError } from "../../rpc/client/client.ts";
  */
 export async function authenticate(client: RpcClient, given: string): Promise<void> {
   if (given !== "" && !isAccountToken(given)) await client.authenticate(given);
-  else if (client.isOnLoopback && !(await accepts(client, ""))) await accepts(client, accountToken());
+  else if (client.isOnLoopback && !(await accepts(client, "")) && hasAccountSecret())
+    await accepts(client, accountToken());
 }
 
 async function accepts(client: RpcClient, token: string): Promise<boolean> {
@@ -35,7 +36,7 @@ function accountToken(): string {
 
 function isAccountToken(token: string): boolean {
   try {
-    return token === accountSecret("rpc");
+    return hasAccountSecret() && token === accountSecret("rpc");
   } catch {
     // An account without a usable secret has no token.
     return false;

@@ -1,6 +1,7 @@
-import { existsSync } from "node:fs";
+import { chownSync, existsSync } from "node:fs";
 import { accountSecret } from "@hearsay/node/keys/account-secret";
 import { afterEach, expect, test, vi } from "vitest";
+import { needsRoot } from "../../../../../tests/needs.ts";
 import { temporaryHome } from "../../../../node/src/testing/temporary-home.ts";
 import { createClient } from "./client.ts";
 
@@ -37,4 +38,12 @@ test("a client creates no secret, and finds one that an agent creates later", as
   expect([await headerOf(client), existsSync(`${home}/.hearsay`)]).toEqual([null, false]);
   const token = accountSecret("http");
   expect(await headerOf(client)).toBe(`Bearer ${token}`);
+});
+
+test("a client finds its account's secret in a home that another account has used first", needsRoot, async () => {
+  const home = temporaryHome();
+  accountSecret("http");
+  chownSync(`${home}/.hearsay/secret`, 54321, 54321);
+  const token = accountSecret("http");
+  expect(await headerOf(createClient("http://127.0.0.1:7374"))).toBe(`Bearer ${token}`);
 });

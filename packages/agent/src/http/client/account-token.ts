@@ -8,8 +8,13 @@ export function accountToken(url: string): string | undefined {
   const node = globalThis.process;
   if (node?.getBuiltinModule === undefined || !isLoopbackUrl(url)) return undefined;
   try {
-    const path = `${node.getBuiltinModule("node:os").homedir()}/.hearsay/secret`;
-    const secret = Buffer.from(node.getBuiltinModule("node:fs").readFileSync(path, "latin1").trim(), "hex");
+    const { readFileSync, statSync } = node.getBuiltinModule("node:fs");
+    const folder = `${node.getBuiltinModule("node:os").homedir()}/.hearsay`;
+    // The file of an account that shares its home directory with another account.
+    const further = `${folder}-${node.geteuid?.()}/secret`;
+    const stats = statSync(further, { throwIfNoEntry: false });
+    const path = stats && stats.uid === node.geteuid?.() ? further : `${folder}/secret`;
+    const secret = Buffer.from(readFileSync(path, "latin1").trim(), "hex");
     return node.getBuiltinModule("node:crypto").createHmac("sha256", secret).update("http").digest("hex");
   } catch {
     // The agent's answer says that the token is missing.
