@@ -1,5 +1,5 @@
 /** Who can use an agent by default, and the settings and variables that change it. */
-import { existsSync, readFileSync, writeFileSync } from "node:fs";
+import { existsSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { Readable } from "node:stream";
 import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
@@ -79,9 +79,12 @@ describe("the RPC", () => {
     const running = await agent("-node=a");
     expect(await ok("members", at(running))).toMatch(/^a /);
     const token = (await ok("token", "rpc")).trim();
-    temporaryHome();
+    expect(running.out).not.toContain("refused");
+    const otherHome = temporaryHome();
     expect(await failure("members", at(running))).toMatch(/Authentication required; .*HEARSAY_RPC_AUTH/);
+    expect(running.out).toMatch(/WARN.*refused the command "members.*: no token; .*"hearsay token rpc"/);
     expect(await ok("members", at(running), `-rpc-auth=${token}`)).toMatch(/^a /);
+    expect(readdirSync(otherHome)).toEqual([]);
   });
 
   test("a handler's command reaches its own agent, and an agent without a token", async () => {
@@ -89,6 +92,7 @@ describe("the RPC", () => {
     settings.env = { SERF_RPC_AUTH: (await ok("token", "rpc")).trim() };
     expect(await ok("members", at(own))).toMatch(/^a /);
     expect(await ok("members", at(other))).toMatch(/^b /);
+    expect(own.out + other.out).not.toContain("refused");
   });
 
   test("uses HEARSAY_RPC_AUTH instead of the account's token", async () => {
@@ -111,7 +115,13 @@ describe("the RPC", () => {
     const running = await agent();
     await ok("members", at(running));
     settings.env = {};
-    expect(await failure("members", at(running))).toMatch(/secret file .*writable directory, or set HEARSAY_RPC_AUTH/);
+    expect(await failure("members", at(running))).toMatch(/Authentication required; .*HEARSAY_RPC_AUTH/);
+  });
+
+  test("a command names a damaged secret file", async () => {
+    const running = await agent();
+    writeFileSync(join(home, ".hearsay", "secret"), "");
+    expect(await failure("members", at(running))).toMatch(/secret file .* is damaged; .*, or set HEARSAY_RPC_AUTH/);
   });
 });
 

@@ -161,7 +161,7 @@ export class HttpServer implements AsyncDisposable {
       checkOrigin(request.headers, host);
       if (isPagePath(path) && (await this.#files.answer(request, response, path))) return;
       const found = this.#router.find(request.method ?? "GET", path);
-      checkAccess(request.headers.authorization, found.route, this.#tokens);
+      this.#checkAccess(request, found.route);
       await this.#run(found, search, request, response, gone);
       // Streams and downloads free their resources when the signal aborts.
       if (found.route.run === undefined || gone.signal.aborted) return;
@@ -171,6 +171,21 @@ export class HttpServer implements AsyncDisposable {
       this.#fail(error, request, response);
     } finally {
       this.#requests.delete(gone);
+    }
+  }
+
+  /** @throws HttpProblem */
+  #checkAccess({ headers, socket }: IncomingMessage, route: Route): void {
+    try {
+      checkAccess(headers.authorization, route, this.#tokens);
+    } catch (error) {
+      const { code, message } = error as HttpProblem;
+      // The dashboard's page sends a request without a token before it asks its user for one.
+      const isPageOpening = code === "TOKEN_MISSING" && headers["sec-fetch-site"] === "same-origin";
+      // The line names the route, because the request's own URL can contain a token.
+      const line = `refused ${route.method} ${route.path} of HTTP client ${socket.remoteAddress}: ${message}`;
+      if (!isPageOpening) this.#conditions.warn("token-refused", `${socket.remoteAddress} ${code}`, {}, line);
+      throw error;
     }
   }
 

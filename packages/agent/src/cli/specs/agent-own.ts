@@ -121,7 +121,8 @@ tags together may have 512 bytes.`,
 the file ~/.hearsay/secret. Hearsay's commands and hearsay/client find it themselves. Other clients need it:
 
   dashboard   enter the output of: hearsay token http
-  serf        export SERF_RPC_AUTH=$(hearsay token rpc)`,
+  serf        export SERF_RPC_AUTH=$(hearsay token rpc)
+  libraries   pass the output of "hearsay token rpc" as the RPC token; they do not read SERF_RPC_AUTH`,
     flags: [],
     load: () => import("../commands/token.ts"),
   },
