@@ -1,6 +1,10 @@
 /** Keys, channels, requests and the cache treat values alike: each arrives equal, or the call rejects. The isolated nodes come from `testing/variants`. */
 
 import { deepStrictEqual } from "node:assert";
+import { once } from "node:events";
+import { connect, createServer } from "node:http2";
+import type { AddressInfo } from "node:net";
+import { inspect } from "node:util";
 import fc from "fast-check";
 import type { HearsayNode } from "hearsay";
 import { createCache } from "hearsay/cache";
@@ -115,6 +119,40 @@ test("the exceptions: toJSON decides first, and only keys refuse an instance", a
   }
   const keys = { "own key": "BAD_VALUE", "shared key": "BAD_VALUE" };
   expect(await outcomes([new Row()])).toStrictEqual({ ...everywhere([{ at: new Date(0) }]), ...keys });
+});
+
+test("a toJSON of all bigints changes no value", async () => {
+  const { outcomes, everywhere } = await inTestPool();
+  const prototype = BigInt.prototype as { toJSON?: (this: bigint) => number };
+  prototype.toJSON = function () {
+    return Number(this);
+  };
+  onTestFinished(() => void delete prototype.toJSON);
+  const id = 1234567890123456789n;
+  for (const value of [id, { id, ids: [id], byId: new Map([[id, new Set([id])]]) }])
+    deepStrictEqual(await outcomes(value), everywhere(value));
+});
+
+test("a row with a hook for console.log arrives, unless another symbol key holds data", async () => {
+  const { outcomes, everywhere } = await inTestPool();
+  // Prisma makes a row with computed fields in this way.
+  const rowOf = (fields: object) => new Proxy({ ...fields, [inspect.custom]: () => "row" }, {});
+  for (const fields of [{ id: 1 }, { id: 1, at: new Date(0) }])
+    expect(await outcomes([rowOf(fields)])).toStrictEqual(everywhere([fields]));
+  for (const symbol of [Symbol.for("or"), Symbol("sensitiveHeaders")])
+    expect(await outcomes(rowOf({ [symbol]: [1] }))).toStrictEqual(everywhere("BAD_VALUE"));
+});
+
+test("the headers of an HTTP/2 request arrive", async () => {
+  const server = createServer((_, response) => response.end()).listen(0, "127.0.0.1");
+  await once(server, "listening");
+  const client = connect(`http://127.0.0.1:${(server.address() as AddressInfo).port}`);
+  onTestFinished(() => client.close(() => server.close()));
+  client.request({ cookie: "user=1" }).resume();
+  const [{ headers }] = await once(server, "request");
+  const { outcomes, everywhere } = await inTestPool();
+  const fields = Object.fromEntries(Object.entries(headers));
+  for (const value of [headers, { ...headers }]) expect(await outcomes(value)).toStrictEqual(everywhere(fields));
 });
 
 test("a Uint8Array arrives as a Buffer, and a property that is undefined is omitted", async () => {

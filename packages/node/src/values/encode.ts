@@ -86,9 +86,11 @@ class Encoder {
     }
   }
 
-  /** The result of the value's `toJSON`, or the value. Bytes and dates stay, because they have a kind. */
+  /** The result of the value's `toJSON`, or the value. Bytes, dates and bigints stay, because they have a kind. */
   #converted(value: unknown, key: Key): unknown {
     if (typeof value === "string" || typeof value === "number" || value === null || value === undefined) return value;
+    // Programs give `BigInt.prototype` a `toJSON` only because `JSON.stringify` would throw.
+    if (typeof value === "bigint" && !this.#isLossy) return value;
     const { toJSON } = value as { toJSON?: unknown };
     const isCalled =
       typeof toJSON === "function" &&

@@ -1,5 +1,7 @@
 /** A quick test for values that `JSON.stringify` encodes without a loss. It spares them the encoder's copy. */
 
+import { inspect } from "node:util";
+
 /** Deeper values are left to the encoder, which also finds cycles. */
 const MAX_DEPTH = 32;
 
@@ -35,7 +37,17 @@ function spaceAfter(value: unknown, space: number, depth: number): number {
   return left;
 }
 
+/** Whether an enumerable symbol key holds data, such as the operator of an ORM's filter. A copy would lack that data. */
 export function hasSymbolKey(value: object): boolean {
   const symbols = Object.getOwnPropertySymbols(value);
-  return symbols.length > 0 && symbols.some((symbol) => Object.prototype.propertyIsEnumerable.call(value, symbol));
+  return (
+    symbols.length > 0 &&
+    symbols.some((symbol) => Object.prototype.propertyIsEnumerable.call(value, symbol) && !isOfNodeJs(symbol))
+  );
+}
+
+/** Prisma's rows have the hook for `console.log`. The headers of HTTP/2 have the list of their sensitive names. */
+function isOfNodeJs(symbol: symbol): boolean {
+  // An import would load HTTP/2 and TLS into every program.
+  return symbol === inspect.custom || symbol === process.getBuiltinModule("node:http2").sensitiveHeaders;
 }
