@@ -5,6 +5,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { afterAll, beforeAll, expect, test } from "vitest";
+import { needsShell } from "../../../tests/needs.ts";
 
 const root = fileURLToPath(new URL("../../../", import.meta.url));
 const isBuilt = existsSync(join(root, "dist/index.js"));
@@ -60,3 +61,17 @@ test.skipIf(!isBuilt)("a subscriber to the events of all nodes", () => {
   expect({ status, stderr }).toEqual({ status: 0, stderr: "" });
   expect(stdout).toBe("web-1 member-join\nweb-1 member-leave\n");
 });
+
+test(
+  "the script for the textfile collector uses the agent's account, and keeps its file after a failure",
+  needsShell,
+  () => {
+    const script = /```sh\n(.*?)```/s.exec(page)![1]!.replaceAll("/var/lib/node_exporter", folder);
+    const fileAfter = (sudo: string) => {
+      spawnSync("/bin/sh", ["-c", `sudo() { ${sudo}; }\n${script}`]);
+      return readFileSync(join(folder, "hearsay.prom"), "utf8");
+    };
+    const command = "-Hu hearsay hearsay info -format=prometheus\n";
+    expect([fileAfter('echo "$*"'), fileAfter("false")]).toEqual([command, command]);
+  },
+);

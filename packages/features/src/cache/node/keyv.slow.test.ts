@@ -37,12 +37,15 @@ test("the samples of the manual run", async () => {
   const users = createCache(a, { name: "users", maxBytes: 1e6 });
   const database = { query: vi.fn() };
   const names = { node: a, users, database, createCache, createManager, keyvStore, Keyv };
-  const body = `return (async () => { ${samples.join("").replaceAll(/^import .*/gm, "")} return renameUser; })()`;
-  const renameUser = await new Function(...Object.keys(names), body)(...Object.values(names));
+  const body = `return (async () => { ${samples.join("").replaceAll(/^import .*/gm, "")} return { renameUser, manager }; })()`;
+  const { renameUser, manager } = await new Function(...Object.keys(names), body)(...Object.values(names));
   expect(await users.get("7")).toEqual({ name: "Ben" });
   await renameUser("7", "Benjamin");
   expect(database.query).toHaveBeenCalledOnce();
   expect(await users.get("7")).toBeUndefined();
+  const row = { at: new Date(0), roles: new Set(["admin"]) };
+  await manager.wrap("row", () => row);
+  expect([await manager.wrap("row", () => "loaded again"), await manager.mget(["row"])]).toEqual([row, [row]]);
 });
 
 test("Keyv 5 hides a rejected write, unless it has throwOnErrors", async () => {
