@@ -70,7 +70,9 @@ test("a file that stays open to the group is refused", needsFileModes, () => {
   vi.mocked(fchmodSync).mockImplementationOnce(() => {
     throw Object.assign(new Error("read-only"), { code: "EROFS" });
   });
-  expect(() => accountSecret("rpc")).toThrow(/^cannot remove the group's access .*read-only; .*chmod 600, or set an RPC/);
+  expect(() => accountSecret("rpc")).toThrow(
+    /^cannot remove the group's access .*read-only; .*chmod 600, or set an RPC/,
+  );
 });
 
 test.for([

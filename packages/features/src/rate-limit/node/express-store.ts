@@ -23,7 +23,8 @@ export function expressStore(node: NodeWithRings, options?: RateLimitOptions): E
     prefix: limiter.prefix,
     init(settings) {
       windowMs = settings.windowMs;
-      store.prefix = `${limiter.prefix} ${limiter.newName(`${numberOf("windowMs", windowMs)}`)} `;
+      const name = limiter.newName(`${numberOf("windowMs", windowMs)}`, settings.limit ?? settings.max);
+      store.prefix = `${limiter.prefix} ${name} `;
     },
     get: (key) => count(key, 0).then((result) => (result.totalHits > 0 ? result : undefined)),
     increment: (key) => count(key, 1),

@@ -32,7 +32,7 @@ function namerOf(settings: Settings, all: Variants, limiter: Limiter): () => str
   const { timeWindow, max, ban, groupId = "", routeInfo } = settings;
   const window = typeof timeWindow === "number" ? `${timeWindow}` : "";
   if (!routeInfo) {
-    const name = limiter.newName(window);
+    const name = limiter.newName(window, max);
     return () => name;
   }
   if (routeInfo.url === undefined) {
@@ -44,7 +44,7 @@ function namerOf(settings: Settings, all: Variants, limiter: Limiter): () => str
   const constraints = Object.entries(routeInfo.constraints ?? {}).map(([name, value]) => `#${name}=${value}`);
   const constrained = route + constraints.sort().join("");
   const variants = addVariant(all, route, constrained);
-  return () => (variants.length > 1 ? constrained : route);
+  return () => limiter.withLimit(variants.length > 1 ? constrained : route, max);
 }
 
 /**

@@ -61,15 +61,22 @@ export class Limiter {
   }
 
   /**
-   * The part of the keys that is particular to a new limiter with this window. Without a prefix, the further limiters of a window
-   * are numbered. The limit is no part of the name, so that a deploy can change it.
+   * Adds a framework's limit to the name of a limiter without a prefix, so that different limits never share counts. A prefix names
+   * the limiter by itself, and its counts survive a change of the limit.
    */
-  newName(window: string): string {
+  withLimit(name: string, limit: unknown): string {
+    if (this.prefix !== "" || limit === undefined) return name;
+    return `${name}/${typeof limit === "function" ? "function" : Number(limit)}`;
+  }
+
+  /** The part of the keys that is particular to a new limiter. Without a prefix, further limiters with this window and limit are numbered. */
+  newName(window: string, limit: unknown): string {
     if (this.prefix !== "") return window;
+    const name = this.withLimit(window, limit);
     const { limiters } = this.#counts;
-    const number = (limiters.get(window) ?? 0) + 1;
-    limiters.set(window, number);
-    return number === 1 ? window : `${window}#${number}`;
+    const number = (limiters.get(name) ?? 0) + 1;
+    limiters.set(name, number);
+    return number === 1 ? name : `${name}#${number}`;
   }
 
   /** Never rejects. */

@@ -4,7 +4,7 @@
 export interface RateLimitOptions {
   /** Selects the members that count, among those with a store. Default: all of them. */
   readonly tags?: Readonly<Record<string, string>>;
-  /** Names a limiter in the pool. Default: its order among the limiters of this server that have the same window and no prefix. */
+  /** Names a limiter in the pool. Default: its window and its limit, and then its order among this server's limiters that are equal in both. */
   readonly prefix?: string;
   /** Time after which a hit is counted locally if its owner has not answered: ms. Default 250. Higher: more exact, with longer waits. */
   readonly timeoutMs?: number;
@@ -22,7 +22,7 @@ export interface ExpressCount {
 export interface ExpressStore {
   /** The prefix of this store's keys. */
   prefix: string;
-  init(options: { readonly windowMs: number }): void;
+  init(options: { readonly windowMs: number; readonly limit?: unknown; readonly max?: unknown }): void;
   get(key: string): Promise<ExpressCount | undefined>;
   increment(key: string): Promise<ExpressCount>;
   decrement(key: string): Promise<void>;

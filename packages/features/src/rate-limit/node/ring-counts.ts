@@ -60,7 +60,7 @@ export class RingCounts {
   readonly owned = new Windows(MAX_OWNED);
   /** The last counts that this node saw of other members' keys. */
   readonly seen = new Windows(MAX_SEEN);
-  /** Number of this node's limiters without a prefix, by window. */
+  /** Number of this node's limiters without a prefix, by window and limit. */
   readonly limiters = new Map<string, number>();
   readonly mover: Mover;
   readonly #measures: Measures;

@@ -5,6 +5,7 @@ import { expressStore, fastifyStore, nestStorage, type RateLimitOptions } from "
 import { createTestPool } from "hearsay/testing";
 import { expect, onTestFinished, test } from "vitest";
 import { countsHandler } from "./messages.ts";
+import type { FastifyStore } from "./rate-limit-api.ts";
 import { keys, metric, storeOf } from "./testing/stores.ts";
 import { type Count, RESET, Windows } from "./windows.ts";
 
@@ -66,10 +67,51 @@ test.each(["Express", "Fastify"] as const)("limiters of %s count apart, unless t
   expect(counts).toEqual([1, 1, 1, 1, 2, 2, 2, 2, 3, 4]);
 });
 
-test("the first limiter of each window has the name that the last release gives it", async () => {
+/** Creates a limiter with a window of a minute, and returns a function that counts one hit. */
+type OpenWithLimit = (node: HearsayNode, limit: unknown, options?: RateLimitOptions) => () => Promise<number>;
+const hitOf = (store: FastifyStore) => () =>
+  new Promise<number>((end) => store.incr("client", (_, { current }) => end(current), 60_000, 9));
+const limiters: Record<string, OpenWithLimit> = {
+  Express(node, limit, options) {
+    const store = expressStore(node, options);
+    rateLimit({ windowMs: 60_000, limit: limit as number, store, validate: false });
+    return async () => (await store.increment("client")).totalHits;
+  },
+  "Express with version 6 of its limiter"(node, max, options) {
+    const store = expressStore(node, options);
+    store.init({ windowMs: 60_000, max });
+    return async () => (await store.increment("client")).totalHits;
+  },
+  Fastify: (node, max, options) => hitOf(new (fastifyStore(node, options))({ timeWindow: 60_000, max })),
+  "a route of Fastify"(node, max, options) {
+    const root = new (fastifyStore(node, options))({ timeWindow: 60_000, max: 1000 });
+    return hitOf(root.child({ timeWindow: 60_000, max, routeInfo: { method: "POST", url: "/login" } }));
+  },
+};
+
+test.each(Object.entries(limiters))(
+  "limits of %s count apart in any order, unless they have one prefix",
+  async (_, open) => {
+    await using pool = await createTestPool(2);
+    const [a, b] = pool.nodes as [HearsayNode, HearsayNode];
+    const hits = [100, () => 7].map((limit) => open(a, limit));
+    hits.push(...[5, () => 7, "100"].map((limit) => open(b, limit)));
+    hits.push(open(a, 100, { prefix: "p" }), open(b, 5, { prefix: "p" }));
+    const counts: number[] = [];
+    for (const hit of [hits[0]!, ...hits]) counts.push(await pool.until(hit()));
+    expect(counts).toEqual([1, 2, 1, 1, 2, 3, 1, 2]);
+  },
+);
+
+test("the names in Express's keys are fixed, because servers of different releases share them", async () => {
   await using pool = await createTestPool(1);
-  const prefixes = [60_000, 1000, 60_000].map((windowMs) => storeOf(pool.nodes[0]!, windowMs).prefix);
-  expect(prefixes).toEqual([" 60000 ", " 1000 ", " 60000#2 "]);
+  const nameOf = (limit: number | (() => number), options?: RateLimitOptions) => {
+    const store = expressStore(pool.nodes[0]!, options);
+    rateLimit({ windowMs: 1000, limit, store, validate: false });
+    return store.prefix;
+  };
+  const names = [nameOf(5), nameOf(5), nameOf(() => 5), nameOf(5, { prefix: "p" })];
+  expect(names).toEqual([" 1000/5 ", " 1000/5#2 ", " 1000/function ", "p 1000 "]);
 });
 
 test.each(Object.entries<Open>(frameworks))("a window of %s may be a text, and must be usable", async (_, open) => {
