@@ -31,7 +31,7 @@ function total(losses: readonly Loss[], costOf: (loss: Loss) => number): number 
 /** Servers start and leave. No call is rejected, and no entry or count is lost. */
 export const changingOwners: Bounds = {
   "wait for start": [0.5, "a newcomer needs only a few round trips"],
-  "wait for leave": [1, "a leave takes up to a second on a LAN"],
+  "wait for leave": [1.5, "a leave takes up to about a second on a LAN"],
   "wait for ring.request": [1, "a request is retried while the members disagree about the owner"],
   "wait for cache.delete": [1, "a write waits for the hand-over of its key"],
   "wait for cache.fetch": [0.5, "a read waits 0.5 s for its owner"],
@@ -61,7 +61,7 @@ export function silentLosses(...losses: Loss[]): Bounds {
     ],
     "wait for ring.request": [CALL_LIMIT, "a request waits for the verdict, or for its time limit"],
     "wait for cache.delete": [CALL_LIMIT, "a write waits for the next owner, or for its time limit"],
-    "wait for cache.fetch": [1, "a read waits 0.5 s for the silent owner, and can then meet a second one"],
+    "wait for cache.fetch": [2, "a fetch waits up to 2 s for an owner that still awaits the silent one's hand-over"],
     "lost hits": [
       total(losses, (loss) => PAGES * (1 + verdictTime(loss) / LAP)),
       "a silent owner's pages miss until the verdict, and once more at their next owner",

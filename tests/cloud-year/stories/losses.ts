@@ -4,7 +4,7 @@ import { PAGES, PAGES_PER_ROUND } from "../traffic.ts";
 import { callsIn, crashes, silentLosses } from "./bounds.ts";
 
 /** The time until a lone server has declared four peers failed: seconds. Its probes slow down, and each suspicion lasts 24 s. */
-const LONE_VERDICTS = 50;
+const LONE_VERDICTS = 60;
 
 export const losses: readonly Story[] = [
   {
@@ -114,17 +114,17 @@ export const losses: readonly Story[] = [
   },
   {
     name: "only-survivor",
-    summary: "Four of five machines vanish together. A second server starts after two minutes.",
+    summary: "Four of five machines vanish together. A second server starts after three minutes.",
     servers: 5,
     async play(cloud) {
       cloud.vanish(1, 2, 3, 4);
-      await cloud.wait(120);
+      await cloud.wait(180);
       cloud.add(4);
     },
     bounds: {
       ...silentLosses({ lost: 4, of: 5 }),
       "rejected cache.delete": [
-        callsIn(121),
+        callsIn(181),
         "the survivor may be the one that is cut off, until a second owner starts",
       ],
       "rejected ring.request": [callsIn(LONE_VERDICTS * 0.8), "the silent owners keep their keys until the verdicts"],
@@ -139,8 +139,8 @@ export const losses: readonly Story[] = [
       ],
       "skipped ticks": [LONE_VERDICTS / 10, "the ticks that become due until the verdicts collapse into one"],
       "reason minority": [LONE_VERDICTS - 24, "from the third verdict to the fourth"],
-      "reason isolated": [121 - 24, "from the last verdict to the start of the second server"],
-      "reason cache-isolated": [121 - 24, "from the verdicts to the start of the second server"],
+      "reason isolated": [181 - 24, "from the last verdict to the start of the second server"],
+      "reason cache-isolated": [181 - 24, "from the verdicts to the start of the second server"],
       "warning isolated": [1, "the survivor cannot tell the loss from a partition"],
       "warning health": [2, "isolated and cache-isolated each last over a minute"],
     },

@@ -42,7 +42,8 @@ export const scaling: readonly Story[] = [
       await cloud.wait(8);
       for (const step of [[7, 8, 9, 10, 11], [4, 5, 6], [3]]) {
         cloud.vanish(...step);
-        await cloud.wait(15);
+        // The verdicts take up to 15 s. Health then needs an answer from each survivor, which can take two cycles of probes.
+        await cloud.wait(30);
       }
       cloud.vanish(2);
     },
