@@ -94,7 +94,8 @@ export class Cloud {
 
   /** Suspends a process. The calls that reach it meanwhile begin when it continues. */
   freeze(machine: number, seconds: number): void {
-    this.#pause(machine, seconds * 1000);
+    this.#processes.get(machine)!.suspend(seconds * 1000);
+    this.pool.pause(machine, seconds * 1000);
   }
 
   setDiskFull(machine: number, isFull: boolean): void {
@@ -104,10 +105,11 @@ export class Cloud {
   /** Gives a machine a disk that can be slowed down. That needs a restart of its server. */
   attachSlowDisk(machine: number): SlowDisk {
     const disk = new SlowDisk(this.pool, this.pool.disk(machine), (callMs, limitMs) => {
-      const { frozenMs, node } = this.#processes.get(machine)!;
-      const ms = Math.min(frozenMs + callMs, limitMs);
-      this.#meter.add("seconds blocked by the disk", node.name, (ms - frozenMs) / 1000);
-      this.#pause(machine, ms);
+      const server = this.#processes.get(machine)!;
+      const ms = Math.min(server.frozenMs + callMs, limitMs);
+      this.#meter.add("seconds blocked by the disk", server.node.name, (ms - server.frozenMs) / 1000);
+      server.block(ms);
+      this.pool.pause(machine, ms);
     });
     this.leave(machine);
     this.restart(machine);
@@ -157,11 +159,6 @@ export class Cloud {
     if (losesUnsent) server.safeUntil = this.pool.now() - SPREAD_MS;
     server.end();
     this.pool.crash(machine, { powerCut });
-  }
-
-  #pause(machine: number, ms: number): void {
-    this.#processes.get(machine)!.freeze(ms);
-    this.pool.pause(machine, ms);
   }
 }
 

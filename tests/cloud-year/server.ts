@@ -32,6 +32,7 @@ export class Server {
   readonly #pool: TestPool;
   readonly #meter: Meter;
   #frozenUntil = 0;
+  #suspendedUntil = 0;
 
   constructor(node: HearsayNode, pool: TestPool, meter: Meter) {
     this.node = node;
@@ -55,16 +56,22 @@ export class Server {
     return Math.max(this.#frozenUntil - this.#pool.now(), 0);
   }
 
-  /** Holds the application's work back. The caller pauses the node. */
-  freeze(ms: number): void {
+  /** Holds the application's work back, while the caller pauses the node. The time counts as a wait of the calls that arrive. */
+  block(ms: number): void {
     this.#frozenUntil = this.#pool.now() + ms;
+  }
+
+  /** The same, but the platform is the cause, so the time does not count. */
+  suspend(ms: number): void {
+    this.block(ms);
+    this.#suspendedUntil = this.#frozenUntil;
   }
 
   /** Makes a call as soon as the event loop runs, and measures it. A call that outlives its process has no outcome. */
   async call<T>(call: Call, make: () => Promise<T>, onResolved?: (value: T) => void): Promise<void> {
+    const open = { call, since: Math.max(this.#pool.now(), this.#suspendedUntil) };
     await this.#thawed();
     if (this.phase === "ended") return;
-    const open = { call, since: this.#pool.now() };
     this.openCalls.add(open);
     const [outcome] = await Promise.allSettled([make()]);
     await this.#thawed();

@@ -8,7 +8,7 @@ const fullDisk: Bounds = {
   "rejected shared.delete": [callsIn(30) / 3 / 4, "the server with the full disk cannot log the change"],
   "rejected counter.add": [callsIn(30) / 3, "the server with the full disk cannot log the change"],
   "reason state-file": [31, "until the first save that succeeds"],
-  "warning state-file": [4, "each process warns once for each file that it cannot write"],
+  "warning state-file": [6, "each of at most two processes warns once for each of three files"],
 };
 
 /** Only the calls that must be logged wait for a slow disk. The restart at the beginning attaches that disk. */
@@ -49,6 +49,11 @@ export const disks: readonly Story[] = [
       cloud.setDiskFull(2, false);
     },
     bounds: { ...crashes({ lost: 1, of: 3 }), ...fullDisk },
+    price: {
+      after: "0.14.0",
+      rows: ["reason state-file", "warning state-file"],
+      reason: "a start on a full disk tries its save every 10 s, and no longer at each addition",
+    },
   },
   {
     name: "slow-disk",
@@ -60,7 +65,7 @@ export const disks: readonly Story[] = [
       await cloud.wait(5);
       await disk.slowDown({ callSeconds: 0.1, seconds: 20 });
     },
-    bounds: slowDisk(1, "a change waits for the write under way and for its own, a few calls each"),
+    bounds: slowDisk(3, "a change waits for a save that is under way, about 20 calls, and then for its own write"),
   },
   {
     name: "stalled-disk",
