@@ -4,10 +4,10 @@
  */
 
 import type { HealthReason, Member } from "@hearsay/node/api/api";
+import { describeLost, forceLeaveRemedy } from "@hearsay/node/health/lost-members";
 import { MemberIndex } from "@hearsay/node/members/member-index";
 import type { RingHost } from "../../ring/node/node-ring.ts";
 import type { FailedOwners } from "./failed-owners.ts";
-import { describeLost, forceLeaveRemedy } from "./lost-owner-texts.ts";
 import type { Owners } from "./owners.ts";
 
 /** A reply from this long before a write proves that its sender is in reach. Verdicts take longer. */

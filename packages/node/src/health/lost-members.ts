@@ -1,6 +1,6 @@
-/** The parts of health reasons that name a cache's lost owners, and the call that removes them. */
+/** The parts of health reasons that name lost members, and the call that removes them. */
 
-import { show } from "@hearsay/node/api/errors";
+import { show } from "../api/errors.ts";
 
 /** Most members that a health reason names. */
 const MAX_NAMED = 32;
