@@ -79,7 +79,7 @@ function memberOf(i, count, started) {
     state: "alive",
     since: new Date(started + 1000 * i).toISOString(),
     incarnation: 1,
-    capabilities: "scadwqkh",
+    capabilities: "scaqkh",
   };
 }
 

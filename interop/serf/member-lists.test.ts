@@ -39,7 +39,7 @@ describe.skipIf(!hasSerf).concurrent("three and three", () => {
       for (const [i, agent] of agents.entries()) {
         const tags = { role: i % 2 === 0 ? "web" : "db", rack: `r${i}`, note: "a=b, ünï" };
         // Hearsay members have an additional tag with their capabilities, which Serf agents pass on.
-        expect(tagsOf(expected, agent)).toEqual(agent.kind === "hearsay" ? { ...tags, hs: "11scadwqkhtnm" } : tags);
+        expect(tagsOf(expected, agent)).toEqual(agent.kind === "hearsay" ? { ...tags, hs: "11scaqkhtnm" } : tags);
       }
       for (const viewer of agents) {
         expect(byName(await serfMembers(viewer)), `serf members at ${viewer.name}`).toEqual(expected);

@@ -62,7 +62,7 @@ describe.skipIf(!hasSerf)("three Serf agents with three busy Hearsay agents", ()
     for (const viewer of agents) {
       const tags = Object.fromEntries((await serfMembers(viewer)).map(({ name, tags: { hs } }) => [name, hs]));
       for (const { name } of serfs()) expect(tags[name]).toBeUndefined();
-      for (const { name } of ours()) expect(tags[name]).toBe("11scadwqkhtnm");
+      for (const { name } of ours()) expect(tags[name]).toBe("11scaqkhtnm");
     }
   });
 

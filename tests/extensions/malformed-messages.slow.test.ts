@@ -37,7 +37,6 @@ const special: readonly string[] = [
   Capability.regionState,
   Capability.wideChannels,
   Capability.devices,
-  Capability.extraBridge,
   Capability.wideKeys,
   Capability.hosts,
   Capability.dialBack,

@@ -30,17 +30,17 @@ afterEach(() => {
 const gossipless = { config: { ...lanConfig, gossipIntervalMs: 0 } };
 
 test.each<[string, Partial<ExtensionSettings>, string, Partial<ExtendedOptions>?]>([
-  ["nothing special", {}, "scadwqkhtm"],
-  ["phi accrual as detector", { detector: "phi" }, "scadwkhtm"],
-  ["phi accrual", { usesPhi: true }, "scadwkhtm"],
-  ["the cut detector", { detector: "cut" }, "scadwqkhtom"],
-  ["no search for ended processes", { crashGraceMs: 0 }, "scadwqhtm"],
-  ["no tree", { usesTree: false }, "scadwqkhm"],
-  ["no gossip", {}, "scadwqkhm", gossipless],
-  ["files and devices", { servesFiles: true, servesDevices: true }, "scadwqkhtfvm"],
-  ["levels", { hasLevels: true }, "scadwqkhtlbgeuxm"],
-  ["a key", { identity }, "scadwqkhtipm"],
-  ["an authority", { identity: { ...identity, trust: { authority: "a" } } }, "scadwqkhtirpm"],
+  ["nothing special", {}, "scaqkhtm"],
+  ["phi accrual as detector", { detector: "phi" }, "scakhtm"],
+  ["phi accrual", { usesPhi: true }, "scakhtm"],
+  ["the cut detector", { detector: "cut" }, "scaqkhtom"],
+  ["no search for ended processes", { crashGraceMs: 0 }, "scaqhtm"],
+  ["no tree", { usesTree: false }, "scaqkhm"],
+  ["no gossip", {}, "scaqkhm", gossipless],
+  ["files and devices", { servesFiles: true, servesDevices: true }, "scaqkhtfvm"],
+  ["levels", { hasLevels: true }, "scaqkhtlbgeum"],
+  ["a key", { identity }, "scaqkhtipm"],
+  ["an authority", { identity: { ...identity, trust: { authority: "a" } } }, "scaqkhtirpm"],
 ])("a member with %s says so", (_, settings, letters, more) => {
   const { tags } = network.add(settings, {}, more).serf.local();
   expect([tags[capabilityTag], tags.hk]).toEqual([`11${letters}`, settings.identity && signer.publicKey]);

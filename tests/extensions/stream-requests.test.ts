@@ -96,11 +96,11 @@ test("a member announces what it begins or ceases to do", () => {
     return lettersOf(machine);
   };
   const { now } = network;
-  expect(lettersOf(machine)).toBe("11scadwqkhztlbgeuxm");
-  expect(after(() => machine.setCanBridge(false, now))).toBe("11scadwqkhztlgeum");
-  expect(after(() => machine.setCanBridge(true, now))).toBe("11scadwqkhztlbgeuxm");
-  expect(after(() => machine.usePhi(now))).toBe("11scadwkhztlbgeuxm");
-  expect(after(() => machine.setTags({}, now))).toBe("11scadwkhtlbgeuxm");
+  expect(lettersOf(machine)).toBe("11scaqkhztlbgeum");
+  expect(after(() => machine.setCanBridge(false, now))).toBe("11scaqkhztlgeum");
+  expect(after(() => machine.setCanBridge(true, now))).toBe("11scaqkhztlbgeum");
+  expect(after(() => machine.usePhi(now))).toBe("11scakhztlbgeum");
+  expect(after(() => machine.setTags({}, now))).toBe("11scakhtlbgeum");
   expect(machine.serf.local().tags.zone).toBeUndefined();
 });
 
@@ -220,7 +220,7 @@ test("requests of strangers get no answer, and drops of the extensions are count
 });
 
 test("a member that learns its zone goes on without one if its tags have no space for the name", () => {
-  const tagsWith = (zone: string, length: number) => ({ zone, x: "x".repeat(length), [capabilityTag]: "11scadwqkhtm" });
+  const tagsWith = (zone: string, length: number) => ({ zone, x: "x".repeat(length), [capabilityTag]: "11scaqkhtm" });
   const length = Array.from({ length: 512 }, (_, i) => i).findLast((i) => fits(tagsWith("auto", i)))!;
   expect(fits(tagsWith("auto-n0", length))).toBe(false);
   const zonesAfter = (more: object) => {

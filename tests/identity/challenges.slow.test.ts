@@ -16,7 +16,7 @@ import { keyPairOf, signerOf } from "../identities.ts";
 const endpointOf = (n: number): Endpoint => ({ address: `10.0.0.${n}`, port: 7946 });
 
 function viewOf(name: string, n: number, keySeed = name): MemberView {
-  const meta = encodeTags(withCapabilities({ hk: keyPairOf(keySeed).publicKey }, "scaipdwqkht"));
+  const meta = encodeTags(withCapabilities({ hk: keyPairOf(keySeed).publicKey }, "scaipqkht"));
   const vsn = Uint8Array.of(1, 5, 2, 2, 5, 5);
   const addr = Uint8Array.of(10, 0, 0, n);
   return { name, addr, port: 7946, endpoint: endpointOf(n), meta, vsn, incarnation: 3, state: "alive", since: 0 };

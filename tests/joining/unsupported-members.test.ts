@@ -73,7 +73,7 @@ test("a node's health names such a member", async () => {
 
 test.each([
   ["the previous release", {}, { hs: "10scadwqkhtnm" }],
-  ["a later release", {}, { hs: "12scadwqkhtnm" }],
+  ["a later release", {}, { hs: "12scaqkhtnm" }],
   ["a Serf agent", {}, {}],
   ["any tag `hs`, at a seed without replicated state,", undefined, tooOld],
 ])("a member with the tags of %s joins", (_, seedSettings, tags) => {

@@ -176,7 +176,7 @@ describe("heartbeats", () => {
     run(pool, 10_000);
     pool.setTags(nodes[0]!, { role: "web" });
     run(pool, 30_000);
-    expect(nodes[1]!.machine.serf.member("node-0")?.tags).toEqual({ role: "web", hs: "11scadwkhtm" });
+    expect(nodes[1]!.machine.serf.member("node-0")?.tags).toEqual({ role: "web", hs: "11scakhtm" });
     expect(sentWithin(pool, 60_000)).toBeGreaterThan(150);
   });
 });

@@ -13,7 +13,7 @@ import {
 
 test("letters have one order on the wire, whichever extension announces them", () => {
   const letters = Object.values(Capability).reverse().join("");
-  expect(withCapabilities({}, letters)).toEqual({ [capabilityTag]: "11scadwqkjhztoirplbgeuyfvxnm" });
+  expect(withCapabilities({}, letters)).toEqual({ [capabilityTag]: "11scaqkjhztoirplbgeuyfvnm" });
   expect(withCapabilities({ role: "web" }, "tcs")).toEqual({ role: "web", [capabilityTag]: "11sct" });
 });
 

@@ -76,7 +76,7 @@ export interface PoolOptions {
 
 /** The options of `createNode` that belong to no feature. */
 export interface BaseOptions extends PoolOptions {
-  /** Short texts about this node that every member sees; at most 512 bytes encoded, 494 with `state`. Default: none. */
+  /** Short texts about this node that every member sees; at most 512 bytes encoded, 496 with `state`. Default: none. */
   readonly tags?: Readonly<Record<string, string>>;
   /**
    * Run the protocol and the sockets in a worker thread, so that a blocked main thread does not make the pool suspect this

@@ -439,7 +439,7 @@ describe.each(variants)("$where", (variant) => {
     // The tag `hs` shows which members use phi.
     await until(() => a.members().every(({ capabilities }) => !capabilities.includes("q")), "the tags");
     expect(a.member("b")?.phi).toBeGreaterThanOrEqual(0);
-    const letters = expect.stringMatching(/^scadwk[a-z]*$/);
+    const letters = expect.stringMatching(/^scak[a-z]*$/);
     expect(a.members().map((member) => [member.capabilities, member.tags, "phi" in member])).toEqual([
       [letters, { role: "a" }, true],
       [letters, { role: "b" }, true],

@@ -204,6 +204,7 @@ const stage = { healthy: 3, unhealthy: 1, pending: 2, lost: 0, away: 4, others: 
 const deviceCount = (id: string, cutoff: number): DeviceCount => ({
   devices: 11,
   away: 4,
+  periodMs: 1000,
   versions: [
     { version: "1", devices: 8, healthy: 8 },
     { version: "2", devices: 3, healthy: 2 },

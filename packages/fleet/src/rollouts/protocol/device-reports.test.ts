@@ -112,10 +112,14 @@ test("what gateways publish is checked", () => {
   expect(read.rollouts.toString).toBeUndefined();
   for (const wrong of [null, 5, {}, { ...count, devices: -1 }, { ...count, rollouts: 3 }])
     expect(readGatewayCount(wrong)).toBeUndefined();
-  const damaged = { ...count, rollouts: { app: { devices: 1, away: 0, versions: [{}], rollout: { id: 5 } } } };
+  const damaged = {
+    ...count,
+    rollouts: { app: { devices: 1, away: 0, periodMs: 5, versions: [{}], rollout: { id: 5 } } },
+  };
   expect(readGatewayCount(damaged)!.rollouts.app).toEqual({
     devices: 1,
     away: 0,
+    periodMs: 5,
     versions: [],
     problems: [],
     positions: [],

@@ -46,8 +46,7 @@ export function countDevices(
     rollout?.id === plan.id && rollout.cutoff === cutoff ? [rollout] : [],
   );
   if (current.length < counts.length) return undefined;
-  const total = (read: (one: RolloutCount) => number | undefined) =>
-    current.reduce((sum, one) => sum + (read(one) ?? 0), 0);
+  const total = (read: (one: RolloutCount) => number) => current.reduce((sum, one) => sum + read(one), 0);
   const sum = addCounts(current.map(({ stage }) => stage));
   const remembered = total((one) => one.silent);
   const sampled = total((one) => one.unwoken.sampled.lost);
@@ -75,7 +74,7 @@ export function countDevices(
 
 /** The count as it would be if the overdue devices, and the sampled devices that no gateway has heard yet, never reported again. */
 export function atWorst(count: RolloutCount): RolloutCount {
-  const { stage, silent, unwoken, overdue = 0, othersOverdue = 0 } = count;
+  const { stage, silent, unwoken, overdue, othersOverdue } = count;
   const { pending, lost, gateways } = unwoken.sampled;
   return {
     ...count,

@@ -186,6 +186,7 @@ test("the devices of a stage are those of all gateways, once all have counted it
   const count = (cutoff = 0.5, id = "x"): DeviceCount => ({
     devices: 0,
     away: 0,
+    periodMs: 0,
     versions: [],
     problems: [],
     positions: [],
@@ -228,6 +229,7 @@ test("the lists of another gateway are shortened, and their wrong entries left o
   const app = {
     devices: 1,
     away: 0,
+    periodMs: 0,
     versions: many({ version: "1", devices: 1, healthy: 1 }),
     problems: many({ device: "a", problem: "p" }),
     positions: many(0.5),
@@ -251,9 +253,9 @@ test("the lists of another gateway are shortened, and their wrong entries left o
   expect(read({ versions: counts })!.versions).toEqual([]);
   for (const wrong of [{ id: 1 }, { cutoff: "1" }, { silent: -1 }, { stage: { ...stage, lost: 0.5 } }])
     expect(read({ rollout: { ...app.rollout, ...wrong } })).not.toHaveProperty("rollout");
-  for (const missing of [{ unaccounted: undefined }, { unwoken: undefined }])
+  for (const missing of [{ unaccounted: undefined }, { unwoken: undefined }, { overdue: undefined }])
     expect(read({ rollout: { ...app.rollout, ...missing } })).not.toHaveProperty("rollout");
-  for (const wrong of [{ devices: -1 }, { away: "1" }]) expect(read(wrong)).toBeUndefined();
+  for (const wrong of [{ devices: -1 }, { away: "1" }, { periodMs: undefined }]) expect(read(wrong)).toBeUndefined();
   const some = readGatewayCount({ ...gateway, rollouts: { a: null, b: 5, app } })!.rollouts;
   expect([Object.keys(some), some.app]).toEqual([["app"], read({})]);
   const rollouts = Object.fromEntries(many(app).map((one, i) => [`r${i}`, one]));

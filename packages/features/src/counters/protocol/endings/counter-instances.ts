@@ -2,7 +2,7 @@
 import { markName } from "../table/counter-names.ts";
 import type { Instance } from "../table/counter-remainders.ts";
 import type { CounterTable, Mark } from "../table/counter-table.ts";
-import { recordedDeletion, type SharedKeys } from "./previous-release.ts";
+import { recordedDeletion, type SharedKeys } from "./stored-deletions.ts";
 
 export class CounterInstances {
   readonly #table: CounterTable;

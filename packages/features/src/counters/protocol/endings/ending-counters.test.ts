@@ -1,11 +1,11 @@
 /** The instances of counters on one member: which one takes an addition, and when it is hidden, forgotten and dropped. */
 import { Rng } from "@hearsay/core";
+import { FixedWriter } from "@hearsay/wire";
 import { describe, expect, test } from "vitest";
 import { ReplicatedState } from "../../../state/protocol/replicated-state.ts";
 import { instanceIdOf, parseInstance } from "../table/counter-names.ts";
 import type { CounterLimits } from "../table/counter-table.ts";
 import { EndingCounters } from "./ending-counters.ts";
-import { encodeDeletion } from "./previous-release.ts";
 
 const [minute, day] = [60_000, 86_400_000];
 const fullMinute = 1_800_000_000_000;
@@ -13,7 +13,7 @@ const fullMinute = 1_800_000_000_000;
 function setUp(limits: Partial<CounterLimits> = {}) {
   const state = new ReplicatedState({ name: "a", generation: 1, rng: new Rng(1) });
   state.start(0, fullMinute);
-  const pool = { isInformed: true, isBridge: false, seesAllZones: true, listsPreviousRelease: false };
+  const pool = { isInformed: true, seesAllZones: true };
   const counters = new EndingCounters({ writer: "a", counterGeneration: 1, ...limits }, state, pool);
   const { table, instances } = counters;
   const add = (amount = 1, ttlMs?: number, name = "hits") => counters.add(name, amount, ttlMs);
@@ -188,16 +188,13 @@ describe("beyond 16,384 deleted counts", () => {
     expect([value(), births()]).toEqual([2, [11 * minute]]);
   });
 
-  test.each([{ isInformed: false }, { seesAllZones: false }, { listsPreviousRelease: true }])(
-    "a member with %o forgets nothing",
-    (view) => {
-      const { pool, births, sweepAt } = crowded();
-      Object.assign(pool, view);
-      sweepAt(10 * minute);
-      sweepAt(11 * minute);
-      expect(births()).toEqual(["plain"]);
-    },
-  );
+  test.each([{ isInformed: false }, { seesAllZones: false }])("a member with %o forgets nothing", (view) => {
+    const { pool, births, sweepAt } = crowded();
+    Object.assign(pool, view);
+    sweepAt(10 * minute);
+    sweepAt(11 * minute);
+    expect(births()).toEqual(["plain"]);
+  });
 
   test("a member forgets nothing at the first sweep after a pause", () => {
     const { births, sweepAt } = crowded();
@@ -215,24 +212,17 @@ test("an instance that another member has forgotten is dropped at once", () => {
   expect(value()).toBe(0);
 });
 
-describe("beside the previous release", () => {
-  test("a deletion writes a record for seven days, and no marks", () => {
-    const { state, pool, counters, table, add, value, births, sweepAt } = setUp();
-    pool.listsPreviousRelease = true;
+describe("in the stored data of 0.13.0", () => {
+  const encodeDeletion = (ms: number) => new FixedWriter().f64(ms).finish();
+
+  test("a record voids the instances born until its time", () => {
+    const { state, add, value, births, sweepAt } = setUp();
     add(5);
-    counters.delete("hits");
-    expect([value(), table.size, state.getShared("\0counter/hits")?.ttlMs]).toEqual([0, 1, 7 * day]);
+    state.setShared("\0counter/hits", encodeDeletion(fullMinute), 0);
+    expect(value()).toBe(0);
     add(2);
     sweepAt(minute);
     expect([value(), births()]).toEqual([2, [1]]);
-  });
-
-  test("a table of over 1,024 names rounds the times of new instances", () => {
-    const { pool, add, births } = setUp();
-    for (let i = 0; i <= 1024; i++) add(1, minute, `client/${i}`);
-    pool.listsPreviousRelease = true;
-    add(1, 5 * minute);
-    expect(births()).toEqual([-2500]);
   });
 
   test("a watermark drops expired instances early, but none that is live by this member's clock", () => {

@@ -32,7 +32,7 @@ export class CountWatch {
 }
 
 /** The period of the reachable devices that take part in roll-outs: ms. A gateway's other devices delay no stage. */
-function periodOf({ rollouts, longestPeriodMs }: GatewayCount): number {
+function periodOf({ rollouts }: GatewayCount): number {
   const reachable = Object.values(rollouts).filter(({ devices }) => devices > 0);
-  return Math.max(0, ...reachable.map(({ periodMs }) => periodMs ?? longestPeriodMs));
+  return Math.max(0, ...reachable.map(({ periodMs }) => periodMs));
 }

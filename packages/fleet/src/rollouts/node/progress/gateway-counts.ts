@@ -17,9 +17,9 @@ export function areLearning(records: Records): boolean {
 
 /** The period of the devices at each gateway, also at a failed one: ms. 0: these devices have no period. */
 export function periodsOf(records: Records, name: string): readonly number[] {
-  return records.gateways().flatMap(({ count: { rollouts, longestPeriodMs } }) => {
+  return records.gateways().flatMap(({ count: { rollouts } }) => {
     const count = rollouts[name];
-    return count && count.devices + count.away > 0 ? [count.periodMs ?? longestPeriodMs] : [];
+    return count && count.devices + count.away > 0 ? [count.periodMs] : [];
   });
 }
 
