@@ -67,7 +67,7 @@ export interface AgentOptions {
   /** RPC token. Only for Hearsay agents: Serf agents accept a token only from a configuration file. */
   readonly token?: string;
   /**
-   * Whether a Hearsay agent gets `-insecure`, so that Serf agents, the last release and the `serf` command need no secret of the account.
+   * Whether a Hearsay agent gets `-insecure`, so that Serf agents and the `serf` command need no secret of the account.
    * Default true.
    */
   readonly insecure?: boolean;
@@ -140,7 +140,7 @@ export class Agent {
       `-bind=${options.bind ?? this.gossip}`,
       `-rpc-addr=${this.rpc}`,
       "-log-level=debug",
-      ...(kind === "hearsay" && options.checkout === undefined && options.insecure !== false ? ["-insecure"] : []),
+      ...(kind === "hearsay" && options.insecure !== false ? ["-insecure"] : []),
       ...joins.map((to) => `-join=${to}`),
       ...Object.entries(options.tags ?? {}).flatMap(([key, value]) => ["-tag", `${key}=${value}`]),
       ...(options.encrypt ? [`-encrypt=${options.encrypt}`] : []),

@@ -8,7 +8,6 @@ import {
   endChildren,
   endedCpuUs,
   entryOf,
-  hasInsecure,
   httpClient,
   ownCpuUs,
   startAgent,
@@ -83,7 +82,7 @@ async function* start(checkout) {
 
 /** One node among played members. @type {Part} */
 async function* members(checkout, sizes) {
-  const guest = { name: GUEST, keys: [], ...(hasInsecure(checkout) && { insecure: true }) };
+  const guest = { name: GUEST, keys: [], insecure: true };
   for (const size of sizes.members) {
     for (const [isolate, thread] of threads) {
       const { address } = await startPeer({ role: "crowd", checkout, size });
@@ -204,7 +203,7 @@ async function* agent(checkout, sizes) {
     });
     endChildren();
   }
-  const guest = [`-node=${GUEST}`, ...(hasInsecure(checkout) ? ["-insecure"] : [])];
+  const guest = [`-node=${GUEST}`, "-insecure"];
   for (const size of sizes.members) {
     const { address } = await startPeer({ role: "crowd", checkout, size });
     const { rpc, http, cpuUs } = await startAgent(checkout, [...guest, `-join=${address}`]);

@@ -1,6 +1,6 @@
 // @ts-check
 /** The other processes of `../breadth.mjs`, and their CPU time. All bind port 0 on loopback, and end with this process. */
-import { execFileSync, fork, spawn } from "node:child_process";
+import { fork, spawn } from "node:child_process";
 import { readdirSync, readFileSync } from "node:fs";
 import { Agent, request } from "node:http";
 import { connect } from "node:net";
@@ -24,12 +24,6 @@ export function endChildren() {
  *  @param {string} checkout
  *  @param {string} name */
 export const entryOf = (checkout, name) => pathToFileURL(join(checkout, "dist", `${name}.js`)).href;
-
-/** Whether a build needs `insecure` to meet the played members, which have no key. Builds that lack the option refuse it.
- *  @param {string} checkout */
-export function hasInsecure(checkout) {
-  return execFileSync(process.execPath, [join(checkout, "dist/bin.js"), "agent", "-h"]).includes("-insecure");
-}
 
 /** Starts an encrypting node of a built checkout.
  *  @param {string} checkout

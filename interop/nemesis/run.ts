@@ -65,7 +65,7 @@ class Run {
     this.#key = plan.variant === "encrypted" || plan.variant === "signed" ? newKey() : undefined;
     this.#members = NAMES.map((name, i) => {
       const isOld = plan.variant === "old" && name === OLD_NAME;
-      const options = { ...this.#optionsOf(name, i), ...(!isOld && { insecure: true }) };
+      const options = { ...this.#optionsOf(name, i), insecure: true };
       if (options.keyringFile) writeFileSync(options.keyringFile, JSON.stringify([this.#key]), { mode: 0o600 });
       const jobOf = (process: string) => ({
         ...places,

@@ -13,21 +13,7 @@ import { breaksBetween } from "./declarations.ts";
 const entryPoints = ["index", "client", "sim", "testing", "rate-limit", "socket.io", "dashboard", "app", "cache"];
 
 /** The intended breaks. Each has an upgrade step in CHANGELOG.md, if a program can meet it. */
-const intended: readonly RegExp[] = [
-  /^sim: \w+ is missing$/,
-  /\.maxEvents is missing$/,
-  /\.(subscribe|watch) has lost a signature$/,
-  /\.send\(\) was Result and is Promise<boolean>$/,
-  /^client: .*[aA]ggregates?\.value was number and is number \| undefined$/,
-  // A key can hold more than JSON, and a cached value has the type in which it returns.
-  /\.entries has lost a signature$/,
-  / was StateValue( \| undefined)? and is StateValue/,
-  /^cache: .*\.(get|fetch)\(\) was [TV] and is Received/,
-  // `createCache` and `Cache` have these types.
-  /^cache: (createTypedCache|TypedCache) is missing$/,
-  // The adapter needs fewer methods of its node.
-  /^socket\.io: createAdapter\(node\)\.member is missing$/,
-];
+const intended: readonly RegExp[] = [];
 
 test("the entry points keep the types of the last release", async () => {
   const checkout = await released();

@@ -76,7 +76,8 @@ export class Site implements AsyncDisposable {
     const device = this.pool.run([
       ...(checkout ? [process.execPath, join(checkout, "dist/bin.js")] : program("hearsay")),
       "device",
-      ...(checkout ? [] : ["-insecure", "-bind=127.0.0.1"]),
+      "-insecure",
+      "-bind=127.0.0.1",
       `-name=${name}`,
       `-folder=${this.path(name, "files")}`,
       `-join=${gateway.gossip}`,

@@ -7,7 +7,7 @@ const isOld = (name: string) => name.startsWith("old");
 const malformed = (pool: TestPool) =>
   pool.nodes.flatMap((node) => Object.keys(node.stats().drops).filter((reason) => reason.includes("malformed")));
 
-test("a member reads an aggregate of the last release's members, and sends them no unknown message", () =>
+test("a member reads an aggregate of the last release's members, and they understand its close", () =>
   withLastRelease(isOld, async () => {
     await using pool = await createTestPool({ nodes: ["old-0", "old-1", "old-2", "new"].map((name) => ({ name })) });
     const reader = pool.nodes[3]!;
@@ -24,12 +24,12 @@ test("a member reads an aggregate of the last release's members, and sends them 
 
 /** The first member of each zone is its only bridge. The second member of the first zone reads. */
 test.each([
-  ["all members have values", "old new old new old old", [], 600, true],
-  ["idle bridges are new, and all other members too but one", "new new new new new old", [0, 3], 400, true],
-  ["the other zone's bridge is old and idle", "new new new old new new", [3], 300, false],
-  ["the reader's bridge is old and idle", "old new new new new new", [0], 300, false],
-  ["only old members of the other zone have values", "new new new new old old", [3], 300, false],
-])("a total over zones is whole or states an error: %s", (_, versions, idle: number[], sum, isExact) =>
+  ["all members have values", "old new old new old old", [], 600],
+  ["idle bridges are new, and all other members too but one", "new new new new new old", [0, 3], 400],
+  ["the other zone's bridge is old and idle", "new new new old new new", [3], 300],
+  ["the reader's bridge is old and idle", "old new new new new new", [0], 300],
+  ["only old members of the other zone have values", "new new new new old old", [3], 300],
+])("a total over zones is whole, and states an error after a partition: %s", (_, versions, idle: number[], sum) =>
   withLastRelease(isOld, async () => {
     const nodes = versions
       .split(" ")
@@ -39,8 +39,7 @@ test.each([
       if (!idle.includes(i)) node.aggregate("sessions", () => 100, { scope: "all" });
     const read = () => pool.nodes[1]!.readAggregate("sessions", { scope: "all" })!;
     await pool.advance("140s");
-    expect([read().sum, read().countError <= 0.02, malformed(pool)]).toEqual([expect.closeTo(sum, -1.5), isExact, []]);
-    if (!isExact) return;
+    expect([read().sum, read().countError <= 0.02, malformed(pool)]).toEqual([expect.closeTo(sum, -1.5), true, []]);
     pool.partition([0, 1, 2], [3, 4, 5]);
     await pool.advance("6m");
     expect(read().countError).toBeGreaterThan(0.5);

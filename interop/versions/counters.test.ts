@@ -1,35 +1,9 @@
-/** Counters that expire or are deleted, beside members and files of the last release. */
-import { createTestPool } from "hearsay/testing";
+/** Counters that are deleted, beside members and files of the last release. */
 import { expect, test } from "vitest";
-import { counterPool, minute, scopes } from "../../tests/state/counter-pool.ts";
+import { counterPool, scopes } from "../../tests/state/counter-pool.ts";
 import { withLastRelease } from "./old-members.ts";
 
-const all = () => true;
 const saving = { stateFile: "/state" };
-
-/** The totals of a lone node that starts with this state file, and its health reasons. */
-async function opened(file: Uint8Array, names: readonly string[]) {
-  await using pool = await createTestPool({ disk: "memory", nodes: [{ ...saving, disk: { "/state": file } }] });
-  const node = pool.nodes[0]!;
-  const losses = node.health().reasons.filter(({ code }) => code === "state-file");
-  return { totals: names.map((name) => Number(node.counter(name).value())), losses };
-}
-
-test("the last release opens a file with 2,500 counters that expire", async () => {
-  // Each server creates an instance of each counter, and that release has 16,384 places for instances.
-  const { pool, counter } = await counterPool(6, "zone", saving);
-  const names = Array.from({ length: 2500 }, (_, route) => `requests/${route}`);
-  await pool.until(
-    Promise.all(pool.nodes.flatMap((_, i) => names.map((name) => counter(i, name).add(1, { ttl: 60 * minute })))),
-  );
-  await pool.advance("30s");
-  await pool.until(pool.nodes[0]!.saveState());
-  const file = pool.disk(0).read("/state")!;
-  expect(await withLastRelease(all, () => opened(file, names))).toEqual({
-    totals: names.map(() => 6),
-    losses: [],
-  });
-});
 
 /** Takes orders on eight servers, each with a counter that is deleted soon. */
 async function takeOrders() {
@@ -70,7 +44,7 @@ test.each(scopes)("a deletion reaches a member of the last release, which is no 
   expect(seen).toEqual([Array(6).fill(1), ["orders"]]);
 });
 
-test("an upgrade keeps the totals, and then deletions are exact", async () => {
+test("an upgrade keeps the totals and the deletions", async () => {
   let isUpgraded = false;
   const seen = await withLastRelease(
     () => !isUpgraded,

@@ -5,6 +5,7 @@ import { join } from "node:path";
 import { createNode, type NodeOptions } from "hearsay";
 import { expect, onTestFinished, test } from "vitest";
 import { releasedLibrary } from "../../scripts/released.mjs";
+import { sampleValues } from "../../tests/compatibility/sample-values.mjs";
 
 test("a node without peers keeps its data on the way to the last release and back", async () => {
   const folder = mkdtempSync(join(tmpdir(), "hearsay-way-back-"));
@@ -29,6 +30,9 @@ test("a node without peers keeps its data on the way to the last release and bac
 
   await using first = await createNode(options);
   await first.shared.set("colour", "blue");
+  await first.shared.set("values", sampleValues);
+  await first.counter("visits").add(100);
+  await first.counter("visits").delete();
   await first.counter("visits").add(5);
   await first.counter("recent").add(2, { ttl: 3_600_000 });
   await Promise.all([new Promise((resolve) => first.once("user-event", resolve)), first.userEvent("deploy")]);
@@ -42,6 +46,7 @@ test("a node without peers keeps its data on the way to the last release and bac
   for (const [i, create] of [(await releasedLibrary()).createNode, createNode].entries()) {
     await using node = await create(options);
     expect(node.shared.get("colour")).toBe("blue");
+    expect(node.shared.get("values")).toStrictEqual(sampleValues);
     expect(node.counter("visits").value()).toBe(5n + BigInt(i));
     expect(node.counter("recent").value()).toBe(2n);
     await node.counter("visits").add(1);

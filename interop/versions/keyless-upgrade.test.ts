@@ -1,4 +1,4 @@
-/** A pool of the last release without a key is upgraded with `insecure`, and then encrypted by the steps of docs/production/encryption.md. */
+/** Pools of the last release without a key are upgraded. A pool with `insecure` is then encrypted by the steps of docs/production/encryption.md. */
 import { once } from "node:events";
 import { existsSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -68,24 +68,16 @@ class Member {
 
 const freeAddress = async () => `${loopback}:${await freePort()}`;
 
-test("no write is lost, and no member is reported as failed", async () => {
+/** Starts three members as the first deploy says, and replaces them in turn for each further one. No write may be lost, and no member may fail. */
+async function roll(first: Deploy, ...deploys: Deploy[]): Promise<void> {
   const seeds = [await freeAddress(), await freeAddress(), await freeAddress()];
-  const members = seeds.map((bind) => new Member({ checkout: release }, bind, seeds));
+  const members = seeds.map((bind) => new Member(first, bind, seeds));
   const everyone = [...members];
   const explain = () => members.map(({ errors }) => errors).join("\n");
   const untilWhole = () =>
     waitFor(() => members.every((one) => one.ask()?.peers === 2 && one.written.length > 2), undefined, explain);
   await untilWhole();
 
-  const deploys: Deploy[] = [
-    { checkout: root, env: { HEARSAY_INSECURE: "true" } },
-    {
-      checkout: root,
-      env: { HEARSAY_INSECURE: "true", HEARSAY_ENCRYPT_KEY: key },
-      options: { verifyIncoming: false, verifyOutgoing: false },
-    },
-    { checkout: root, env: { HEARSAY_ENCRYPT_KEY: key } },
-  ];
   for (const deploy of deploys) {
     for (const [i, bind] of seeds.entries()) {
       await members[i]!.leave();
@@ -106,28 +98,24 @@ test("no write is lost, and no member is reported as failed", async () => {
     })
     .toEqual(Array(3).fill({ lost: [], uncounted: 0, encrypted: true }));
   expect(everyone.flatMap(({ failed }) => failed)).toEqual([]);
-  expect(existsSync(join(home, ".hearsay"))).toBe(false);
   for (const member of members) await member.leave();
+}
+
+test("a pool with insecure is upgraded, and then encrypted", async () => {
+  await roll(
+    { checkout: release, env: { HEARSAY_INSECURE: "true" } },
+    { checkout: root, env: { HEARSAY_INSECURE: "true" } },
+    {
+      checkout: root,
+      env: { HEARSAY_INSECURE: "true", HEARSAY_ENCRYPT_KEY: key },
+      options: { verifyIncoming: false, verifyOutgoing: false },
+    },
+    { checkout: root, env: { HEARSAY_ENCRYPT_KEY: key } },
+  );
+  expect(existsSync(join(home, ".hearsay"))).toBe(false);
 });
 
-test.each([
-  ["in production", {}, {}, "HEARSAY_INSECURE=true"],
-  ["beyond loopback", { NODE_ENV: "", HEARSAY_BIND: "0.0.0.0:0" }, {}, "HEARSAY_INSECURE=true"],
-  ["beyond loopback by an option", { NODE_ENV: "" }, { bind: "0.0.0.0:0" }, "set insecure"],
-])("%s, a member that is upgraded without the step fails at its start", async (_, env, options, remedy) => {
-  const bind = await freeAddress();
-  const member = new Member({ checkout: root, env, options }, bind, [bind]);
-  expect(await once(mayEnd(member.child), "close")).toEqual([1, null]);
-  expect(member.errors).toContain(remedy);
-});
-
-test("on loopback, such a member warns of its seed", async () => {
-  const [seed, bind] = [await freeAddress(), await freeAddress()];
-  const older = new Member({ checkout: release }, seed, [seed]);
-  await waitFor(() => older.written.length > 0);
+test("a pool with its account's key is upgraded", async () => {
   const env = { NODE_ENV: "", HOME: mkdtempSync(join(home, "account-")) };
-  const upgraded = new Member({ checkout: root, env }, bind, [seed]);
-  await expect.poll(() => upgraded.errors).toMatch(/HEARSAY_SEED_MISMATCH.*unencrypted reply.*set insecure/);
-  upgraded.child.kill();
-  await older.leave();
+  await roll({ checkout: release, env }, { checkout: root, env });
 });

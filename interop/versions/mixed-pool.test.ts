@@ -82,7 +82,7 @@ describe("members of the last release and of the current version", () => {
   });
 
   it("are told apart by the command in docs/production/upgrading.md", async () => {
-    const text = await runCli("hearsay", ["members", `-rpc-addr=${seed.rpc}`, "-tag", "hs=9.*"]);
+    const text = await runCli("hearsay", ["members", `-rpc-addr=${seed.rpc}`, "-tag", "hs=10.*"]);
     expect(text.match(/^\S+/gm)).toEqual(old.map(({ name }) => name).sort());
   });
 

@@ -23,9 +23,10 @@ test.each([1, 200])(
       const stateFile = join(folder(i), "state");
       await using node = await version.createNode({ name: "a", bind: `${loopback}:0`, stateFile, logger });
       const total = node.counters().reduce((sum, name) => sum + Number(node.counter(name).value()), 0);
-      expect([node.shared.entries().length, total]).toEqual([i, 300 * counters + i]);
-      await node.shared.set(`key/${i}`, i);
+      expect([node.shared.entries().length, total]).toEqual([2 * i, 300 * counters + i]);
+      await node.shared.set(`saved/${i}`, i);
       await node.saveState();
+      await node.shared.set(`logged/${i}`, i);
       await node.counter(oldCounter(0)).add(1);
       cpSync(folder(i), folder(i + 1), { recursive: true });
     }
@@ -34,18 +35,19 @@ test.each([1, 200])(
   },
 );
 
-test("a node beside a later process of the last release merges its saves, and does not lock it out", async () => {
+test.each(["old", "current"])("the %s version takes the files from a running process of the other", async (later) => {
   const folder = mkdtempSync(join(tmpdir(), "hearsay-"));
   onTestFinished(() => rmSync(folder, { recursive: true }));
   const options = { bind: `${loopback}:0`, stateFile: join(folder, "state"), logger: recordingLogger().logger };
-  await using current = await createNode({ ...options, name: "current" });
-  await using old = await (await releasedLibrary()).createNode({ ...options, name: "old" });
-  for (const [i, node] of [old, current, old, current].entries()) {
-    await node.shared.set(`key/${i}`, i);
-    await node.saveState();
-  }
-  await old.close();
-  await current.close();
+  const old = (await releasedLibrary()).createNode;
+  const [createFirst, createSecond] = later === "old" ? [createNode, old] : [old, createNode];
+  await using first = await createFirst({ ...options, name: "first" });
+  await first.shared.set("first", 1);
+  await using second = await createSecond({ ...options, name: "second" });
+  await second.shared.set("second", 2);
+  await expect(first.saveState()).rejects.toMatchObject({ code: "STATE_FILE" });
+  await first.close();
+  await second.close();
   await using next = await createNode({ ...options, name: "next" });
-  expect(next.shared.count()).toBe(4);
+  expect(next.shared.entries().map(({ key }) => key)).toEqual(["first", "second"]);
 });

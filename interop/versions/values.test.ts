@@ -1,4 +1,4 @@
-/** Members of the last release read the JSON form of each value, and pass its marks on. Their own values arrive as before. */
+/** Values beyond JSON pass unchanged between this version and the last release. */
 import { createRequire } from "node:module";
 import { join } from "node:path";
 import type { HearsayNode } from "hearsay";
@@ -6,72 +6,41 @@ import { createCache } from "hearsay/cache";
 import { createTestPool } from "hearsay/testing";
 import { beforeAll, expect, test } from "vitest";
 import { buildTimeoutMs, released } from "../../scripts/released.mjs";
+import { sampleValues } from "../../tests/compatibility/sample-values.mjs";
 import { withLastRelease } from "./old-members.ts";
 
 beforeAll(() => released(), buildTimeoutMs);
 
 const isOld = (name: string) => name.startsWith("old");
-const iso = "2020-01-01T00:00:00.000Z";
-const value = { at: new Date(iso), text: iso, roles: new Set(["admin"]), ids: new Map([["a", 5n]]), quota: 1 / 0 };
-const json = { at: iso, text: iso, roles: ["admin"], ids: [["a", "5"]], quota: null };
-const sent = { ...value, bytes: Buffer.of(7) };
 
-test("keys and retained messages, also for a late member in another zone", () =>
+test.each([
+  ["new", "old"],
+  ["old", "new"],
+])("keys, messages, requests and cache entries from the %s version to the %s one", (from, to) =>
   withLastRelease(isOld, async () => {
-    const member = (name: string, zone: string) => ({ name, tags: { zone }, levels: {} });
-    await using pool = await createTestPool({ nodes: [member("new-eu", "eu"), member("old-us", "us")] });
-    const [writer, bridge] = pool.nodes as [HearsayNode, HearsayNode];
-    const scope = { scope: "all" } as const;
-    await pool.advance("10s");
-    const early = bridge.channel("news", scope).subscribe();
-    await pool.until(early.ready);
+    await using pool = await createTestPool({ nodes: [{ name: from }, { name: to }] });
+    const [writer, reader] = pool.nodes as [HearsayNode, HearsayNode];
+    const old = createRequire(import.meta.url)(join(await released(), "packages/hearsay/dist/cache.js"));
+    const cacheOf = (node: HearsayNode, maxBytes: number) => {
+      const create: typeof createCache = isOld(node.name) ? old.createCache : createCache;
+      return create(node, { name: "rows", maxBytes });
+    };
+    const [client, owner] = [cacheOf(writer, 0), cacheOf(reader, 1e6)];
+    const messages = reader.channel("news").subscribe();
+    reader.handle("echo", (received) => received);
     await pool.advance("5s");
-    const { position } = early;
-    await writer.state.set("own", sent);
-    await writer.shared.set("row", sent, scope);
-    await writer.shared.set("bytes", Buffer.of(7), scope);
-    await pool.until(writer.channel("news", scope).publish(sent));
-    const asJson = { ...json, bytes: { type: "Buffer", data: [7] } };
-    expect((await pool.until(early.next())).value.value).toStrictEqual(asJson);
 
-    for (const [name, zone] of [
-      ["old-late-eu", "eu"],
-      ["old-late-us", "us"],
-      ["new-late-us", "us"],
-    ] as const) {
-      const late = await pool.add(member(name, zone));
-      await pool.advance("10s");
-      const [expected, bytes] = isOld(name) ? [asJson, Uint8Array.of(7)] : [sent, Buffer.of(7)];
-      expect([late.shared.get("row", scope), late.shared.get("bytes", scope)], name).toStrictEqual([expected, bytes]);
-      if (zone === "eu") expect(late.state.of("new-eu").get("own")).toStrictEqual(expected);
-      const resumed = late.channel("news", scope).subscribe({ position });
-      expect((await pool.until(resumed.next())).value.value, name).toStrictEqual(expected);
-    }
-
-    await bridge.shared.set("old", asJson, scope);
-    await pool.until(() => writer.shared.get("old", scope) !== undefined);
-    expect(writer.shared.get("old", scope)).toStrictEqual(asJson);
-  }));
-
-test("requests, and a cache whose owner runs the last release", () =>
-  withLastRelease(isOld, async () => {
-    await using pool = await createTestPool({ nodes: [{ name: "new" }, { name: "old" }] });
-    const [fresh, old] = pool.nodes as [HearsayNode, HearsayNode];
-    for (const node of pool.nodes) node.handle("echo", (received) => received);
-    expect(await pool.until(fresh.request("old", "echo", value))).toStrictEqual(json);
-    expect(await pool.until(fresh.request("old", "echo", sent))).toStrictEqual({ ...json, bytes: Buffer.of(7) });
-    const dated = { at: value.at, bytes: Buffer.of(7), text: "\0" };
-    expect(await pool.until(old.request("new", "echo", dated))).toStrictEqual({ ...dated, at: iso });
-
-    const path = join(await released(), "packages/hearsay/dist/cache.js");
-    const createOldCache: typeof createCache = createRequire(import.meta.url)(path).createCache;
-    const owner = createOldCache(old, { name: "rows", maxBytes: 1e6 });
-    const client = createCache(fresh, { name: "rows", maxBytes: 0 });
+    await writer.state.set("own", sampleValues);
+    await writer.shared.set("row", sampleValues);
+    await pool.until(Promise.all([writer.channel("news").publish(sampleValues), client.set("row", sampleValues)]));
     await pool.advance("5s");
-    await pool.until(Promise.all([client.set("new", sent), owner.set("old", dated)]));
-    expect(await pool.until(Promise.all([client.get("new"), owner.get("new"), client.get("old")]))).toStrictEqual([
-      sent,
-      { ...json, bytes: Buffer.of(7) },
-      { ...dated, at: iso },
-    ]);
-  }));
+    const received = {
+      own: reader.state.of(from).get("own"),
+      shared: reader.shared.get("row"),
+      message: (await pool.until(messages.next())).value.value,
+      cached: await pool.until(owner.get("row")),
+      reply: await pool.until(writer.request(to, "echo", sampleValues)),
+    };
+    for (const [way, value] of Object.entries(received)) expect(value, way).toStrictEqual(sampleValues);
+  }),
+);
