@@ -97,7 +97,6 @@ test("a list or a run that is cut off is malformed", () => {
   for (const [message, bytes, decode] of [
     [dated, Uint8Array.from(Buffer.concat(encodeRun(dated, 4))), decodeChannelMessage],
     [list, encodeListMessage(list), decodeListMessage],
-    [run, Uint8Array.from(Buffer.concat(encodeRun(run))), decodeChannelMessage],
   ] as const) {
     expect(decode(bytes)).toEqual(message);
     for (let end = 0; end < bytes.length; end++) expect(decode(bytes.subarray(0, end))).toBeUndefined();

@@ -5,7 +5,7 @@
  *     digest     checksum of the positions                             comparison of two subscribers
  *     positions  subscribed, reply, greeting, more, range, positions   what the sender holds, and so what it lacks
  *     data       sender, generation, first, index, segment, reply, records
- *     run        the same, with the sizes of the records               only in frames: the payloads follow the array as one block
+ *     run        the same, with record sizes, a clock and ages         only in frames: the payloads follow the array as one block
  *     ack        generation, last                                      confirms the receiver's own records, and asks for none
  *     query      sender, age of the subscription in ms                 where does the subscription begin in this sender's logs?
  *     holdings   sender, the query's age, logs                         the answer
@@ -15,7 +15,7 @@
  *
  * A message of a channel is one record, or several if it is too large for a packet. The records of a sender have consecutive
  * indexes. In channels over several zones, some structures have further fields at their end. Only the members that the directory
- * covers get queries, and runs with a clock and ages.
+ * covers get queries and runs.
  */
 import { channelMessageType } from "@hearsay/core";
 import { Reader, utf8Length, Writer } from "@hearsay/wire";
@@ -105,7 +105,7 @@ export interface Data {
   readonly isRun?: boolean;
   /** When the records had their ages, by the clock of the member that sends the run: ms. Packets do not carry it. */
   readonly datedAt?: number | undefined;
-  /** In a run that has arrived with `datedAt`: the generation of the process that has sent it. */
+  /** In a run that has arrived: the generation of the process that has sent it. */
   readonly datedBy?: number | undefined;
 }
 
@@ -274,12 +274,12 @@ export function writeRecords(writer: Writer, records: readonly ChannelRecord[]):
 
 /**
  * The parts of a frame. The records must be consecutive, and of one zone.
- * @param datedBy generation of this process. Undefined: the run has no clock and no ages
+ * @param datedBy generation of this process
  */
-export function encodeRun(run: Data, datedBy?: number): Uint8Array[] {
+export function encodeRun(run: Data, datedBy: number): Uint8Array[] {
   const { channel, sender, generation, first, index, segment, reply, records, datedAt = 0 } = run;
   writer.reset();
-  writer.byte(channelMessageType).array(datedBy === undefined ? 11 : 14);
+  writer.byte(channelMessageType).array(14);
   writer.uint(kinds.indexOf("run")).text(channel).text(sender);
   writer.uint(generation).uint(first).uint(index);
   writer
@@ -288,13 +288,11 @@ export function encodeRun(run: Data, datedBy?: number): Uint8Array[] {
     .bool(reply);
   writer.uint(records[0]?.seq ?? 1).array(records.length);
   for (const { bytes, isEnd } of records) writer.uint(2 * bytes.length + Number(isEnd));
-  if (datedBy !== undefined) {
-    const aged = records.findLastIndex(({ ageMs }) => ageMs !== undefined) + 1;
-    // A simulated clock may be set back to before its start.
-    writer.uint(datedBy).uint(Math.max(0, Math.ceil(datedAt)));
-    writer.array(aged);
-    for (let i = 0; i < aged; i++) writer.uint(Math.floor(records[i]!.ageMs ?? 0));
-  }
+  const aged = records.findLastIndex(({ ageMs }) => ageMs !== undefined) + 1;
+  // A simulated clock may be set back to before its start.
+  writer.uint(datedBy).uint(Math.max(0, Math.ceil(datedAt)));
+  writer.array(aged);
+  for (let i = 0; i < aged; i++) writer.uint(Math.floor(records[i]!.ageMs ?? 0));
   return [writer.finish(), ...blocksOf(records)];
 }
 
@@ -424,15 +422,14 @@ function decodeData(reader: Reader, channel: string, fields: number): Data | und
 }
 
 function decodeRun(reader: Reader, channel: string, fields: number, isFrame: boolean): Data | undefined {
-  const isDated = fields === 12;
-  const run = fields === 9 || isDated ? decodeHead(reader, channel) : undefined;
+  const run = fields === 12 ? decodeHead(reader, channel) : undefined;
   if (!run) return undefined;
   const seq = reader.uint(maxIndex);
   const sizes = readNumbers(reader, 2 * maxRunBytes);
   run.isRun = true;
-  run.datedBy = isDated ? reader.uint(maxGeneration) : undefined;
-  run.datedAt = isDated ? reader.uint(maxIndex) : undefined;
-  const ages = isDated ? readNumbers(reader, maxIndex) : [];
+  run.datedBy = reader.uint(maxGeneration);
+  run.datedAt = reader.uint(maxIndex);
+  const ages = readNumbers(reader, maxIndex);
   const records = decodeBlock(reader, seq, sizes, ages, isFrame);
   if (records) run.records = records;
   return records && run;
