@@ -64,6 +64,11 @@ test.each<[string, Case, number[]]>([
   ],
   ["old messages alone are no loss between zones", { old: "a1 a2", owed: "a3", received: "a3", spansZones: true }, [0]],
   [
+    "an old process does not add to a first loss between zones",
+    { old: "a1 a2", owed: "b1 b2", received: "b2", spansZones: true },
+    [0, 1],
+  ],
+  [
     "old messages do not add to a later loss between zones",
     { old: "a1 a2", owed: "a3 a4 a5", received: "a3 a5", spansZones: true },
     [1],

@@ -69,6 +69,14 @@ export interface Breach {
   readonly text: string;
 }
 
+/**
+ * Between zones, a first count cannot tell where the subscription began among the dropped messages of one process. So the old messages
+ * of a process may count, but only if later ones of the same process are lost.
+ */
+export function countableAmong<P extends Publication>(missing: readonly P[], lost: readonly P[]): P[] {
+  return missing.filter(({ process }) => lost.some((one) => one.process === process));
+}
+
 export function* breachesOf<D extends Delivery>(stream: Stream<D>): Iterable<Breach> {
   const { publications, hasHolder } = stream;
   const isAllowed = (message: Publication) => message.settledAt >= stream.begunAt - EARLY_MS || stream.beginsAtRetained;
@@ -111,8 +119,7 @@ export function* breachesOf<D extends Delivery>(stream: Stream<D>): Iterable<Bre
     const untold = stream.isTold ? 0 : Math.min(1, known.length);
     const least = Math.max(gap ?? 0, isSameProcess || !stream.spansZones ? known.length : untold);
     const allowed = passed.filter(isAllowed);
-    // Between zones, a first count cannot tell where the subscription began among the dropped messages. It needs one real loss.
-    const countable = stream.spansZones && !last && allowed.length > 0 ? passed.length : allowed.length;
+    const countable = (stream.spansZones && !last ? countableAmong(passed, allowed) : allowed).length;
     const most = Math.min(gap ?? countable, countable) + unreported + presumed;
     if (missed < least) yield breach("uncounted", `at least ${least} are lost`);
     if (missed > most) yield breach("false missed", `at most ${most} are lost`);

@@ -8,6 +8,7 @@ import { AGGREGATE_SEEDS, drawAggregateHistory } from "./draw-aggregates.ts";
 import { DISTANCE_SEEDS, drawDistantHistory } from "./draw-distance.ts";
 import { drawEventHistory, EVENT_SEEDS } from "./draw-events.ts";
 import { drawFirmwareHistory, FIRMWARE_SEEDS } from "./draw-firmware.ts";
+import { drawLateSubscriberHistory, LATE_SUBSCRIBER_SEEDS } from "./draw-late-subscribers.ts";
 import { drawMajorityHistory, MAJORITY_SEEDS } from "./draw-majority.ts";
 import {
   drawLostSideHistory,
@@ -47,6 +48,7 @@ export function drawHistory(seed: number): History {
   if (seed > SHOP_SEEDS) return drawShopHistory(seed);
   if (seed > WITHOUT_UDP_SEEDS) return drawHistoryWithoutUdp(seed, drawHistory);
   if (seed > START_SEEDS) return drawStartHistory(seed);
+  if (seed > LATE_SUBSCRIBER_SEEDS) return drawLateSubscriberHistory(seed);
   if (seed > ZONE_DEPLOY_SEEDS) return drawZoneDeployHistory(seed);
   if (seed > POWER_CUT_SEEDS) return drawPowerCutHistory(seed);
   if (seed > DISTANCE_SEEDS) return drawDistantHistory(seed, drawHistory);

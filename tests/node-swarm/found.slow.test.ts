@@ -78,7 +78,6 @@ test("a new subscription of all zones gets no old message of a sender whose cloc
       { do: "start", on: "n0" },
       { do: "start", on: "n2" },
       { do: "clock", on: "n0", offsetMs: -330000 },
-      { do: "wait", ms: 3000 },
     ],
   }));
 
@@ -536,5 +535,26 @@ test("a device that two gateways have counted excuses no silent canary", () =>
       { do: "wait", ms: 2525 },
       { do: "stop", on: "g1", by: "close" },
       { do: "wait", ms: 2000 },
+    ],
+  }));
+
+test("a new subscriber of another zone is told of no old loss: seed 118367", () =>
+  expectNoViolation(drawHistory(118367)));
+
+test("the time at which a bridge skips a gap does not pass for the date of the messages", () =>
+  expectNoViolation({
+    seed: 118367,
+    keptMessages: 4,
+    nodes: [
+      { name: "n0", zone: "eu" },
+      { name: "n1", zone: "us", subscribes: true },
+      { name: "n2", zone: "eu", subscribes: true },
+    ],
+    devices: [],
+    steps: [
+      { do: "publish", on: "n0", scope: "all", count: 12, bytes: 200 },
+      { do: "wait", ms: 3000 },
+      { do: "stop", on: "n0", by: "leave" },
+      { do: "stop", on: "n1", by: "leave" },
     ],
   }));

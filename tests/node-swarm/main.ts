@@ -20,6 +20,7 @@ From 8000001 on, gateways and publishers restart and are replaced during roll-ou
 From 8100001 on, canaries never wake again. From 8200001 on, the gateways lose their majority.
 From 9000001 on, keys cross thin links. From 10000001 on, round trips take up to 600 ms.
 From 11000001 on, signed counters meet power cuts. From 11100001 on, a federation with a channel has a deploy.
+From 11200001 on, subscriptions begin while the bridges lack old messages.
 From 12000001 on, members leave, crash and pause while joiners fetch.
 From 13000001 on, only TCP passes. From 14000001 on, servers run the guides' samples through deploys, without faults.
 From 19000001 on, members contribute to an aggregate or read it, through restarts and partitions.

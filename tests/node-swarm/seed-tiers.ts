@@ -5,6 +5,7 @@ import { AGGREGATE_SEEDS } from "./draw-aggregates.ts";
 import { DISTANCE_SEEDS } from "./draw-distance.ts";
 import { EVENT_SEEDS } from "./draw-events.ts";
 import { FIRMWARE_SEEDS, LOST_GATEWAYS_SEEDS, NEVER_WAKES_SEEDS } from "./draw-firmware.ts";
+import { LATE_SUBSCRIBER_SEEDS } from "./draw-late-subscribers.ts";
 import { MAJORITY_SEEDS } from "./draw-majority.ts";
 import { LOST_SIDE_SEEDS, NEWCOMER_SEEDS, OWNER_SEEDS } from "./draw-owners.ts";
 import { POWER_CUT_SEEDS } from "./draw-power-cuts.ts";
@@ -52,6 +53,8 @@ const series: readonly Series[] = [
   { base: POWER_CUT_SEEDS, last: 40, inCi: [2] },
   // In 2 and 4, a sender becomes a bridge just after a subscription has begun.
   { base: ZONE_DEPLOY_SEEDS, last: 40, inCi: [2, 4] },
+  // In 6 and 28, a new subscription must not count the messages of an ended process.
+  { base: LATE_SUBSCRIBER_SEEDS, last: 40, inCi: [6, 28] },
   // In 15 and 17, the last holder hands its data to one of several joiners. In 186, it is declared dead during a pause.
   // In 339, two joiners find only each other.
   { base: START_SEEDS, last: 300, inCi: [2, 13, 15, 17, 186, 339] },

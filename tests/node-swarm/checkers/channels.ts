@@ -1,6 +1,13 @@
 /** Channels: records the publications and subscriptions of a history, and lets the model in `tests/channel-model.ts` judge them. */
 import type { ChannelMessage, ChannelSubscription } from "hearsay";
-import { breachesOf, type Delivery, EARLY_MS, type Publication, type Stream } from "../../channel-model.ts";
+import {
+  breachesOf,
+  countableAmong,
+  type Delivery,
+  EARLY_MS,
+  type Publication,
+  type Stream,
+} from "../../channel-model.ts";
 import {
   type Checker,
   type Context,
@@ -143,14 +150,16 @@ export class ChannelChecker implements Checker {
     return !this.#run.isOrderly && this.#run.pool.now() - this.#orderlyAt > maxAgeMs / 2;
   }
 
-  /** `onMissed` counts no message twice, no old one, and none that has arrived. Between zones, it needs a loss, but no exact count. */
+  /** `onMissed` counts no message twice, no old one, and none that has arrived. `countableAmong` has the one exception. */
   #checkTold(reader: Reader): void {
     const { scope, begunAt, lacked } = reader.subscription;
     const isAllowed = ({ settledAt, sender }: Message) => settledAt >= begunAt - EARLY_MS || lacked.has(sender.machine);
-    const lost = this.#messages.filter((one) => one.scope === scope && isAllowed(one) && !one.receivers.has(reader));
+    const missing = this.#messages.filter((one) => one.scope === scope && !one.receivers.has(reader));
+    const lost = missing.filter(isAllowed);
+    const countable = scope === "all" ? countableAmong(missing, lost) : lost;
     for (const [from, told] of reader.told) {
-      const most = lost.filter(({ sender }) => senderName(sender.machine, scope) === from).length;
-      if (told - (reader.presumed.get(from) ?? 0) > most && (scope === "zone" || most === 0))
+      const most = countable.filter(({ sender }) => senderName(sender.machine, scope) === from).length;
+      if (told - (reader.presumed.get(from) ?? 0) > most)
         this.#run.report(
           "channels: false missed",
           `${reader.process.name} is told of ${told} messages of ${from}, but lacks ${most}`,

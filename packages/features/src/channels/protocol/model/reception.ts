@@ -8,6 +8,8 @@ const maxPausedMs = 10_000;
 interface GapReport {
   /** The place before the first later record that the member holds: see `SenderLog.skipTo`. */
   to: LogPlace;
+  /** When the record at `to` was published: ms. Undefined: the member does not know that for certain. */
+  publishedAt?: number | undefined;
   /** False if `to` is only the end of an empty log. */
   isOffered: boolean;
   /** How long this node waits for the missing records: ms. */
@@ -33,6 +35,9 @@ export class Reception {
   forwarded = 0;
   /** Pauses of this node since the log was created: ms, up to a limit. */
   pausedMs = 0;
+  /** When the log last ceased to be complete, and when a gap was last skipped: ms. */
+  behindSince = Number.NEGATIVE_INFINITY;
+  skippedAt = Number.NEGATIVE_INFINITY;
   #gap: Gap | undefined;
 
   /** The stream of the sender itself has brought a frame. */
@@ -53,19 +58,23 @@ export class Reception {
   }
 
   /** Begins to wait for the records after a log's last index. */
-  openGap(last: number, { to, isOffered, waitMs }: GapReport, now: number): void {
-    this.#gap = { last, to, isOffered, waitMs, since: now, pausedMs: 0 };
+  openGap(last: number, report: GapReport, now: number): void {
+    this.#gap = { ...report, last, since: now, pausedMs: 0 };
   }
 
   /**
    * Merges a further report into the open gap.
    * @param isOutdated whether the member that offered the earlier records has dropped them since
    */
-  reviseGap({ to, isOffered, waitMs }: GapReport, isOutdated: boolean): void {
+  reviseGap({ to, publishedAt, isOffered, waitMs }: GapReport, isOutdated: boolean): void {
     const gap = this.#gap!;
     // A member with an empty log may wait for records itself, so a member that holds some knows better where the gap ends.
     const isBetter = isOffered === gap.isOffered ? to.index < gap.to.index : isOffered;
-    if (isOutdated || (to.index === gap.to.index ? to.seq > gap.to.seq : isBetter)) gap.to = to;
+    const isSameEnd = to.index === gap.to.index;
+    if (isOutdated || (isSameEnd ? to.seq > gap.to.seq : isBetter)) gap.to = to;
+    // The latest date of a record counts, because one that is too early could hide a loss.
+    if (isSameEnd && publishedAt !== undefined) gap.publishedAt = Math.max(gap.publishedAt ?? publishedAt, publishedAt);
+    else if (!isSameEnd && gap.to === to) gap.publishedAt = publishedAt;
     gap.isOffered ||= isOffered;
     gap.waitMs = Math.min(gap.waitMs, waitMs);
   }

@@ -89,13 +89,13 @@ test("a position names the first record after a gap, and a record too far beyond
   expect(log.position).toMatchObject({ last: 5, next: 9 });
 });
 
-test("a log continues after records that no member holds, and notes when it lost them", () => {
+test("a log continues after records that no member holds, and dates them", () => {
   const log = new SenderLog("a", 1, 0);
   for (const index of [1, 3, 6]) log.add(index, record(index, true, 10), 0);
   log.skipTo({ index: 1, seq: 0 }, 5);
   expect([log.first, log.droppedAt]).toEqual([1, Number.NEGATIVE_INFINITY]);
-  log.skipTo({ index: 4, seq: 0 }, 50);
-  expect([log.first, log.last, log.bytes, log.droppedAt]).toEqual([5, 4, 10, 50]);
+  log.skipTo({ index: 4, seq: 0 }, 50, 20);
+  expect([log.first, log.last, log.bytes, log.droppedAt]).toEqual([5, 4, 10, 20]);
   log.add(5, record(5), 60);
   expect([log.last, log.read()?.index, log.read()?.index, log.read()]).toEqual([6, 5, 6, undefined]);
   log.evict(70, { ...limits, maxMessages: 1 });

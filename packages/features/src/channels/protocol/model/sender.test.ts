@@ -213,3 +213,20 @@ test.each([
   sender.skipGaps(3000);
   expect(delivered(sender, 3000)).toEqual([expected]);
 });
+
+test.each([
+  { what: "old records", publishedAt: 50, missed: undefined },
+  { what: "new records", publishedAt: 150, missed: 12 },
+  { what: "no records", publishedAt: undefined, missed: 12 },
+])("a passed process is counted when its dates are known or overdue: $what", ({ publishedAt, missed }) => {
+  const sender = new Sender("a");
+  sender.since = 100;
+  const passed = sender.startAt(1, { index: 0, seq: 0 }, 100);
+  add(sender.log(2, 200), 1, 1, 200);
+  expect(delivered(sender, 20_000)).toEqual(["2.1 !"]);
+  passed.reception.behindSince = 20_000;
+  passed.noteKnown(12, 12);
+  expect(sender.takeLoss("x", 20_000)).toBeUndefined();
+  if (publishedAt !== undefined) add(passed, 9, 12, publishedAt);
+  expect(sender.takeLoss("x", sender.countsAt(20_000))?.missed).toBe(missed);
+});
