@@ -1,7 +1,8 @@
 /** A pool forgets its oldest deleted counts. That brings no count back, and costs a cut-off member no additions. */
-import { describe, expect, test } from "vitest";
+import { expect, test } from "vitest";
 import { counterHistory, oldCounter } from "../counter-history.ts";
-import { type CounterScope, counterPool, metricOf, scopes } from "./counter-pool.ts";
+import { fullOnly } from "../tiers.ts";
+import { type CounterScope, counterPool, metricOf } from "./counter-pool.ts";
 
 /** The last member stays alone in its partition. The first member can delete 17,000 counts, which exceeds the pool's memory. */
 async function agedPool(scope: CounterScope) {
@@ -32,8 +33,9 @@ async function agedPool(scope: CounterScope) {
 /** The old counts, and with their marks: one for each count and one for each counter. */
 const [oldEntries, markedEntries] = [17_000, 35_000];
 
-describe.each(scopes)("in the scope %s", (scope) => {
-  test("a cut-off member keeps the additions that it makes while the pool forgets their counter", async () => {
+test.each(["all", ...fullOnly("zone")] as const)(
+  "in the scope %s, a cut-off member keeps the additions that it makes while the pool forgets their counter",
+  async (scope) => {
     const { pool, counter, totals, entries, deleteAll } = await agedPool(scope);
     pool.partition([2]);
     await pool.advance("90s");
@@ -43,9 +45,12 @@ describe.each(scopes)("in the scope %s", (scope) => {
     pool.heal();
     await pool.until(() => totals("orders").every((total) => total === 5) && entries(2) === entries(0), "2m");
     expect(totals(oldCounter(0))).toEqual([0, 0, 0]);
-  });
+  },
+);
 
-  test("a cut-off member forgets nothing, so the pool keeps the additions that this member has not seen", async () => {
+test.each(["zone", ...fullOnly("all")] as const)(
+  "in the scope %s, a cut-off member forgets nothing, so the pool keeps the additions that this member has not seen",
+  async (scope) => {
     const { pool, counter, totals, entries, deleteAll } = await agedPool(scope);
     pool.partition([2]);
     await pool.advance("90s");
@@ -56,8 +61,8 @@ describe.each(scopes)("in the scope %s", (scope) => {
     await pool.advance("70s");
     await pool.until(() => entries(2) < markedEntries && entries(2) === entries(0), "3m");
     expect(totals("orders")).toEqual([7, 7, 7]);
-  });
-});
+  },
+);
 
 test("a state file from before the deletion does not bring a forgotten counter back", async () => {
   const { pool, counter, totals, deleteAll } = await agedPool("zone");
