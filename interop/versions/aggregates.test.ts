@@ -26,9 +26,9 @@ test("a member reads an aggregate of the last release's members, and they unders
 test.each([
   ["all members have values", "old new old new old old", [], 600],
   ["idle bridges are new, and all other members too but one", "new new new new new old", [0, 3], 400],
-  ["the other zone's bridge is old and idle", "new new new old new new", [3], 300],
-  ["the reader's bridge is old and idle", "old new new new new new", [0], 300],
-  ["only old members of the other zone have values", "new new new new old old", [3], 300],
+  ["the other zone's bridge is old and idle", "new new new old new new", [3], 500],
+  ["the reader's bridge is old and idle", "old new new new new new", [0], 500],
+  ["only old members of the other zone have values", "new new new new old old", [3], 500],
 ])("a total over zones is whole, and states an error after a partition: %s", (_, versions, idle: number[], sum) =>
   withLastRelease(isOld, async () => {
     const nodes = versions
