@@ -1,6 +1,6 @@
 // @ts-check
 /**
- * Runs a device of an old commit against a gateway of the last release, and records their streams for `recorded-devices.slow.test.ts`:
+ * Runs a device of a release from 0.14.0 on against a gateway of the last release, and records their streams for `recorded-devices.slow.test.ts`:
  *
  *   node tests/compatibility/record-device.mjs COMMIT tests/compatibility/recorded-devices/X.Y.Z.json [--signed]
  *
@@ -46,6 +46,7 @@ const gateway = await createNode({
   stateFile: join(folder, "state"),
   files: { folder: join(folder, "files") },
   devices: true,
+  insecure: true,
   rolloutOperators: [publicKey],
 });
 await gateway.ready();
@@ -55,6 +56,7 @@ const device = await createDevice({
   name: "sensor",
   bind: "127.0.0.1:0",
   seeds: [seed],
+  insecure: true,
   periodMs: 2000,
   power: "battery",
   files: { folder: join(folder, "sensor") },

@@ -14,19 +14,26 @@ import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { released, releasedLibrary } from "../../scripts/released.mjs";
+import { sampleValues } from "./sample-values.mjs";
 
 const [commit, target] = process.argv.slice(2);
 if (!commit || !target) throw new Error("usage: write-samples.mjs COMMIT ARCHIVE");
 const archive = resolve(target);
-const dist = join(await released(commit), "dist");
+const checkout = await released(commit);
+const dist = join(checkout, "dist");
 const bin = join(dist, "bin.js");
 /** @type {typeof import("hearsay/testing")} */
 const { createTestPool } = await import(join(dist, "testing.js"));
 /** @type {typeof import("hearsay/app")} */
 const { schedule } = await import(join(dist, "app.js"));
+/** @type {typeof import("@hearsay/node/keys/account-secret")} */
+const { accountSecret } = await import(join(checkout, "packages/node/dist/keys/account-secret.js"));
 const { createNode, createDevice } = await releasedLibrary(commit);
 const folder = mkdtempSync(join(tmpdir(), "hearsay-samples-"));
 process.chdir(folder);
+process.env.HOME = join(folder, "home");
+const derived = { gossip: accountSecret("gossip"), rpc: accountSecret("rpc"), http: accountSecret("http") };
+writeFileSync("derived-secrets.json", JSON.stringify(derived));
 
 /** @param {string[]} words */
 const hearsay = (...words) => execFileSync(process.execPath, [bin, ...words], { encoding: "utf8" }).trim();
@@ -84,7 +91,7 @@ const device = await createDevice({
   rolloutOperators: [publicKey],
 });
 await until(async () => (await node.devices()).rollouts.length > 0);
-await node.rollouts.start("app", "2", { stages: [1], forMs: 0 });
+await node.rollouts.start("app", "2", { stages: [1], forMs: 8000, requireFiles: false });
 await until(async () => (await node.rollouts.status("app"))?.phase === "complete");
 await device.close();
 await node.close();
@@ -207,6 +214,30 @@ for (const [i, server] of shop.nodes.entries()) {
 }
 writeFileSync("shop/orders.json", JSON.stringify(orders));
 await shop.close();
+
+// A member makes the same changes before and after its last save, and is killed. The later changes are only in its logs.
+const logging = await createTestPool({ disk: "memory", nodes: [{ name: "stored", stateFile: "/state" }] });
+const writer = /** @type {import("hearsay").HearsayNode} */ (logging.nodes[0]);
+/** @param {string} prefix */
+async function change(prefix) {
+  for (const [kind, value] of Object.entries(sampleValues)) await writer.shared.set(`${prefix}/${kind}`, value);
+  await writer.shared.set(`${prefix}/expiring`, true, { ttl: 3_600_000 });
+  await writer.shared.set(`${prefix}/deleted`, true);
+  await writer.shared.delete(`${prefix}/deleted`);
+  for (const name of ["deleted", "reset"]) {
+    await writer.counter(`${prefix}/${name}`).add(5);
+    await writer.counter(`${prefix}/${name}`).delete();
+  }
+  await writer.counter(`${prefix}/reset`).add(2);
+}
+await logging.until(change("saved"));
+await logging.until(writer.saveState());
+await logging.until(change("logged"));
+logging.crash(0);
+mkdirSync("killed");
+for (const name of ["state", "state.keys", "state.log"])
+  writeFileSync(join("killed", name), /** @type {Uint8Array} */ (logging.disk(0).read(`/${name}`)));
+await logging.close();
 
 for (const file of ["source", "lost", "authority"]) rmSync(file);
 writeFileSync("public-keys.json", JSON.stringify({ authorityKey, publicKey, lostKey }));
