@@ -104,8 +104,9 @@ const subscribeWith =
 export const losesWrites: Plant = (node) => patch(node, "saveState", () => async () => {});
 const logsNoKeys: SourceBug = {
   spy: () =>
-    vi.spyOn(KeyLog.prototype, "append").mockImplementation(function (this: KeyLog) {
-      for (const key of [...this.unsaved.keys()]) this.unsaved.delete(key);
+    vi.spyOn(KeyLog.prototype, "append").mockImplementation(async function (this: KeyLog) {
+      this.unsaved.onLogged([...this.unsaved.keys()], this.unsaved.changes);
+      return this.unsaved.needsSnapshot ? "needs-save" : "logged";
     }),
 };
 const guests = ["g0", "g1", "g2"];

@@ -11,7 +11,7 @@ import { basename, dirname, join } from "node:path";
 import { systemCode } from "../api/errors.ts";
 import { pause } from "../time/pause.ts";
 import type { TimeSource } from "../time/scheduler.ts";
-import type { Disk } from "./disk.ts";
+import { type Disk, exists } from "./disk.ts";
 
 /** Time between two calls of `answer`: ms. */
 export const answerEveryMs = 1000;
@@ -35,18 +35,18 @@ export class FileLease {
     this.#time = time;
   }
 
-  get isHeld(): boolean {
-    return this.#lockPath !== undefined && this.#disk.sync.exists(this.#lockPath);
+  async isHeld(): Promise<boolean> {
+    return this.#lockPath !== undefined && (await exists(this.#lockPath, this.#disk));
   }
 
   /** Whether this process has held the lease, and holds it no longer. */
-  get isLost(): boolean {
-    return this.#lockPath !== undefined && !this.isHeld;
+  async isLost(): Promise<boolean> {
+    return this.#lockPath !== undefined && !(await this.isHeld());
   }
 
   /** Takes the lease, also from a running process. */
   async take(): Promise<void> {
-    if (!this.isHeld) this.#lockPath = this.#createLock();
+    if (!(await this.isHeld())) this.#lockPath = await this.#createLock();
     // Listed after the creation: of two processes that take the lease at once, at most one keeps it.
     for (const path of [...(await this.#otherLocks()), this.#questionPath]) await this.#disk.rm(path, { force: true });
   }
@@ -57,9 +57,9 @@ export class FileLease {
   }
 
   /** If this process holds the lease, tells the waiting processes that it runs. */
-  answer(): void {
-    if (this.#disk.sync.exists(this.#questionPath) && this.isHeld)
-      this.#disk.sync.rm(this.#questionPath, { force: true });
+  async answer(): Promise<void> {
+    if ((await exists(this.#questionPath, this.#disk)) && (await this.isHeld()))
+      await this.#disk.rm(this.#questionPath, { force: true });
   }
 
   /** Whether no other process has a lock. */
@@ -70,7 +70,7 @@ export class FileLease {
   /** Asks the holder. Resolves to whether it has released the lease or is silent, and to false when the signal fires. */
   async hasHolderEnded(signal: AbortSignal): Promise<boolean> {
     if (await this.isFree()) return true;
-    this.#disk.sync.open(this.#questionPath, "a", 0o600).close();
+    await this.#createEmpty(this.#questionPath, "a");
     const question = await this.#question();
     // Counts the looks, so that a pause of this process is no silence of the holder.
     for (let looks = 0; looks < silenceMs / LOOK_EVERY_MS; looks++) {
@@ -88,16 +88,21 @@ export class FileLease {
   }
 
   /** The time in the name keeps a former holder from taking a later lock for its own. */
-  #createLock(): string {
+  async #createLock(): Promise<string> {
     for (let number = Math.floor(this.#time.wallNow()); ; number++) {
       const path = `${this.#path}.lock-${number}`;
       try {
-        this.#disk.sync.open(path, "wx", 0o600).close();
+        await this.#createEmpty(path, "wx");
         return path;
       } catch (error) {
         if (systemCode(error) !== "EEXIST") throw error;
       }
     }
+  }
+
+  async #createEmpty(path: string, flags: "a" | "wx"): Promise<void> {
+    const file = await this.#disk.open(path, flags, 0o600);
+    await file.close();
   }
 
   async #otherLocks(): Promise<string[]> {

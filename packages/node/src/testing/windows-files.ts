@@ -3,7 +3,10 @@
  * appending cannot truncate the file, and a folder cannot be opened.
  */
 import { type Disk, exact, realDisk } from "../disk/disk.ts";
-import { notPermitted } from "./windows-fs.ts";
+
+function notPermitted(call: string): Error {
+  return Object.assign(new Error(`EPERM: operation not permitted, ${call}`), { code: "EPERM" });
+}
 
 export function windowsDisk(): Disk {
   const open = new Map<string, number>();

@@ -6,39 +6,35 @@
 import * as fs from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { realDisk } from "@hearsay/node/disk/disk";
+import { type Disk, realDisk } from "@hearsay/node/disk/disk";
 import { afterAll, afterEach, beforeEach, expect, test, vi } from "vitest";
+import { windowsDisk } from "../../../../node/src/testing/windows-files.ts";
 import { CounterTable } from "../protocol/table/counter-table.ts";
 import { CounterLog, readCounterLog } from "./counter-log.ts";
 
-/** The free bytes of the disk, and the rules of its system. */
-const disk = vi.hoisted(() => ({ left: Number.POSITIVE_INFINITY, isWindows: false }));
+/** The free bytes of the disk. */
+const disk = { left: Number.POSITIVE_INFINITY };
 
-vi.mock("node:fs", async (original) => {
-  const real = await original<typeof fs>();
-  const writeFileSync = (to: number | string, content: Buffer | string) => {
-    if (typeof to === "string") return real.writeFileSync(to, content);
-    const bytes = Buffer.from(content);
-    const remainingBytes = Math.min(disk.left, bytes.length);
-    disk.left -= remainingBytes;
-    real.writeFileSync(to, bytes.subarray(0, remainingBytes));
-    if (remainingBytes < bytes.length) throw Object.assign(new Error("full"), { code: "ENOSPC" });
-  };
-  const { windowsFs } = await import("../../../../node/src/testing/windows-fs.ts");
-  const windows = windowsFs(real);
-  const chosen =
-    (call: "openSync" | "closeSync" | "renameSync" | "ftruncateSync") =>
-    (...args: unknown[]) =>
-      ((disk.isWindows ? windows : real)[call] as (...all: unknown[]) => unknown)(...args);
+/** As the system does, a write that does not fit is cut short, and the next one fails. */
+function withLimit(base: Disk): Disk {
   return {
-    ...real,
-    writeFileSync,
-    openSync: chosen("openSync"),
-    closeSync: chosen("closeSync"),
-    renameSync: chosen("renameSync"),
-    ftruncateSync: chosen("ftruncateSync"),
+    ...base,
+    async open(...args) {
+      const file = await base.open(...args);
+      const write = file.write.bind(file);
+      file.write = async (data, offset, length, position) => {
+        if (disk.left === 0) throw Object.assign(new Error("full"), { code: "ENOSPC" });
+        const fitting = Math.min(disk.left, length);
+        disk.left -= fitting;
+        return write(data, offset, fitting, position);
+      };
+      file.writeFile = async (data) => {
+        for (let at = 0; at < data.length; ) at += (await file.write(data, at, data.length - at, null)).bytesWritten;
+      };
+      return file;
+    },
   };
-});
+}
 
 const folder = fs.mkdtempSync(join(tmpdir(), "hearsay-counts-"));
 afterAll(() => fs.rmSync(folder, { recursive: true, force: true }));
@@ -54,20 +50,20 @@ beforeEach(() => {
 });
 afterEach(() => {
   disk.left = Number.POSITIVE_INFINITY;
-  disk.isWindows = false;
   vi.restoreAllMocks();
 });
 
-async function begin() {
+async function begin(base = realDisk) {
   const path = join(folder, `${++files}`);
   const table = new CounterTable({ writer: "a", counterGeneration: files });
   const log = new CounterLog(path, table, {
-    disk: realDisk,
+    disk: withLimit(base),
     now: () => performance.now(),
     problem: ({ message }) => problems.push(message),
-    requireOwnership: () => {},
+    requireOwnership: async () => {},
     savedChanges: () => 0,
   });
+  await log.onSaved();
   const add = (amount = 1) => {
     table.add(name, amount);
     return log.commit();
@@ -103,7 +99,7 @@ test("a line that does not fit on the disk leaves no part behind, and is written
   disk.left = Number.POSITIVE_INFINITY;
   await add();
   expect(await restored(path)).toBe(4n);
-  log.close();
+  await log.close();
 });
 
 test("a full disk during compaction: the old file remains complete", async () => {
@@ -122,7 +118,7 @@ test("a full disk during compaction: the old file remains complete", async () =>
   await add();
   expect(await restored(path)).toBe(5n);
   expect(problems).toHaveLength(2);
-  log.close();
+  await log.close();
 });
 
 test("if a removed log cannot be created again, writes fail and no file stays open", async () => {
@@ -138,7 +134,7 @@ test("if a removed log cannot be created again, writes fail and no file stays op
   unblock();
   await add();
   expect([await restored(path), openFiles()]).toEqual([7n, open]);
-  log.close();
+  await log.close();
   expect(openFiles()).toBe(open - 1);
 });
 
@@ -154,7 +150,7 @@ test("if compaction fails, the log grows, the problem is reported, and it is com
   const size = fs.statSync(path).size;
   await add();
   expect(fs.statSync(path).size).toBeGreaterThan(size);
-  log.close();
+  await log.close();
 });
 
 test("if the log is moved or replaced, a new one is created; the other file is not changed", async () => {
@@ -170,36 +166,23 @@ test("if the log is moved or replaced, a new one is created; the other file is n
   await add();
   expect(await restored(path)).toBe(3n);
   expect(problems).toEqual([expect.stringContaining("was removed"), expect.stringContaining("was replaced")]);
-  log.close();
+  await log.close();
 });
 
-test("by the rules of Windows: created again, truncated after a full disk, and compacted", async () => {
-  disk.isWindows = true;
-  const { path, log, add } = await begin();
+test("by the rules of Windows: truncated after a full disk, and compacted", async () => {
+  const { path, log, add } = await begin(windowsDisk());
   await add();
   disk.left = 20;
   await expect(add()).rejects.toMatchObject({ code: "ENOSPC" });
   disk.left = Number.POSITIVE_INFINITY;
   await add();
-  expect([await restored(path), problems]).toEqual([
-    3n,
-    [expect.stringContaining("the disk is full"), expect.stringContaining("ends with an incomplete line")],
-  ]);
+  expect([await restored(path), problems]).toEqual([3n, [expect.stringContaining("the disk is full")]]);
   const large = 1024 * 1024;
   while (fs.statSync(path).size < large - 1000) await add();
   const counted = await restored(path);
   while (fs.statSync(path).size > 1000) await add();
   expect((await restored(path)) > counted).toBe(true);
-  log.close();
-  // The next run begins with the same file.
-  new CounterLog(path, new CounterTable({ writer: "a", counterGeneration: 1 }), {
-    disk: realDisk,
-    now: () => performance.now(),
-    problem: () => {},
-    requireOwnership: () => {},
-    savedChanges: () => 0,
-  }).close();
-  expect([fs.statSync(path).size, problems.length]).toEqual([0, 2]);
+  await log.close();
 });
 
 test("a symbolic link at the path of the temporary file is not followed", async () => {
@@ -211,5 +194,5 @@ test("a symbolic link at the path of the temporary file is not followed", async 
   now += 2000;
   await add();
   expect([fs.readFileSync(victim, "utf8"), await restored(path)]).toEqual(["precious", 1n]);
-  log.close();
+  await log.close();
 });

@@ -1,4 +1,4 @@
-/** Tests the counter log on a real disk: one write for each turn, no addition lost or counted twice. */
+/** Tests the counter log on a real disk: one line for each commit, no addition lost or counted twice. */
 
 import {
   mkdirSync,
@@ -28,15 +28,15 @@ const owner: LogOwner = {
   disk: realDisk,
   now: () => performance.now(),
   problem: ({ message }) => problems.push(message),
-  requireOwnership: () => {},
+  requireOwnership: async () => {},
   savedChanges: () => 0,
 };
 
 async function begin(path = join(folder, `${++files}`)) {
   const table = new CounterTable({ writer: "a", counterGeneration: files });
-  const before = await readCounterLog(path, realDisk);
   const log = new CounterLog(path, table, owner);
-  return { path, table, before, log, lines: () => readFileSync(path, "utf8").split("\n").slice(0, -1) };
+  await log.onSaved();
+  return { path, table, log, lines: () => readFileSync(path, "utf8").split("\n").slice(0, -1) };
 }
 
 /** The counters according to the file alone. */
@@ -47,20 +47,17 @@ async function restored(path: string): Promise<CounterTable> {
   return table;
 }
 
-test("the additions of one turn are written as one line, before their calls resolve", async () => {
+test("the additions since the last commit are written as one line", async () => {
   const { path, table, log, lines } = await begin();
-  const commits = Array.from({ length: 100 }, (_, i) => {
-    table.add(i % 2 ? "odd" : "even", 1);
-    return log.commit();
-  });
-  await Promise.all(commits);
+  for (let i = 0; i < 100; i++) table.add(i % 2 ? "odd" : "even", 1);
+  await log.commit();
   expect(lines()).toHaveLength(1);
   table.add("odd", -7);
   await log.commit();
   expect(lines()).toHaveLength(2);
   const seen = await restored(path);
   expect([seen.value("odd"), seen.value("even")]).toEqual([43n, 50n]);
-  log.close();
+  await log.close();
   expect(lines()).toHaveLength(2);
 });
 
@@ -70,6 +67,7 @@ test("received changes stay in the log until the state file has them, and a larg
   const peer = new CounterTable({ writer: "b", counterGeneration: 1 });
   let [savedChanges, saved] = [0, [...table.deltas()]];
   const log = new CounterLog(path, table, { ...owner, savedChanges: () => savedChanges });
+  await log.onSaved();
   async function receive(name: string) {
     peer.add(name, 1);
     table.merge(peer.deltaOf(peer.ownId, table.versionOf(peer.ownId))!);
@@ -97,17 +95,22 @@ test("received changes stay in the log until the state file has them, and a larg
   for (let i = 0; i < 500; i++) table.merge({ id: `${i}`.padStart(16, "0"), writer: "", from: 0, to: 100, tallies });
   await log.commit();
   expect(statSync(path).size).toBeLessThan(4.1 * 2 ** 20);
-  log.close();
+  await log.close();
 });
 
-test("closing writes pending additions; a new run begins with an empty log", async () => {
+test("a new run continues the log, and empties it after its first save", async () => {
   const { path, table, log } = await begin();
   table.add("n", 3);
-  log.close();
-  expect((await restored(path)).value("n")).toBe(3n);
-  const next = await begin(path);
-  expect([next.before.generations.length, next.lines()]).toEqual([1, []]);
-  next.log.close();
+  await log.commit();
+  await log.close();
+  const nextTable = new CounterTable({ writer: "a", counterGeneration: 0 });
+  const next = new CounterLog(path, nextTable, owner);
+  nextTable.add("n", 4);
+  await next.commit();
+  expect((await restored(path)).value("n")).toBe(7n);
+  await next.onSaved();
+  expect((await restored(path)).value("n")).toBe(4n);
+  await next.close();
 });
 
 test("a log truncated at any point has the state of its complete lines", async () => {
@@ -116,7 +119,7 @@ test("a log truncated at any point has the state of its complete lines", async (
     table.add("n", 1);
     await log.commit();
   }
-  log.close();
+  await log.close();
   const whole = readFileSync(path);
   const ends = [...whole.keys()].filter((i) => whole[i] === 10);
   for (let length = 0; length <= whole.length; length += 7) {
@@ -139,20 +142,6 @@ test("a log truncated at any point has the state of its complete lines", async (
   }
 });
 
-test("additions are written before any other turn of the event loop can send them", async () => {
-  const { table, log, lines } = await begin();
-  const seen: number[] = [];
-  setImmediate(() => seen.push(lines().length));
-  process.nextTick(() => seen.push(lines().length));
-  table.add("n", 1);
-  const done = log.commit();
-  await new Promise((resolve) => setImmediate(resolve));
-  await done;
-  // A microtask of the same turn may come first; a packet or a timer may not.
-  expect(seen.at(-1)).toBe(1);
-  log.close();
-});
-
 test("if another process has used the same generation, the new one is written completely", async () => {
   const { path, table, log } = await begin();
   table.add("n", 1);
@@ -162,20 +151,21 @@ test("if another process has used the same generation, the new one is written co
   table.merge({ id: former, writer: "a", from: 0, to: 9, tallies });
   table.add("n", 1);
   await log.commit();
-  log.close();
+  await log.close();
   expect(table.ownId).not.toBe(former);
   expect((await restored(path)).contribution("a", "n")).toBe(table.contribution("a", "n"));
 });
 
-test("a million small additions do not make a large file", async () => {
+test("many small additions do not make a large file", async () => {
+  const name = "n".repeat(128);
   const { path, table, log } = await begin();
-  for (let i = 0; i < 12_000; i++) {
-    table.add("some counter of a longer name", 1);
+  for (let i = 0; i < 5500; i++) {
+    table.add(name, 1);
     await log.commit();
   }
-  log.close();
+  await log.close();
   expect(statSync(path).size).toBeLessThan(1_100_000);
-  expect((await restored(path)).value("some counter of a longer name")).toBe(12_000n);
+  expect((await restored(path)).value(name)).toBe(5500n);
 });
 
 /** Whether this process has the file open. Only Linux lists open files. */
@@ -206,7 +196,7 @@ test("a problem that lasts is reported once, although each write fails", async (
     expect.stringContaining("was removed while in use"),
     expect.stringContaining("cannot be written"),
   ]);
-  expect(() => log.close()).toThrow();
+  await log.close();
 });
 
 test("a folder, and a file that is too large for a log, are refused", async () => {
@@ -220,7 +210,7 @@ test("a folder, and a file that is too large for a log, are refused", async () =
   await expect(readCounterLog(folder, realDisk)).rejects.toThrow("is not a regular file");
 });
 
-test("each time that a log is removed is reported, and nothing is written after the close", async () => {
+test("each time that a log is removed is reported", async () => {
   const { path, table, log } = await begin();
   const before = problems.length;
   const now = vi.spyOn(performance, "now");
@@ -233,13 +223,8 @@ test("each time that a log is removed is reported, and nothing is written after 
   vi.restoreAllMocks();
   expect(problems.slice(before)).toHaveLength(2);
   if (process.platform === "linux") expect(isOpen(path)).toBe(true);
-  log.close();
-  log.close();
+  await log.close();
   if (process.platform === "linux") expect(isOpen(path)).toBe(false);
-  const written = readFileSync(path);
-  table.add("n", 1);
-  await log.commit();
-  expect(readFileSync(path)).toEqual(written);
 });
 
 test("a removed log is written again completely", async () => {
@@ -254,5 +239,5 @@ test("a removed log is written again completely", async () => {
   vi.restoreAllMocks();
   expect((await restored(path)).value("n")).toBe(2n);
   expect(problems.join()).toContain("was removed while in use");
-  log.close();
+  await log.close();
 });

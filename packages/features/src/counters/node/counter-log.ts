@@ -2,18 +2,14 @@
  * The counter log, `stateFile` with `.log` appended: the additions and marks of this run, and those received since the last save. Each line
  * contains the totals up to a version, so lines can be read twice, and a truncated file is readable.
  *
- * All additions of one turn of the event loop are written as one line, synchronously and before the turn ends, so before any
- * other member can receive them. Otherwise a process that was killed in between would restart with lower totals than the other
- * members have received, and could count the same things again. Additions thus survive the end of the process. They survive a
- * power cut after the next save of the state file.
+ * The additions that wait for a write become one line. Peers get them after that write (`unlogged-counts.ts`).
  */
 
-import { constants } from "node:fs";
-import { type Disk, exact, type SyncFile } from "@hearsay/node/disk/disk";
+import type { Disk } from "@hearsay/node/disk/disk";
 import { fileProblem } from "@hearsay/node/disk/file-problem";
-import { replaceFileSync } from "@hearsay/node/disk/replace-file";
 import type { SavedGeneration, SavedTable } from "../../state/node/store/generation-lines.ts";
 import { generationLine, parseGenerationLine } from "../../state/node/store/generation-lines.ts";
+import { LogFile } from "../../state/node/store/log-file.ts";
 import { readWhole, stateFileError } from "../../state/node/store/state-file.ts";
 import type { LoadedLog, LogFormat, LogOwner, TableLog } from "../../state/node/store/table-log.ts";
 import { ReceivedLines } from "./received-lines.ts";
@@ -30,7 +26,7 @@ const LOOK_EVERY_MS = 1000;
 
 export const counterLogFormat: LogFormat = {
   read: readCounterLog,
-  begin: (path, table, owner) => new CounterLog(path, table, owner),
+  open: (path, table, owner) => new CounterLog(path, table, owner),
 };
 
 /** @throws NodeError STATE_FILE */
@@ -59,214 +55,145 @@ function readGenerations(bytes: Buffer): Omit<LoadedLog, "path"> {
   return { generations, lostBytes, isDamaged: badLines > 0 };
 }
 
+/** The lines of one write. */
+interface Lines {
+  readonly data: Buffer;
+  /** The changes of this process in `data`. */
+  readonly own: readonly SavedGeneration[];
+  /** The `versionOf` each generation of this process, and the table's `changes`, when the lines were made. */
+  readonly versions: ReadonlyMap<string, number>;
+  readonly changes: number;
+}
+
+/** How far the file has the table. There is more than one version if another process has used the same identity. */
+type Position = Pick<Lines, "versions" | "changes">;
+
+const start: Position = { versions: new Map(), changes: 0 };
+
 export class CounterLog implements TableLog {
-  readonly #path: string;
+  readonly #file: LogFile;
   readonly #table: SavedTable;
   readonly #owner: LogOwner;
-  /**
-   * Opened for appending, so that the write position does not depend on other processes. Undefined: the file could not be
-   * opened.
-   */
-  #file: SyncFile | undefined;
-  /** Size of the complete lines in the file: bytes. An incomplete line can follow after a failed write. */
-  #bytes = 0;
-  /**
-   * Version of each counter generation of this node in the file. There is more than one if another process has used the same
-   * identity.
-   */
-  #written = new Map<string, number>();
   readonly #received: ReceivedLines;
-  /** The table's `changes` at the last write, and its `erasures` at the last compaction. */
-  #changes = 0;
+  #written = start;
+  /** Whether the file has lines of earlier runs that the state file lacks. A compaction would lose them. */
+  #hasEarlierLines = true;
+  /** The table's `erasures` at the last compaction. */
   #erasures = 0;
   #compactAt = COMPACT_AT_BYTES;
   #lookAt = 0;
-  /** The write that is planned for the end of this turn. */
-  #gathering: Promise<void> | undefined;
   /** Problems reported since the last successful write. */
   readonly #troubles = new Set<string>();
-  /** Whether the file ends with an incomplete line. */
-  #isTorn = false;
-  #closed = false;
 
-  /**
-   * Begins an empty log. The caller has saved the content of the old one in the state file.
-   * @throws the system's error
-   */
   constructor(path: string, table: SavedTable, owner: LogOwner) {
-    this.#path = path;
+    this.#file = new LogFile(path, owner.disk);
     this.#table = table;
     this.#owner = owner;
     this.#received = new ReceivedLines(table, () => owner.savedChanges());
-    this.#rewrite();
   }
 
-  /**
-   * Resolves when all additions of this turn of the event loop were passed to the system, which is before the turn ends.
-   * @throws the system's error
-   */
-  commit(): Promise<void> {
-    this.#gathering ??= Promise.resolve().then(() => {
-      this.#gathering = undefined;
-      this.#append();
-    });
-    return this.#gathering;
+  isSaveDue(savedBytes: number): boolean {
+    return this.#received.isSaveDue(savedBytes);
   }
 
-  /**
-   * Writes and syncs the remaining additions, then closes the file.
-   * @throws the system's error
-   */
-  close(): void {
-    if (this.#closed) return;
+  async commit(): Promise<void> {
     try {
-      this.#append();
-      this.#file?.sync();
-    } finally {
-      this.#closed = true;
-      this.#closeFile();
-    }
-  }
-
-  #append(): void {
-    if (this.#closed) return;
-    try {
-      this.#keepName();
-      this.#write();
+      if (this.#owner.now() >= this.#lookAt) await this.#keepName();
+      await this.#append();
     } catch (error) {
+      this.#lookAt = 0;
       this.#report(`cannot be written: ${fileProblem(error)}`, error);
       throw error;
     }
-    this.#troubles.clear();
+    if (this.#hasEarlierLines) return;
     // The log must not bring back counts whose deletion the pool has forgotten.
-    if (this.#bytes >= this.#compactAt || this.#erasures !== this.#table.erasures) this.#compact();
+    if (this.#file.bytes >= this.#compactAt || this.#erasures !== this.#table.erasures) await this.#compact();
   }
 
-  /** Appends the additions since the last write. */
-  #write(): void {
-    const lines = this.#lines(this.#written, this.#changes);
-    if (this.#file === undefined) throw new Error("the log cannot be reopened");
-    try {
-      if (this.#bytes + lines.length > MAX_FILE_BYTES) throw new Error("the log is full and could not be compacted");
-      this.#file.writeFile(lines);
-    } catch (error) {
-      this.#cutBack(this.#file);
-      throw error;
-    }
-    this.#bytes += lines.length;
-    this.#note();
+  commitAtExit(): void {
+    const { data } = this.#linesSince(this.#written);
+    if (data.length > 0) this.#file.appendAtExit(data);
   }
 
-  /**
-   * Removes an incomplete line after a failed write. If that is impossible, as on Windows with a handle for appending, the next
-   * check finds the line before anything is appended to it.
-   */
-  #cutBack(file: SyncFile): void {
-    this.#lookAt = 0;
-    try {
-      file.truncate(this.#bytes);
-    } catch {
-      this.#isTorn = true;
-    }
+  async onSaved(): Promise<void> {
+    if (!this.#hasEarlierLines) return;
+    await this.#rewrite();
+    this.#hasEarlierLines = false;
+  }
+
+  sync(): Promise<void> {
+    return this.#file.sync();
+  }
+
+  close(): Promise<void> {
+    return this.#file.close();
+  }
+
+  /** Appends the changes since the last write. */
+  async #append(): Promise<void> {
+    const lines = this.#linesSince(this.#written);
+    if (lines.data.length === 0) return;
+    if (this.#file.bytes + lines.data.length > MAX_FILE_BYTES)
+      throw new Error("the log is full and could not be compacted");
+    await this.#file.append(lines.data);
+    this.#onWritten(lines);
   }
 
   /** Creates the file again if another process has removed, replaced or changed it. */
-  #keepName(): void {
-    const now = this.#owner.now();
-    if (now < this.#lookAt && this.#file !== undefined) return;
-    const problem = this.#nameProblem();
+  async #keepName(): Promise<void> {
+    const problem = await this.#file.problem();
     if (problem !== undefined) {
-      this.#owner.requireOwnership();
-      // If the file could not be opened again, that was reported already.
-      if (this.#file !== undefined) this.#report(problem);
-      this.#rewrite();
+      await this.#owner.requireOwnership();
+      this.#report(problem);
+      await this.#rewrite();
     }
-    // Set only after success: until then additions must not count as written.
-    this.#lookAt = now + LOOK_EVERY_MS;
+    this.#lookAt = this.#owner.now() + LOOK_EVERY_MS;
   }
 
-  #nameProblem(): string | undefined {
-    if (this.#file === undefined) return "could not be reopened";
-    const ours = this.#file.stat(exact);
-    const { sync } = this.#owner.disk;
-    if (!sync.exists(this.#path)) return "was removed while in use";
-    const named = sync.stat(this.#path);
-    if (named.ino !== ours.ino || named.dev !== ours.dev) return "was replaced while in use";
-    if (Number(ours.size) === this.#bytes) return undefined;
-    return this.#isTorn
-      ? "ends with an incomplete line and will be rewritten"
-      : "was changed by another process while in use";
-  }
-
-  /**
-   * Compacts the log. After a failure the old file is complete; the problem is reported, and the next attempt follows later.
-   */
-  #compact(): void {
-    this.#owner.requireOwnership();
-    this.#erasures = this.#table.erasures;
+  /** After a failure the old file is complete; the problem is reported, and the next attempt follows later. */
+  async #compact(): Promise<void> {
+    await this.#owner.requireOwnership();
     try {
-      this.#rewrite();
+      await this.#rewrite();
     } catch (error) {
-      this.#compactAt = 2 * this.#bytes;
+      this.#compactAt = 2 * this.#file.bytes;
       this.#report(`keeps growing because it cannot be compacted: ${fileProblem(error)}`, error);
     }
   }
 
   /** Replaces the log by a compacted one. The old file remains until the new one is complete. */
-  #rewrite(): void {
-    const lines = this.#lines(new Map(), 0);
-    const before = this.#file?.stat(exact);
-    // Closed first, because Windows does not replace an open file.
-    this.#closeFile();
-    try {
-      replaceFileSync(this.#path, [lines], { disk: this.#owner.disk });
-    } catch (error) {
-      this.#file = openForAppending(this.#path, this.#owner.disk);
-      // Do not append to a different file or after an incomplete line.
-      const now = this.#file?.stat(exact);
-      if (now?.ino !== before?.ino || Number(now?.size) !== this.#bytes) this.#closeFile();
-      throw error;
-    }
-    this.#file = openForAppending(this.#path, this.#owner.disk);
-    this.#bytes = lines.length;
-    this.#compactAt = Math.max(COMPACT_AT_BYTES, 2 * lines.length);
-    this.#isTorn = false;
-    this.#note();
+  async #rewrite(): Promise<void> {
+    this.#erasures = this.#table.erasures;
+    const lines = this.#linesSince(start);
+    await this.#file.replace([lines.data]);
+    this.#compactAt = Math.max(COMPACT_AT_BYTES, 2 * lines.data.length);
+    this.#onWritten(lines);
   }
 
-  #closeFile(): void {
-    this.#file?.close();
-    this.#file = undefined;
+  #onWritten({ own, versions, changes }: Lines): void {
+    this.#written = { versions, changes };
+    this.#troubles.clear();
+    // A failure has ended the withholding.
+    this.#table.unlogged.withhold();
+    for (const delta of own) this.#table.unlogged.onLogged(delta);
   }
 
-  /** Records that all additions until now are in the file. */
-  #note(): void {
-    this.#changes = this.#table.changes;
-    this.#written.clear();
-    for (const id of this.#table.ownIds) this.#written.set(id, this.#table.versionOf(id));
-  }
-
-  /** The lines with this process's changes since these versions, and the received ones since the table's `changes`. */
-  #lines(known: ReadonlyMap<string, number>, changes: number): Buffer {
-    const deltas = this.#table.ownIds.map((id) => this.#table.deltaOf(id, known.get(id) ?? 0));
-    return Buffer.from(
-      deltas.map((delta) => (delta ? generationLine(delta) : "")).join("") + this.#received.since(changes),
-    );
+  /** The changes of this process, and the received ones. */
+  #linesSince({ versions, changes }: Position): Lines {
+    const table = this.#table;
+    const own = table.ownIds.flatMap((id) => table.deltaOf(id, versions.get(id) ?? 0) ?? []);
+    return {
+      data: Buffer.from(own.map(generationLine).join("") + this.#received.since(changes)),
+      own,
+      versions: new Map(table.ownIds.map((id) => [id, table.versionOf(id)])),
+      changes: table.changes,
+    };
   }
 
   /** Reports a problem. A lasting one is reported once. */
   #report(problem: string, error?: unknown): void {
     if (this.#troubles.has(problem)) return;
     this.#troubles.add(problem);
-    this.#owner.problem(stateFileError(this.#path, problem, error));
-  }
-}
-
-/** Undefined if the file cannot be opened. A missing file is not created, because an empty one would look complete. */
-function openForAppending(path: string, disk: Disk): SyncFile | undefined {
-  try {
-    return disk.sync.open(path, constants.O_WRONLY | constants.O_APPEND);
-  } catch {
-    return undefined;
+    this.#owner.problem(stateFileError(this.#file.path, problem, error));
   }
 }

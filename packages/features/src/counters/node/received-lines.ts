@@ -15,11 +15,19 @@ export class ReceivedLines {
   /** The lines since the last save, each with the table's `changes`. */
   #unsaved: { readonly changes: number; readonly text: string }[] = [];
   #length = 0;
-  #changes = 0;
+  #changes: number;
 
+  /** Collects the changes from now on. */
   constructor(table: SavedTable, savedChanges: () => number) {
     this.#table = table;
     this.#savedChanges = savedChanges;
+    this.#changes = table.changes;
+  }
+
+  /** Whether the lines are as large as the state file, or approach their limit. */
+  isSaveDue(savedBytes: number): boolean {
+    this.#collect();
+    return this.#length >= Math.min(savedBytes, MAX_LENGTH / 2);
   }
 
   /** The lines that the state file lacks, and that were made after the table's `changes` had this value. */

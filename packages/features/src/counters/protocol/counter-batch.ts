@@ -104,19 +104,19 @@ export function batchOf(
     if (delta === undefined) continue;
     const [part] = cut(delta, Math.max(1, fitting(delta, left)));
     generations.push(part);
-    if (part.to < table.versionOf(id)) return upTo(done, part.to);
+    if (part.to < table.unlogged.sendableVersionOf(id)) return upTo(done, part.to);
     left -= deltaBytes(part);
   }
   return upTo(have.length, 0);
 }
 
 /**
- * Like `CounterTable.deltaOf`, but a whole generation begins with a tally that is not void. A receiver takes no new generation from a
+ * Like `UnloggedCounts.sendableDeltaOf`, but a whole generation begins with a tally that is not void. A receiver takes no new generation from a
  * part with only void tallies, and would see a gap before the next part.
  */
 export function deltaForPeer(table: CounterTable, id: string, from: number, most: number): GenerationDelta | undefined {
-  if (from > 0) return table.deltaOf(id, from, most);
-  const whole = table.deltaOf(id, 0);
+  if (from > 0) return table.unlogged.sendableDeltaOf(id, from, most);
+  const whole = table.unlogged.sendableDeltaOf(id, 0);
   if (whole === undefined) return undefined;
   const firstLive = whole.tallies.findIndex(({ counter }) => !table.isVoid(counter));
   const tallies = whole.tallies.slice(firstLive < 0 ? -1 : firstLive);

@@ -11,6 +11,8 @@ import type { CounterTable } from "./table/counter-table.ts";
 const changeMs = 400;
 const creditMs = 2000;
 const debtMs = 3000;
+/** While the log lacks the changes, the wait doubles up to this time: ms. */
+const longestLogWaitMs = 100;
 
 export class CounterFlood {
   /** When the changes of this process are due: monotonic ms. They wait for a timer, because the log must have them first. */
@@ -19,6 +21,7 @@ export class CounterFlood {
   readonly #send: (have: IdVersion, except?: string) => void;
   /** When the budget is full again: monotonic ms. */
   #paidAt = 0;
+  #writtenAt = 0;
   /** The version of this process's generation up to which changes were flooded or left to anti-entropy. */
   #own: IdVersion | undefined;
 
@@ -30,6 +33,7 @@ export class CounterFlood {
 
   /** This process has added to a counter, or has deleted one. */
   onWrite(now: number): void {
+    this.#writtenAt = now;
     if (this.#pays(1, now)) this.dueAt = now;
     else this.#closeOwn();
   }
@@ -44,6 +48,10 @@ export class CounterFlood {
 
   handleTimeout(now: number): void {
     if (now < this.dueAt) return;
+    if (this.#table.unlogged.isWithholding) {
+      this.dueAt = now + Math.min(Math.max(now - this.#writtenAt, 1), longestLogWaitMs);
+      return;
+    }
     const id = this.#table.ownId;
     this.#send(this.#own?.id === id ? this.#own : { id, version: 0 });
     this.#closeOwn();

@@ -346,7 +346,8 @@ describe.each(variants)("$where", (variant) => {
     const stateFile = freshPath();
     const a = await start("a", { stateFile, stateSaveIntervalMs: 100 });
     const first = fileVersion(stateFile);
-    await a.shared.set("x", 1);
+    // A smaller change would stay in the log.
+    await a.shared.set("x", "x".repeat(1000));
     await until(() => fileVersion(stateFile) !== first, "the file anew");
     const second = fileVersion(stateFile);
     await a.saveState();

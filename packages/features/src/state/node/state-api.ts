@@ -229,8 +229,8 @@ export interface KeysApi {
    */
   readonly shared: SharedState;
   /**
-   * Writes the shared keys and the counters to `stateFile` now, so that they survive a power cut. Without this call the node writes them every
-   * `stateSaveIntervalMs` and when it closes.
+   * Writes the shared keys and the counters to `stateFile` now, so that they survive a power cut. Without this call they survive one after
+   * `stateSaveIntervalMs`, and when the node has closed.
    * @throws NodeError STATE_FILE, BAD_OPTION (no `stateFile`), UNSUPPORTED, LEFT, CLOSED, ABORTED
    */
   saveState(options?: CallOptions): Promise<void>;
@@ -251,7 +251,7 @@ export interface KeysOptions {
    */
   readonly stateFile?: string;
   /**
-   * Time between two saves of changed data in `stateFile`: ms, at least 100. Default 10,000. Lower: a power cut loses fewer
+   * Time between two syncs of changed data in `stateFile` and its logs: ms, at least 100. Default 10,000. Lower: a power cut loses fewer
    * changes, and the disk is written more often.
    */
   readonly stateSaveIntervalMs?: number;

@@ -31,7 +31,7 @@ test("a node that has used all functions leaves nothing open", async () => {
       stateSaveIntervalMs: 100,
     } as const;
     const node = await createNode({ name: "a", ...options });
-    expect(await openIn(folder)).toEqual([`${options.stateFile}.log`]);
+    expect((await openIn(folder)).sort()).toEqual([`${options.stateFile}.keys`, `${options.stateFile}.log`]);
     const reading = (async () => {
       for await (const _ of node.state.watch("", { signal }));
       return "ended";

@@ -22,6 +22,7 @@ import { CounterRemainders, type Instance, type InstanceKey } from "./counter-re
 import { type Counts, noCounts, type Tally } from "./counter-tallies.ts";
 import { GenerationBuckets } from "./generation-buckets.ts";
 import { keepLatest, separateVersions } from "./tally-versions.ts";
+import { UnloggedCounts } from "./unlogged-counts.ts";
 
 const none: Tally = { ...noCounts, version: 0 };
 const tooManyNames = "too many counters were created or deleted recently; try again in a few minutes";
@@ -72,6 +73,7 @@ export class CounterTable extends GenerationBuckets {
   #own: CounterGeneration;
   #ownIds: string[] = [];
   readonly remainders = new CounterRemainders();
+  readonly unlogged: UnloggedCounts = new UnloggedCounts(this);
   readonly #isVoid: (instance: InstanceKey) => boolean;
   /** How often `drop` has removed instances. */
   dropCount = 0;
@@ -366,6 +368,7 @@ export class CounterTable extends GenerationBuckets {
   #write(name: string, { plus, minus }: Counts): void {
     const number = this.#numberOf(name);
     const before = this.#own.checksum();
+    this.unlogged.onWrite(name, this.#own.tallies.get(number) ?? none);
     this.#put(this.#own, number, { plus, minus, version: ++this.#own.version });
     this.onChange(this.#own, before);
   }

@@ -22,6 +22,9 @@ export interface SavedTable {
   readonly generations: number;
   readonly changes: number;
   readonly erasures: number;
+  readonly repairs: number;
+  /** The changes of this process that peers do not get yet. */
+  readonly unlogged: { withhold(): void; release(): void; onLogged(changes: SavedGeneration): void };
   changedSince(changes: number): readonly { readonly id: string }[];
   versionOf(id: string): number;
   deltaOf(id: string, from: number): SavedGeneration | undefined;

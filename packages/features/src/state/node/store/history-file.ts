@@ -3,7 +3,7 @@
  * state file then holds only the generations that have changed since, so the cost of a save does not grow with the age of the pool.
  */
 
-import type { Disk } from "@hearsay/node/disk/disk";
+import { type Disk, exists } from "@hearsay/node/disk/disk";
 import { fileProblem } from "@hearsay/node/disk/file-problem";
 import { replaceFile } from "@hearsay/node/disk/replace-file";
 import {
@@ -42,21 +42,23 @@ export class HistoryFile {
   }
 
   /**
+   * Resolves to whether a file was read.
    * @param hasStateFile if not, the history is not read: its counts are incomplete, or belong to a pool that was reset
    * @throws NodeError STATE_FILE
    */
-  async read(hasStateFile: boolean): Promise<void> {
-    if (!hasStateFile && this.#disk.sync.exists(this.path)) {
+  async read(hasStateFile: boolean): Promise<boolean> {
+    if (!hasStateFile && (await exists(this.path, this.#disk))) {
       let number = 1;
-      while (this.#disk.sync.exists(`${this.path}.orphan-${number}`)) number++;
+      while (await exists(`${this.path}.orphan-${number}`, this.#disk)) number++;
       this.orphanPath = `${this.path}.orphan-${number}`;
-      return;
+      return false;
     }
     const hints = {
       noFile: "this path is reserved for the counter history",
       tooLarge: "check that the path is correct",
     };
     this.#bytes = await readWhole(this.path, this.#disk, MAX_FILE_BYTES, hints);
+    return this.#bytes !== undefined;
   }
 
   /** The readable generations, once. Parsed one by one, because all of them would take several times the memory of the table. */
@@ -82,19 +84,19 @@ export class HistoryFile {
     table: SavedTable,
     writeState: (lives: Iterable<SavedGeneration>, history: number) => Promise<void>,
   ): Promise<void> {
-    if (this.orphanPath && this.#disk.sync.exists(this.path))
+    if (this.orphanPath && (await exists(this.path, this.#disk)))
       await this.#guard(this.#disk.rename(this.path, this.orphanPath));
     this.orphanPath = undefined;
-    const exists = this.#disk.sync.exists(this.path);
+    const hasFile = await exists(this.path, this.#disk);
     if (!this.#isNeeded(table)) {
       await writeState(table.deltas(), 0);
-      if (exists) await this.#guard(this.#disk.rm(this.path, { force: true }));
+      if (hasFile) await this.#guard(this.#disk.rm(this.path, { force: true }));
       this.#snapshot = undefined;
       this.size = 0;
       return;
     }
     const { changes, erasures } = table;
-    let snapshot = exists && this.#snapshot?.erasures === erasures ? this.#snapshot : undefined;
+    let snapshot = hasFile && this.#snapshot?.erasures === erasures ? this.#snapshot : undefined;
     if (!snapshot || snapshot.linesSince >= this.size || table.changedSince(snapshot.changes).length > MAX_CHANGED) {
       this.#snapshot = undefined;
       await this.#guard(replaceFile(this.path, this.#linesOf(table), { disk: this.#disk }));

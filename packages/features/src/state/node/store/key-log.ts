@@ -4,16 +4,15 @@
  *
  *     1c291ca3 1798761600000 4JsEAADAwMDAwMCRlqFrzwAAAaLO…
  *
- * Lines can be read in any order and more than once, because the latest write of a key wins. They are written synchronously, so
- * they survive the end of the process. They survive a power cut after the next save of the state file.
+ * Lines can be read in any order and more than once, because the latest write of a key wins. A line without keys records the time.
  */
 
-import type { Disk, SyncFile } from "@hearsay/node/disk/disk";
-import { exact } from "@hearsay/node/disk/disk";
-import { replaceFileSync } from "@hearsay/node/disk/replace-file";
+import type { Disk } from "@hearsay/node/disk/disk";
+import type { DiskQueue } from "@hearsay/node/disk/disk-queue";
 import type { UnsavedKeys } from "../../protocol/maps/unsaved-keys.ts";
 import type { ReplicatedState } from "../../protocol/replicated-state.ts";
 import { checkedLine, contentOfLine } from "./generation-lines.ts";
+import { LogFile } from "./log-file.ts";
 import { readWhole } from "./state-file.ts";
 import type { LogDamage } from "./table-log.ts";
 
@@ -22,6 +21,8 @@ const MAX_FILE_BYTES = 2 ** 31 - 1;
 /** A save is due when the log has this size and the size of the last snapshot: bytes. At twice that size, the log is full. */
 const SAVE_AT_BYTES = 4 * 1024 * 1024;
 const KEYS_PER_LINE = 16;
+/** One write takes further lines up to this size, which limits the time for encoding them: bytes. */
+const WRITE_BYTES = 256 * 1024;
 
 /** The log of an earlier run. */
 interface LoadedKeys extends LogDamage {
@@ -51,15 +52,15 @@ export async function readKeyLog(path: string, disk: Disk): Promise<LoadedKeys> 
   return log;
 }
 
-/** The log of this run. Its methods throw the system's errors. */
+/** The log of this run. Its asynchronous methods must not overlap, and throw the system's errors. */
 export class KeyLog {
   readonly path: string;
   readonly unsaved: UnsavedKeys;
+  /** The latest time in the log and in the state file: wall-clock ms. */
+  latestMs = 0;
   readonly #state: ReplicatedState;
   readonly #disk: Disk;
-  /** Opened for appending by the first write. */
-  #file: SyncFile | undefined;
-  #bytes = 0;
+  #file: LogFile;
   #saveAtBytes = SAVE_AT_BYTES;
   #hasFailed = false;
   /** While the state file is saved: the lines that its snapshot lacks. */
@@ -71,108 +72,119 @@ export class KeyLog {
     this.unsaved = state.trackUnsaved();
     this.#state = state;
     this.#disk = disk;
+    this.#file = new LogFile(path, disk);
   }
 
-  /** Whether the log is so long that a save should begin. */
+  get bytes(): number {
+    return this.#file.bytes;
+  }
+
+  /** Whether the log is so long that a save should begin at once. */
   get isSaveDue(): boolean {
-    return this.#bytes >= this.#saveAtBytes && this.#laterLines === undefined;
+    return this.bytes >= this.#saveAtBytes && this.#laterLines === undefined;
   }
 
-  /** Whether another process has removed or changed lines. */
-  get lacksLines(): boolean {
-    const { sync } = this.#disk;
-    return this.#file !== undefined && (!sync.exists(this.path) || Number(sync.stat(this.path).size) !== this.#bytes);
+  /** See `LogFile.problem`. */
+  problem(): Promise<string | undefined> {
+    return this.#file.problem();
   }
 
   /**
-   * Writes the unsaved keys until the log is full.
+   * Writes the keys that are unsaved now, until the log is full.
    * @param wallMs no key has a later stamp than this time admits
    */
-  append(wallMs: number): void {
-    for (const keys of this.#batches()) {
-      if (this.#bytes >= 2 * this.#saveAtBytes) return;
-      const snapshot = Buffer.from(this.#state.saveKeys(keys)).toString("base64");
-      this.#write(Buffer.from(checkedLine(`${wallMs} ${snapshot}`), "latin1"));
-      for (const key of keys) this.unsaved.delete(key);
+  async append(wallMs: () => number): Promise<"logged" | "needs-save"> {
+    const keys = [...this.unsaved.keys()];
+    while (keys.length > 0) {
+      if (this.#isFull) return "needs-save";
+      const { changes } = this.unsaved;
+      const { lines, count } = this.#linesOf(keys, wallMs());
+      await this.#write(lines);
+      this.unsaved.onLogged(keys.splice(0, count), changes);
+    }
+    return this.unsaved.needsSnapshot ? "needs-save" : "logged";
+  }
+
+  /** Writes all unsaved keys synchronously, while the process exits. */
+  appendAtExit(wallMs: () => number): void {
+    const keys = [...this.unsaved.keys()];
+    while (keys.length > 0) {
+      const { lines, count } = this.#linesOf(keys, wallMs());
+      this.#file.appendAtExit(lines);
+      keys.splice(0, count);
     }
   }
 
+  /** Resolves when the lines survive a power cut. Records the time, with which the next start checks its clock. */
+  async sync(wallMs: number): Promise<void> {
+    await this.#write(this.#lineOf([], wallMs));
+    await this.#file.sync();
+  }
+
   /**
-   * Runs a save of the state file, and then removes the lines that the file includes.
-   * @param save makes its snapshot at once, and resolves to the size of the snapshot
+   * Runs a save of the state file, and then removes the lines that the file includes. Other methods may run meanwhile.
+   * @param snapshot was made in this turn
+   * @param queue runs the other methods of this log
    */
-  async during(save: () => Promise<number>): Promise<void> {
+  async during(
+    snapshot: { readonly savedMs: number; readonly shared: Uint8Array },
+    save: () => Promise<void>,
+    queue: DiskQueue,
+  ): Promise<void> {
     const { changes } = this.unsaved;
     const lines: Buffer[] = [];
     this.#laterLines = lines;
+    this.latestMs = snapshot.savedMs;
     try {
-      this.#saveAtBytes = Math.max(SAVE_AT_BYTES, await save());
+      await save();
+      this.#saveAtBytes = Math.max(SAVE_AT_BYTES, snapshot.shared.length);
+      await queue.run(() => this.#file.replace(lines));
     } finally {
       this.#laterLines = undefined;
     }
-    // Closed first, because Windows does not replace an open file.
-    this.close();
-    this.#bytes = replaceFileSync(this.path, lines, { disk: this.#disk, skipsSync: true });
     this.unsaved.onSnapshotSaved(changes);
   }
 
-  /** Closes the file. The next write opens the file that has the path then. */
-  close(): void {
+  /** Closes the file. The next write continues the file that has the path then. */
+  close(): Promise<void> {
     const file = this.#file;
-    this.#file = undefined;
-    file?.close();
+    this.#file = new LogFile(this.path, this.#disk);
+    return file.close();
   }
 
-  /** The unsaved keys of each line. On a full disk, an attempt costs only one key. */
-  *#batches(): Generator<string[]> {
-    let keys: string[] = [];
-    for (const key of this.unsaved.keys()) {
-      keys.push(key);
-      if (keys.length < KEYS_PER_LINE && !this.#hasFailed) continue;
-      yield keys;
-      keys = [];
+  get #isFull(): boolean {
+    return this.bytes >= 2 * this.#saveAtBytes;
+  }
+
+  /** The lines of one write, for the first `count` keys. On a full disk, an attempt costs only one key. */
+  #linesOf(keys: readonly string[], wallMs: number): { lines: Buffer; count: number } {
+    if (this.#hasFailed) return { lines: this.#lineOf(keys.slice(0, 1), wallMs), count: 1 };
+    const lines: Buffer[] = [];
+    let count = 0;
+    for (let bytes = 0; count < keys.length && bytes < WRITE_BYTES; count += KEYS_PER_LINE) {
+      const line = this.#lineOf(keys.slice(count, count + KEYS_PER_LINE), wallMs);
+      lines.push(line);
+      bytes += line.length;
     }
-    if (keys.length > 0) yield keys;
+    return { lines: Buffer.concat(lines), count };
   }
 
-  #write(line: Buffer): void {
+  #lineOf(keys: readonly string[], wallMs: number): Buffer {
+    this.latestMs = Math.max(this.latestMs, wallMs);
+    const snapshot = Buffer.from(this.#state.saveKeys(keys)).toString("base64");
+    return Buffer.from(checkedLine(`${wallMs} ${snapshot}`), "latin1");
+  }
+
+  async #write(lines: Buffer): Promise<void> {
+    // A snapshot that is made during the write includes these lines.
+    const laterLines = this.#laterLines;
     try {
-      this.#file ??= this.#open();
-      this.#file.writeFile(line);
+      await this.#file.append(lines);
     } catch (error) {
       this.#hasFailed = true;
-      this.#cutBack();
       throw error;
     }
     this.#hasFailed = false;
-    this.#bytes += line.length;
-    this.#laterLines?.push(line);
-  }
-
-  /** Ends an incomplete last line, which would spoil the next one. */
-  #open(): SyncFile {
-    const file = this.#disk.sync.open(this.path, "a+", 0o600);
-    try {
-      this.#bytes = Number(file.stat(exact).size);
-      const last = Buffer.from("\n");
-      if (this.#bytes > 0) file.read(last, 0, 1, this.#bytes - 1);
-      if (last[0] === 10) return file;
-      file.writeFile(Buffer.from("\n"));
-      this.#bytes++;
-      return file;
-    } catch (error) {
-      file.close();
-      throw error;
-    }
-  }
-
-  /** Removes an incomplete line after a failed write. */
-  #cutBack(): void {
-    try {
-      this.#file?.truncate(this.#bytes);
-    } catch {
-      // Windows does not truncate through a handle for appending.
-      this.close();
-    }
+    laterLines?.push(lines);
   }
 }

@@ -1,12 +1,13 @@
 /** Reads a state file with its logs and its history, and merges them into a protocol machine. Changes no file. */
 
-import type { Disk } from "@hearsay/node/disk/disk";
+import { type Disk, exists } from "@hearsay/node/disk/disk";
 import { StateError } from "../../protocol/config/errors.ts";
 import type { ReplicatedState } from "../../protocol/replicated-state.ts";
 import { mergeGenerations, type SavedGeneration, type SavedTable } from "./generation-lines.ts";
 import { HistoryFile } from "./history-file.ts";
 import { readKeyLog } from "./key-log.ts";
 import { readStateFile, stateFileError } from "./state-file.ts";
+import { followLink, keyLogPath, type StatePaths, tableLogPath } from "./state-paths.ts";
 import type { LogDamage, LogFormat } from "./table-log.ts";
 
 /** Receives each loss of data as a log line. */
@@ -22,18 +23,32 @@ export class SavedData {
   readonly history: HistoryFile;
   /** Files with data that was not loaded. They must be kept under a second name before they are replaced. */
   readonly damaged: string[] = [];
+  /** The files beside a link to the state file. They must be removed when the state file has their data. */
+  readonly leftovers: string[] = [];
   readonly #path: string;
   readonly #disk: Disk;
   readonly #onLoss: OnLoss;
+  /** The files with keys. */
+  readonly #keyFiles: string[] = [];
+  /** The history files that exist. */
+  readonly #histories: HistoryFile[] = [];
   #snapshots: readonly Uint8Array[] = [];
   #lives: readonly SavedGeneration[] = [];
-  /** Number of generations that the history file should have. */
+  /** Number of generations that the history files should have. */
   #historySize = 0;
 
   /** @throws NodeError STATE_FILE */
-  static async read(path: string, logFormat: LogFormat, disk: Disk, onLoss: OnLoss): Promise<SavedData> {
+  static async read(
+    { path, linkPath }: StatePaths,
+    logFormat: LogFormat,
+    disk: Disk,
+    onLoss: OnLoss,
+  ): Promise<SavedData> {
     const data = new SavedData(path, disk, onLoss);
-    await data.#read(logFormat);
+    const hasStateFile = await data.#readStateFile(path);
+    if (linkPath !== undefined) await data.#readBesideLink(linkPath, hasStateFile, logFormat);
+    await data.#readLogs(path, logFormat);
+    await data.#readHistory(data.history, hasStateFile);
     return data;
   }
 
@@ -66,47 +81,82 @@ export class SavedData {
       this.#path,
       "exceeds state.maxSharedKeys or state.maxSharedBytes: some shared keys could not be restored",
     );
-    this.damaged.push(...[this.#path, keyLogPath(this.#path)].filter((path) => this.#disk.sync.exists(path)));
+    this.damaged.push(...this.#keyFiles);
   }
 
   mergeCounters(table: SavedTable): void {
-    const { history } = this;
-    const refused = mergeGenerations(table, history.take()) + mergeGenerations(table, this.#lives);
-    const missing = this.#historySize - history.size;
-    if (missing > 0 || history.isDamaged) {
-      const exists = this.#disk.sync.exists(history.path);
-      const count = missing > 0 ? `${missing} of ${this.#historySize}` : "some";
-      const problem = `is ${exists ? "corrupt" : "missing"}: ${count} counter records could not be loaded; restore this file together with the state file`;
-      this.#warn(history.path, problem);
-      if (exists) this.damaged.push(history.path);
-    }
+    let refused = 0;
+    for (const history of this.#histories) refused += mergeGenerations(table, history.take());
+    refused += mergeGenerations(table, this.#lives);
+    this.#checkHistory();
     const cause = "earlier records of the same run are missing, or the counter table is full";
     if (refused > 0) this.#onLoss({ refused }, `stateFile: skipped ${refused} saved counter records: ${cause}`);
   }
 
-  async #read(logFormat: LogFormat): Promise<void> {
-    const [path, disk, history] = [this.#path, this.#disk, this.history];
-    const saved = await readStateFile(path, disk);
-    const keys = await readKeyLog(keyLogPath(path), disk);
-    const log = await logFormat.read(tableLogPath(path), disk);
-    await history.read(saved !== undefined);
-    if (history.orphanPath) {
-      const kept = JSON.stringify(history.orphanPath);
-      const problem = `has no matching state file and was moved to ${kept}; to recover its counts, restore both files`;
-      this.#warn(history.path, problem);
-    }
-    if (saved?.damage !== undefined) {
+  /** Resolves to whether the file exists. */
+  async #readStateFile(path: string): Promise<boolean> {
+    const saved = await readStateFile(path, this.#disk);
+    if (saved === undefined) return false;
+    if (saved.damage !== undefined) {
       this.#warn(path, saved.damage);
       this.damaged.push(path);
     }
+    this.generation = Math.max(this.generation, saved.generation);
+    this.hadHistory ||= saved.hadHistory === true;
+    this.#historySize += saved.history ?? 0;
+    this.#addKeys(path, saved.shared ? [saved.shared] : [], saved.savedMs);
+    this.#lives = this.#lives.concat(saved.lives);
+    return true;
+  }
+
+  async #readLogs(statePath: string, logFormat: LogFormat): Promise<void> {
+    const keys = await readKeyLog(keyLogPath(statePath), this.#disk);
+    const log = await logFormat.read(tableLogPath(statePath), this.#disk);
     this.#checkLog(keys);
     this.#checkLog(log);
-    this.generation = saved?.generation ?? 0;
-    this.savedMs = Math.max(saved?.savedMs ?? 0, keys.savedMs);
-    this.hadHistory = saved?.hadHistory === true;
-    this.#snapshots = [...(saved?.shared ? [saved.shared] : []), ...keys.snapshots];
-    this.#lives = [...(saved?.lives ?? []), ...log.generations];
-    this.#historySize = saved?.history ?? 0;
+    this.#addKeys(keys.path, keys.snapshots, keys.savedMs);
+    this.#lives = this.#lives.concat(log.generations);
+  }
+
+  async #readHistory(history: HistoryFile, hasStateFile: boolean): Promise<void> {
+    if (await history.read(hasStateFile)) this.#histories.push(history);
+    if (history.orphanPath === undefined) return;
+    const kept = JSON.stringify(history.orphanPath);
+    const problem = `has no matching state file and was moved to ${kept}; to recover its counts, restore both files`;
+    this.#warn(history.path, problem);
+  }
+
+  /** Beyond the zone, the state file itself can be there, too. */
+  async #readBesideLink(linkPath: string, hasStateFile: boolean, logFormat: LogFormat): Promise<void> {
+    const disk = this.#disk;
+    const isOtherFile = (await followLink(linkPath, disk)) !== this.#path;
+    const hasOtherFile = isOtherFile && (await this.#readStateFile(linkPath));
+    await this.#readLogs(linkPath, logFormat);
+    const paths = [...(hasOtherFile ? [linkPath] : []), keyLogPath(linkPath), tableLogPath(linkPath)];
+    if (hasStateFile || hasOtherFile) {
+      const history = new HistoryFile(linkPath, disk);
+      await this.#readHistory(history, true);
+      paths.push(history.path);
+    }
+    for (const path of paths) if (await exists(path, disk)) this.leftovers.push(path);
+  }
+
+  #addKeys(path: string, snapshots: readonly Uint8Array[], savedMs: number): void {
+    this.savedMs = Math.max(this.savedMs, savedMs);
+    this.#snapshots = this.#snapshots.concat(snapshots);
+    if (snapshots.length > 0) this.#keyFiles.push(path);
+  }
+
+  /** To be called after the history files were merged. */
+  #checkHistory(): void {
+    const missing = this.#histories.reduce((rest, { size }) => rest - size, this.#historySize);
+    const damaged = this.#histories.find(({ isDamaged }) => isDamaged);
+    if (missing <= 0 && !damaged) return;
+    const found = damaged ?? this.#histories[0];
+    const count = missing > 0 ? `${missing} of ${this.#historySize}` : "some";
+    const problem = `is ${found ? "corrupt" : "missing"}: ${count} counter records could not be loaded; restore this file together with the state file`;
+    this.#warn((found ?? this.history).path, problem);
+    if (found) this.damaged.push(found.path);
   }
 
   #checkLog({ path, lostBytes, isDamaged }: LogDamage): void {
@@ -122,6 +172,3 @@ export class SavedData {
     this.#onLoss({ file, ...fields }, stateFileError(file, problem).message);
   }
 }
-
-export const keyLogPath = (statePath: string) => `${statePath}.keys`;
-export const tableLogPath = (statePath: string) => `${statePath}.log`;

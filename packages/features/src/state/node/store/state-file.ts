@@ -11,7 +11,7 @@
 
 import zlib from "node:zlib";
 import { NodeError, systemCode } from "@hearsay/node/api/errors";
-import { type Disk, type DiskFile, exact, type SyncFile } from "@hearsay/node/disk/disk";
+import { type Disk, type DiskFile, exact } from "@hearsay/node/disk/disk";
 import { fileProblem } from "@hearsay/node/disk/file-problem";
 import { replaceFile } from "@hearsay/node/disk/replace-file";
 import type { SavedGeneration } from "./generation-lines.ts";
@@ -128,29 +128,29 @@ export async function keepDamagedFile(path: string, disk: Disk): Promise<string>
 }
 
 /**
- * Resolves when the file is on the disk.
+ * Resolves to the size in bytes when the file is on the disk.
  * @throws NodeError STATE_FILE; the old file is unchanged then
  */
-export async function writeStateFile(path: string, state: SavedState, disk: Disk): Promise<void> {
+export async function writeStateFile(path: string, state: SavedState, disk: Disk): Promise<number> {
   try {
-    await replaceFile(path, partsOf(state), { disk });
+    return await replaceFile(path, partsOf(state), { disk });
   } catch (error) {
     throw stateFileError(path, `cannot be written: ${fileProblem(error)}`, error);
   }
 }
 
-/** The generation that wrote the file; undefined if there is none. Synchronous; reads only the first line. */
-export function writerOfStateFile(path: string, disk: Disk): number | undefined {
-  let file: SyncFile | undefined;
+/** The generation that wrote the file; undefined if there is none. Reads only the first line. */
+export async function writerOfStateFile(path: string, disk: Disk): Promise<number | undefined> {
+  let file: DiskFile | undefined;
   try {
-    file = disk.sync.open(path, "r");
+    file = await disk.open(path, "r");
     const bytes = Buffer.alloc(MAX_HEADER_BYTES);
-    const line = bytes.toString("utf8", 0, file.read(bytes, 0, bytes.length, 0).bytesRead).split("\n")[0]!;
-    return headerOf(line)?.generation;
+    const { bytesRead } = await file.read(bytes, 0, bytes.length, 0);
+    return headerOf(bytes.toString("utf8", 0, bytesRead).split("\n")[0]!)?.generation;
   } catch {
     return undefined;
   } finally {
-    file?.close();
+    await file?.close();
   }
 }
 

@@ -5,6 +5,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { Rng } from "@hearsay/core";
 import { realDisk } from "@hearsay/node/disk/disk";
+import { DiskQueue } from "@hearsay/node/disk/disk-queue";
 import { systemTime } from "@hearsay/node/time/scheduler";
 import { afterAll, afterEach, expect, test, vi } from "vitest";
 import { fileVersion } from "../../../../../node/src/testing/file-version.ts";
@@ -13,15 +14,17 @@ import { CounterTable } from "../../../counters/protocol/table/counter-table.ts"
 import { ReplicatedState } from "../../protocol/replicated-state.ts";
 import { inspect } from "../../protocol/testing/internals.ts";
 import { readStateFile, writeStateFile } from "./state-file.ts";
+import { statePaths } from "./state-paths.ts";
 import { StateStore } from "./state-store.ts";
 
 const disk = vi.hoisted(() => ({ isFull: false }));
 
-/** Simulates a full disk: no file can be created, existing files can be read. */
+/** Simulates a full disk: only the empty lock can be created, and existing files can be read. */
 vi.mock("node:fs/promises", async (original) => {
   const real = await original<typeof import("node:fs/promises")>();
   const open: typeof real.open = async (path, flags, mode) => {
-    if (disk.isFull && flags !== "r") throw Object.assign(new Error("full"), { code: "ENOSPC" });
+    if (disk.isFull && flags !== "r" && !String(path).includes(".lock-"))
+      throw Object.assign(new Error("full"), { code: "ENOSPC" });
     return real.open(path, flags, mode);
   };
   return { ...real, open };
@@ -39,14 +42,15 @@ const value = Uint8Array.of(1);
 function machine() {
   const state = new ReplicatedState({ name: "a", generation: ++lives, rng: new Rng(1) });
   const counters = new CounterTable({ writer: "a", counterGeneration: lives });
-  return { state, counters, drain: () => {} };
+  return { state, counters, run: (command: () => void) => command() };
 }
 
-function open(file: string, saveIntervalMs = 3_600_000, lines: string[] = []) {
+async function open(file: string, saveIntervalMs = 3_600_000, lines: string[] = []) {
   const log = (_: object, line: string) => void lines.push(line);
   const logger = { trace: log, debug: log, info: log, warn: log, error: log };
-  return new StateStore({
-    file,
+  return StateStore.open({
+    paths: await statePaths(file, realDisk),
+    queues: { logs: new DiskQueue(), saves: new DiskQueue() },
     saveIntervalMs,
     logFormat: counterLogFormat,
     logger,
@@ -56,7 +60,7 @@ function open(file: string, saveIntervalMs = 3_600_000, lines: string[] = []) {
 }
 
 async function begin(...options: Parameters<typeof open>) {
-  const store = open(...options);
+  const store = await open(...options);
   const made = machine();
   await store.begin(made);
   return { store, ...made };
@@ -82,7 +86,7 @@ test("a start that refuses the saved data leaves the files as they are", async (
   first.state.setShared("k", new Uint8Array(600), 5);
   await first.store.close();
   const before = readFileSync(path);
-  const store = open(path);
+  const store = await open(path);
   const state = new ReplicatedState({ name: "a", generation: 9, rng: new Rng(1), config: { maxValueBytes: 100 } });
   await expect(store.begin({ ...machine(), state })).rejects.toMatchObject({ code: "STATE_FILE" });
   await store.close();
@@ -115,7 +119,7 @@ test("without changes nothing is written; a failure is reported, and the save re
   await new Promise((resolve) => setTimeout(resolve, 250));
   expect(fileVersion(path)).toBe(version);
   counters.add("n", 1);
-  await expect.poll(() => fileVersion(path)).not.toBe(version);
+  await expect.poll(() => readFileSync(`${path}.log`, "utf8")).toContain('["n",1,');
   // A removed file is written again without a change.
   rmSync(path);
   await expect.poll(() => existsSync(path)).toBe(true);
@@ -286,7 +290,7 @@ test("additions that do not fit in the log when the node closes are saved in the
 
 test("a node that is closed during its start sets no timer", async () => {
   const path = freshPath();
-  const store = open(path, 100);
+  const store = await open(path, 100);
   const setTimer = vi.spyOn(globalThis, "setInterval");
   const beginning = store.begin(machine());
   await store.close();

@@ -1,6 +1,6 @@
 /**
  * The contract of the log beside the state file. The log holds the changes of a `SavedTable` between two saves. The feature that
- * owns the table implements it, and `StateStore` decides when the log is read, emptied and closed.
+ * owns the table implements it, and `StateStore` decides when the log is read, written, synced and closed.
  */
 
 import type { NodeError } from "@hearsay/node/api/errors";
@@ -28,27 +28,32 @@ export interface LogOwner {
   /** Monotonic ms. */
   now(): number;
   problem(error: NodeError): void;
-  /** Throws if another node has taken over the files. */
-  requireOwnership(): void;
+  /** Rejects if another node has taken over the files. */
+  requireOwnership(): Promise<void>;
   /** The table's `changes` up to which the state file has the table. */
   savedChanges(): number;
 }
 
-/** The log of this run. Its methods throw the system's errors. */
+/** The log of this run. Its asynchronous methods must not overlap, and throw the system's errors. */
 export interface TableLog {
+  /** Whether the log has so many changes of other processes that a state file of this size should be saved. */
+  isSaveDue(savedBytes: number): boolean;
   /** Resolves when the table's changes until now survive the end of the process. */
   commit(): Promise<void>;
-  close(): void;
+  /** The same synchronously, while the process exits. */
+  commitAtExit(): void;
+  /** To be called after each save of the state file. The first call removes the lines of earlier runs. */
+  onSaved(): Promise<void>;
+  /** Resolves when the committed changes survive a power cut. */
+  sync(): Promise<void>;
+  close(): Promise<void>;
 }
 
 export interface LogFormat {
   /** @throws NodeError STATE_FILE */
   read(path: string, disk: Disk): Promise<LoadedLog>;
-  /**
-   * Replaces the file by an empty log.
-   * @throws the system's error
-   */
-  begin(path: string, table: SavedTable, owner: LogOwner): TableLog;
+  /** The log continues the file of an earlier run until `TableLog.onSaved`. */
+  open(path: string, table: SavedTable, owner: LogOwner): TableLog;
 }
 
 /** For the feature whose table the state file keeps. Each list of features with replicated state has exactly one. */

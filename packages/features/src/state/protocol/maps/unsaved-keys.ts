@@ -33,12 +33,13 @@ export class UnsavedKeys {
   add(key: string): void {
     this.#keys.set(key, ++this.#changes);
     if (this.#keys.size < this.#pruneAt) return;
-    for (const one of this.keys()) if (!this.#isHeld(one)) this.delete(one);
+    for (const one of this.keys()) if (!this.#isHeld(one)) this.#keys.delete(one);
     this.#pruneAt = Math.max(leastPruned, 2 * this.#keys.size);
   }
 
-  delete(key: string): void {
-    this.#keys.delete(key);
+  /** @param changes the value of `changes` when the keys were encoded for the log */
+  onLogged(keys: readonly string[], changes: number): void {
+    for (const key of keys) if ((this.#keys.get(key) ?? 0) <= changes) this.#keys.delete(key);
   }
 
   /** Records a change that a replay of single keys would not restore. */
