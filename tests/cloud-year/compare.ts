@@ -9,8 +9,9 @@ import type { Story } from "./story.ts";
 /** Two equal builds separate a row over this many seeds with a chance of at most 1 in 924, the number of ways to choose 6 of 12. */
 export const SEEDS = 6;
 
-/** The results of both builds, by seed. */
+/** The results of both builds, in the order of the seeds. */
 export interface Runs {
+  readonly seeds: readonly number[];
   readonly ours: readonly Result[];
   readonly theirs: readonly Result[];
 }
@@ -31,13 +32,18 @@ export function reasonFor({ price }: Story, row: Row, version: string): string |
   return price.rows.some((listed) => listed === row) ? price.reason : undefined;
 }
 
-/** @param playBoth plays the story with the nth seed */
-export async function playUntilDecided(playBoth: (nth: number) => Promise<readonly [Result, Result]>): Promise<Runs> {
-  const runs = { ours: [] as Result[], theirs: [] as Result[] };
-  do {
-    const [ours, theirs] = await playBoth(runs.ours.length);
+/** @param playBoth plays the story on the checkout and on the other build */
+export async function playUntilDecided(
+  firstSeed: number,
+  playBoth: (seed: number) => Promise<readonly [Result, Result]>,
+): Promise<Runs> {
+  const runs = { seeds: [] as number[], ours: [] as Result[], theirs: [] as Result[] };
+  for (let seed = firstSeed; seed < firstSeed + SEEDS; seed++) {
+    const [ours, theirs] = await playBoth(seed);
+    runs.seeds.push(seed);
     runs.ours.push(ours);
     runs.theirs.push(theirs);
-  } while (runs.ours.length < SEEDS && rowsOf(runs).some((row) => isWorse(runs, row)));
+    if (!rowsOf(runs).some((row) => isWorse(runs, row))) break;
+  }
   return runs;
 }

@@ -55,9 +55,9 @@ export async function main(
 
   const failures: string[] = [];
   for (const story of chosen) {
-    const runs = await playUntilDecided(async (nth) => [
-      await ours.play(story, seed + nth),
-      await theirs.play(story, seed + nth),
+    const runs = await playUntilDecided(seed, async (next) => [
+      await ours.play(story, next),
+      await theirs.play(story, next),
     ]);
     const report = reportOf(story, runs, { title, version: theirs.version });
     console.log(`${report.text}\n`);

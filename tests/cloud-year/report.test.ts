@@ -13,7 +13,10 @@ const story: Story = {
 
 /** Compares builds that lose these numbers of hits, by seed. */
 async function compare(ours: number[], theirs: number[], told = story, version = "0.14.0") {
-  const runs = await playUntilDecided(async (nth) => [{ "lost hits": ours[nth]! }, { "lost hits": theirs[nth]! }]);
+  const runs = await playUntilDecided(0, async (seed) => [
+    { "lost hits": ours[seed]! },
+    { "lost hits": theirs[seed]! },
+  ]);
   return { ...reportOf(told, runs, { title: version, version }), seeds: runs.ours.length };
 }
 const always = (value: number) => new Array<number>(SEEDS).fill(value);
@@ -31,13 +34,13 @@ test("the comparison ends as soon as the builds' results overlap", async () => {
 });
 
 test("one run over the bound fails, even if the other build is no better", async () => {
-  expect((await compare([20, 31], [10, 40])).failures).toEqual(["reboot: lost hits: OVER THE BOUND"]);
+  expect((await compare([20, 31], [10, 40])).failures).toEqual(["reboot: lost hits: OVER THE BOUND with seed 1"]);
 });
 
 test("a broken promise fails, even if the other build breaks it, too", () => {
-  const runs = { ours: [{ "lost keys": 1 }], theirs: [{ "lost keys": 1 }] };
+  const runs = { seeds: [1], ours: [{ "lost keys": 1 }], theirs: [{ "lost keys": 1 }] };
   const { failures } = reportOf(story, runs, { title: "0.14.0", version: "0.14.0" });
-  expect(failures).toEqual(["reboot: lost keys: OVER THE BOUND"]);
+  expect(failures).toEqual(["reboot: lost keys: OVER THE BOUND with seed 1"]);
 });
 
 test("a stated price excuses its rows, but not beside a later release", async () => {

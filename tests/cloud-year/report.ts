@@ -23,18 +23,18 @@ export function reportOf(story: Story, runs: Runs, other: { title: string; versi
   const lineOf = (row: Row) => {
     const [ours, theirs, bound] = [valuesOf(runs.ours, row), valuesOf(runs.theirs, row), boundOf(story, row)];
     const reason = isWorse(runs, row) ? reasonFor(story, row, other.version) : undefined;
+    const failedSeed = runs.seeds.find((_, nth) => ours[nth]! > bound);
     const faults = [
-      ...(Math.max(...ours) > bound ? ["OVER THE BOUND"] : []),
+      ...(failedSeed !== undefined ? [`OVER THE BOUND with seed ${failedSeed}`] : []),
       ...(isWorse(runs, row) && !reason ? ["WORSE"] : []),
     ];
     if (faults.length > 0) failures.push(`${story.name}: ${row}: ${faults.join(", ")}`);
     const marks = [...faults, ...(reason ? [`worse, because ${reason}`] : [])];
     return line(row, [rangeOf(ours), rangeOf(theirs), `${bound}`], marks.join(", "));
   };
-  const seeds = runs.ours.length === 1 ? "1 seed" : `${runs.ours.length} seeds`;
   const lines = [
     `${story.name}: ${story.summary}`,
-    line(`(${seeds})`, ["checkout", other.title, "bound"]),
+    line(`(seed ${rangeOf(runs.seeds)})`, ["checkout", other.title, "bound"]),
     ...rowsOf(runs).map(lineOf),
   ];
   return { text: lines.join("\n"), failures };
