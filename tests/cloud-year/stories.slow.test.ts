@@ -5,7 +5,7 @@ import { play } from "./play.ts";
 import { stories } from "./stories/index.ts";
 import { excesses } from "./story.ts";
 
-const storiesOfCi = ["deploy", "reboot", "loss-then-scale-in", "full-disk-restart"];
+const storiesOfCi = ["deploy", "reboot", "loss-then-scale-in", "full-disk-restart", "stalled-disk"];
 const chosen = isFullTier ? stories : storiesOfCi.map((name) => stories.find((story) => story.name === name)!);
 
 test.each(chosen)("$name: $summary", async (story) => {
