@@ -8,8 +8,8 @@ const WINDOW_MS = 3_600_000;
 export const rateLimits: Feature = {
   name: "rate limits",
   start(node, { name, library, record }) {
-    const store = library.expressStore(node, patiently);
-    store.init({ windowMs: WINDOW_MS });
+    const store = library.expressStore(node, { ...patiently, prefix: "upgrade" });
+    store.init({ windowMs: WINDOW_MS, limit: 100 });
     return {
       async step(_, count) {
         const key = `${zoneOf(name)}-client-${count % CLIENTS}`;

@@ -23,8 +23,8 @@ export interface Counter {
   /**
    * Removes, on all members, exactly the additions that `value` shows here. Additions that have not arrived yet remain. Resolves to
    * whether the counter existed here; with `stateFile`, when the deletion is written there.
-   * @throws NodeError STATE_FILE (the deletion counts but could not be written), TOO_MANY_COUNTERS, TOO_MANY_KEYS (only beside a
-   * member of 0.13.0), UNSUPPORTED, LEFT, CLOSED, ABORTED
+   * @throws NodeError STATE_FILE (the deletion counts but could not be written), TOO_MANY_COUNTERS, UNSUPPORTED, LEFT,
+   * CLOSED, ABORTED
    */
   delete(options?: CallOptions): Promise<boolean>;
   /** Sum of all additions that have arrived here, and that no deletion has removed. */
