@@ -348,7 +348,7 @@ export interface BaseNode<Events extends Record<keyof Events, unknown[]> = BaseE
   health(): Health;
   /**
    * Resolves when `health().ready` is true: the node has joined its pool, and has the shared keys and counters of a ready member.
-   * It waits as long as no seed answers; a `signal` sets a limit. The first call also waits up to 1 s for other members that are starting.
+   * It waits as long as no seed answers; a `signal` sets a limit. After a late join, it also waits for a common start, as `createNode` does.
    * @throws NodeError LEFT, CLOSED, ABORTED
    * @example
    * await node.ready({ signal: AbortSignal.timeout(30_000) });

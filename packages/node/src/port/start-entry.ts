@@ -36,10 +36,10 @@ interface StartHost {
 export class StartEntry {
   readonly #host: StartHost;
   readonly #alarm: Alarm;
-  /** `ending`: the entry only waits for the program's first turn. The node already counts itself as serving. */
+  /** `ending`: the entry only waits for `serve`. The node already counts itself as serving. */
   #phase: "unready" | "beside-serf" | "ending" | "removed" = "unready";
   #joinedAt: number | undefined;
-  #isOpen = false;
+  #mayServe = false;
   #isRemoving = false;
 
   constructor(host: StartHost) {
@@ -75,9 +75,9 @@ export class StartEntry {
     } else this.#end();
   }
 
-  /** Called one turn after `createNode` has resolved. */
-  open(): void {
-    this.#isOpen = true;
+  /** Called one turn after `createNode` has resolved, or before it waits for the other members of a common start. */
+  serve(): void {
+    this.#mayServe = true;
     if (this.#phase === "ending") this.#remove();
   }
 
@@ -89,7 +89,7 @@ export class StartEntry {
     this.#phase = "ending";
     this.#host.onChanged();
     // The machine accepts no command during its drain.
-    if (this.#isOpen) this.#alarm.set(0, () => this.#remove());
+    if (this.#mayServe) this.#alarm.set(0, () => this.#remove());
   }
 
   #remove(): void {

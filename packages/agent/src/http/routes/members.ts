@@ -1,5 +1,6 @@
 /** Routes that read the member list. */
 import type { Member } from "@hearsay/node/api/api";
+import { firstList } from "@hearsay/node/port/join-wait";
 import * as v from "valibot";
 import { described } from "../base/describe.ts";
 import { explanationJson, explanationSchema, memberJson, memberSchema } from "../base/json.ts";
@@ -59,7 +60,11 @@ export const MEMBER_ROUTES: readonly Route[] = [
     summary: "The other members that can take requests: alive, not suspected and not about to stop.",
     query: v.object({ tag: tagParameters }),
     answer: membersSchema,
-    run: ({ host: { node }, query }) => ({ members: node.alive(tagsOf(query.tag)).map(memberJson) }),
+    async run({ host: { node }, query, signal }) {
+      const tags = tagsOf(query.tag);
+      await firstList(node, signal);
+      return { members: node.alive(tags).map(memberJson) };
+    },
   }),
   streamRoute({
     method: "GET",
@@ -68,7 +73,9 @@ export const MEMBER_ROUTES: readonly Route[] = [
     query: v.object({ tag: tagParameters }),
     events: { alive: membersSchema },
     async stream({ host: { node }, query, signal }, stream) {
-      for await (const members of node.watchAlive(tagsOf(query.tag), { signal }))
+      const tags = tagsOf(query.tag);
+      await firstList(node, signal);
+      for await (const members of node.watchAlive(tags, { signal }))
         await stream.send("alive", { members: members.map(memberJson) });
     },
   }),
@@ -78,9 +85,12 @@ export const MEMBER_ROUTES: readonly Route[] = [
     summary: "The member that owns a key, chosen by rendezvous hashing among the members with the given tags.",
     query: v.object({ tag: tagParameters }),
     answer: memberSchema,
-    run({ host: { node }, params: { key = "" }, query }) {
-      const owner = node.owner(key, tagsOf(query.tag));
-      if (owner === undefined) throw new HttpProblem(404, "NO_OWNER", "no live member has these tags");
+    async run({ host: { node }, params: { key = "" }, query, signal }) {
+      const tags = tagsOf(query.tag);
+      await firstList(node, signal);
+      const owner = node.owner(key, tags);
+      if (owner === undefined)
+        throw new HttpProblem(404, "NO_OWNER", "no live member has these tags, or all have drained their ring");
       return memberJson(owner);
     },
   }),

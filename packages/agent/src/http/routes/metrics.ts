@@ -1,6 +1,7 @@
 /** Routes for Prometheus: the metrics, and the members as targets of its HTTP service discovery. */
 import { formatEndpoint } from "@hearsay/core";
 import { METRICS_CONTENT_TYPE } from "@hearsay/node/metrics/text";
+import { firstList } from "@hearsay/node/port/join-wait";
 import * as v from "valibot";
 import { described, switchParameter, valuesByName } from "../base/describe.ts";
 import { tagParameters, tagsOf } from "../base/parameters.ts";
@@ -37,10 +38,11 @@ export const METRICS_ROUTES: readonly Route[] = [
       tag: tagParameters,
     }),
     answer: v.array(v.object({ targets: v.array(v.string()), labels: valuesByName(v.string()) })),
-    run({ host: { node }, query: { port, "port-tag": portTag, tag } }) {
+    async run({ host: { node }, query: { port, "port-tag": portTag, tag }, signal }) {
       if (port === undefined ? portTag === undefined : !isPort(port))
         throw new HttpProblem(400, "BAD_REQUEST", "port must be an integer from 1 to 65535, unless port-tag is set");
       const wanted = Object.entries(tagsOf(tag));
+      await firstList(node, signal);
       return node.members().flatMap(({ name, address, status, tags }) => {
         const own = portTag !== undefined && Object.hasOwn(tags, portTag) ? tags[portTag]! : (port ?? "");
         if (status === "left" || !isPort(own) || wanted.some(([key, value]) => tags[key] !== value)) return [];
