@@ -1,5 +1,5 @@
 /** Selections read a member again only after a reported change. Here whole nodes show that no kind of change goes unreported. */
-import { isCandidate, serving } from "@hearsay/node/selection/member-selector";
+import { serving } from "@hearsay/node/selection/member-selector";
 import fc from "fast-check";
 import { type HearsayNode, type Member, rendezvous } from "hearsay";
 import { createTestPool } from "hearsay/testing";
@@ -15,7 +15,7 @@ function compare(node: HearsayNode): Member[] {
     return member;
   });
   expect(node.alive(web)).toEqual(serving(members, web, node.name));
-  const candidates = members.filter((one) => isCandidate(one, web));
+  const candidates = members.filter((one) => ["alive", "suspect"].includes(one.state) && one.tags.role === "web");
   const names = rendezvous(
     "key",
     candidates.map(({ name }) => name),

@@ -322,8 +322,8 @@ export interface BaseNode<Events extends Record<keyof Events, unknown[]> = BaseE
   watchAlive(tags?: Readonly<Record<string, string>>, options?: SelectOptions & CallOptions): AsyncIterable<Member[]>;
   /**
    * The member that owns `key` among those with all of these tags, by rendezvous hashing. Nodes that see the same members find
-   * the same owner. Suspects and this node are candidates, but shells are not. When a member joins or leaves, only its own keys move.
-   * Undefined if no member has these tags.
+   * the same owner. It is the owner in the ring of these tags: suspects and this node are candidates, but shells and drained members
+   * are not. When a member joins or leaves, only its own keys move. Undefined if there is no candidate.
    * @example
    * console.log(`${node.owner("user:42", { role: "web" })?.name} owns user:42`);
    */

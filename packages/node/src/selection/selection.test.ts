@@ -4,7 +4,8 @@ import { KEPT_CHANGES } from "../members/change-log.ts";
 import { diffSorted } from "../members/sorted-lists.ts";
 import { ZoneCounts } from "../metrics/zone-counts.ts";
 import { ListedMembers, zoneCounts } from "../testing/listed-members.ts";
-import { isCandidate, MemberSelector, serving } from "./member-selector.ts";
+import { MemberSelector, serving } from "./member-selector.ts";
+import { hasTags } from "./owner-rule.ts";
 import { Candidates, rendezvous } from "./rendezvous.ts";
 import { Selection } from "./selection.ts";
 
@@ -30,6 +31,8 @@ const step = fc.record({
   withSelf: fc.boolean(),
 });
 
+const isCandidate = (one: Drawn, wanted: Record<string, string>) =>
+  (one.state === "alive" || one.state === "suspect") && hasTags(one, wanted);
 const namesOf = (members: readonly Drawn[]) => members.map((one) => one.name);
 
 test("followed selections equal selections that are built anew", () => {

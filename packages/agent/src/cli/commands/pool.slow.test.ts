@@ -221,6 +221,14 @@ describe("alive and owner", () => {
     expect(names(await stand.ok("owner", "a", "-count=9"))).not.toContain("n4");
   });
 
+  test("owner: without a member that has drained the ring of these tags", async () => {
+    changeMembers(stand.node, { n4: { reservedTags: { hs: "10", "hs-drain": "6W-YIWLT" } } });
+    expect(names(await stand.ok("owner", "a", "-tag=role=web", "-count=9"))).not.toContain("n4");
+    expect(names(await stand.ok("owner", "a", "-count=9"))).toContain("n4");
+    changeMembers(stand.node, { n2: { reservedTags: { hs: "10", "hs-drain": "HimJcpKL" } } });
+    expect(await stand.fails("owner", "a", "-tag=role=db")).toMatch(/^1 No owner: .* have drained their ring\n/);
+  });
+
   test("owner: as the library finds it", async () => {
     for (const key of ["user:42", "", "日本", "-5"]) {
       const expected = rendezvous(key, ["n1", "n4", "n5"], 3);

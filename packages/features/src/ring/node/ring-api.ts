@@ -30,7 +30,10 @@ export interface RingEventMap {
   change: [change: RingChange];
 }
 
-/** The members among which keys are divided: those with the ring's tags that are alive or suspect, and have not drained it. */
+/**
+ * The members among which keys are divided: those with the ring's tags that are alive or suspect, and have not drained it. A starting
+ * member is the last resort. So is this node after a long pause of its process, until it has the pool's data.
+ */
 export interface Ring extends TypedEmitter<RingEventMap> {
   /** The member that owns `key`. Undefined if the ring is empty. */
   owner(key: string): Member | undefined;

@@ -112,6 +112,13 @@ test.each([undefined, "enforce"] as const)("a drain resolves when all members kn
   await pool.until(() => !holds(tags).includes(false));
 });
 
+test("node.owners omits a drained member where its ring does", async () => {
+  const { pool, b, client, ring } = await setUp();
+  await pool.until(b.ring(tags).drain());
+  expect(client.owners("key", 9, tags)).toEqual(ring.owners("key", 9));
+  expect([client.owners("key", 9, tags).length, client.owners("key", 9).length]).toEqual([2, 4]);
+});
+
 test("a drain names a silent member at its time limit, outlasts its failure, and needs space in the tags", async () => {
   const { pool, a, b } = await setUp();
   pool.crash(2, { powerCut: true });

@@ -1,0 +1,106 @@
+/**
+ * Notices a pause of the process in which peers may have declared this node failed, and lets the node catch up with the pool's data.
+ * The program's overdue timers can run before any timer of the node, so each read checks the clock itself.
+ */
+
+import { suspicionMinMs } from "@hearsay/core";
+import type { FirstSync } from "@hearsay/mesh/first-sync";
+import { Alarm } from "../time/alarm.ts";
+import type { TimeSource } from "../time/scheduler.ts";
+import type { PoolMachine } from "./serf-machine.ts";
+
+/** A shorter stall is no pause, whatever the settings are: ms. */
+const MIN_PAUSE_MS = 1000;
+
+interface PauseHost {
+  readonly machine: PoolMachine;
+  readonly sync: FirstSync;
+  readonly time: TimeSource;
+  /** Runs a command of the machine, unless the node is closed. */
+  run(command: (now: number) => void): void;
+  /** Called when the node has noticed a pause, and when it has caught up. */
+  onChanged(): void;
+}
+
+export class PauseWatch {
+  /** Number of the pauses that this node has noticed. */
+  noticed = 0;
+  /** Number of the pauses after which this node has caught up, or has given up. */
+  handled = 0;
+  readonly #host: PauseHost;
+  readonly #alarm: Alarm;
+  /** The failure detector's next deadline at the latest review: monotonic ms. */
+  #dueAt = Number.POSITIVE_INFINITY;
+  #noticedAt = Number.NEGATIVE_INFINITY;
+  /** The wall clock minus the monotonic clock, which omits a suspension of the machine, and `TimeSource.suspendedMs` at that time. */
+  #clocks: { readonly offsetMs: number; readonly suspendedMs: number };
+
+  constructor(host: PauseHost) {
+    this.#host = host;
+    this.#alarm = new Alarm(host.time);
+    this.#clocks = this.#readClocks();
+  }
+
+  /** True from the end of a pause until the node has caught up. */
+  get isBehind(): boolean {
+    const now = this.#host.time.now();
+    return this.noticed > this.handled || this.#isOverdue(now) || (this.#hasClockJumped(now) && this.#wasSuspended());
+  }
+
+  /** The process has paused if the machine does not run before this time: monotonic ms. A process that is always late has longer. */
+  get pausedAt(): number {
+    return this.#dueAt + Math.max(this.#pauseMs, this.#host.machine.lateness.allowanceMs(this.#dueAt));
+  }
+
+  /** Called after each drain of the machine. */
+  review(): void {
+    const { machine, sync, time, run, onChanged } = this.#host;
+    const now = time.now();
+    let hasPaused = this.#isOverdue(now);
+    if (this.#hasClockJumped(now)) {
+      hasPaused ||= this.#wasSuspended();
+      this.#clocks = this.#readClocks();
+    }
+    if (hasPaused) this.#noticedAt = now;
+    // The detector's timers stay overdue while the node reads its sockets.
+    this.#dueAt = Math.max(machine.swim.nextDeadline(), this.#noticedAt);
+    if (hasPaused) {
+      this.noticed++;
+      // The machine accepts no command during its drain.
+      this.#alarm.set(0, () => run((at) => sync.catchUp(at)));
+      onChanged();
+    } else if (this.noticed > this.handled && !this.#alarm.isSet && !sync.isCatchingUp) {
+      this.handled = this.noticed;
+      onChanged();
+    }
+  }
+
+  close(): void {
+    this.#alarm.clear();
+  }
+
+  /** A verdict takes a failed probe and a suspicion. A pause can begin a probe interval before the deadline. */
+  get #pauseMs(): number {
+    const { scope, swim } = this.#host.machine;
+    const { suspicionMult, probeIntervalMs } = scope.config;
+    return Math.max(MIN_PAUSE_MS, suspicionMinMs(suspicionMult, swim.aliveCount, probeIntervalMs));
+  }
+
+  #isOverdue(now: number): boolean {
+    return now > this.#dueAt + MIN_PAUSE_MS && now > this.pausedAt;
+  }
+
+  /** A cheap sign of a suspension, whose measure costs a system call. */
+  #hasClockJumped(now: number): boolean {
+    return Math.abs(this.#host.time.wallNow() - now - this.#clocks.offsetMs) > MIN_PAUSE_MS;
+  }
+
+  #wasSuspended(): boolean {
+    return this.#readClocks().suspendedMs - this.#clocks.suspendedMs > this.#pauseMs;
+  }
+
+  #readClocks() {
+    const { time } = this.#host;
+    return { offsetMs: time.wallNow() - time.now(), suspendedMs: time.suspendedMs?.() ?? 0 };
+  }
+}
