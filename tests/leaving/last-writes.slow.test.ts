@@ -3,6 +3,7 @@ import { randomBytes } from "node:crypto";
 import type { HearsayNode } from "hearsay";
 import { createTestPool, type TestNodeOptions, type TestPool } from "hearsay/testing";
 import { describe, expect, onTestFinished, test } from "vitest";
+import { sleep } from "../../packages/features/src/ring/node/testing/documents.ts";
 
 type Scope = "zone" | "all";
 
@@ -182,6 +183,32 @@ describe("close()", () => {
     if (order === "in turn") for (const node of pool.nodes) await node.close();
     await Promise.all(pool.nodes.map((node) => node.close()));
     expect(pool.now() - began).toBeLessThan(500);
+    expect(losses).toEqual([]);
+  });
+
+  test("ends at once if all members close together, over unequal links", async () => {
+    await using pool = await createTestPool(3);
+    await pool.advance(300);
+    pool.setLink(2, { delayMs: 2 });
+    for (const node of pool.nodes) await node.shared.set(node.name, true);
+    expect(await msOf(pool, Promise.all(pool.nodes.map((node) => node.close())))).toBeLessThan(70);
+  });
+
+  test("ends at once if all members of a federation close together", async () => {
+    const { pool } = await start(zones("eu", "eu", "eu", "us"));
+    pool.setLink(2, { delayMs: 2 });
+    for (const node of pool.nodes) await node.shared.set(node.name, true, { scope: "all" });
+    expect(await msOf(pool, Promise.all(pool.nodes.map((node) => node.close())))).toBeLessThan(70);
+  });
+
+  test.each([25, 130])("ends soon if the other members close %i ms into the handover", async (ms) => {
+    const { pool, losses } = await start(3);
+    const [first, ...others] = pool.nodes;
+    pool.setLink(0, { delayMs: 20, bytesPerSecond: 20_000 });
+    await pool.advance("5s");
+    for (let i = 0; i < 10; i++) await first!.shared.set(`row/${i}`, new Uint8Array(randomBytes(1000)));
+    const closes = others.map((node) => sleep(node, ms).then(() => node.close()));
+    expect(await msOf(pool, Promise.all([first!.close(), ...closes]))).toBeLessThan(ms + 100);
     expect(losses).toEqual([]);
   });
 

@@ -42,8 +42,6 @@ export async function handOverAtClose(node: ClosingNode, scopes: readonly Scope[
 
 async function handOver(node: ClosingNode, scopes: readonly Scope[], signal: AbortSignal): Promise<boolean> {
   const { machine, services, platform } = node;
-  machine.prepareClose();
-  services.otherZones?.prepareClose();
   const begin = (scope: Scope): (() => CloseOutcome) => {
     if (scope !== "zone") return services.otherZones!.handOffAtClose(scope);
     const handoff = node.run((now) => machine.handOffAtClose(now));
