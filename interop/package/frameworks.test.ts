@@ -2,12 +2,14 @@
  * The tarball in the projects of users: in Jest, in the NestJS example, and under `exactOptionalPropertyTypes`.
  * Jest 29 and 30 load the package as CommonJS and as ES modules.
  */
+import { once } from "node:events";
 import { cpSync, readFileSync, statSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { io } from "socket.io-client";
 import { describe, expect, onTestFinished, test } from "vitest";
 import { root } from "../../scripts/bootstrap.mjs";
-import { hasFrameworks, jestRuns, Projects, postAcrossSignal, run, runJest, serve } from "./projects.ts";
+import { fullOnly } from "../../tests/tiers.ts";
+import { hasFrameworks, jestRuns, Projects, postAcrossSignal, run, runJest, type Server, serve } from "./projects.ts";
 
 const projects = new Projects();
 const node = process.execPath;
@@ -18,6 +20,19 @@ const slowRoute = `app.use("/slow", (request, response) => request.resume().on("
   app.get(require("./chat.gateway").ChatGateway).say("last");
   response.end(node.local().status);
 }));`;
+/** An application with only the example's module, and a job of three seconds. */
+const mailer = `
+  const { setTimeout: sleep } = require("node:timers/promises");
+  const { HEARSAY, HearsayModule } = require("./dist/hearsay.module");
+  require("@nestjs/core").NestFactory.create(HearsayModule, { logger: false }).then(async (app) => {
+    require("hearsay/app").schedule(app.get(HEARSAY), "mails", { everyMs: 4000 }, async ({ time }) => {
+      console.log("began", time.getTime());
+      await sleep(3000);
+      console.log("finished", time.getTime());
+    });
+    await app.enableShutdownHooks().listen(0, "127.0.0.1");
+    console.log(await app.getUrl());
+  });`;
 
 test("the tarball has at most 4.5 MB", () => {
   expect(statSync(projects.tarball).size).toBeLessThanOrEqual(4_500_000);
@@ -58,6 +73,30 @@ describe.skipIf(!hasFrameworks)("frameworks", () => {
 
   test("the NestJS example passes its own tests", async () => {
     expect(await runJest(await nestExample(), node)).toMatch(/^Tests: +2 passed, 2 total$/m);
+  });
+
+  test.each([2, ...fullOnly(10)])("a NestJS job of three seconds repeats no tick in %i deploys", async (deploys) => {
+    const folder = await nestExample();
+    await run(folder, node, join(root, "node_modules/typescript/bin/tsc"));
+    const start = () => serve(folder, ["-e", mailer]);
+    const servers = [await start()];
+    const ticks = (event: string, of = servers) =>
+      of.flatMap((server) => server.output().match(new RegExp(`(?<=^${event} )\\d+$`, "gm")) ?? []).sort();
+    const isRunning = (server: Server) => ticks("began", [server]).length > ticks("finished", [server]).length;
+    async function nextRunner(): Promise<Server> {
+      const count = ticks("began").length;
+      await expect.poll(() => ticks("began").length > count && servers.some(isRunning)).toBe(true);
+      return servers.find(isRunning)!;
+    }
+    for (let i = 0; i < deploys; i++) {
+      servers.push(await start());
+      const runner = await nextRunner();
+      runner.process.kill("SIGTERM");
+      await once(runner.process, "close");
+    }
+    await nextRunner();
+    expect(ticks("began")).toEqual([...new Set(ticks("began"))]);
+    expect(ticks("finished")).toEqual(ticks("began").slice(0, -1));
   });
 
   test("three processes of the NestJS example share the gateway and the limit, and one saves and leaves", async () => {

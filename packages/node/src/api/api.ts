@@ -379,7 +379,7 @@ export interface BaseNode<Events extends Record<keyof Events, unknown[]> = BaseE
    * `broadcastTimeoutMs` and a second after the handover's last progress. Running request handlers end first; then the
    * sessions of Socket.IO and the counts of rate limits move, too. One warning names the work and the data that were left behind.
    * @param options `timeoutMs`: time limit of the whole leave, of which running handlers may use half or more. When it is over,
-   * the node has left, and the call resolves. Default: none, and 0.5 s for handlers
+   * the node has left, and the call resolves. Default: none; running handlers and jobs then get about 6 s, or under PM2 a share of `kill_timeout`
    * @throws NodeError ABORTED (the leave continues), CLOSED, BAD_OPTION
    * @example
    * await node.leave({ timeoutMs: 5000 });

@@ -5,6 +5,7 @@
  *     handOver    the data moves to other members, all kinds side by side
  *     (the port)  calls fail with LEFT; the last writes move, and the pool learns of the leave
  *
+ * Running work always has a time limit: its share of the deadline, or else of the time that the process has for its stop.
  * One rule ends every transfer. With a deadline, it goes on until it is done, its receivers have failed, or the time is over.
  * Without one, it goes on while its data arrives. `leave-transfers.ts` of the mesh applies the rule to the protocol machines.
  */
@@ -14,8 +15,9 @@ import { stalledMs } from "@hearsay/mesh/transfers/transfer-progress";
 import { keyOfCopies } from "../api/version.ts";
 import { pause } from "../time/pause.ts";
 import type { NodePort } from "./node-port.ts";
+import { defaultTimeoutMs } from "./stop-timeout.ts";
 
-/** Longest wait without `timeoutMs` for running work, and for the first reply of a receiver: ms. */
+/** Longest wait without `timeoutMs` for queued deliveries, open calls, and the first reply of a receiver: ms. */
 export const PATIENCE_MS = 500;
 /** Longest wait without `timeoutMs` for a receiver that answers, but confirms no data: ms. */
 export const STALLED_MS: number = stalledMs;
@@ -29,6 +31,8 @@ const POLL_MS = 5;
 const ROLL_CALL_MS = 50;
 /** A port that has nothing to wait for announces its leave within this time: ms. */
 const PROMPT_LEAVE_MS = 100;
+
+const reserveOf = (timeoutMs: number) => Math.min(timeoutMs / 2, Math.max(RESERVE_MS, timeoutMs / 4));
 
 /** A hook returns undefined if it has nothing to wait for. A rejection counts as its end. */
 export interface StopPart {
@@ -53,22 +57,24 @@ export class Phase {
   readonly signal: AbortSignal = this.#over.signal;
   readonly #time: NodePort["scheduler"]["time"];
   #endsAt = Number.POSITIVE_INFINITY;
-  /** Whether the deadline has ended the phase. */
+  /** Whether the leave has a deadline. */
+  hasDeadline = false;
+  /** Whether its time limit has ended the phase. */
   wasCut = false;
 
   constructor({ scheduler }: NodePort) {
     this.#time = scheduler.time;
   }
 
-  /** Infinity without `timeoutMs`. */
+  /** Infinity without a time limit. */
   get leftMs(): number {
     return this.signal.aborted ? 0 : Math.max(0, this.#endsAt - this.#time.now());
   }
 
-  /** Waits for running work: until the phase is over, or for `PATIENCE_MS` if it has no limit. */
+  /** As `poll`, but for at most `PATIENCE_MS` in a leave without a deadline. For work that steady traffic or a silent member prolongs. */
   waitWhile(isBusy: () => boolean): Promise<void> | undefined {
     const end = this.#time.now() + PATIENCE_MS;
-    return this.poll(() => isBusy() && (Number.isFinite(this.#endsAt) || this.#time.now() < end));
+    return this.poll(() => isBusy() && (this.hasDeadline || this.#time.now() < end));
   }
 
   /** Waits while the condition holds, and the phase is not over. */
@@ -106,6 +112,7 @@ export class Stop {
   #silent: readonly string[] = [];
   #rollCalledAt = Number.NEGATIVE_INFINITY;
   #endsAt = Number.POSITIVE_INFINITY;
+  #abandonsWorkAt = Number.POSITIVE_INFINITY;
 
   /** @param ended fires when the node closes */
   constructor(port: NodePort, ended: AbortSignal) {
@@ -133,6 +140,11 @@ export class Stop {
 
   get hasDeadline(): boolean {
     return Number.isFinite(this.#endsAt);
+  }
+
+  /** Whether a leave without a deadline has waited long enough for work that it has aborted. To be polled. */
+  get abandonsWork(): boolean {
+    return this.#port.scheduler.time.now() >= this.#abandonsWorkAt;
   }
 
   /**
@@ -166,8 +178,9 @@ export class Stop {
   limit(timeoutMs: number): void {
     if (timeoutMs >= this.leftMs || this.#ended.aborted) return;
     this.#endsAt = this.#port.scheduler.time.now() + timeoutMs;
-    const reserveMs = Math.min(timeoutMs / 2, Math.max(RESERVE_MS, timeoutMs / 4));
+    const reserveMs = reserveOf(timeoutMs);
     this.patienceMs = Math.min(this.patienceMs, timeoutMs / 4);
+    for (const phase of Object.values(this.phases)) phase.hasDeadline = true;
     this.phases.finish.limit(timeoutMs - reserveMs);
     this.phases.handOver.limit(timeoutMs - reserveMs * AFTER_HAND_OVER);
     this.#port.limitLeave(timeoutMs - reserveMs * AFTER_LAST_WRITES, timeoutMs);
@@ -187,6 +200,7 @@ export class Stop {
   /** If no part has to wait, the port's leave begins during this call. */
   async leave(): Promise<void> {
     this.awaitsLeave = false;
+    if (!this.hasDeadline) this.#limitWork(defaultTimeoutMs(process.env));
     for (const name of ["finish", "handOver"] as const) {
       const phase = this.phases[name];
       const waits = [...this.#parts].flatMap((part) => part[name]?.(phase) ?? []);
@@ -205,6 +219,13 @@ export class Stop {
     this.#rollCalledAt = this.#port.scheduler.time.now();
     await this.unless(() => this.#callRoll() ?? false, left);
     await left;
+  }
+
+  /** Limits running work, so that a leave with little data ends within this time. The transfers get no limit. */
+  #limitWork(timeoutMs: number): void {
+    const reserveMs = reserveOf(timeoutMs);
+    this.phases.finish.limit(timeoutMs - reserveMs);
+    this.#abandonsWorkAt = this.#port.scheduler.time.now() + timeoutMs - Math.min(reserveMs, RESERVE_MS);
   }
 
   #callRoll(): undefined {

@@ -218,7 +218,7 @@ export class NodeRequests {
   finish(phase: Phase): Promise<void> | undefined {
     this.#leaveCalledAt = this.#now();
     this.#queue.leave();
-    return phase.waitWhile(() => this.#programRuns > 0);
+    return phase.poll(() => this.#programRuns > 0);
   }
 
   /** Open calls have been under way during the first phase, so that time counts. */
