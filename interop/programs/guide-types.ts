@@ -54,6 +54,7 @@ export const guides: Readonly<Record<string, TypedForm>> = {
       ["(user) =>", "(user: string) =>"],
       ["ring.request(", "ring.request<string>("],
     ],
+    ordinary: [["function poll(feed)", "function poll(feed: string)"]],
   },
   cache: {
     printed: [["users = createCache(node, ", "users = createCache<User>(node, "]],
@@ -65,7 +66,9 @@ export const guides: Readonly<Record<string, TypedForm>> = {
   "socket-io": {
     ordinary: [["(news) =>", "(news: string[]) =>"]],
   },
-  "start-and-shutdown": {},
+  "start-and-shutdown": {
+    ordinary: [["countMinutes(signal)", "countMinutes(signal: AbortSignal)"]],
+  },
   "scheduled-jobs": {},
   "rate-limit": {},
   testing: {},

@@ -162,3 +162,31 @@ export async function checkRaisedSignal(setup?: Setup): Promise<void> {
   expect([await app.held, await app.exitCode], app.output()).toEqual([200, 0]);
   await app.untilLeft();
 }
+
+/** Programs that call the node until the process ends. */
+export const lateCalls: Readonly<Record<string, string>> = {
+  "a timer": 'setInterval(() => node.counter("calls").add(), 10);',
+  "a timer that throws": 'setInterval(() => node.local().status === "left" && node.handle("late", () => {}), 10);',
+  "a top-level loop": 'for (;;) await node.counter("calls").add().then(() => sleep(10));',
+};
+
+export async function checkLateCall(place: string, setup?: Setup): Promise<void> {
+  const options = 'cleanup: () => sleep(200).then(() => console.log("cleaned up"))';
+  const app = await start({ ...setup, options, after: `console.log("running"); ${lateCalls[place]}` });
+  await expect.poll(app.output).toContain("running");
+  app.child.kill();
+  expect(await app.exitCode, app.output()).toBe(0);
+  expect(app.output()).toMatch(/failed with LEFT during shutdown.*cleaned up/s);
+  await app.untilLeft();
+}
+
+export async function checkOwnError(fault: string, setup?: Setup): Promise<void> {
+  const options = `cleanup: () => new Promise(() => setTimeout(() => {
+    const error = new Error("no " + "invoice");
+    ${fault};
+  }))`;
+  const app = await start({ ...setup, options, after: 'console.log("running");' });
+  await expect.poll(app.output).toContain("running");
+  app.child.kill();
+  expect([await app.exitCode, app.output()]).toEqual([1, expect.stringContaining("no invoice")]);
+}

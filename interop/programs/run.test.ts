@@ -14,7 +14,15 @@ import { io } from "socket.io-client";
 import { expect, test } from "vitest";
 import { freePort, loopback } from "../../tests/loopback.ts";
 import { sleep } from "../harness.ts";
-import { checkHttp2, checkRaisedSignal, start, startWithOpenRequest } from "./run-program.ts";
+import {
+  checkHttp2,
+  checkLateCall,
+  checkOwnError,
+  checkRaisedSignal,
+  lateCalls,
+  start,
+  startWithOpenRequest,
+} from "./run-program.ts";
 
 test.each([
   ["node:http", "disconnect"],
@@ -246,6 +254,61 @@ test.each([
   expect(app.output()).toMatch(new RegExp(`cleanup failed during shutdown.*${cause}`));
 });
 
+test("work learns of the stop at once, and ends before the leave", async () => {
+  const options = `async work(signal) {
+    await once(signal, "abort");
+    console.log("aborted");
+    await released;
+    await node.shared.set("result", node.local().status);
+    await sleep(60_000, undefined, { signal });
+  }`;
+  const app = await startWithOpenRequest({ options });
+  app.child.kill();
+  await expect.poll(app.output).toContain("aborted");
+  app.child.kill("SIGUSR2");
+  expect([await app.exitCode, app.output()]).toEqual([0, "/held\naborted\ncleanup: left\n"]);
+  expect(app.peer.shared.get("result")).toBe("alive");
+});
+
+test("the leave waits for each function of work, also after another one was aborted", async () => {
+  const options = `work: [
+    (signal) => sleep(60_000, undefined, { signal }),
+    (signal) => once(signal, "abort").then(() => sleep(1000)).then(() => node.counter("results").add()),
+  ]`;
+  const app = await start({ options: `servers: [], ${options}` });
+  await app.ready;
+  app.child.kill();
+  expect([await app.exitCode, app.output()]).toEqual([0, "cleanup: left\n"]);
+  expect(app.peer.counter("results").value()).toBe(1n);
+});
+
+test("work that ignores its signal is reported, and the leave follows", async () => {
+  const app = await start({ options: "timeoutMs: 6000, work: () => new Promise(() => {})" });
+  await app.ready;
+  app.child.kill();
+  expect(await app.exitCode).toBe(0);
+  expect(app.output()).toContain("work was still running after 3750 ms");
+  await app.untilLeft();
+});
+
+test.each([
+  ["before the stop", "Promise.resolve()"],
+  ["during the stop", 'process.kill(process.pid, "SIGTERM") && once(signal, "abort")'],
+])("work that throws %s is printed, and the process leaves and ends with 1", async (_, wait) => {
+  const app = await start({ options: `async work(signal) { await (${wait}); throw new Error("no " + "feed"); }` });
+  expect(await app.exitCode).toBe(1);
+  expect(app.output()).toMatch(/^Error: no feed\n +at .*cleanup: left\n$/s);
+  await app.untilLeft();
+});
+
+test.each(Object.keys(lateCalls))("a late call in %s ends neither the leave nor the cleanup", (place) =>
+  checkLateCall(place),
+);
+
+test.each(["throw error", "Promise.reject(error)"])("the program's own `%s` still ends a stop", (fault) =>
+  checkOwnError(fault),
+);
+
 test("a process that is paused past its deadline still leaves", async () => {
   const app = await startWithOpenRequest({ options: "timeoutMs: 6000" });
   app.child.kill();
@@ -265,13 +328,17 @@ test("before the node is ready, the probes answer, and a signal stops the proces
   expect(await Promise.race([app.ready, app.exitCode]), app.output()).toBe(0);
 });
 
-test.each([{ servers: {} }, { servers: [() => {}] }, { timeoutMs: "9s" }, { delayMs: -1 }, { cleanup: 1 }])(
-  "%j is refused",
-  async (options) => {
-    await using node = await createNode({ bind: `${loopback}:0` });
-    await expect(run(node, options as never)).rejects.toMatchObject({ code: "BAD_OPTION" });
-  },
-);
+test.each([
+  { servers: {} },
+  { servers: [() => {}] },
+  { timeoutMs: "9s" },
+  { delayMs: -1 },
+  { cleanup: 1 },
+  { work: 1 },
+])("%j is refused", async (options) => {
+  await using node = await createNode({ bind: `${loopback}:0` });
+  await expect(run(node, options as never)).rejects.toMatchObject({ code: "BAD_OPTION" });
+});
 
 test("an isolated program is ready, unless the probe asks for connected=true", async () => {
   const app = await start();

@@ -11,7 +11,7 @@ import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import { afterAll, beforeAll, describe, test } from "vitest";
 import { mayEnd, mendedMs, Pool, statusOf, waitFor } from "../harness.ts";
-import { checkHttp2, checkRaisedSignal } from "./run-program.ts";
+import { checkHttp2, checkLateCall, checkOwnError, checkRaisedSignal } from "./run-program.ts";
 
 const run = promisify(execFile);
 const work = mkdtempSync(join(tmpdir(), "hearsay-runtimes-"));
@@ -91,6 +91,8 @@ describe.each(runtimes)("$name", ({ from, evaluate, line: [binary, ...words] }) 
   test("run lets open requests finish, also beside a library that raises the signal", () =>
     checkRaisedSignal({ runtime }));
   test("run lets open HTTP/2 requests finish", () => checkHttp2({ runtime, kind: "node:http2" }));
+  test("run outlasts a late call", () => checkLateCall("a timer", { runtime }));
+  test("the program's own rejection still ends a stop", () => checkOwnError("Promise.reject(error)", { runtime }));
 
   test.concurrent("runs the library, also in a worker thread, and ends without an error", async ({ expect }) => {
     await using pool = new Pool("runtime");

@@ -7,7 +7,7 @@ import { printedPrograms, shows, textAfter } from "./printed-programs.ts";
 
 const { save, startIn } = printedPrograms("shutdown-guide");
 const text = textAfter("docs/guides/start-and-shutdown.md", "app.mjs");
-const [firstCall, withCleanup, withProbes] = text.match(/^await run\(.*$/gm)!;
+const [firstCall, withCleanup, , withProbes] = text.match(/^await run\(.*$/gm)!;
 
 async function startWith(file: string, call: string) {
   const address = save(file, text.replace(firstCall, call));
@@ -23,6 +23,14 @@ test("the database closes after the leave", async () => {
   terminal.child.kill("SIGTERM");
   expect(await once(terminal.child, "close")).toEqual([0, null]);
   expect(terminal.output).toBe("alice is ready\nalice has left\nclosed\n");
+});
+
+test("the loop ends at the signal, in the middle of its wait", async () => {
+  const [, loop] = /## Run a loop or a timer.*?```js\n(.*?)```/s.exec(text)!;
+  const { terminal } = await startWith("loop.mjs", loop!);
+  terminal.child.kill("SIGTERM");
+  expect(await once(terminal.child, "close")).toEqual([0, null]);
+  expect(terminal.output).toBe("alice is ready\nalice has left\n");
 });
 
 test("after the signal, /readyz answers 503 while the server keeps serving", async () => {

@@ -274,14 +274,10 @@ test("guides/hand-over.md: a drain saves with the epoch of the load", async () =
   expect(query.mock.calls.map(([, values]) => values)).toEqual([["readme"], ["readme", "> Hello", 7]]);
 });
 
-test("guides/sharding.md: two members split the feeds, and the first forgets the keys that have moved", async () => {
-  const polled: string[] = [];
-  const loops: (() => void)[] = [];
-  const setInterval = (loop: () => void) => loops.push(loop);
+test("guides/sharding.md: the first of two members forgets the keys that have moved", async () => {
   async function start(name: string) {
     const node = await create({ name, tags: { role: "web" } });
-    const log = (line: string) => line.startsWith("polling") && polled.push(line);
-    const names = { node, ring: node.ring({ role: "web" }), setInterval, console: { log } };
+    const names = { node, ring: node.ring({ role: "web" }), console: { log() {} } };
     const program = fragments("guides/sharding.md").join("\n");
     return run<{ profiles: Map<string, object> }>(program, names, "profiles");
   }
@@ -289,8 +285,6 @@ test("guides/sharding.md: two members split the feeds, and the first forgets the
   profiles.set("user:1", {}).set("user:2", {});
   await start("bob");
   await expect.poll(() => [...profiles.keys()]).toEqual(["user:2"]);
-  for (const loop of loops) loop();
-  expect(polled.sort()).toEqual(["polling news", "polling sport", "polling weather"]);
 });
 
 test("guides/scheduled-jobs.md: the jobs run, the long one stops at its signal, and a closed job frees its name", async () => {

@@ -1,0 +1,31 @@
+/** Calls of the node that come too late for its leave. Their errors must not end the process before its data has moved. */
+
+import { NodeError } from "@hearsay/node/api/errors";
+import { warnOnce } from "@hearsay/node/log/process-warning";
+
+/** Returns whether the error is that of a late call, and warns if so. */
+export function excuseLateCall(error: unknown): boolean {
+  if (!(error instanceof NodeError) || (error.code !== "LEFT" && error.code !== "CLOSED")) return false;
+  const advice = "run loops and timers in the option work of run(), and end them when its signal fires";
+  warnOnce("HEARSAY_STOP", `a call of the node failed with ${error.code} during shutdown; ${advice}`);
+  return true;
+}
+
+/** From now on, only other errors end the process. */
+export function tolerateLateCalls(): void {
+  intercept("unhandledRejection", (error) => void Promise.reject(error));
+  intercept("uncaughtException", (error) =>
+    process.nextTick(() => {
+      throw error;
+    }),
+  );
+}
+
+function intercept(event: string, raiseAgain: (error: unknown) => void): void {
+  process.on(event, function listener(error: unknown) {
+    if (excuseLateCall(error) || process.listenerCount(event) > 1) return;
+    // Without a listener, the runtime treats the error as usual.
+    process.off(event, listener);
+    raiseAgain(error);
+  });
+}

@@ -1,0 +1,51 @@
+/** The option `work` of `run`: the program's own work, which the stop aborts and awaits. */
+
+import { setTimeout as sleep } from "node:timers/promises";
+import { optionError } from "@hearsay/node/api/errors";
+import { excuseLateCall } from "./late-calls.ts";
+
+type Task = (signal: AbortSignal) => unknown;
+
+export class Work {
+  #onFailure = () => {};
+  /** Resolves when a task has thrown. */
+  readonly failed = new Promise<void>((resolve) => (this.#onFailure = resolve));
+  readonly #stop = new AbortController();
+  #ended: Promise<unknown> = Promise.resolve();
+  readonly #tasks: readonly Task[];
+
+  /** @throws NodeError BAD_OPTION */
+  constructor(work: Task | readonly Task[] = []) {
+    this.#tasks = [work].flat();
+    if (this.#tasks.some((task) => typeof task !== "function"))
+      throw optionError("work", work, "must be a function or an array of functions", {
+        hint: "use work: async (signal) => { … }",
+      });
+  }
+
+  start(): void {
+    const call = async (task: Task) => task(this.#stop.signal);
+    this.#ended = Promise.all(this.#tasks.map((task) => call(task).catch((error) => this.#onError(error))));
+  }
+
+  abort(): void {
+    this.#stop.abort();
+  }
+
+  endsWithin(ms: number): Promise<boolean> {
+    return Promise.race([this.#ended.then(() => true), sleep(ms, false)]);
+  }
+
+  #onError(error: unknown): void {
+    if (this.#stop.signal.aborted && (isAbort(error) || excuseLateCall(error))) return;
+    console.error(error);
+    process.exitCode = 1;
+    this.#onFailure();
+  }
+}
+
+/** An aborted call of Node.js or of the web's APIs throws an `AbortError`, and one of a node has the code `ABORTED`. */
+function isAbort(error: unknown): boolean {
+  const { name, code } = Object(error);
+  return name === "AbortError" || code === "ABORTED";
+}
