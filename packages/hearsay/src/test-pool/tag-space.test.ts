@@ -3,6 +3,8 @@
 import { fileURLToPath } from "node:url";
 import { encodeTags } from "@hearsay/serf";
 import { expect, test } from "vitest";
+import { schedule } from "../app.ts";
+import { createCache } from "../cache.ts";
 import type { HearsayNode } from "../index.ts";
 import type { TestNodeOptions, TestPool } from "./api.ts";
 import { createTestPool } from "./test-pool.ts";
@@ -68,4 +70,28 @@ test("tags that leave no space for the entries of rings are refused, and the nod
   const before = allTags(node);
   await expect(pool.until(node.setTags(full))).rejects.toMatchObject(tooLarge);
   expect(allTags(node)).toEqual(before);
+});
+
+const uses: Record<string, (node: HearsayNode, name: string) => unknown> = {
+  jobs: (node, name) => schedule(node, name, { everyMs: 3_600_000 }, () => {}),
+  caches: (node, name) => createCache(node, { name, maxBytes: 1000 }),
+};
+
+test.each(Object.keys(uses))("when %s fill the tags, the errors say so, and state how many fit", async (use) => {
+  await using pool = await createTestPool({ nodes: 1 });
+  const node = pool.nodes[0]!;
+  for (let i = 0; i < 48; i++) uses[use]!(node, `use-${i}`);
+  expect(() => uses[use]!(node, "last")).toThrow(
+    /^each job, cache.*: 48 fit, and this call needs 49; use fewer jobs and caches on each member$/,
+  );
+  await expect(pool.until(node.setTags({ note: "x".repeat(20) }))).rejects.toThrow(
+    /: 45 fit, and this call needs 48; use fewer .*, or shorten the node's own tags$/,
+  );
+});
+
+test("when the program's tags leave no space for a job, the error names only them", async () => {
+  await using pool = await createTestPool({ nodes: [{ tags: { note: "x".repeat(480) } }] });
+  expect(() => uses.jobs!(pool.nodes[0]!, "job")).toThrow(
+    /: 0 fit, and this call needs 1; shorten the node's own tags$/,
+  );
 });
