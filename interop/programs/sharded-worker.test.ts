@@ -2,12 +2,13 @@
 import { once } from "node:events";
 import { rendezvous } from "hearsay";
 import { expect, test } from "vitest";
-import { unix } from "../../tests/needs.ts";
+import { needsUnix } from "../../tests/needs.ts";
 import { mayEnd, waitFor } from "../harness.ts";
 import { printedPrograms, shows, type Terminal, textAfter } from "./printed-programs.ts";
 
 const { save, saveBeside, start, startIn } = printedPrograms("sharded-worker");
 const text = textAfter("docs/guides/sharding.md", "worker.mjs");
+const unix = needsUnix("signals");
 const feeds: string[] = JSON.parse(/const feeds = (.*);/.exec(text)![1]!);
 /** Longest wait for a step: ms. The pool declares a stopped process failed only after many seconds. */
 const STEP_MS = 90_000;
