@@ -185,9 +185,9 @@ test("a short pause delays a request, and a slow handler keeps its connection", 
   expect([await pool.until(call), held.length]).toEqual(["late", 1]);
 });
 
-test("a leave waits briefly for open requests, and refuses new ones", async () => {
+test("a leave waits for open requests for a limited time, and refuses new ones", async () => {
   const { pool, a, b, held, end, holding } = await setUp();
-  const [quick, slow] = [a.request("b", "hold"), codeOf(a.request("b", "hold"))];
+  const [quick, slow] = [a.request("b", "hold"), codeOf(a.request("b", "hold", null, { timeoutMs: 20_000 }))];
   await holding(2);
   const left = b.leave();
   await pool.advance(300);
@@ -196,8 +196,8 @@ test("a leave waits briefly for open requests, and refuses new ones", async () =
   expect(await pool.until(b.request("a", "help"))).toBe("helped");
   held[0]!.reply("done");
   expect(await pool.until(quick)).toBe("done");
-  await pool.advance(250);
-  expect(await codeOf(b.request("a", "echo"))).toBe("LEFT");
+  await pool.advance(6500);
+  expect(await pool.until(codeOf(b.request("a", "echo")))).toBe("LEFT");
   await pool.until(left);
   expect([await pool.until(slow), held[1]!.context.signal.aborted]).toEqual(["REPLY_LOST", true]);
 });
