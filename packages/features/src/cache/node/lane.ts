@@ -4,6 +4,7 @@
  */
 
 import type { NodeError } from "@hearsay/node/api/errors";
+import { Alarm } from "@hearsay/node/time/alarm";
 import type { TimeSource } from "@hearsay/node/time/scheduler";
 import {
   BATCH_BYTES,
@@ -33,7 +34,10 @@ export class Lane {
   readonly #send: Send;
   readonly #owner: string;
   readonly #isQuick: boolean;
-  readonly #queue: Waiting[] = [];
+  #queue: Waiting[] = [];
+  /** Set for the earliest deadline in the queue of a patient lane, because the open requests can have later deadlines. */
+  readonly #expiry: Alarm;
+  #expiresAt = 0;
   #open = 0;
   #isSilent = false;
 
@@ -42,11 +46,13 @@ export class Lane {
     this.#send = send;
     this.#owner = owner;
     this.#isQuick = isQuick;
+    this.#expiry = new Alarm(time);
   }
 
   /** Never rejects. */
   ask(operation: Operation, deadline: number): Result | Promise<Result> {
     if (this.#isSilent) return { outcome: "silent" };
+    if (!this.#isQuick) this.#expireBy(deadline);
     return new Promise((resolve) => {
       if (this.#queue.push({ operation, deadline, resolve }) === 1) this.#time.afterInput(this.#flush);
     });
@@ -55,7 +61,24 @@ export class Lane {
   /** Ends the operations that were not sent. */
   abandon(result: Result): void {
     for (const { resolve } of this.#queue.splice(0)) resolve(result);
+    this.#expiry.clear();
   }
+
+  #expireBy(deadline: number): void {
+    if (this.#expiry.isSet && this.#expiresAt <= deadline) return;
+    this.#expiresAt = deadline;
+    this.#expiry.set(Math.ceil(deadline - this.#time.now()), this.#endOverdue);
+  }
+
+  readonly #endOverdue = (): void => {
+    const now = this.#time.now();
+    const waiting = this.#queue;
+    this.#queue = waiting.filter(({ deadline }) => deadline > now);
+    for (const { deadline, resolve } of waiting) {
+      if (deadline > now) this.#expireBy(deadline);
+      else resolve({ outcome: "silent" });
+    }
+  };
 
   readonly #flush = (): void => {
     while (this.#queue.length > 0 && this.#open < WINDOW) {
@@ -66,6 +89,7 @@ export class Lane {
       }
       void this.#request(this.#queue.splice(0, count));
     }
+    if (this.#queue.length === 0) this.#expiry.clear();
   };
 
   async #request(batch: readonly Waiting[]): Promise<void> {

@@ -124,3 +124,20 @@ test.each([false, true])(
     expect(await read(1, [key])).toEqual([hasOther ? undefined : 1]);
   },
 );
+
+test.each(["set", "delete"] as const)("a repeated %s at a silent owner settles within its 10 s", async (verb) => {
+  const { pool, caches } = await setUp();
+  const some = keysOf(37);
+  const durations: number[] = [];
+  pool.cut(0, 2);
+  for (let i = 0; i < 200; i++) {
+    const key = some[i % some.length]!;
+    const beganAt = pool.now();
+    const call = verb === "set" ? caches[0].set(key, i) : caches[0].delete(key);
+    void codeOf(call).then(() => durations.push(pool.now() - beganAt));
+    await pool.advance(100);
+  }
+  await pool.until(() => durations.length === 200);
+  expect(Math.max(...durations)).toBeGreaterThan(9000);
+  expect(Math.max(...durations)).toBeLessThan(10_100);
+});
