@@ -20,19 +20,23 @@ async function startTogether<T>(earlier: readonly TestNodeOptions[], tags: objec
   return { pool, results, [Symbol.asyncDispose]: () => pool.close() };
 }
 
-describe.each<[string, TestNodeOptions[], object]>([
+type Row = [title: string, earlier: TestNodeOptions[], tags: object];
+const rows: Row[] = [
   ["as a whole pool", [], {}],
   ["beside members without tags", [{}, {}], {}],
   ["beside another service of their environment", [{ tags: { role: "db", env: "prod" } }], { env: "prod" }],
-  ["beside a plain Serf member", [{ state: false }], {}],
-])("servers that start together %s", (_, earlier, tags) => {
-  test("agree on the owners in their first turn", async () => {
+];
+/** The first server finds no member with data, so it begins at once, before it knows of the other servers. */
+const besideSerf: Row = ["beside a plain Serf member", [{ state: false }], {}];
+
+describe("servers that start together", () => {
+  test.each(rows)("%s agree on the owners in their first turn", async (_, earlier, tags) => {
     await using started = await startTogether(earlier, tags, ownersAt);
     expect(started.results[0]).toHaveLength(5);
     expect(new Set(started.results.map(String)).size).toBe(1);
   });
 
-  test("count all hits of their first turn", async () => {
+  test.each([...rows, besideSerf])("%s count all hits of their first turn", async (_, earlier, tags) => {
     const clients = Array.from({ length: 20 }, (_, i) => `client-${i}`);
     await using started = await startTogether(earlier, tags, async (node) => {
       const store = expressStore(node, { prefix: "login", tags: web });

@@ -147,7 +147,6 @@ test("counts stay exact while workers are replaced beside a frozen member, unles
   for (const length of [2, 1, 2, 1]) {
     for (let i = 0; i < length; i++) {
       const node = await pool.add();
-      await pool.until(node.ready());
       workers.push(open(node));
     }
     await pool.advance(20);
