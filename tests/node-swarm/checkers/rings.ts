@@ -21,13 +21,6 @@ const ownerAmong = (names: readonly string[], key: string) => rendezvous(key, na
 const namesOf = (members: readonly { readonly name: string }[]) => members.map(({ name }) => name).sort();
 const ringOf = ({ api }: Process) => namesOf(api.ring().owners("", 100));
 
-function isStarting({ api }: Process, name: string): boolean {
-  const { state, reservedTags } = api.member(name) ?? {};
-  return (
-    (state === "alive" || state === "suspect") && reservedTags?.["hs-drain"]?.split(",").includes("start") === true
-  );
-}
-
 export class RingChecker implements Checker {
   readonly #run: Context;
   readonly #isUsed: boolean;
@@ -36,8 +29,6 @@ export class RingChecker implements Checker {
   readonly #views = new Map<Process, readonly string[]>();
   /** The processes that have called `drain`, each with the processes that have confirmed the drain. */
   readonly #drains = new Map<Process, readonly Process[]>();
-  /** The processes that leave, each with the time from which the leave drains its rings: never after a shorter leave. */
-  readonly #leaves = new Map<Process, number>();
 
   constructor(run: Context) {
     this.#run = run;
@@ -72,13 +63,6 @@ export class RingChecker implements Checker {
       if (request.ms > 0) await this.#run.sleep(request.ms);
       return id;
     });
-  }
-
-  onEnd(process: Process, ended: Promise<boolean>): void {
-    if (process.ending !== "leave") return;
-    const drainsAt = this.#run.pool.now() + 500;
-    this.#leaves.set(process, drainsAt);
-    void ended.then(() => this.#run.pool.now() < drainsAt && this.#leaves.delete(process));
   }
 
   onCall(call: Call, process: Process): void {
@@ -123,16 +107,11 @@ export class RingChecker implements Checker {
     const view = this.#views.get(process)!;
     const names = ringOf(process);
     const text = `the ring of ${process.name} has [${names}]`;
-    if (`${view}` !== `${names}`) run.report("rings: no change", `${text}, and its events give [${view}]`);
+    // A lookup notices a pause by the clock, but a paused process emits no event.
+    const isPaused = process.machine.pausedUntil > run.pool.now();
+    if (!isPaused && `${view}` !== `${names}`) run.report("rings: no change", `${text}, and its events give [${view}]`);
     const candidates = namesOf(process.api.owners("", 100));
-    const drained = Array.from(this.#drains.keys(), ({ machine }) => machine.name);
-    for (const [{ machine }, drainsAt] of this.#leaves) if (run.pool.now() >= drainsAt) drained.push(machine.name);
-    const isMissing = (name: string) => !names.includes(name) && !drained.includes(name);
-    // Starting members are the last resort of a ring whose other members have drained. `node.owners` ignores drains.
-    const isDrained = candidates.every((name) => drained.includes(name) && !names.includes(name));
-    const isSurplus = (name: string) => !candidates.includes(name) && !(isDrained && isStarting(process, name));
-    if (candidates.some(isMissing) || names.some(isSurplus))
-      run.report("rings: members", `${text}, and the candidates are [${candidates}]`);
+    if (`${candidates}` !== `${names}`) run.report("rings: members", `${text}, and node.owners has [${candidates}]`);
     for (const [{ name, machine, ending }, confirmers] of this.#drains)
       if (!ending && confirmers.includes(process) && names.includes(machine.name))
         run.report("rings: drain", `${text} after the drain of ${name}`);
