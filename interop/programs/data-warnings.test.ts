@@ -116,7 +116,9 @@ test("under the permission model of Node.js, the error about a file names the fl
     const program = `
       import { createNode } from "${library}";
       const options = ${JSON.stringify({ bind, keys: keys(1), [option]: join(folder, option) })};
-      await createNode(options).catch((error) => console.log(error.message));
+      const node = await createNode(options).catch((error) => console.log(error.message));
+      await node?.shared.set("key", 1);
+      await node?.saveState().then(() => console.log("saved"));
       process.exit();`;
     const args = [...model, ...allowed, "--input-type=module", "-e", program];
     return (await promisify(execFile)(process.execPath, args)).stdout;
@@ -124,7 +126,10 @@ test("under the permission model of Node.js, the error about a file names the fl
   const remedy = "because Node.js runs with --permission; to save files, start Node.js without that flag";
   expect(await errorOf("stateFile")).toContain(remedy);
   expect(await errorOf("snapshotPath")).toContain(remedy);
-  expect(await errorOf("stateFile", "--allow-fs-write=*")).toContain(remedy);
+  // Some versions of Node.js allow the calls of a save with this flag. A node that starts must be able to save, also after a restart.
+  const outcome = await errorOf("stateFile", "--allow-fs-write=*");
+  if (outcome !== "saved\n") expect(outcome).toContain(remedy);
+  expect(await errorOf("stateFile", "--allow-fs-write=*")).toBe(outcome);
 });
 
 test("a server in place of the options of run is refused, with the right form", async () => {

@@ -35,7 +35,7 @@ export function fileCode(error: unknown): string {
   return code === "ERR_ACCESS_DENIED" ? deniedByNode(error) : (code ?? String(error));
 }
 
-/** The permission model of Node.js disables `fsync` for all paths, so `--allow-fs-write` is no remedy for a saved file. */
+/** In most versions, the permission model of Node.js disables `fsync` for all paths, so `--allow-fs-write` is no remedy for a saved file. */
 function deniedByNode(error: unknown): string {
   const isRead = (error as { readonly permission?: unknown }).permission === "FileSystemRead";
   const remedy = isRead ? "allow the path with --allow-fs-read" : "to save files, start Node.js without that flag";
