@@ -66,13 +66,12 @@ export class JobStore {
   }
 
   saveStatus(news?: Status): void {
-    const plan = Object.fromEntries(Object.entries(this.plan).filter(([, time]) => Number.isFinite(time)));
-    void this.#write(statusPrefix + this.#name, { ...this.status(news), ring: this.#ring.id, ...plan });
+    void this.#writeStatus(news);
   }
 
-  /** Resolves when a witness has the attempt; without witnesses, when the state file has it. */
+  /** Resolves when the key log and a witness have the attempt. Without witnesses, it also waits for a save that is due. */
   async saveAttempt(attempts: Attempts, signal: AbortSignal): Promise<void> {
-    this.saveStatus({ attempts });
+    const logged = this.#writeStatus({ attempts });
     const replies = this.#exchange();
     // A save rewrites the whole file. Beside witnesses, one save for each process bounds a job that ends them all.
     const needsFile =
@@ -80,10 +79,7 @@ export class JobStore {
     if (needsFile) this.#savedAt = this.#time.now();
     // Rejects at once without a state file.
     const saved = needsFile ? this.#state.saveState(undefined).catch(() => {}) : undefined;
-    await this.#waitFor(
-      Promise.any(replies).catch(() => saved),
-      signal,
-    );
+    await this.#waitFor(Promise.all([logged, Promise.any(replies).catch(() => saved)]), signal);
   }
 
   /** Nothing waits for the witnesses: the request to the next owner precedes the last message of the hand-over. */
@@ -118,6 +114,11 @@ export class JobStore {
     const done = new AbortController();
     void work.then(() => done.abort());
     await pause(this.#time, WAIT_MS, AbortSignal.any([signal, done.signal]));
+  }
+
+  #writeStatus(news: Status | undefined): Promise<void> {
+    const plan = Object.fromEntries(Object.entries(this.plan).filter(([, time]) => Number.isFinite(time)));
+    return this.#write(statusPrefix + this.#name, { ...this.status(news), ring: this.#ring.id, ...plan });
   }
 
   /** Does nothing if this node has written the same value last. */
