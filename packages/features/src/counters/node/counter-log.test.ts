@@ -95,6 +95,14 @@ test("received changes stay in the log until the state file has them, and a larg
   for (let i = 0; i < 500; i++) table.merge({ id: `${i}`.padStart(16, "0"), writer: "", from: 0, to: 100, tallies });
   await log.commit();
   expect(statSync(path).size).toBeLessThan(4.1 * 2 ** 20);
+
+  // The full log skips a change that arrives during a save, so a further save is due.
+  const snapshot = table.changes;
+  await receive("during the save");
+  savedChanges = snapshot;
+  expect(log.isSaveDue(2 ** 30)).toBe(true);
+  savedChanges = table.changes;
+  expect(log.isSaveDue(2 ** 30)).toBe(false);
   await log.close();
 });
 

@@ -16,6 +16,8 @@ export class ReceivedLines {
   #unsaved: { readonly changes: number; readonly text: string }[] = [];
   #length = 0;
   #changes: number;
+  /** The table's `changes` when the full log has last skipped a change. */
+  #skippedChanges = 0;
 
   /** Collects the changes from now on. */
   constructor(table: SavedTable, savedChanges: () => number) {
@@ -24,10 +26,10 @@ export class ReceivedLines {
     this.#changes = table.changes;
   }
 
-  /** Whether the lines are as large as the state file, or approach their limit. */
+  /** Whether the lines lack a change, are as large as the state file, or approach their limit. */
   isSaveDue(savedBytes: number): boolean {
     this.#collect();
-    return this.#length >= Math.min(savedBytes, MAX_LENGTH / 2);
+    return this.#skippedChanges > this.#savedChanges() || this.#length >= Math.min(savedBytes, MAX_LENGTH / 2);
   }
 
   /** The lines that the state file lacks, and that were made after the table's `changes` had this value. */
@@ -44,7 +46,10 @@ export class ReceivedLines {
       this.#length = this.#unsaved.reduce((sum, { text }) => sum + text.length, 0);
     }
     for (const generation of table.changedSince(Math.max(this.#changes, saved))) {
-      if (this.#length >= MAX_LENGTH) break;
+      if (this.#length >= MAX_LENGTH) {
+        this.#skippedChanges = table.changes;
+        break;
+      }
       const isOwn = table.ownIds.includes(generation.id);
       const delta = isOwn ? undefined : table.deltaOf(generation.id, this.#versions.get(generation) ?? 0);
       if (delta === undefined) continue;
