@@ -62,7 +62,7 @@ export class LogWriter implements LogGate {
   #heldAnswers = 0;
   /** A write whose wait has been rejected. Further calls share that result until a write ends. */
   #stalled: Promise<Logged> | undefined;
-  /** Set while a write is planned or under way. */
+  /** Set while a write is planned or under way, and after a write that has left keys to a save. */
   #cancelExitTask: (() => void) | undefined;
 
   constructor(keyLog: KeyLog, table: SavedTable, owner: WriterOwner) {
@@ -124,6 +124,7 @@ export class LogWriter implements LogGate {
       const { tableLog } = this;
       this.tableLog = undefined;
       this.#table.unlogged.release();
+      this.#endExitTask();
       await Promise.allSettled([this.keyLog.close(), tableLog?.close()]);
     });
   }
@@ -155,10 +156,8 @@ export class LogWriter implements LogGate {
     const logged = await this.#append();
     this.#loggedChanges = changes;
     this.#stalled = undefined;
-    if (!this.#planned) {
-      this.#cancelExitTask?.();
-      this.#cancelExitTask = undefined;
-    }
+    const needsSave = logged.hasFiles && logged.keys === "needs-save";
+    if (!needsSave) this.#endExitTask();
     this.#owner.onLogged(logged);
     return logged;
   }
@@ -169,6 +168,12 @@ export class LogWriter implements LogGate {
     const table = await this.tableLog.commit().then(() => "logged" as const, failure);
     const keys = await this.keyLog.append(() => this.#owner.fileMs()).catch(failure);
     return (await this.#owner.checkLease()) ? { hasFiles: true, keys, table } : { hasFiles: false };
+  }
+
+  #endExitTask(): void {
+    if (this.#planned) return;
+    this.#cancelExitTask?.();
+    this.#cancelExitTask = undefined;
   }
 
   #writeAtExit(): void {
