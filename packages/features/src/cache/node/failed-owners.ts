@@ -87,7 +87,6 @@ export class FailedOwners {
 
   #followVerdicts(): void {
     if (this.#listed.isCurrent) return;
-    const { ring, leaving } = this.#owners;
     const verdicts: { name: string; at: number }[] = [];
     for (const { name, before, after } of this.#listed.update()) {
       if (after === undefined) this.#forget(name);
@@ -96,8 +95,13 @@ export class FailedOwners {
     }
     for (const { name, at } of verdicts.sort((a, b) => a.at - b.at)) this.#counted.add(name, at);
     this.#verdictCount += verdicts.length;
-    ring.refresh();
-    if (verdicts.length > 0 && !leaving.aborted) for (const name of ring.names) void this.ask(name);
+    this.#owners.ring.refresh();
+    if (verdicts.length > 0) this.#askAll();
+  }
+
+  #askAll(): void {
+    const { ring, leaving } = this.#owners;
+    if (!leaving.aborted) for (const name of ring.names) void this.ask(name);
   }
 
   #forget(name: string): void {
@@ -117,7 +121,12 @@ export class FailedOwners {
 
   #dropExpired(): void {
     for (const [name, verdictAt] of this.#counted.verdicts) {
-      if (this.#time.now() < verdictAt + COUNTED_MS || this.#isLasting(verdictAt)) return;
+      if (this.#time.now() < verdictAt + COUNTED_MS) return;
+      if (this.#isLasting(verdictAt)) {
+        // A living owner may have missed the question after the verdict.
+        this.#askAll();
+        return;
+      }
       this.#counted.delete(name);
     }
   }

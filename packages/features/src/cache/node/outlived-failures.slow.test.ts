@@ -140,3 +140,24 @@ test("two survivors of six owners need no operator, also if one of them leaves",
   await scene.pool.advance("90s");
   expect(await deleteAll(scene, 0)).toEqual(["ok"]);
 });
+
+test("two survivors need no operator, also if one is blocked during the last verdicts", async () => {
+  const scene = await setUp({ nodes: 8 });
+  const { pool } = scene;
+  const lost = [2, 3, 4, 5, 6, 7];
+  for (const i of lost) pool.crash(i, { powerCut: true });
+  await pool.advance("24s");
+  pool.pause(1, "15s");
+  await pool.advance("150s");
+  expect(await deleteAll(scene, 0)).toEqual(["ok"]);
+});
+
+test("a second owner that starts before the verdicts ends the survivor's wait", async () => {
+  const scene = await setUp({ nodes: 6 });
+  const { pool, open } = scene;
+  for (const i of [1, 2, 3, 4, 5]) pool.crash(i, { powerCut: true });
+  await pool.advance("15s");
+  open(await pool.add());
+  await pool.advance("150s");
+  expect(await deleteAll(scene, 0)).toEqual(["ok"]);
+});
