@@ -309,6 +309,20 @@ test.each(["throw error", "Promise.reject(error)"])("the program's own `%s` stil
   checkOwnError(fault),
 );
 
+test.each([
+  ["uncaughtException", "throw error"],
+  ["unhandledRejection", "Promise.reject(error)"],
+])("the program's one-time listener for %s handles its error in a stop", async (event, fault) => {
+  const options = `cleanup: () => new Promise((resolve) => setTimeout(() => {
+    setTimeout(resolve, 10);
+    const error = new Error("no invoice");
+    ${fault};
+  }))`;
+  const after = `process.once("${event}", ({ message }) => console.log(message)); process.kill(process.pid);`;
+  const app = await start({ options, after });
+  expect([await app.exitCode, app.output()]).toEqual([0, "no invoice\n"]);
+});
+
 test("a process that is paused past its deadline still leaves", async () => {
   const app = await startWithOpenRequest({ options: "timeoutMs: 6000" });
   app.child.kill();

@@ -22,7 +22,8 @@ export function tolerateLateCalls(): void {
 }
 
 function intercept(event: string, raiseAgain: (error: unknown) => void): void {
-  process.on(event, function listener(error: unknown) {
+  // A later listener would not count the program's one-time listeners, which are removed when they run.
+  (process as NodeJS.EventEmitter).prependListener(event, function listener(error: unknown) {
     if (excuseLateCall(error) || process.listenerCount(event) > 1) return;
     // Without a listener, the runtime treats the error as usual.
     process.off(event, listener);
