@@ -48,7 +48,7 @@ async function leaveDuring(kind: string, env: Record<string, string>, work: (nod
 
 describe.each([
   { supervisor: "Docker", env: {}, killMs: 10_000, workMs: 5000 },
-  { supervisor: "PM2", env: { pm_id: "0" }, killMs: 1600, workMs: 300 },
+  { supervisor: "PM2", env: { pm_id: "0" }, killMs: 1600, workMs: 450 },
   { supervisor: "a patient PM2", env: { pm_id: "0", kill_timeout: "30000" }, killMs: 30_000, workMs: 15_000 },
 ])("under $supervisor", ({ env, killMs, workMs }) => {
   test.each(Object.keys(kinds))(`a %s of ${workMs} ms ends, writes, and is not repeated`, async (kind) => {

@@ -3,6 +3,7 @@
 import { withoutContext } from "@hearsay/node/api/async-context";
 import { closedError, NodeError } from "@hearsay/node/api/errors";
 import { onAbort } from "@hearsay/node/api/on-abort";
+import { PATIENCE_MS } from "@hearsay/node/port/stop";
 import { pause } from "@hearsay/node/time/pause";
 import { isThenable } from "../../requests/node/node-requests.ts";
 import { describeThrown } from "../../requests/node/request-errors.ts";
@@ -14,7 +15,7 @@ import { type HandOverHost, type Holder, type RingView, RUNNING_WORK_MS } from "
 const LISTENER_MS = 10_000;
 /** Interval at which a release checks the running work: ms. */
 const POLL_MS = 10;
-/** In a leave with a deadline, running work leaves the listener this much of its phase, or half of the phase: ms. */
+/** In a leave, running work leaves the listener this much of its phase, or half of the phase: ms. */
 const RESERVE_MS = 1000;
 
 export class Releases {
@@ -53,9 +54,11 @@ export class Releases {
   start(cause: Cause): void {
     const { node, stop } = this.#host;
     const { leftMs } = stop.phases.finish;
+    // Without a deadline, the end of the phase does not cut the listener, so a short phase is not halved.
+    const leastMs = stop.hasDeadline ? 0 : PATIENCE_MS;
     const patienceMs =
       cause === "leave" && Number.isFinite(leftMs) && !this.#holder.movesData
-        ? leftMs - Math.min(RESERVE_MS, leftMs / 2)
+        ? Math.max(leastMs, leftMs - Math.min(RESERVE_MS, leftMs / 2))
         : (this.#holder.patienceMs?.[cause] ?? RUNNING_WORK_MS);
     this.#dueAt = Math.min(this.#dueAt, node.scheduler.time.now() + patienceMs);
     if (!this.#isReleasing) this.ended = withoutContext(() => Promise.resolve().then(() => this.#releaseAll()));
