@@ -9,14 +9,24 @@ afterEach(() => {
 
 test("only a suspension counts: no running time, no step of the wall clock, and no rounding of the uptime", () => {
   vi.useFakeTimers();
-  let sleptMs = 0;
-  vi.spyOn(os, "uptime").mockImplementation(() => Math.floor((900 + performance.now() + sleptMs) / 1000));
+  let [ranMs, sleptMs] = [0, 0];
+  vi.spyOn(process, "uptime").mockImplementation(() => ranMs / 1000);
+  vi.spyOn(os, "uptime").mockImplementation(() => Math.floor((900 + ranMs + sleptMs) / 1000));
   const suspendedMs = measureSuspensions();
-  vi.advanceTimersByTime(60_100);
+  ranMs = 60_100;
   vi.setSystemTime(Date.now() + 3_600_000);
   expect(suspendedMs()).toBe(0);
   sleptMs = 30_000;
   expect(Math.abs(suspendedMs() - sleptMs)).toBeLessThan(1000);
+});
+
+test("a test that installs fake timers, whose monotonic clock begins at 0, causes no suspension", () => {
+  vi.spyOn(performance, "now").mockReturnValue(60_000);
+  vi.spyOn(process, "uptime").mockReturnValue(60);
+  vi.spyOn(os, "uptime").mockReturnValue(100);
+  const suspendedMs = measureSuspensions();
+  vi.useFakeTimers();
+  expect(suspendedMs()).toBe(0);
 });
 
 test("a hidden uptime is no suspension", () => {

@@ -4,6 +4,9 @@ import os from "node:os";
 /** Some systems report their uptime in whole seconds, so a smaller difference is no suspension: ms. */
 const NOISE_MS = 2000;
 
+/** The monotonic clock. Fake timers set `performance.now` back, which would count as a suspension. */
+const runningMs = () => process.uptime() * 1000;
+
 /** NaN: a sandbox hides the uptime. */
 function uptimeMs(): number {
   try {
@@ -16,11 +19,11 @@ function uptimeMs(): number {
 /** Returns a function that reads the total time of the suspensions since this call: ms. Setting the wall clock adds nothing. */
 export function measureSuspensions(): () => number {
   // With this order of the reads, here and below, a stall between two reads never counts as a suspension.
-  const startedAt = performance.now();
+  const startedAt = runningMs();
   const offsetMs = uptimeMs() - startedAt;
   let totalMs = 0;
   return () => {
-    const measuredMs = uptimeMs() - performance.now() - offsetMs;
+    const measuredMs = uptimeMs() - runningMs() - offsetMs;
     if (measuredMs > totalMs + NOISE_MS) totalMs = measuredMs;
     return totalMs;
   };
