@@ -10,7 +10,9 @@ describe.each(variants)("$where", (variant) => {
   afterEach(() => nodes.close());
 
   test.skipIf(variant.missing)("a drain moves the keys, and each ring reports it", async () => {
-    const [a, b] = await nodes.pool(["a", "b"]);
+    // With a short suspicion, a stall of one second on a busy machine is a pause, which a ring reports, too.
+    const config = { gossipIntervalMs: 20, suspicionMult: 60 };
+    const [a, b] = await nodes.pool(["a", "b"], () => ({ config }));
     const changes: unknown[] = [];
     const key = [..."abcdefgh"].find((one) => a.ring().owner(one)!.name === "b")!;
     for (const node of [a, b]) {
