@@ -64,6 +64,19 @@ test.each([2, 3, 8])("the peers have given its keys back when one of %i members 
   expect(peers.flatMap(shareOf).filter((key) => shareOf(node).includes(key))).toEqual([]);
 });
 
+test("a loop that blocks the event loop between its lookups keeps its keys to the end", async () => {
+  await using pool = await workers(3);
+  const node = pool.nodes[2]!;
+  const share = shareOf(node);
+  pool.pause(2, 9000);
+  for (let step = 0; step < 7; step++) {
+    await pool.advance(1200);
+    expect(shareOf(node)).toEqual(share);
+  }
+  await pool.until(() => shareOf(node).length === 0, "1s");
+  await pool.until(() => shareOf(node).length === share.length, "4s");
+});
+
 test("the ring reports both changes", async () => {
   await using pool = await workers(3);
   const node = pool.nodes[2]!;

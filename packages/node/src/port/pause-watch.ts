@@ -32,6 +32,8 @@ export class PauseWatch {
   /** The failure detector's next deadline at the latest review: monotonic ms. */
   #dueAt = Number.POSITIVE_INFINITY;
   #noticedAt = Number.NEGATIVE_INFINITY;
+  /** The latest read of `isBehind` that has found no pause: monotonic ms. */
+  #runningAt = Number.NEGATIVE_INFINITY;
   /** The wall clock minus the monotonic clock, which omits a suspension of the machine, and `TimeSource.suspendedMs` at that time. */
   #clocks: { readonly offsetMs: number; readonly suspendedMs: number };
 
@@ -41,10 +43,15 @@ export class PauseWatch {
     this.#clocks = this.#readClocks();
   }
 
-  /** True from the end of a pause until the node has caught up. */
+  /**
+   * True from the end of a pause until the node has caught up. A program that blocks the event loop, and looks up owners meanwhile, is
+   * behind only after that work. Otherwise its loop would skip the same last keys in each round.
+   */
   get isBehind(): boolean {
     const now = this.#host.time.now();
-    return this.noticed > this.handled || this.#isOverdue(now) || (this.#hasClockJumped(now) && this.#wasSuspended());
+    if (this.#isOverdue(now) && now > this.#runningAt + this.#pauseMs) return true;
+    this.#runningAt = now;
+    return this.noticed > this.handled || (this.#hasClockJumped(now) && this.#wasSuspended());
   }
 
   /** The process has paused if the machine does not run before this time: monotonic ms. A process that is always late has longer. */
