@@ -6,7 +6,7 @@ import type { TestDisk, TestPool } from "hearsay/testing";
 
 type Calls = Record<string, unknown>;
 
-/** Replaces each function, also those of the files that `open` returns. */
+/** Replaces each function, also in the files that `open` returns. */
 function intercepted(calls: Calls, intercept: (call: () => unknown) => unknown): Calls {
   const ofFile = (file: unknown): unknown =>
     file instanceof Promise ? file.then(ofFile) : intercepted(file as Calls, intercept);

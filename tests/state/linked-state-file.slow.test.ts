@@ -1,4 +1,4 @@
-/** Each release of a program has a folder, in which the state file is a symbolic link to a shared folder. */
+/** Each release of a program has a folder, in which the state file is a symbolic link to a common volume. */
 import { cpSync, mkdirSync, mkdtempSync, readdirSync, renameSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -14,9 +14,9 @@ function site() {
   const root = mkdtempSync(join(tmpdir(), "hearsay-links-"));
   onTestFinished(() => rmSync(root, { recursive: true }));
   const at = (path: string) => join(root, path);
-  for (const folder of ["shared", "releases/1", "releases/2"]) mkdirSync(at(folder), { recursive: true });
+  for (const folder of ["volume", "releases/1", "releases/2"]) mkdirSync(at(folder), { recursive: true });
   symlinkSync("releases/1", at("current"));
-  const link = (release: string) => symlinkSync("../../shared/state", at(`releases/${release}/state`));
+  const link = (release: string) => symlinkSync("../../volume/state", at(`releases/${release}/state`));
   const log = () => {};
   const logger = { trace: log, debug: log, info: log, warn: log, error: log };
   const place = { tags: { zone: "eu" }, levels: { bind: "127.0.0.1:0", seeds: [], bridges: 0 } };
@@ -27,10 +27,10 @@ function site() {
   }
   /** Leaves the files as a kill would. */
   async function kill(node: HearsayNode): Promise<void> {
-    cpSync(at("shared"), at("copy"), { recursive: true });
+    cpSync(at("volume"), at("copy"), { recursive: true });
     await node.close();
-    rmSync(at("shared"), { recursive: true });
-    renameSync(at("copy"), at("shared"));
+    rmSync(at("volume"), { recursive: true });
+    renameSync(at("copy"), at("volume"));
   }
   return { at, link, start, write, kill };
 }
@@ -56,14 +56,14 @@ test("the next release has the logged changes", needsLinks, async () => {
 
 test("the files that 0.14.0 has left beside the link are read once, and removed", needsLinks, async () => {
   const { at, link, start, write, kill } = site();
-  writeFileSync(at("shared/state.log"), counterHistory(300, 200));
-  const earlier = await start("shared/state");
+  writeFileSync(at("volume/state.log"), counterHistory(300, 200));
+  const earlier = await start("volume/state");
   await write(earlier, "a");
   await write(earlier, "b");
   await kill(earlier);
-  const others = dataFilesIn(at("shared")).filter((name) => name !== "state" && !name.includes("lock"));
+  const others = dataFilesIn(at("volume")).filter((name) => name !== "state" && !name.includes("lock"));
   expect(others).toEqual(expect.arrayContaining(["state.keys", "state.log", "state.history", "state.all"]));
-  for (const name of others) renameSync(at(`shared/${name}`), at(`releases/1/${name}`));
+  for (const name of others) renameSync(at(`volume/${name}`), at(`releases/1/${name}`));
   link("1");
   link("2");
   for (const release of ["1", "2"]) {

@@ -44,7 +44,7 @@ export const deploys: readonly Story[] = [
   },
   {
     name: "deploy-vanishing",
-    summary: "Four servers are replaced, two at a time. The old ones vanish without a word.",
+    summary: "Four servers are replaced, two at a time. The old ones vanish without a leave.",
     servers: 4,
     async play(cloud) {
       for (const old of [0, 2]) {

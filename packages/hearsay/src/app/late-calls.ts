@@ -3,7 +3,7 @@
 import { NodeError } from "@hearsay/node/api/errors";
 import { warnOnce } from "@hearsay/node/log/process-warning";
 
-/** Returns whether the error is that of a late call, and warns if so. */
+/** Returns whether the error comes from a late call, and warns if so. */
 export function excuseLateCall(error: unknown): boolean {
   if (!(error instanceof NodeError) || (error.code !== "LEFT" && error.code !== "CLOSED")) return false;
   const advice = "run loops and timers in the option work of run(), and end them when its signal fires";
