@@ -64,13 +64,14 @@ test.each([2, 3, 8])("the peers have given its keys back when one of %i members 
   expect(peers.flatMap(shareOf).filter((key) => shareOf(node).includes(key))).toEqual([]);
 });
 
-test("a loop that blocks the event loop between its lookups keeps its keys to the end", async () => {
+test.each(["reads", "writes"])("a loop that %s, and blocks between its lookups, keeps its keys", async (kind) => {
   await using pool = await workers(3);
   const node = pool.nodes[2]!;
   const share = shareOf(node);
   pool.pause(2, 9000);
   for (let step = 0; step < 7; step++) {
     await pool.advance(1200);
+    if (kind === "writes") void node.shared.set("step", step);
     expect(shareOf(node)).toEqual(share);
   }
   await pool.until(() => shareOf(node).length === 0, "1s");

@@ -49,7 +49,7 @@ export class PauseWatch {
    */
   get isBehind(): boolean {
     const now = this.#host.time.now();
-    if (this.#isOverdue(now) && now > this.#runningAt + this.#pauseMs) return true;
+    if (this.#isOverdue(now) && !this.#isProgramRunning(now)) return true;
     this.#runningAt = now;
     return this.noticed > this.handled || (this.#hasClockJumped(now) && this.#wasSuspended());
   }
@@ -63,12 +63,13 @@ export class PauseWatch {
   review(): void {
     const { machine, sync, time, run, onChanged } = this.#host;
     const now = time.now();
-    let hasPaused = this.#isOverdue(now);
+    const isOverdue = this.#isOverdue(now);
+    let hasPaused = isOverdue && !this.#isProgramRunning(now);
     if (this.#hasClockJumped(now)) {
       hasPaused ||= this.#wasSuspended();
       this.#clocks = this.#readClocks();
     }
-    if (hasPaused) this.#noticedAt = now;
+    if (hasPaused || isOverdue) this.#noticedAt = now;
     // The detector's timers stay overdue while the node reads its sockets.
     this.#dueAt = Math.max(machine.swim.nextDeadline(), this.#noticedAt);
     if (hasPaused) {
@@ -76,6 +77,13 @@ export class PauseWatch {
       // The machine accepts no command during its drain.
       this.#alarm.set(0, () => run((at) => sync.catchUp(at)));
       onChanged();
+    } else if (isOverdue) {
+      // A call of the blocking program has run the machine.
+      this.#alarm.set(0, () => {
+        this.noticed++;
+        run((at) => sync.catchUp(at));
+        onChanged();
+      });
     } else if (this.noticed > this.handled && !this.#alarm.isSet && !sync.isCatchingUp) {
       this.handled = this.noticed;
       onChanged();
@@ -95,6 +103,10 @@ export class PauseWatch {
 
   #isOverdue(now: number): boolean {
     return now > this.#dueAt + MIN_PAUSE_MS && now > this.pausedAt;
+  }
+
+  #isProgramRunning(now: number): boolean {
+    return now <= this.#runningAt + this.#pauseMs;
   }
 
   /** A cheap sign of a suspension, whose measure costs a system call. */
