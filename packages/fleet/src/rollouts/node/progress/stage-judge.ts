@@ -30,6 +30,8 @@ const MISSED_WAKE_UPS = 3;
 const MOST_TURNS = 10;
 /** Time after the limit of `apply` until a member that reports neither the version nor an error counts as unhealthy: ms. */
 const STUCK_MS = 60_000;
+/** Judges that write the turnover of a stage. More than one, because the first may not have the plan yet. */
+const WRITERS = 3;
 /** A checkpoint is written this often in the time of the gate, and whenever the stage has grown by this factor. */
 const CHECKPOINTS = 12;
 const GROWTH = 1.01;
@@ -98,7 +100,7 @@ export class StageJudge {
     const { watch } = this.#departures;
     const members = watch.look(plan, marks, participants, now);
     const writers = participants.filter((one) => one.isReachable).map(({ name }) => name);
-    if (this.#turn(stage, writers) === 0) watch.share(plan, marks);
+    if (this.#turn(stage, writers) < WRITERS) watch.share(plan, marks);
     return members;
   }
 
