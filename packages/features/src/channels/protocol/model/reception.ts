@@ -35,9 +35,9 @@ export class Reception {
   forwarded = 0;
   /** Pauses of this node since the log was created: ms, up to a limit. */
   pausedMs = 0;
-  /** When the log last ceased to be complete, and when a gap was last skipped: ms. */
-  behindSince = Number.NEGATIVE_INFINITY;
-  skippedAt = Number.NEGATIVE_INFINITY;
+  /** When the log last ceased to be complete, and when a gap was last skipped: ms. Undefined, for never, takes less memory than a number. */
+  behindSince: number | undefined;
+  skippedAt: number | undefined;
   #gap: Gap | undefined;
 
   /** The stream of the sender itself has brought a frame. */
