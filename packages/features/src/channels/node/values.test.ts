@@ -61,8 +61,8 @@ test.each(
     await expect(delivered(value)).rejects.toMatchObject({ code: "BAD_VALUE" });
 });
 
-test("a program can give bigints a toJSON", async () => {
+test("a toJSON of bigints changes no value", async () => {
   Object.assign(BigInt.prototype, { toJSON: () => "big" });
   onTestFinished(() => void Reflect.deleteProperty(BigInt.prototype, "toJSON"));
-  expect(await delivered({ id: 1n })).toEqual({ id: "big" });
+  expect(await delivered({ id: 1n })).toEqual({ id: 1n });
 });
