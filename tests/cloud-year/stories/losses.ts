@@ -53,6 +53,12 @@ export const losses: readonly Story[] = [
       "lost hits": [PAGES, "the frozen server's pages miss, move twice, and its own reads find its connections closed"],
       "wait for publish": [1, "the frozen server must first return to the pool"],
     },
+    price: {
+      after: "0.14.0",
+      rows: ["rejected ring.request"],
+      reason:
+        "a resumed server owns no key until it has the data, so its waiting calls for its own keys meet closed connections, too",
+    },
   },
   {
     name: "crash-of-two",
