@@ -5,6 +5,7 @@ import { type Context, type OperationTable, operation } from "@hearsay/agent/ope
 import { Refusal } from "@hearsay/agent/operations/refusal";
 import * as s from "@hearsay/agent/operations/shape";
 import type { NodeError } from "@hearsay/node/api/errors";
+import type { Scope } from "@hearsay/node/api/serf-api";
 import { FETCH_LIMIT_MS, firstFetch } from "../state/fetch-wait.ts";
 import { scope, stateErrors, ttlOption } from "../state/operations.ts";
 import type { Counter, CounterApi } from "./node/counter-api.ts";
@@ -21,6 +22,35 @@ const counter = { ...s.struct(counterFields), name: "Counter" };
 export type CounterRecord = s.ReadOf<typeof counter>;
 
 const recordOf = (of: Counter): CounterRecord => ({ name: of.name, value: of.value(), own: of.contribution() });
+
+const removed = s.struct({
+  name: counterFields.name,
+  value: s.decimal("The total that the deletion has removed. Additions that had not arrived here remain."),
+  own: s.decimal("This agent's share of that total."),
+  unsaved: s.optional(
+    s.text("Why the deletion is not in the agent's state file, such as a full disk. It has taken effect all the same."),
+  ),
+});
+
+/** Deletes a counter, and returns what the deletion has removed. */
+async function take({ node, signal }: Context<CounterApi>, { name, scope }: { name: string; scope: Scope }) {
+  await firstFetch({ node, signal }, { kind: "counters", scope });
+  const taken = node.counter(name, { scope });
+  // No addition can arrive between the reading and the deletion, because both happen in one turn of the event loop.
+  const record = recordOf(taken);
+  try {
+    if (await taken.delete({ signal })) return record;
+  } catch (error) {
+    return { ...record, unsaved: whyUnsaved(error) };
+  }
+  throw new Refusal(404, "UNKNOWN_COUNTER", `counter "${name}" does not exist`, "No such counter");
+}
+
+/** The message of an error that only concerns the state file. Throws any other error. */
+function whyUnsaved(error: unknown): string {
+  if ((error as NodeError).code !== "STATE_FILE") throw error;
+  return (error as NodeError).message;
+}
 
 export const COUNTER_OPERATIONS = {
   statuses: { COUNTER_OVERFLOW: 409, TOO_MANY_COUNTERS: 507 },
@@ -86,20 +116,31 @@ export const COUNTER_OPERATIONS = {
           await added.add(amount, { signal, ...ttlOption(input) });
           return recordOf(added);
         } catch (error) {
-          if ((error as NodeError).code !== "STATE_FILE") throw error;
-          return { ...recordOf(added), unsaved: (error as NodeError).message };
+          return { ...recordOf(added), unsaved: whyUnsaved(error) };
         }
       },
     }),
+    take: operation({
+      input: { name: s.text(), scope },
+      output: removed,
+      // A command of its own: an earlier agent would ignore a field, delete the counter, and leave the client waiting for a body.
+      rpc: { command: "counter-take", field: "Counter", limitMs: FETCH_LIMIT_MS },
+      http: {
+        route: "DELETE /v1/counters/{name}",
+        summary: "Deletes a counter on all members, and answers with the total that it has removed.",
+      },
+      run: take,
+    }),
     delete: operation({
       input: { name: s.text(), scope },
-      rpc: { command: "counter-delete", limitMs: FETCH_LIMIT_MS },
-      http: { route: "DELETE /v1/counters/{name}", summary: "Deletes a counter on all members." },
-      async run({ node, signal }: Context<CounterApi>, { name, scope }) {
-        await firstFetch({ node, signal }, { kind: "counters", scope });
-        if (await node.counter(name, { scope }).delete({ signal })) return;
-        throw new Refusal(404, "UNKNOWN_COUNTER", `counter "${name}" does not exist`, "No such counter");
+      output: removed,
+      rpc: {
+        command: "counter-delete",
+        limitMs: FETCH_LIMIT_MS,
+        hasOutput: () => false,
+        refuse: ({ unsaved }) => unsaved,
       },
+      run: take,
     }),
   },
 } satisfies OperationTable;

@@ -45,7 +45,7 @@ counter list -scope=region
 counter list -scope=all -format=json
 counter delete hits
 counter delete -scope=region hits
-counter delete -scope=all hits
+counter delete -scope=all -format=json hits
 devices
 devices -format=json
 event deploy

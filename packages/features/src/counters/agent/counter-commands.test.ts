@@ -51,6 +51,18 @@ describe("counters", () => {
     ]);
   });
 
+  test("only counter-take answers a deletion with a body", async () => {
+    const { take, delete: remove } = client.of(COUNTER_OPERATIONS);
+    await client.counters.add("hits", 3);
+    expect(await remove({ name: "hits" })).toBeUndefined();
+    // An unexpected body would have closed the connection.
+    await client.counters.add("hits", 2);
+    await other.counter("hits").add(10);
+    await host.pool.settle();
+    expect(await take({ name: "hits" })).toEqual({ name: "hits", value: 12n, own: 2n });
+    await expect(take({ name: "hits" })).rejects.toThrow("No such counter");
+  });
+
   test("a long list does not block other tasks", async () => {
     for (let i = 0; i < 200; i++) await node.counter(`c${i}`).add();
     let looked = 0;

@@ -38,7 +38,8 @@ test("counters", async () => {
   spy.mockRestore();
   expect(await agent.ask("GET /v1/counters/none")).toMatchObject({ body: { value: "0" } });
   expect(await agent.ask("POST /v1/counters/visits", { body: { amount: 0.5 } })).toMatchObject({ status: 400 });
-  expect(await agent.ask("DELETE /v1/counters/visits")).toMatchObject({ status: 204 });
+  const { body } = await agent.ask("GET /v1/counters/visits");
+  expect(await agent.ask("DELETE /v1/counters/visits")).toMatchObject({ status: 200, body });
   expect(await agent.ask("DELETE /v1/counters/visits")).toMatchObject({
     status: 404,
     body: { code: "UNKNOWN_COUNTER" },

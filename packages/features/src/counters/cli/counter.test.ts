@@ -1,5 +1,6 @@
 /** `hearsay counter`: calls to the agent, and output. */
-import { afterEach, beforeEach, describe, expect, test } from "vitest";
+import { NodeError } from "@hearsay/node/api/errors";
+import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
 import { CliStand } from "../../../../agent/test/cli.ts";
 
 let stand: CliStand;
@@ -24,6 +25,37 @@ describe("counter", () => {
         { name: "a", value: 5, own: 5 },
         { name: "hits", value: -10, own: -10 },
       ],
+    });
+  });
+
+  test("deletions print each addition once, while additions arrive in every turn", async () => {
+    const hits = stand.node.counter("hits");
+    let added = 0;
+    const add = () => {
+      void hits.add();
+      added++;
+      adding = setImmediate(add);
+    };
+    let adding = setImmediate(add);
+    let printed = 0;
+    try {
+      for (let i = 0; i < 5; i++) printed += Number(await stand.ok("counter", "delete", "hits"));
+    } finally {
+      clearImmediate(adding);
+    }
+    expect(printed).toBeGreaterThan(5);
+    expect(printed + Number(hits.value())).toBe(added);
+  });
+
+  test("a deletion that is not in the state file still prints its total", async () => {
+    const hits = stand.node.counter("hits");
+    await hits.add(7);
+    const full = new NodeError("STATE_FILE", "the disk is full");
+    vi.spyOn(stand.node, "counter").mockReturnValue({ ...hits, delete: () => Promise.reject(full) });
+    expect(await stand.run(["counter", "delete", "hits"])).toMatchObject({
+      code: 1,
+      out: "7\n",
+      err: 'Error deleting "hits": the disk is full\n',
     });
   });
 

@@ -3,10 +3,10 @@
 import { withHearsayAgent } from "@hearsay/agent/cli/client/hearsay-agent";
 import { json, parseFormat, table } from "@hearsay/agent/cli/output";
 import { scopeOf } from "@hearsay/agent/cli/scope";
-import { type Call, UsageError } from "@hearsay/agent/cli/spec";
+import { type Call, CommandError, UsageError } from "@hearsay/agent/cli/spec";
 import { readTtl } from "@hearsay/agent/cli/ttl";
 import { named } from "@hearsay/agent/cli/value-text";
-import type { RpcClient } from "@hearsay/agent/rpc/client/client";
+import type { RpcClient, RpcError } from "@hearsay/agent/rpc/client/client";
 import { COUNTER_OPERATIONS, type CounterRecord } from "../operations.ts";
 
 const NO_COUNTERS = "does not support counters";
@@ -29,9 +29,26 @@ export async function add(call: Call): Promise<number> {
 export async function remove(call: Call): Promise<number> {
   const name = call.args[0]!;
   const scope = scopeOf(call.flags.text("scope"));
-  await withHearsayAgent(call, `Error deleting ${named(name)}`, NO_COUNTERS, (client) =>
-    client.of(COUNTER_OPERATIONS).delete({ name, scope }),
+  const format = parseFormat(call.flags.text("format"));
+  const failing = `Error deleting ${named(name)}`;
+  const removed = await withHearsayAgent(call, failing, NO_COUNTERS, (client) =>
+    client
+      .of(COUNTER_OPERATIONS)
+      .take({ name, scope })
+      .catch((error: RpcError) => {
+        if (error.refusal !== "unsupportedCommand") throw error;
+      }),
   );
+  if (removed === undefined) {
+    // Agents of 0.14.0 lack `counter-take`. An unknown command ends the connection.
+    await withHearsayAgent(call, failing, NO_COUNTERS, (client) =>
+      client.of(COUNTER_OPERATIONS).delete({ name, scope }),
+    );
+    call.io.err(`Deleted ${named(name)}; upgrade the agent to see the total that a deletion removes\n`);
+    return 0;
+  }
+  print(call, format, removed);
+  if (removed.unsaved !== undefined) throw new CommandError(`${failing}: ${removed.unsaved}`);
   return 0;
 }
 
@@ -54,9 +71,12 @@ export async function list(call: Call): Promise<number> {
 
 async function one(call: Call, failing: string, ask: (client: RpcClient) => Promise<CounterRecord>): Promise<number> {
   const format = parseFormat(call.flags.text("format"));
-  const counter = await withHearsayAgent(call, failing, NO_COUNTERS, ask);
-  call.io.out(format === "json" ? json(jsonCounter(counter)) : `${counter.value}\n`);
+  print(call, format, await withHearsayAgent(call, failing, NO_COUNTERS, ask));
   return 0;
+}
+
+function print(call: Call, format: ReturnType<typeof parseFormat>, counter: CounterRecord): void {
+  call.io.out(format === "json" ? json(jsonCounter(counter)) : `${counter.value}\n`);
 }
 
 /** A number if every JSON parser reads it exactly, else a text. */
