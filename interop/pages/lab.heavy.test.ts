@@ -9,6 +9,7 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
+import type { Locator } from "playwright-core";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { isFullTier } from "../../tests/tiers.ts";
 import { hasChromium, Visit } from "../browser.ts";
@@ -216,6 +217,84 @@ describe.skipIf(!hasChromium)("the lab", () => {
     await page.getByText(/^0 ms since the start/).waitFor();
     await timeline.press("ArrowRight");
     await expect.poll(now).toBeGreaterThanOrEqual(10);
+  });
+
+  /** Drags a slider between two shares of its track, slowly enough for several redraws. `held` runs before the release. */
+  async function drag(slider: Locator, from: number, to: number, held?: () => Promise<void>): Promise<void> {
+    const page = slider.page();
+    await slider.scrollIntoViewIfNeeded();
+    const { x, y, width, height } = (await slider.boundingBox())!;
+    const thumb = 16;
+    const moveTo = (share: number) => page.mouse.move(x + thumb / 2 + share * (width - thumb), y + height / 2);
+    await moveTo(from);
+    await page.mouse.down();
+    for (const share of [(from + to) / 2, to]) {
+      await moveTo(share);
+      await page.waitForTimeout(200);
+    }
+    await held?.();
+    await page.mouse.up();
+  }
+
+  test("while time runs, each setting can be dragged or typed, and the timeline follows the pointer and the keys", async () => {
+    await visiting({ viewport: { width: 1280, height: 800 } }, async (visit) => {
+      const { page } = visit;
+      const slider = (name: string) => page.getByRole("slider", { name });
+      await setSpeed(visit, "real time");
+      await press(visit, "Infect a member");
+      await expect.poll(() => headline(visit)).toMatch(/^All 100/);
+      await drag(slider("Fan-out"), 0.4, 1, async () => {
+        expect(await slider("Fan-out").getAttribute("aria-valuetext")).toBe("6 others a round");
+      });
+      await page.getByText("previous run: fan-out 3").waitFor();
+      await drag(slider("Members"), 4 / 9, 3 / 9);
+      await drag(slider("Gossip interval"), 0.4, 0.2);
+      // A press on the track.
+      await drag(slider("Lost messages"), 1 / 6, 1 / 6);
+      const seed = page.getByRole("spinbutton", { name: "Random seed" });
+      await seed.selectText();
+      await page.keyboard.type("4711\n", { delay: 150 });
+      await expect
+        .poll(() => page.locator(".repeat textarea").inputValue())
+        .toMatch(/^nodes 50 seed 4711\n(?=.*gossip-nodes 6)(?=.*gossip-interval 100ms).*loss 0.01/s);
+
+      await setSpeed(visit, "30 times faster");
+      const timeline = slider("Time since the start");
+      const share = () => timeline.evaluate(({ value, max }: HTMLInputElement) => Number(value) / Number(max));
+      await expect.poll(() => timeline.inputValue().then(Number)).toBeGreaterThan(30_000);
+      await drag(timeline, 1, 0.8, async () => expect(await share()).toBeCloseTo(0.8, 1));
+      const before = await share();
+      for (let i = 0; i < 20; i++) await page.keyboard.press("ArrowLeft", { delay: 20 });
+      await page.getByText("since the start, stopped").waitFor();
+      expect(await share()).toBeCloseTo(before - 0.2, 2);
+    });
+  });
+
+  test("on laptops, the timeline and the member's list share the screen, and no button loses the focus", async () => {
+    await using visit = await Visit.open(url, { reducedMotion: "reduce" });
+    const { page } = visit;
+    const ring = page.getByRole("slider", { name: "Selected member" });
+    await press(visit, "Cut");
+    await ring.press("Home");
+    await page.locator(".list-rows").waitFor();
+    for (const [width, height] of [
+      [1280, 800],
+      [1366, 650],
+      [1024, 768],
+    ] as const) {
+      await page.setViewportSize({ width, height });
+      await page.evaluate(() => scrollTo(0, 200));
+      await expectOnScreen(visit, ".ring, .timeline, .member-list");
+    }
+    for (const name of [/^Heal/, /^Crash process 0/]) {
+      await page.getByRole("button", { name, disabled: false }).press("Enter");
+      await page.getByRole("button", { name, disabled: true }).waitFor();
+      expect(await page.locator(":focus").allTextContents()).toEqual([expect.stringMatching(name)]);
+    }
+    const tour = page.locator(".tours button").first();
+    await tour.press("Enter");
+    await page.getByRole("button", { name: "End", exact: true }).press("Enter");
+    await tour.and(page.locator(":focus")).waitFor();
   });
 
   test("the page says so if the simulator cannot be loaded", async () => {

@@ -6,6 +6,11 @@ const cases: readonly (readonly [LabAction, LabAction])[] = [
     { type: "kill", member: 9 },
     { type: "kill", member: 4 },
   ],
+  // Member 0 can be the master.
+  [
+    { type: "kill", member: 10 },
+    { type: "kill", member: 4 },
+  ],
   [
     { type: "pause", member: 4, ms: 10 },
     { type: "pause", member: 4, ms: 10 },

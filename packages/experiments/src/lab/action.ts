@@ -39,13 +39,16 @@ export function inPoolOf(size: number, action: LabAction): LabAction {
     const [by, member] = distinct(size, action.by, action.member);
     return { ...action, by, member };
   }
-  if ("member" in action) return { ...action, member: action.member % size };
+  if ("member" in action) return { ...action, member: memberOf(size, action.member) };
   if (action.type === "heal") return action;
   if (action.type === "cut-link") return { ...action, members: distinct(size, ...action.members) };
   const members = action.members.filter((member) => member < size);
   const isPart = members.length > 0 && members.length < size;
   return { ...action, members: isPart ? members : [...Array(size >> 1).keys()] };
 }
+
+/** A member that the pool lacks never becomes member 0, which can be the master. */
+const memberOf = (size: number, member: number): number => (member < size ? member : member % size || size - 1);
 
 function distinct(size: number, a: number, b: number): [number, number] {
   const first = a % size;

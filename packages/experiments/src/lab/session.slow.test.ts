@@ -218,3 +218,20 @@ it("repeats the history of a pool with signed claims, which no scenario has", ()
   expect(repeated).toEqual(messages);
   expect(first.scenario()).toBeUndefined();
 });
+
+it("the story of a cut ends with the last verdict between the living members of both sides", () => {
+  const session = new Session({ ...defaultSettings, members: 20 });
+  const living = [...Array(19).keys()];
+  session.act({ type: "kill", member: 19 });
+  session.act({ type: "cut", members: living.slice(0, 10) });
+  const isComplete = () =>
+    living.every((a) =>
+      living.every((b) => a < 10 === b < 10 || !/alive|suspect/.test(session.lists!.row(a, b).status)),
+    );
+  while (!isComplete() && session.now < 120_000) {
+    expect(session.story!.costAt(session.now).isFinal).toBe(false);
+    session.run(200);
+  }
+  const { ms, isFinal } = session.story!.costAt(session.now);
+  expect([isFinal, ms > session.now - 200]).toEqual([true, true]);
+});

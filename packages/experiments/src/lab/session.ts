@@ -9,7 +9,7 @@ import { hasAction, inPoolOf, type LabAction, scenarioLine } from "./action.ts";
 import { EpidemicModel } from "./epidemic-model.ts";
 import { HeartbeatModel } from "./heartbeat-model.ts";
 import type { MemberLists } from "./member-lists.ts";
-import { type LabListener, type LabModel, type MakeModel, Process, type View } from "./model.ts";
+import { type LabListener, type LabModel, type MakeModel, Process, View } from "./model.ts";
 import { PoolModel } from "./pool-model.ts";
 import { foundersOf, hasHearsayNodes, isEpidemic, type LabSettings, latencySigma, swimChanges } from "./settings.ts";
 import { type MemberCause, Stage, Story, type Subject } from "./story.ts";
@@ -236,18 +236,39 @@ export class Session {
   }
 
   #tellOfPool(cause: "cut" | "link" | "healed"): void {
-    this.#tell({ kind: "pool", cause }, (observer) => this.#views.worstBy(observer));
+    const openVerdicts = cause === "cut" ? this.#countOpenVerdicts() : 0;
+    this.#tell({ kind: "pool", cause }, (observer) => this.#views.worstBy(observer), openVerdicts);
   }
 
-  #tell(subject: Subject, stageOf: (member: number) => Stage): void {
+  /** The living members on one side of the cut. */
+  #livingOn(side: number): number[] {
+    return [...this.#sides.keys()].filter((one) => this.#sides[one] === side && this.process(one) !== Process.dead);
+  }
+
+  #countOpenVerdicts(): number {
+    const others = this.#livingOn(1);
+    let count = 0;
+    for (const a of this.#livingOn(0)) {
+      for (const b of others)
+        count += Number(this.#views.of(a, b) !== View.dead) + Number(this.#views.of(b, a) !== View.dead);
+    }
+    return count;
+  }
+
+  #isAcrossCut(a: number, b: number): boolean {
+    return this.#sides[a] !== this.#sides[b] && this.process(a) !== Process.dead && this.process(b) !== Process.dead;
+  }
+
+  #tell(subject: Subject, stageOf: (member: number) => Stage, openVerdicts = 0): void {
     // In an epidemic without a failure detector, members know of nothing but the rumour.
     if (isEpidemic(this.settings.mode) && subject.kind !== "rumour") return;
     const running = Uint8Array.from(this.#pausedUntil, (until) => (until === Number.POSITIVE_INFINITY ? 0 : 1));
     if (this.story) this.earlier = [...this.earlier.slice(-1), this.story];
-    this.story = new Story(subject, this.now, running, stageOf);
+    this.story = new Story(subject, this.now, running, stageOf, openVerdicts);
   }
 
   #onView(observer: number, about: number, view: View): void {
+    const opened = Number(this.#views.of(observer, about) === View.dead) - Number(view === View.dead);
     this.#views.set(observer, about, view);
     const { story, now } = this;
     if (story === undefined) return;
@@ -256,6 +277,8 @@ export class Session {
     else if (subject.kind === "accused") story.set(about, this.#views.worstOf(about), now);
     else if (subject.kind === "member" && subject.member === about) story.set(observer, view, now);
     else if (subject.kind === "join" && subject.member === about) story.set(observer, Stage.knows, now);
+    if (subject.kind === "pool" && subject.cause === "cut" && this.#isAcrossCut(observer, about))
+      story.addOpenVerdicts(opened, now);
   }
 }
 

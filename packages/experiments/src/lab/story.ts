@@ -38,6 +38,7 @@ export interface Milestones {
   firstKnows?: number;
   half?: number;
   most?: number;
+  /** After a cut: each member holds all members of the other side dead. */
   all?: number;
   /** The first member no longer suspects the subject or holds it dead. */
   firstClear?: number;
@@ -79,11 +80,22 @@ export class Story {
   #knows = 0;
   #suspects = 0;
   #troubled: boolean;
+  #openVerdicts: number;
   #packets = 0;
   #finalCost: Cost | undefined;
 
-  /** @param stageOf the stages at the start */
-  constructor(subject: Subject, startedAt: number, counts: Uint8Array, stageOf: (member: number) => Stage) {
+  /**
+   * @param stageOf the stages at the start
+   * @param openVerdicts of a cut: how often a member does not hold a member of the other side dead yet
+   */
+  constructor(
+    subject: Subject,
+    startedAt: number,
+    counts: Uint8Array,
+    stageOf: (member: number) => Stage,
+    openVerdicts = 0,
+  ) {
+    this.#openVerdicts = openVerdicts;
     this.subject = subject;
     this.startedAt = startedAt;
     this.#counts = counts.slice();
@@ -124,6 +136,12 @@ export class Story {
     this.#mark(now);
   }
 
+  /** A verdict across the cut has been reached (-1), or withdrawn (1). */
+  addOpenVerdicts(change: number, now: number): void {
+    this.#openVerdicts += change;
+    if (this.#openVerdicts === 0 || this.milestones.all !== undefined) this.#mark(now);
+  }
+
   /** A member counts only while its process exists. */
   setCounted(member: number, isCounted: boolean, now: number): void {
     this.#add(member, -1);
@@ -159,7 +177,7 @@ export class Story {
     if (knows > 0) reached.firstKnows ??= ms;
     if (knows >= this.#audience / 2) reached.half ??= ms;
     if (knows >= 0.99 * this.#audience) reached.most ??= ms;
-    if (knows >= this.#audience) reached.all ??= ms;
+    if (knows >= this.#audience && this.#openVerdicts === 0) reached.all ??= ms;
     else delete reached.all;
     if (knows + suspects > 0) {
       this.#troubled = true;

@@ -101,7 +101,7 @@ test("controls without a use say so", async () => {
   const verbs = () =>
     all(browser.page, "button")
       .filter((element) => element.getAttribute("class")?.startsWith("verb"))
-      .map((button) => `${button.textContent}${(button as { disabled?: boolean }).disabled ? ", impossible" : ""}`);
+      .map((button) => `${button.textContent}${button.getAttribute("aria-disabled") === "true" ? ", impossible" : ""}`);
   expect(verbs()).toEqual([
     "Infect a memberonly with gossip, impossible",
     "Lose a machineit falls silent",

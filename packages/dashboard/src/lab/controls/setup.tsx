@@ -7,6 +7,7 @@ import {
   mostHearsayNodes,
 } from "@hearsay/experiments/lab/index";
 import type { JSX } from "preact";
+import { useLayoutEffect, useState } from "preact/hooks";
 import type { Lab } from "../model/lab.ts";
 import { countText, timeText } from "../model/text.ts";
 
@@ -117,22 +118,7 @@ export function Setup({ lab }: { readonly lab: Pick<Lab, "settings" | "change"> 
           ))}
         </div>
       )}
-      <div class="seed">
-        <label>
-          Random seed{" "}
-          <input
-            type="number"
-            min={0}
-            max={mostSeed}
-            value={seed}
-            onChange={({ currentTarget }) => lab.change({ seed: wholeNumber(currentTarget.value) })}
-          />
-        </label>
-        <button type="button" onClick={() => lab.change({ seed: seed < mostSeed ? seed + 1 : 0 })}>
-          Repeat with other random choices
-        </button>
-        <span class="small muted">The same number always gives the same history.</span>
-      </div>
+      <Seed seed={seed} onSeed={(value) => lab.change({ seed: value })} />
     </section>
   );
 }
@@ -155,6 +141,43 @@ function mostMembers(settings: LabSettings): number {
   return settings.mode === "heartbeats" ? mostWithHeartbeats : Number.POSITIVE_INFINITY;
 }
 
+/**
+ * The text of a field that shows a setting. The field keeps the visitor's unfinished input, although the page is redrawn while time runs.
+ * Preact rewrites a field unless its `value` is the identical string, and a rewrite cancels the browser's event `change`.
+ */
+function useEntry(setting: number): [entry: string, setEntry: (entry: string) => void] {
+  const [entry, setEntry] = useState(String(setting));
+  useLayoutEffect(() => setEntry(String(setting)), [setting]);
+  return [entry, setEntry];
+}
+
+function Seed({ seed, onSeed }: { readonly seed: number; onSeed(seed: number): void }): JSX.Element {
+  const [entry, setEntry] = useEntry(seed);
+  const choose = (value: number) => {
+    setEntry(String(value));
+    onSeed(value);
+  };
+  return (
+    <div class="seed">
+      <label>
+        Random seed{" "}
+        <input
+          type="number"
+          min={0}
+          max={mostSeed}
+          value={entry}
+          onInput={({ currentTarget }) => setEntry(currentTarget.value)}
+          onChange={({ currentTarget }) => choose(wholeNumber(currentTarget.value))}
+        />
+      </label>
+      <button type="button" onClick={() => choose((wholeNumber(entry) + 1) % (mostSeed + 1))}>
+        Repeat with other random choices
+      </button>
+      <span class="small muted">The same number always gives the same history.</span>
+    </div>
+  );
+}
+
 function wholeNumber(text: string): number {
   return Math.min(mostSeed, Math.max(0, Math.floor(Number(text) || 0)));
 }
@@ -168,19 +191,22 @@ interface ChoiceProps {
   onChange(value: number): void;
 }
 
-/** A slider over a few values. */
+/** A slider over a few values. A drag changes the setting when it ends. */
 function Choice({ label, values, value, isDisabled = false, text, onChange }: ChoiceProps): JSX.Element {
+  const [place, setPlace] = useEntry(values.findIndex((one) => one >= value));
+  const shown = text(values[Number(place)] ?? value);
   return (
     <label class="choice">
       <span>{label}</span>
-      <span>{text(value)}</span>
+      <span>{shown}</span>
       <input
         type="range"
         min={0}
         max={values.length - 1}
-        value={values.findIndex((one) => one >= value)}
+        value={place}
         disabled={isDisabled}
-        aria-valuetext={text(value)}
+        aria-valuetext={shown}
+        onInput={({ currentTarget }) => setPlace(currentTarget.value)}
         onChange={({ currentTarget }) => onChange(values[Number(currentTarget.value)]!)}
       />
     </label>

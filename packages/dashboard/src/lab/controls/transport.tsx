@@ -8,10 +8,11 @@ import { Icon } from "./icons.tsx";
 const speeds = [0.01, 0.03, 0.1, 0.3, 1, 3, 10, 30] as const;
 
 export function Transport({ lab }: { readonly lab: Lab }): JSX.Element {
-  const { frame, isPlaying, reachedMs } = lab;
-  const now = frame?.now ?? 0;
+  const { frame, isPlaying, reachedMs, soughtMs } = lab;
+  const now = soughtMs ?? frame?.now ?? 0;
   const startOfStory = frame?.story?.startedAt ?? 0;
   const back = now > startOfStory + 1 ? startOfStory : 0;
+  const pace = soughtMs !== undefined ? "computing …" : isPlaying ? speedText(lab.speed) : "stopped";
   return (
     <fieldset class="transport" aria-label="Time">
       <div class="transport-row">
@@ -54,6 +55,8 @@ export function Transport({ lab }: { readonly lab: Lab }): JSX.Element {
           max={Math.max(1, Math.ceil(reachedMs))}
           value={Math.round(now)}
           aria-valuetext={timeText(now)}
+          // Running time would pull the thumb away from the pointer.
+          onPointerDown={() => lab.pause()}
           onInput={({ currentTarget }) => {
             lab.pause();
             lab.seek(Math.round(Number(currentTarget.value)));
@@ -70,7 +73,7 @@ export function Transport({ lab }: { readonly lab: Lab }): JSX.Element {
         </span>
       </label>
       <p class="small muted clock">
-        {timeText(now)} since the start, {isPlaying ? speedText(lab.speed) : "stopped"}
+        {timeText(now)} since the start, {pace}
       </p>
     </fieldset>
   );

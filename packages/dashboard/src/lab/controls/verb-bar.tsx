@@ -19,13 +19,14 @@ export function VerbBar({ lab, selected, tried, onAct }: VerbBarProps): JSX.Elem
   const next = offers.find(({ verb, action }) => action !== undefined && !tried.has(verb))?.verb;
   return (
     <fieldset class="verbs" aria-label="Actions">
-      {offers.map(({ verb, label, hint, icon, action }) => (
+      {offers.map(({ verb, label, hint, icon, question, action }) => (
         <button
           key={verb}
           type="button"
           class={verb === next ? "verb primary" : "verb"}
-          disabled={action === undefined}
-          onClick={() => action && onAct(verb, action())}
+          // With `disabled`, a button such as Heal would lose the focus through its own action.
+          aria-disabled={action === undefined}
+          onClick={() => action && (question === undefined || confirm(question)) && onAct(verb, action())}
         >
           <Icon name={icon} />
           <span class="verb-label">{label}</span>

@@ -54,6 +54,7 @@ test("a crash names the selected member only if the new pool has it", () => {
   const crashes = [49, 77].map((selected) => offerOf("crash", defaultSettings, frame, selected));
   expect(crashes.map(({ label }) => label)).toEqual(["Crash process 49", "Crash a process"]);
   expect(crashes[0]!.action!()).toEqual({ type: "crash", member: 49 });
+  expect(crashes.map(({ question }) => question)).toEqual([undefined, expect.stringContaining("has no member 77")]);
 });
 
 test("without a running member, no action picks a random one", () => {

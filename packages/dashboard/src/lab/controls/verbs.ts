@@ -20,6 +20,8 @@ interface Offer {
   readonly label: string;
   readonly hint: string;
   readonly icon: IconName;
+  /** The visitor must agree to this first. */
+  readonly question?: string;
   /** Undefined if it is not possible now; then `hint` says why. */
   readonly action: (() => LabAction) | undefined;
 }
@@ -31,7 +33,7 @@ export function offerOf(verb: Verb, settings: LabSettings, frame: Frame, selecte
   const isDead = selected !== undefined && frame.processes[selected] === Process.dead;
   const running = [...frame.processes.keys()].filter((one) => frame.processes[one] === Process.runs);
   const noMember = selected === undefined ? running.length === 0 && "no member runs" : isDead && "the member is dead";
-  const member = () => selected ?? running[Math.floor(Math.random() * running.length)]!;
+  const member = () => selected ?? running[randomBelow(running.length)]!;
   const noGossip = !hasAction(mode, "infect") && "only with gossip";
   switch (verb) {
     case "infect":
@@ -50,12 +52,17 @@ export function offerOf(verb: Verb, settings: LabSettings, frame: Frame, selecte
             member: member(),
           }));
     case "crash": {
-      const size = Math.min(members, mostHearsayNodes);
-      const effect = settings.crashReports ? "its machine stays up" : `in a new pool of ${size}`;
-      // The new pool may lack the selected member.
-      const label = `Crash ${named("process", selected !== undefined && selected < size ? selected : undefined)}`;
       const obstacle = mode === "swim" ? noMember : "only with SWIM";
-      return offer("crash", label, effect, obstacle, () => ({ type: "crash", member: member() }));
+      const label = `Crash ${named("process", selected)}`;
+      const crash = () => ({ type: "crash", member: member() }) as const;
+      if (settings.crashReports) return offer("crash", label, "its machine stays up", obstacle, crash);
+      const size = Math.min(members, mostHearsayNodes);
+      const hint = `in a new pool of ${size}`;
+      const crashAny = () => ({ type: "crash", member: randomBelow(size) }) as const;
+      if (members === size || (selected ?? size) < size) return offer("crash", label, hint, obstacle, crash);
+      const ofAny = offer("crash", "Crash a process", hint, obstacle, crashAny);
+      const question = `A crash needs a new pool of ${size} members, which has no member ${selected}. Crash a random member of that pool?`;
+      return selected === undefined ? ofAny : { ...ofAny, question };
     }
     case "pause": {
       const ms = pauseMs(settings);
@@ -70,6 +77,8 @@ export function offerOf(verb: Verb, settings: LabSettings, frame: Frame, selecte
       return offer("heal", "Heal", "the network", !isCut(frame) && "after a cut", () => ({ type: "heal" }));
   }
 }
+
+const randomBelow = (count: number): number => Math.floor(Math.random() * count);
 
 /** "a machine", or "machine 7". A phone shows no hints, so a label must say what fails. */
 function named(noun: string, member: number | undefined): string {

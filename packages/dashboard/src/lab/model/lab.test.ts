@@ -1,7 +1,7 @@
 /** The page's side of the simulator, with a worker that answers only when a test says so. */
 import { defaultSettings, type LabAction } from "@hearsay/experiments/lab/index";
 import { expect, test } from "vitest";
-import type { Frame, Request } from "../simulator/protocol.ts";
+import type { Frame, Request, StoryFrame } from "../simulator/protocol.ts";
 import { Lab } from "./lab.ts";
 
 const nothing: Frame = {
@@ -165,3 +165,58 @@ test("messages fly until they arrive, at most 250 at once, and disappear with th
   answer({ messages: messages(5) });
   expect(lab.flights).toEqual([]);
 });
+
+test("the timeline shows the latest wanted moment until it is computed, and an action happens there", () => {
+  const { lab, sent, answer } = open();
+  answer();
+  for (const to of [100, 200]) lab.seek(to);
+  expect(lab.soughtMs).toBe(200);
+  sent();
+  lab.act({ type: "heal" });
+  expect(sent()).toMatchObject([{ type: "seek", to: 200 }, { type: "act" }]);
+  answer({ now: 100 });
+  expect(lab.soughtMs).toBe(200);
+  answer({ now: 200 });
+  expect(lab.soughtMs).toBeUndefined();
+});
+
+test.each([500, 1100])("after a look back to %i ms, a new pool is compared with the finished run", (to) => {
+  const { lab, answer } = open();
+  const story = (isFinal: boolean) => ({ subject: { kind: "rumour" }, cost: { isFinal } }) as StoryFrame;
+  answer({ now: 5000, story: story(true) });
+  lab.seek(to);
+  answer({ now: to, story: to < 1000 ? undefined : story(false) });
+  lab.change({ fanout: 6 });
+  answer({ now: 1000, story: story(false) });
+  expect(lab.runs?.previous).toEqual({ settings: defaultSettings, story: story(true) });
+});
+
+test("a cut keeps its share of the pool through changes of the size", () => {
+  const { lab, sent } = open();
+  const first = (count: number) => [...Array(count).keys()];
+  lab.change({ members: 20 });
+  lab.act({ type: "cut", members: first(10) });
+  for (const members of [100, 5, 1000]) lab.change({ members });
+  const cuts = [50, 3, 500].map((count) => ({ script: [{ action: { members: first(count) } }] }));
+  expect(sent().slice(-3)).toMatchObject(cuts);
+});
+
+test.each<LabAction>([{ type: "heal" }, { type: "restart", member: 3 }])(
+  "an epidemic repeats its last rumour, the actions after it, and the fault before %j",
+  (action) => {
+    const { lab, sent, answer } = open();
+    const fault: LabAction = action.type === "heal" ? { type: "cut", members: [0] } : { type: "kill", member: 3 };
+    const actions: LabAction[] = [
+      { type: "infect", member: 1 },
+      fault,
+      { type: "infect", member: 2 },
+      { type: "pause", member: 4, ms: 9 },
+    ];
+    const timed = (list: LabAction[], from: number) => list.map((action, i) => ({ at: from + 100 * i, action }));
+    lab.change({ mode: "push" });
+    answer({ now: 400, script: timed(actions, 0) });
+    lab.act(action);
+    lab.change({ fanout: 6 });
+    expect(sent().at(-1)).toMatchObject({ script: timed([...actions.slice(1), action], 1000) });
+  },
+);

@@ -1,13 +1,8 @@
 /** The page's side of the simulator: sends the visitor's actions to the worker, lets time pass, and keeps the latest frame. */
-import {
-  defaultSettings,
-  type LabAction,
-  type LabSettings,
-  type Moment,
-  type TimedAction,
-} from "@hearsay/experiments/lab/index";
+import { defaultSettings, type LabAction, type LabSettings, type Moment } from "@hearsay/experiments/lab/index";
 import type { Frame, Request } from "../simulator/protocol.ts";
 import { type Flight, flightsOf } from "./flights.ts";
+import { type Repetition, repetitionOf, scriptFor } from "./repetition.ts";
 import { isComparable, type Run, type Runs, runToKeep } from "./runs.ts";
 import { autoSpeed } from "./speed.ts";
 
@@ -15,8 +10,6 @@ import { autoSpeed } from "./speed.ts";
 const longestTickMs = 250;
 /** Least real time that the simulator gets for one frame: ms. */
 const leastBudgetMs = 20;
-/** When the settings change, the last action is repeated in the new pool at this time: virtual ms. */
-const repeatAtMs = 1000;
 /** Picture time of a single step: ms. */
 const stepMs = 500;
 /** Picture time after a tour has stopped the time, in which the last messages come into view: ms. */
@@ -43,11 +36,12 @@ export class Lab {
   readonly #worker: Worker;
   /** Requests without an answer, in their order. */
   #pending: Request[] = [];
-  /** The actions that a new pool repeats. */
-  #repeated: readonly TimedAction[] = [];
+  #repeated: Repetition | undefined;
   /** The settings of the pool in `frame`. They differ from `settings` while a new pool starts. */
   #shownSettings = defaultSettings;
   #previous: Run | undefined;
+  /** The runs at `reachedMs`. A look back does not cut off the run with which the next pool is compared. */
+  #reachedRuns: Runs | undefined;
   #nextSeek: number | undefined;
   #stopsAt = Number.POSITIVE_INFINITY;
 
@@ -75,6 +69,11 @@ export class Lab {
   /** True until the simulator has created the pool. */
   get isStarting(): boolean {
     return this.#pending.some(({ type }) => type === "start");
+  }
+
+  /** The latest moment that `seek` has asked for, until the simulator has computed it: virtual ms. */
+  get soughtMs(): number | undefined {
+    return this.#nextSeek ?? this.#pending.findLast((request) => request.type === "seek")?.to;
   }
 
   /** Whether time stands at the moment of the last `aim`. */
@@ -106,7 +105,11 @@ export class Lab {
   }
 
   act(action: LabAction): void {
-    if (action.type !== "write" && action.type !== "join") this.#repeated = repetitionOf(action, this.frame);
+    if (action.type !== "write" && action.type !== "join") {
+      const { script = [], now = 0 } = this.frame ?? {};
+      this.#repeated = repetitionOf(this.settings, script, { at: Math.ceil(this.soughtMs ?? now), action });
+    }
+    this.#sendNextSeek();
     this.#send({ type: "act", action });
     this.play();
   }
@@ -143,9 +146,9 @@ export class Lab {
   change(changes: Partial<LabSettings>, again = true): void {
     // A join is not repeated, so a newcomer would never start.
     this.settings = { ...this.settings, hasNewcomer: false, ...changes };
-    if (!again) this.#repeated = [];
+    if (!again) this.#repeated = undefined;
     this.#nextSeek = undefined;
-    this.#send({ type: "start", settings: this.settings, script: this.#repeated });
+    this.#send({ type: "start", settings: this.settings, script: scriptFor(this.settings, this.#repeated) });
     this.play();
   }
 
@@ -154,11 +157,16 @@ export class Lab {
     this.#worker.postMessage(request);
   }
 
+  #sendNextSeek(): void {
+    if (this.#nextSeek !== undefined) this.#send({ type: "seek", to: this.#nextSeek });
+    this.#nextSeek = undefined;
+  }
+
   #onFrame(frame: Frame): void {
     const request = this.#pending.shift()!;
     const before = this.frame;
     if (request.type === "start") {
-      if (this.runs) this.#previous = runToKeep(this.runs);
+      if (this.#reachedRuns) this.#previous = runToKeep(this.#reachedRuns);
       this.#shownSettings = request.settings;
     }
     if (/start|seek|skip/.test(request.type) || before === undefined) this.flights = [];
@@ -171,28 +179,8 @@ export class Lab {
     if (this.hasArrived) this.#stopsAt = Math.min(this.#stopsAt, this.clock + settleMs);
     // A new pool begins a new timeline, and an action ends what was to come after it.
     this.reachedMs = /start|act/.test(request.type) ? frame.now : Math.max(this.reachedMs, frame.now);
-    if (request.type === "seek" && this.#nextSeek !== undefined) {
-      this.#send({ type: "seek", to: this.#nextSeek });
-      this.#nextSeek = undefined;
-    }
+    if (frame.now === this.reachedMs) this.#reachedRuns = this.runs;
+    if (request.type === "seek") this.#sendNextSeek();
     this.onChange?.();
   }
-}
-
-/** An action for a new pool. A restart or a healing follows its fault, after the same time as in `frame`. */
-function repetitionOf(action: LabAction, frame: Frame | undefined): TimedAction[] {
-  const { script = [], now = 0 } = frame ?? {};
-  const fault = script.findLast(({ at, action: earlier }) => at <= now && ends(action, earlier));
-  if (fault === undefined) return [{ at: repeatAtMs, action }];
-  return [
-    { at: repeatAtMs, action: fault.action },
-    { at: repeatAtMs + Math.ceil(now) - fault.at, action },
-  ];
-}
-
-function ends(action: LabAction, fault: LabAction): boolean {
-  if (action.type === "heal") return fault.type === "cut" || fault.type === "cut-link";
-  return (
-    action.type === "restart" && (fault.type === "kill" || fault.type === "crash") && fault.member === action.member
-  );
 }

@@ -19,7 +19,7 @@ export function isComparable(a: Run, b: Run): boolean {
   return actionOf(a) === actionOf(b);
 }
 
-/** An unfinished run does not replace the previous one, because a slider starts a run at each value that it passes. */
+/** An unfinished run does not replace the previous one, because arrow keys start a run at each value that they pass. */
 export function runToKeep({ run, previous }: Runs): Run {
   return previous && !run.story.cost.isFinal ? previous : run;
 }

@@ -17,6 +17,7 @@ import type { Frame } from "../simulator/protocol.ts";
 const ofRumour = { half: "Half know", most: "99 % know", all: "All know" };
 const ofDeath = { firstSuspects: "First suspicion", firstKnows: "First verdict", all: "All know" };
 const ofReturn = { firstSuspects: "First suspicion", firstClear: "First correction", clear: "All cleared" };
+const ofCut = { firstSuspects: "First suspicion", firstKnows: "First verdict", all: "Last verdict" };
 const ofHealing = { firstClear: "First correction", clear: "All cleared" };
 const ofPool = { firstSuspects: "First suspicion", firstKnows: "First false verdict", clear: "All cleared" };
 
@@ -45,7 +46,7 @@ function head(first: string, ...titles: readonly string[]): JSX.Element {
 function rowsOf(subject: Subject): Partial<Record<keyof Milestones, string>> {
   if (isNews(subject)) return ofRumour;
   if (subject.kind === "member") return isDeath(subject) ? ofDeath : ofReturn;
-  return subject.kind === "pool" && subject.cause === "healed" ? ofHealing : ofPool;
+  return subject.kind === "pool" ? { cut: ofCut, healed: ofHealing, link: ofPool }[subject.cause] : ofPool;
 }
 
 export function Figures({ settings, story: { subject, milestones, theory } }: Run): JSX.Element {

@@ -29,6 +29,11 @@ export function TourCard({ lab, tour, step, onGo, onEnd }: TourCardProps): JSX.E
     return next ? ["Next tour", () => onGo(next, 0)] : ["End the course", onEnd];
   };
   const [label, go] = forward();
+  const goBack = () => {
+    // The first step has no button Back that could keep the focus.
+    if (step === 1) card.current?.focus({ preventScroll: true });
+    onGo(tour, step - 1);
+  };
   return (
     <section class="tour panel" ref={card} tabIndex={-1} aria-labelledby="tour-title">
       <h2 id="tour-title" data-number={tours.indexOf(tour) + 1}>
@@ -43,7 +48,7 @@ export function TourCard({ lab, tour, step, onGo, onEnd }: TourCardProps): JSX.E
           {label}
         </button>
         {step > 0 && (
-          <button type="button" onClick={() => onGo(tour, step - 1)}>
+          <button type="button" onClick={goBack}>
             Back
           </button>
         )}
