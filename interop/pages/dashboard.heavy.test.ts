@@ -105,7 +105,7 @@ esac
     page.getByRole("heading", { level: 1, name: text }).waitFor();
 
   test("a killed member turns failed without a reload, and its page says why", async () => {
-    await visiting("Map", {}, async (visit) => {
+    await visiting("Map", { timezoneId: "Asia/Kathmandu" }, async (visit) => {
       const { page } = visit;
       const { address } = agent("erin");
       await agent("erin").kill();
@@ -118,6 +118,8 @@ esac
       await map.press("Enter");
       await page.getByRole("heading", { name: "erin failed" }).waitFor();
       await page.getByText("declared it dead").first().waitFor();
+      const since = await page.locator("dt:text('Status since') + dd").textContent();
+      await page.getByText(`Failed at ${since}.`).waitFor();
       expect(await visit.findings()).toEqual([]);
       await start("erin", { address });
       await headline(visit, "All 5 members are alive");
@@ -310,6 +312,21 @@ esac
     });
   });
 
+  test("a value is typed slowly and pasted while the page redraws, and the dialog shows its lines", async () => {
+    await visiting("Data", { permissions: ["clipboard-write"] }, async ({ page }) => {
+      const panel = page.getByRole("region", { name: "Write a shared key" });
+      await panel.getByRole("textbox", { name: "Key" }).pressSequentially("motd", { delay: 150 });
+      await page.evaluate(() => navigator.clipboard.writeText("one\ntwo"));
+      for (const key of ["Tab", "ControlOrMeta+V", "Shift+Enter", "3", "Enter"])
+        await page.keyboard.press(key, { delay: 150 });
+      await panel.getByRole("dialog").getByText(String.raw`"one\ntwo\n3"`).waitFor();
+      await panel.getByRole("button", { name: "Write key", exact: true }).click({ delay: 300 });
+      await panel.getByText("Wrote motd.").waitFor();
+      expect((await command("state get -shared motd")).flat().slice(0, 3)).toEqual(["one", "two", "3"]);
+      await command("state delete -shared motd");
+    });
+  });
+
   test("asks for the token, and refuses a wrong one", async () => {
     await using visit = await Visit.open(url);
     const { page } = visit;
@@ -317,6 +334,8 @@ esac
       await page.getByLabel("Token").fill(token);
       await page.getByRole("button", { name: "Connect" }).click();
     };
+    await connect("  ");
+    await page.getByText("A token cannot consist of spaces alone.").waitFor();
     for (const token of ["wrong", "ы3скуе", `“${TOKEN}”`, `${TOKEN}\u200b`]) {
       await connect(token);
       await page.getByText("The agent rejected this token.").waitFor();

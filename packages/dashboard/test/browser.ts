@@ -268,7 +268,7 @@ export class Browser {
   /** Gives the field with this label a value. */
   async enter(label: string, value: string | boolean, within = ""): Promise<void> {
     const around = this.#first("label", label, within, ({ textContent }) => textContent.trim().startsWith(label));
-    const field = around.querySelector("input, select")!;
+    const field = around.querySelector("input, select, textarea")!;
     Object.assign(field, typeof value === "string" ? { value } : { checked: value });
     fire(field, "input");
     fire(field, "change");

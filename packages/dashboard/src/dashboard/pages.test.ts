@@ -133,6 +133,7 @@ test("all views and actions", async () => {
     note("Without the agent", "page");
     agent.isDown = false;
     await browser.visit("#map");
+    await browser.enter("Place by", "zone");
     await browser.wait(5000);
     agent.send("missed", { reason: "the agent was restarted" });
     agent.send("member-failed", { member: { ...members[0], status: "failed", state: "dead" } });

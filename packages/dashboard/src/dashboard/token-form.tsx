@@ -11,10 +11,13 @@ interface TokenFormProps {
 
 export function TokenForm({ isOfProgram, isWrong, onToken }: TokenFormProps): JSX.Element {
   const [token, setToken] = useState("");
+  const [isBlank, setBlank] = useState(false);
   const server = isOfProgram ? "program" : "agent";
+  const problem = isBlank ? "A token cannot consist of spaces alone." : isWrong && `The ${server} rejected this token.`;
   const submit = (event: Event) => {
     event.preventDefault();
-    if (token !== "") onToken(token);
+    setBlank(token.trim() === "");
+    if (token.trim() !== "") onToken(token);
   };
   return (
     <main class="token">
@@ -39,15 +42,15 @@ export function TokenForm({ isOfProgram, isWrong, onToken }: TokenFormProps): JS
             type="password"
             autocomplete="off"
             required
-            aria-describedby={isWrong ? "token-wrong token-help" : "token-help"}
-            aria-invalid={isWrong}
+            aria-describedby={problem ? "token-wrong token-help" : "token-help"}
+            aria-invalid={problem !== false}
             value={token}
             onInput={(event) => setToken(event.currentTarget.value)}
           />
         </label>
-        {isWrong && (
+        {problem && (
           <p id="token-wrong" class="problem" role="alert">
-            {`The ${server} rejected this token.`}
+            {problem}
           </p>
         )}
         <button type="submit" class="primary">

@@ -117,7 +117,7 @@ test("the search applies to all data, and rows lead to their panels", async () =
   await visiting(new FakeAgent(), async (browser) => {
     await browser.press("Data");
     await browser.press("Edit");
-    expect(all(browser.section("Write a shared key"), "input")).toMatchObject([
+    expect(all(browser.section("Write a shared key"), "input, textarea")).toMatchObject([
       { value: "a/b" },
       { value: '{"on":true}' },
       { checked: true },

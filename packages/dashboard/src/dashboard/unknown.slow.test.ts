@@ -112,3 +112,66 @@ test("the search reads whole values", async () => {
     expect(browser.page.textContent).not.toMatch(/x{201}/);
   });
 });
+
+test.each(["lost", "overdue"])("no health and no rate outlasts an answer that is %s", async (kind) => {
+  const agent = new FakeAgent();
+  await visiting(agent, async (browser) => {
+    const page = () =>
+      all(browser.page, ".link-sign, main")
+        .map(({ textContent }) => textContent)
+        .join();
+    await browser.press("Activity");
+    expect(page()).toMatch(/current rates.*healthy.*just now/);
+    if (kind === "lost") agent.stop();
+    for (const path of ["v1/activity", "v1/survey"]) agent.stalled.add(path);
+    await browser.wait(10_000);
+    expect(page()).not.toMatch(/current rates|healthy|just now/);
+    // The earlier answers do not return with the connection.
+    agent.isDown = false;
+    await browser.wait(5000);
+    expect(page()).toContain("live");
+    expect(page()).not.toMatch(/current rates|healthy|just now/);
+  });
+});
+
+test("the JSON flag of one key is not passed on to the next one", async () => {
+  const agent = new FakeAgent();
+  agent.own.set("v1/shared?scope=zone", {
+    entries: [{ key: "k", value: {}, writer: "db-1", time: new Date().toJSON() }],
+  });
+  await visiting(agent, async (browser) => {
+    const write = (fields: Record<string, string | boolean>) => act(browser, "Write a shared key", "Write key", fields);
+    await browser.press("Data");
+    await browser.press("Edit");
+    await write({ Key: "a", Value: "1.10" });
+    await write({ "Parse as JSON": true, Key: "b", Value: "2" });
+    await write({ Key: "c", Value: "1.10" });
+    expect(agent.changes.map((change) => change.split(" ").at(-1))).toEqual(
+      ["1.10", 2, "1.10"].map((value) => JSON.stringify({ value })),
+    );
+  });
+});
+
+test("input, choices and results outlast a visit to another view", async () => {
+  await visiting(new FakeAgent(), async (browser) => {
+    const views = {
+      Map: ["Colour by", "health"],
+      Members: ["Search", "web"],
+      Data: ["Key", "k"],
+      Actions: ["Tag", "t"],
+    };
+    const shown = () =>
+      all(browser.page, "input, select, textarea, .result").map(
+        (one) => (one as HTMLInputElement).value ?? one.textContent,
+      );
+    for (const [view, [label, value]] of Object.entries(views)) {
+      await browser.press(view);
+      await browser.enter(label!, value!);
+      if (view === "Actions") expect(await act(browser, "Query", "Send query", { Name: "load" })).toContain("answered");
+      const before = shown();
+      await browser.press("Flow");
+      await browser.press(view);
+      expect(shown()).toEqual(before);
+    }
+  });
+});

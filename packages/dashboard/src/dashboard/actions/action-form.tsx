@@ -3,9 +3,11 @@ import "./actions.css";
 import type { ComponentChildren, JSX } from "preact";
 import { useRef, useState } from "preact/hooks";
 import { ApiError } from "../api/client.ts";
-import { useDashboard } from "../common/dashboard.ts";
+import { useDashboard, useKept } from "../common/dashboard.ts";
 
 interface ConfirmedProps {
+  /** Identifies the action. Its result is kept under this title while other views are open. */
+  readonly title: string;
   /** The verb on both buttons, such as "Send event". */
   readonly verb: string;
   /** The fields. */
@@ -24,7 +26,6 @@ interface Result {
 }
 
 interface ActionFormProps extends ConfirmedProps {
-  readonly title: string;
   readonly about: string;
 }
 
@@ -35,20 +36,20 @@ export function ActionForm({ title, about, ...action }: ActionFormProps): JSX.El
     <section class="panel action" aria-label={title} tabIndex={-1}>
       <h2>{title}</h2>
       <p class="muted">{about}</p>
-      <Confirmed {...action} />
+      <Confirmed title={title} {...action} />
       {isPossible && action.obstacle && <p class="muted small">{action.obstacle}</p>}
     </section>
   );
 }
 
 /** A form with its dialog. The nearest ancestor with a `tabIndex` gets the focus after a confirmation. */
-export function Confirmed({ verb, children, obstacle, consequence, run }: ConfirmedProps): JSX.Element {
+export function Confirmed({ title, verb, children, obstacle, consequence, run }: ConfirmedProps): JSX.Element {
   const isBlocked = (useDashboard().obstacle ?? obstacle) !== undefined;
   const dialog = useRef<HTMLDialogElement>(null);
   /** The dialog carries out what it has described, even if the fields have changed while it was prepared. */
   const [asked, setAsked] = useState<Pick<ConfirmedProps, "verb" | "run"> & { readonly warning: ComponentChildren }>();
-  const [result, setResult] = useState<Result>();
-  const [isBusy, setBusy] = useState(false);
+  const [result, setResult] = useKept<Result | undefined>(`${title} result`, undefined);
+  const [isBusy, setBusy] = useKept(`${title} isBusy`, false);
   const fail = (error: unknown) => {
     if (!(error instanceof ApiError)) throw error;
     // Without an answer, or after an error of the agent or a proxy, the change may have been made.

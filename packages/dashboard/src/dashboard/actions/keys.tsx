@@ -1,7 +1,7 @@
 /** Rotates the encryption keys of the pool: install a new key, use it, remove the old one. Keys are shown by their fingerprints. */
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
-import { useDashboard } from "../common/dashboard.ts";
+import { useDashboard, useKept } from "../common/dashboard.ts";
 import { Field, Select } from "../common/fields.tsx";
 import { plural } from "../common/text.ts";
 import { usePolled } from "../common/use-polled.ts";
@@ -69,7 +69,7 @@ function outcomeText({ ok, error, fingerprint, warning, failed = [] }: KeyAnswer
 export function RotateKeys(): JSX.Element {
   const dashboard = useDashboard();
   const { api, pool } = dashboard;
-  const [stepsDone, setStepsDone] = useState(0);
+  const [stepsDone, setStepsDone] = useKept("keyring stepsDone", 0);
   // Each load is a query to all members, so the list is loaded only after a connection and after a step.
   const { answer: list, problem, isOld } = usePolled<KeyList>(dashboard, "v1/keys", undefined, stepsDone);
   const keys = list?.keys ?? [];
@@ -78,7 +78,7 @@ export function RotateKeys(): JSX.Element {
     if (list === undefined || isOld) return "Loading the keys …";
     return keys.length === 0 ? `No keys to change: ${list.messages[pool.self] ?? list.error}` : undefined;
   };
-  const [step, setStep] = useState<Step>("install");
+  const [step, setStep] = useKept<Step>("keyring step", "install");
   const [newKey, setNewKey] = useState("");
   const [chosen, choose] = useState("");
   const key = keys.some(({ fingerprint }) => fingerprint === chosen) ? chosen : (keys[0]?.fingerprint ?? "");

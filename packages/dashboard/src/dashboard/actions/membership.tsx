@@ -3,15 +3,15 @@ import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { refusal } from "../api/client.ts";
 import type { Member } from "../api/types.ts";
-import { useDashboard } from "../common/dashboard.ts";
-import { Checkbox, Field, Select } from "../common/fields.tsx";
+import { useDashboard, useKept } from "../common/dashboard.ts";
+import { Checkbox, ContentField, Field, Select } from "../common/fields.tsx";
 import { plural, short } from "../common/text.ts";
 import { ActionForm } from "./action-form.tsx";
 
 export function ChangeTags(): JSX.Element {
   const { api, pool } = useDashboard();
-  const [tag, setTag] = useState("");
-  const [value, setValue] = useState("");
+  const [tag, setTag] = useKept("tags tag", "");
+  const [value, setValue] = useKept("tags value", "");
   const own = pool.member(pool.self)?.tags ?? {};
   const current = Object.entries(own).map((entry) => entry.join("="));
   const now = current.length === 0 ? `${pool.self} has no tags.` : `Now: ${current.join(", ")}.`;
@@ -34,7 +34,7 @@ export function ChangeTags(): JSX.Element {
       }}
     >
       <Field title="Tag" value={tag} onValue={setTag} placeholder="role" />
-      <Field title="Value" value={value} onValue={setValue} isOptional />
+      <ContentField title="Value" value={value} onValue={setValue} />
     </ActionForm>
   );
 }
@@ -68,7 +68,7 @@ export function ForceLeave(): JSX.Element {
 
 export function Join(): JSX.Element {
   const { api, pool } = useDashboard();
-  const [address, setAddress] = useState("");
+  const [address, setAddress] = useKept("join address", "");
   return (
     <ActionForm
       title="Join"

@@ -1,9 +1,8 @@
 /** Actions that send messages to all members: user events and queries. */
 import type { JSX } from "preact";
-import { useState } from "preact/hooks";
 import { type Payload, payloadText } from "../api/types.ts";
-import { useDashboard } from "../common/dashboard.ts";
-import { Field } from "../common/fields.tsx";
+import { useDashboard, useKept } from "../common/dashboard.ts";
+import { ContentField, Field } from "../common/fields.tsx";
 import { plural, short } from "../common/text.ts";
 import type { Pool } from "../pool/pool.ts";
 import { ActionForm } from "./action-form.tsx";
@@ -13,8 +12,8 @@ const recipients = ({ members }: Pool): number => members.filter(({ status }) =>
 
 export function SendEvent(): JSX.Element {
   const { api, pool } = useDashboard();
-  const [name, setName] = useState("");
-  const [payload, setPayload] = useState("");
+  const [name, setName] = useKept("event name", "");
+  const [payload, setPayload] = useKept("event payload", "");
   return (
     <ActionForm
       title="User event"
@@ -29,7 +28,7 @@ export function SendEvent(): JSX.Element {
       }}
     >
       <Field title="Name" value={name} onValue={setName} placeholder="deploy" />
-      <Field title="Payload" value={payload} onValue={setPayload} isOptional />
+      <ContentField title="Payload" value={payload} onValue={setPayload} />
     </ActionForm>
   );
 }
@@ -40,8 +39,8 @@ interface Answer extends Payload {
 
 export function AskQuery(): JSX.Element {
   const { api, pool } = useDashboard();
-  const [name, setName] = useState("");
-  const [payload, setPayload] = useState("");
+  const [name, setName] = useKept("query name", "");
+  const [payload, setPayload] = useKept("query payload", "");
   return (
     <ActionForm
       title="Query"
@@ -74,7 +73,7 @@ export function AskQuery(): JSX.Element {
       }}
     >
       <Field title="Name" value={name} onValue={setName} placeholder="load" />
-      <Field title="Payload" value={payload} onValue={setPayload} isOptional />
+      <ContentField title="Payload" value={payload} onValue={setPayload} />
     </ActionForm>
   );
 }

@@ -53,7 +53,9 @@ export function ActivityView({
   const member = name ?? self;
   const answer = member === self && activity.answer;
   const canAsk = dashboard.isOfProgram || member === self;
-  const missing = canAsk ? "is not known: no answer so far" : "is shown only on that member’s own dashboard";
+  const missing = canAsk
+    ? `is not known: ${activity.problem ?? "no answer so far"}`
+    : "is shown only on that member’s own dashboard";
   const caption = answer ? "is counted since its start, with current rates" : missing;
   const sections: Section[] = [
     [<HealthTable key="health" health={health} />],

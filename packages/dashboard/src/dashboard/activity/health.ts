@@ -48,7 +48,7 @@ function describe(outcome: Finding["outcome"] | "unasked"): Omit<MemberHealth, "
 
 /** Members with warnings come first, a slow member before its callers. */
 export function useHealth(dashboard: Dashboard, { answer, problem }: Polled<Activity>): MemberHealth[] {
-  const { pool, api } = dashboard;
+  const { pool, api, link } = dashboard;
   // A program's poll includes the survey.
   const survey = usePolled<{ findings: Finding[] }>(dashboard, api.poll ? undefined : "v1/survey", 2500);
   const findings = new Map((api.poll?.latest ?? survey.answer)?.findings.map((finding) => [finding.member, finding]));
@@ -56,6 +56,7 @@ export function useHealth(dashboard: Dashboard, { answer, problem }: Polled<Acti
   if (own) findings.set(pool.self, { member: pool.self, ageMs: 0, outcome: own });
   const members = pool.members.filter(({ name, status }) => name === pool.self || status === "alive");
   const all = members.map(({ name: member }) => {
+    if (link.state.type !== "live") return { member, status: "not known", warnings: [] };
     if (member === pool.self && problem !== undefined)
       return { member, status: "not known", warnings: [`Health and activity are not known: ${problem}`] };
     return { member, ...findings.get(member), ...describe(findings.get(member)?.outcome ?? "unasked") };

@@ -12,6 +12,8 @@ export class Dashboard {
   readonly api: Api;
   readonly pool = new Pool();
   readonly link: Link;
+  /** The values of `useKept`, by name. */
+  readonly kept = new Map<string, unknown>();
   readonly #views = new Set<() => void>();
   readonly #changes = new Set<(change: Change) => void>();
   #timer: number | undefined;
@@ -81,4 +83,17 @@ export function useDashboard(): Dashboard {
   const [, draw] = useState(0);
   useEffect(() => dashboard.onRedraw(() => draw((count) => count + 1)), [dashboard]);
   return dashboard;
+}
+
+/** Like `useState`, but the value outlasts the view, and can be set while another view is open. */
+export function useKept<T>(name: string, initial: T): [value: T, setValue: (value: T) => void] {
+  const dashboard = useDashboard();
+  const [, draw] = useState(0);
+  const setValue = (value: T) => {
+    dashboard.kept.set(name, value);
+    draw((count) => count + 1);
+    // The view may have been closed and opened again since this function was made.
+    dashboard.redraw();
+  };
+  return [dashboard.kept.has(name) ? (dashboard.kept.get(name) as T) : initial, setValue];
 }

@@ -1,5 +1,5 @@
 /** The labelled fields of forms and filters. */
-import type { JSX } from "preact";
+import type { JSX, TargetedKeyboardEvent } from "preact";
 
 interface Props<T> {
   readonly title: string;
@@ -7,26 +7,42 @@ interface Props<T> {
   onValue(value: T): void;
 }
 
-type FieldProps = Props<string> & { readonly isOptional?: boolean; readonly placeholder?: string };
+const VERBATIM = { autocomplete: "off", spellcheck: false };
+const MOST_ROWS = 8;
 
-export function Field({ title, value, isOptional = false, placeholder, onValue }: FieldProps): JSX.Element {
+/** A name or an address: one line, which is required. */
+export function Field({ title, onValue, ...field }: Props<string> & { readonly placeholder?: string }): JSX.Element {
+  return (
+    <label>
+      <span>{title}</span>
+      <input type="text" {...VERBATIM} required {...field} onInput={(event) => onValue(event.currentTarget.value)} />
+    </label>
+  );
+}
+
+/** A value or a payload, which can be empty or have several lines. Enter submits the form, and Shift+Enter breaks the line. */
+export function ContentField({ title, value, onValue }: Props<string>): JSX.Element {
   return (
     <label>
       <span>
         {title}
-        {isOptional && <span class="muted"> (optional)</span>}
+        <span class="muted"> (optional)</span>
       </span>
-      <input
-        type="text"
-        autocomplete="off"
-        spellcheck={false}
-        required={!isOptional}
-        placeholder={placeholder}
+      <textarea
+        {...VERBATIM}
+        rows={Math.min(MOST_ROWS, value.split("\n").length)}
         value={value}
         onInput={(event) => onValue(event.currentTarget.value)}
+        onKeyDown={submitOnEnter}
       />
     </label>
   );
+}
+
+function submitOnEnter(event: TargetedKeyboardEvent<HTMLTextAreaElement>): void {
+  if (event.key !== "Enter" || event.shiftKey || event.isComposing) return;
+  event.preventDefault();
+  event.currentTarget.form?.requestSubmit();
 }
 
 export function Search({ onValue, ...field }: { placeholder: string; value: string; onValue(value: string): void }) {

@@ -1,5 +1,16 @@
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
-import { addressText, ageText, bytesText, millisecondsText, plural, short, timeText } from "./text.ts";
+import {
+  addressText,
+  ageText,
+  bytesText,
+  clipped,
+  differing,
+  inOwnZone,
+  millisecondsText,
+  plural,
+  short,
+  timeText,
+} from "./text.ts";
 
 const [second, minute, hour, day] = [1000, 60_000, 3_600_000, 86_400_000] as const;
 test.each<[string, (value: number) => string, ...(readonly [number, string])[]]>([
@@ -32,4 +43,31 @@ test("times of other days have their date", () => {
   expect(timeText(new Date(2026, 2, 1, 13, 0, 0))).toBe("1 Mar 13:00:00");
   expect(timeText(new Date(2025, 2, 2, 13, 0, 0))).toBe("2 Mar 13:00:00");
   expect(timeText(new Date("soon"))).toBe("unknown");
+});
+
+test.each(["😀", "👩‍👩‍👧", "🇩🇪", "e\u0301"])("no shortening cuts %s apart", (character) => {
+  for (const start of ["", "a", "ab"]) {
+    const text = start + character.repeat(300);
+    for (const shown of [clipped(text), short(text), differing(`${text}a${text}`, `${text}b${text}`)[0]])
+      expect(shown.replaceAll(character, "")).toMatch(/^[ab]*…[ab…]*$/);
+  }
+});
+
+test("spaces around a name are visible", () => {
+  expect(short("  a b ")).toBe("␣␣a b␣");
+});
+
+test("a comparison of long values shows each difference", () => {
+  const same = "x".repeat(250);
+  const context = "x".repeat(40);
+  expect(differing(`${same}1`, `${same}22`)).toEqual([`…${context}1`, `…${context}22`]);
+  expect(differing(`1${same}1${same}`, `2${same}2${same}`)).toEqual([1, 2].map((n) => `${n}${same}${n}${context}…`));
+  expect(differing(same, `${same}x`)).toEqual([`…${context}`, `…${context}x`]);
+});
+
+test.each(["16:36:59.120", "2020-01-02 22:21:59.120"])("the agent's time %s is shown in the browser's zone", (time) => {
+  const instants = ["2020-01-02T16:36:59.120Z", "2020-01-02T16:37:59.120Z"];
+  expect(inOwnZone(`failed at ${time}, dead at 10:00:00.000`, instants)).toBe(
+    `failed at ${timeText(new Date(instants[0]!))}.120, dead at 10:00:00.000 (the agent’s time)`,
+  );
 });

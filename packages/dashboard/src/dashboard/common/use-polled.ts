@@ -8,9 +8,11 @@ import type { Dashboard } from "./dashboard.ts";
 const REFUSED_MS = 30_000;
 /** The same for a request without an answer: ms. */
 const UNANSWERED_MS = 2000;
+/** An answer that is polled expires when the next one is overdue by this time: ms. */
+const OVERDUE_MS = 6000;
 
 /**
- * A program's page has one interval for all paths.
+ * Without a connection there is no answer, because the last one may no longer be true. A program's page has one interval for all paths.
  * @param path of the API; undefined: nothing is needed now
  * @param everyMs undefined: the data is loaded only after each connection, and for each `version`
  * @param version a change loads the data at once. Until then, the result has `isOld`.
@@ -24,7 +26,8 @@ export function usePolled<T>(
   const [latest, setLatest] = useState<Polled<T> & { readonly path?: string; readonly version?: number | undefined }>(
     {},
   );
-  const isLive = dashboard.link.state.type === "live";
+  const { state } = dashboard.link;
+  const isLive = state.type === "live";
   const { poll } = dashboard.api;
   useEffect(() => (path === undefined ? undefined : poll?.add(path)), [poll, path]);
   useEffect(() => {
@@ -33,11 +36,14 @@ export function usePolled<T>(
     let before: T | undefined;
     let isOver = false;
     const load = async () => {
+      const expire = () => setLatest({ path, version, problem: "the agent’s answer is overdue" });
+      if (everyMs !== undefined) timer = window.setTimeout(expire, OVERDUE_MS);
       const result = await dashboard.api.json<T>(path).catch((error: unknown) => {
         if (error instanceof ApiError) return error;
         throw error;
       });
       if (isOver) return;
+      clearTimeout(timer);
       const hasFailed = result instanceof ApiError;
       setLatest(hasFailed ? { path, version, problem: result.message } : { path, version, answer: result, before });
       before = hasFailed ? undefined : result;
@@ -50,6 +56,8 @@ export function usePolled<T>(
       clearTimeout(timer);
     };
   }, [dashboard, poll, path, everyMs, version, isLive]);
+  useEffect(() => (isLive ? () => setLatest({}) : undefined), [isLive]);
+  if (!isLive) return state.type === "lost" && path !== undefined ? { problem: state.problem } : {};
   if (poll) return (poll.results.get(path ?? "") ?? {}) as Polled<T>;
   return latest.path === path ? { ...latest, isOld: latest.version !== version } : {};
 }

@@ -44,7 +44,10 @@ export function valueText({ value, valueBase64 }: Pick<StateKey, "value" | "valu
   return typeof value === "string" ? value : JSON.stringify(value);
 }
 
-/** As `valueText`, but clipped, and with texts in quotes, so that the text "false" differs from the boolean. */
-export function typedValueText(entry: Pick<StateKey, "value" | "valueBase64">): string {
-  return clipped(typeof entry.value === "string" ? JSON.stringify(entry.value) : valueText(entry));
+/** As `valueText`, but with texts in quotes, so that the text "false" differs from the boolean. */
+export function wholeValueText(entry: Pick<StateKey, "value" | "valueBase64">): string {
+  return typeof entry.value === "string" ? JSON.stringify(entry.value) : valueText(entry);
 }
+
+export const typedValueText = (entry: Pick<StateKey, "value" | "valueBase64">): string =>
+  clipped(wholeValueText(entry));

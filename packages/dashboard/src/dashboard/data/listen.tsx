@@ -1,5 +1,5 @@
 /** Subscribes to a channel, and shows its latest messages as `hearsay channel listen` prints them. */
-import type { JSX } from "preact";
+import type { JSX, TargetedSubmitEvent } from "preact";
 import { useEffect, useMemo, useState } from "preact/hooks";
 import { useDashboard } from "../common/dashboard.ts";
 import { Field } from "../common/fields.tsx";
@@ -54,8 +54,10 @@ export function Listen({ channel, scope, onChannel }: ListenProps): JSX.Element 
       .then((reason) => signal.aborted || setStatus(`Not listening: ${reason}`));
     return () => ending.abort();
   }, [api, channel, scope, obstacle, position]);
-  const toggle = (event: Event) => {
+  const toggle = (event: TargetedSubmitEvent<HTMLFormElement>) => {
     event.preventDefault();
+    // The field disappears, so it cannot keep the focus.
+    event.currentTarget.closest("form")!.querySelector("button")!.focus();
     onChannel(channel === "" ? typed : "");
   };
   return (

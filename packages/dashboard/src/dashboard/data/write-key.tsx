@@ -4,10 +4,10 @@ import type { JSX } from "preact";
 import { ActionForm } from "../actions/action-form.tsx";
 import { refusal } from "../api/client.ts";
 import { useDashboard } from "../common/dashboard.ts";
-import { Checkbox, Field } from "../common/fields.tsx";
+import { Checkbox, ContentField, Field } from "../common/fields.tsx";
 import { Pairs } from "../common/pairs.tsx";
-import { short } from "../common/text.ts";
-import { type KeyPage, type StateKey, typedValueText } from "../common/use-state-keys.ts";
+import { clipped, differing, short, withOuterSpaces } from "../common/text.ts";
+import { type KeyPage, type StateKey, typedValueText, wholeValueText } from "../common/use-state-keys.ts";
 
 export interface SharedKey extends Omit<StateKey, "member"> {
   readonly writer: string;
@@ -18,12 +18,14 @@ export interface Draft {
   readonly key: string;
   readonly value: string;
   readonly isJson: boolean;
+  /** The draft has been loaded from its key, or written to it. `isJson` then belongs to that key, and ends with another name. */
+  readonly isOfStoredKey?: boolean;
 }
 
-/** The field has one line, and an empty field deletes the key. So it holds other strings as JSON. */
+/** A field drops carriage returns, and an empty field deletes the key. So the field holds such strings as JSON. */
 export function draftOf({ key, value }: SharedKey): Draft {
-  const isLine = typeof value === "string" && /^.+$/.test(value);
-  return { key, value: isLine ? value : JSON.stringify(value), isJson: !isLine };
+  const isText = typeof value === "string" && /^[^\r]+$/.test(value);
+  return { key, value: isText ? value : JSON.stringify(value), isJson: !isText, isOfStoredKey: true };
 }
 
 interface WriteKeyProps {
@@ -38,36 +40,47 @@ export function WriteKey({ scope, draft, onDraft }: WriteKeyProps): JSX.Element 
   /** Read anew, because the table may be seconds old or lack this key. A key is the first of those that begin with it. */
   const present = () =>
     api.json<KeyPage<SharedKey>>(`v1/shared?scope=${scope}&prefix=${encodeURIComponent(key)}`).then(
-      ({ entries: [old] }) =>
-        old?.key === key ? `${typedValueText(old)}, written by ${short(old.writer)}` : "The key does not exist.",
+      ({ entries: [old] }) => (old?.key === key ? old : "The key does not exist."),
       (error: Error) => `Not known: ${error.message}`,
     );
+  const compared = async (): Promise<[old: string, next: string]> => {
+    const old = await present();
+    const next = value === "" ? "None" : wholeValueText({ value: storedValue(draft) });
+    if (typeof old === "string") return [old, clipped(next)];
+    const texts = value === "" ? ([typedValueText(old), next] as const) : differing(wholeValueText(old), next);
+    return [`${texts[0]}, written by ${short(old.writer)}`, texts[1]];
+  };
+  const setKey = (key: string) => onDraft({ key, value, isJson: isJson && !draft.isOfStoredKey });
   return (
     <ActionForm
       title="Write a shared key"
       about="An empty value deletes the key."
       verb={key !== "" && value === "" ? "Delete key" : "Write key"}
-      consequence={async () => (
-        <>
-          {`The key "${key}" will be ${value === "" ? "deleted" : "written"} on all members.`}
-          <Pairs
-            pairs={[
-              ["Old value", await present()],
-              ["New value", value === "" ? "None" : typedValueText({ value: storedValue(draft) })],
-            ]}
-          />
-        </>
-      )}
+      consequence={async () => {
+        const [old, next] = await compared();
+        return (
+          <>
+            {`The key "${withOuterSpaces(key)}" will be ${value === "" ? "deleted" : "written"} on all members.`}
+            <Pairs
+              pairs={[
+                ["Old value", old],
+                ["New value", next],
+              ]}
+            />
+          </>
+        );
+      }}
       run={async () => {
+        onDraft({ ...draft, isOfStoredKey: true });
         const path = `v1/shared/${encodeURIComponent(key)}?scope=${scope}`;
         if (value === "") await api.json(path, { method: "DELETE" });
         else await api.json(path, { method: "PUT", body: { value: storedValue(draft) } });
-        return value === "" ? `Deleted ${key}.` : `Wrote ${key}.`;
+        return `${value === "" ? "Deleted" : "Wrote"} ${withOuterSpaces(key)}.`;
       }}
     >
-      <Field title="Key" value={key} onValue={(key) => onDraft({ ...draft, key })} placeholder="feature/new-search" />
-      <Field title="Value" value={value} onValue={(value) => onDraft({ ...draft, value })} isOptional />
-      <Checkbox title="Parse as JSON" value={isJson} onValue={(isJson) => onDraft({ ...draft, isJson })} />
+      <Field title="Key" value={key} onValue={setKey} placeholder="feature/new-search" />
+      <ContentField title="Value" value={value} onValue={(value) => onDraft({ ...draft, value })} />
+      <Checkbox title="Parse as JSON" value={isJson} onValue={(isJson) => onDraft({ key, value, isJson })} />
     </ActionForm>
   );
 }

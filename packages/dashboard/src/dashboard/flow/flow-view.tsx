@@ -3,7 +3,7 @@ import "./flow.css";
 import type { JSX } from "preact";
 import { useMemo, useState } from "preact/hooks";
 import type { Stats } from "../api/types.ts";
-import { useDashboard } from "../common/dashboard.ts";
+import { useDashboard, useKept } from "../common/dashboard.ts";
 import { EventList } from "../common/event-list.tsx";
 import { Select } from "../common/fields.tsx";
 import { bytesText, countText, millisecondsText, perSecond, short } from "../common/text.ts";
@@ -27,7 +27,7 @@ export function FlowView(): JSX.Element {
   const [pointer, onPointer] = useState<number>();
   const common = { samples, pointer, onPointer };
   const kinds = Object.keys(KINDS).slice(0, dashboard.isOfProgram ? 2 : undefined);
-  const [kind, setKind] = useState("all events");
+  const [kind, setKind] = useKept("flow kind", "all events");
   /** The events at the moment when the user stopped the list. */
   const [stopped, setStopped] = useState<readonly PoolEvent[]>();
   const events = (stopped ?? pool.events).filter(KINDS[kind]!).slice(0, 200);

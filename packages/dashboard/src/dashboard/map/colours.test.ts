@@ -60,13 +60,28 @@ test.each([true, false])("the eight most frequent values have colours of their o
 });
 
 test("numbers have a continuous scale, and a failed member keeps the colour of its status", () => {
-  const members = ["0", "2.5", "10", "high", "99"].map((load) =>
-    member({ tags: { load }, status: load === "99" ? "failed" : "alive" }),
-  );
-  const { scale, legend, colourOf } = colouring("tag:load", { members, stateKeys: [], tokens, isDark: false });
+  const loads = ["0", "2.5", "10", "high", "99"];
+  const members = loads.map((name) => member({ name, status: name === "99" ? "failed" : "alive" }));
+  const stateKeys = loads.map((value) => ({ member: value, key: "load", value }));
+  const { scale, legend, colourOf } = colouring("state:load", { members, stateKeys, tokens, isDark: false });
   expect(members.map(colourOf)).toEqual(["rgb(166 206 240)", "rgb(136 157 208)", "rgb(46 10 110)", "idle", "failed"]);
   expect([scale?.map(({ value }) => value), legend]).toEqual([
     [0, 10],
     [{ colour: "idle", text: "no number", count: 1 }],
   ]);
+});
+
+test.each([
+  ["tag", "1.9 1.10 1.11", false],
+  ["tag", "1.9 1.11 1.12", false],
+  ["tag", "1.3 1.4 1.5 1.6 1.7 1.8 1.9 1.10 1.11", false],
+  ["tag", "1 2 3 4 5 6 7 8 9", true],
+  ["state", "1.9 1.10 1.11", false],
+  ["state", "0.90 1.10 1.11", true],
+  ["state", "1.0 1.25 1.5", true],
+])("the %s values %s have a scale: %s", (kind, values, hasScale) => {
+  const members = values.split(" ").map((v) => member({ name: v, tags: { v } }));
+  const stateKeys = members.map(({ name }) => ({ member: name, key: "v", value: name }));
+  const { scale, colourOf } = colouring(`${kind}:v`, { members, stateKeys, tokens, isDark: false });
+  expect([scale !== undefined, new Set(members.map(colourOf)).size]).toEqual([hasScale, members.length]);
 });

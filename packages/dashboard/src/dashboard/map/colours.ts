@@ -59,8 +59,20 @@ export function colouring(by: ColourBy, { members, stateKeys, tokens, isDark }: 
   // The values of a member that may be gone must not hide its status.
   const isWell = (member: Member) => lookOf(member) === "alive";
   const well = members.filter(isWell);
-  const colours = byNumber(well, valueFor, tokens, isDark) ?? byValue(well, valueFor, tokens, undefined, isDark);
+  const values = [...new Set(well.flatMap((member) => valueFor(member) ?? []))];
+  // Tags mostly name kinds, such as shards or versions, so their values have colours of their own while the palette lasts.
+  const hasKinds = areVersions(values) || (kind === "tag" && values.length <= PALETTE.length);
+  const colours =
+    (hasKinds ? undefined : byNumber(well, valueFor, tokens, isDark)) ??
+    byValue(well, valueFor, tokens, undefined, isDark);
   return { ...colours, colourOf: (member) => (isWell(member) ? colours.colourOf(member) : tokens[lookOf(member)]) };
+}
+
+/** Such as 1.9 and 1.10. A program pads its numbers with zeros only to give them all the same number of decimals. */
+function areVersions(values: readonly string[]): boolean {
+  const decimals = values.flatMap((value) => /^\d+\.(\d+)$/.exec(value)?.[1] ?? []);
+  const padded = decimals.find((digits) => /\d0$/.test(digits));
+  return padded !== undefined && decimals.some(({ length }) => length !== padded.length);
 }
 
 /** A continuous scale. Undefined unless most values are numbers, and more than two of them differ. */

@@ -2,7 +2,7 @@
 import "./map.css";
 import type { JSX } from "preact";
 import { useMemo, useState } from "preact/hooks";
-import { useDashboard } from "../common/dashboard.ts";
+import { useDashboard, useKept } from "../common/dashboard.ts";
 import { EventList } from "../common/event-list.tsx";
 import { Mark } from "../common/mark.tsx";
 import { memberAddress } from "../common/route.ts";
@@ -24,8 +24,8 @@ export function MapView(): JSX.Element {
   const tokens = useMemo(readTokens, [isDark]);
   const { entries: stateKeys = [], answer, problem } = useStateKeys(dashboard, "");
   const gap = problem === undefined ? partialText(answer) : `The keys are not known: ${problem}`;
-  const [colourBy, setColourBy] = useState("status");
-  const [chosenPlace, setPlaceBy] = useState<string>();
+  const [colourBy, setColourBy] = useKept("map colourBy", "status");
+  const [chosenPlace, setPlaceBy] = useKept<string | undefined>("map chosenPlace", undefined);
   const hasZones = useMemo(
     () => new Set(pool.members.flatMap(({ tags }) => tags.zone ?? [])).size > 1,
     [pool, pool.shape],

@@ -5,7 +5,7 @@ import { useDashboard } from "../common/dashboard.ts";
 import { Status } from "../common/mark.tsx";
 import { Pairs } from "../common/pairs.tsx";
 import { activityAddress, rolloutAddress } from "../common/route.ts";
-import { addressText, capitalised, clipped, millisecondsText, short, timeText } from "../common/text.ts";
+import { addressText, capitalised, clipped, inOwnZone, millisecondsText, short, timeText } from "../common/text.ts";
 import { useCoordinates } from "../common/use-coordinates.ts";
 import { usePolled } from "../common/use-polled.ts";
 import { partialText, typedValueText, useStateKeys } from "../common/use-state-keys.ts";
@@ -35,7 +35,7 @@ export function MemberPage({ name }: { readonly name: string }): JSX.Element {
         {short(name)} {member && <Status look={lookOf(member)} />}
       </h2>
       {why.problem !== undefined && <p class="problem">{why.problem}</p>}
-      {why.answer && <p class="prose">{`${capitalised(why.answer.summary)}.`}</p>}
+      {why.answer && <p class="prose">{summaryText(why.answer)}</p>}
       {dashboard.isOfProgram && <a href={activityAddress(name)}>Activity of this member</a>}
       <RolloutTroubles name={name} />
       <div class="columns">
@@ -79,6 +79,11 @@ export function MemberPage({ name }: { readonly name: string }): JSX.Element {
       </div>
     </article>
   );
+}
+
+function summaryText({ summary, member, evidence }: Explanation): string {
+  const instants = [...evidence.map(({ time }) => time), ...(member ? [member.since] : [])];
+  return `${capitalised(inOwnZone(summary, instants))}.`;
 }
 
 function noKeysText(status: string): string {

@@ -3,7 +3,7 @@ import "./members.css";
 import type { JSX } from "preact";
 import { useMemo, useState } from "preact/hooks";
 import type { Member } from "../api/types.ts";
-import { useDashboard } from "../common/dashboard.ts";
+import { useDashboard, useKept } from "../common/dashboard.ts";
 import { Search, Select } from "../common/fields.tsx";
 import { MemberLink, Status } from "../common/mark.tsx";
 import { addressText, ageText, countText, millisecondsText } from "../common/text.ts";
@@ -28,7 +28,12 @@ export function MembersView(): JSX.Element {
   const { pool } = dashboard;
   const coordinates = useCoordinates(dashboard);
   const rtts = useMemo(() => new Map(coordinates?.map(({ member, rttMs }) => [member, rttMs])), [coordinates]);
-  const [choice, setChoice] = useState<Choice>({ text: "", look: "all", column: "name", isDescending: false });
+  const [choice, setChoice] = useKept<Choice>("members choice", {
+    text: "",
+    look: "all",
+    column: "name",
+    isDescending: false,
+  });
   const [top, setTop] = useState(0);
 
   const members = chosen(pool.members, choice, rtts);

@@ -62,6 +62,7 @@ export class Link {
       }
       if (ending.signal.reason === HIDDEN) {
         if (this.state.type === "live") this.#set({ type: "connecting" });
+        poll?.hurry();
         continue;
       }
       this.#lose(problem);

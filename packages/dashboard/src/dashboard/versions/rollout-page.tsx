@@ -88,7 +88,12 @@ function Details({ rollout }: { readonly rollout: Rollout }): JSX.Element {
         <div class="changes">
           {CHANGES.filter(([, , phases]) => phases.test(phase)).map(([change, verb, , consequence]) => (
             <div key={change}>
-              <Confirmed verb={verb} consequence={() => `${title}: ${consequence}`} run={() => send(change)} />
+              <Confirmed
+                title={`${verb} ${name} ${rollout.time} ${phase}`}
+                verb={verb}
+                consequence={() => `${title}: ${consequence}`}
+                run={() => send(change)}
+              />
             </div>
           ))}
         </div>
