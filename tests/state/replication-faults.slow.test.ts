@@ -373,10 +373,9 @@ describe("a flood of writes", () => {
     net.run(2000);
     for (let k = 0; k < 6000; k++) net.nodes[0]!.setShared(`shared-${k}`, bytes(`value ${k}`), net.now);
     for (let k = 0; k < 400; k++) net.nodes[1]!.set(`own-${k}`, new Uint8Array(500).fill(k), net.now);
-    expect(inspect(net.nodes[0]!).rumours).toBeLessThanOrEqual(4096);
     net.until(() => net.isEqual(), 60_000);
     net.run(300_000);
-    for (const node of net.nodes) expect(inspect(node).rumours).toBe(0);
+    for (const node of net.nodes) expect(inspect(node).isPushing).toBe(false);
     const rest = restOf(net, 20_000);
     expect(rest.perRound).toBeLessThan(1.2);
     expect(rest.size).toBeLessThan(40);

@@ -3,8 +3,8 @@
  * owner's key and to a shared key.
  */
 
-import { Rng, retransmitLimit } from "@hearsay/core";
-import { type ExchangeMode, stateDefaults } from "@hearsay/features/state/protocol/config/config";
+import { Rng } from "@hearsay/core";
+import type { ExchangeMode } from "@hearsay/features/state/protocol/config/config";
 import { StatePool } from "@hearsay/sim/pools/state-pool";
 import { ownKey, sharedKey, valueFor } from "@hearsay/sim/pools/state-warm";
 import { advance, advanceUntil, type Steps } from "@hearsay/sim/report/experiment";
@@ -135,9 +135,7 @@ function* measureChange(work: StateWork, pool: StatePool, rest: Load, write: Wri
   };
 }
 
-/** Time until the last node that received a change has used up its transmissions: ms. */
-function tailMs({ nodes, gossipNodes, gossipIntervalMs, syncIntervalMs }: StateWork): number {
-  if (gossipNodes === 0) return jitter * syncIntervalMs;
-  const rounds = Math.ceil(retransmitLimit(stateDefaults.retransmitMult, nodes) / gossipNodes) + 1;
-  return jitter * rounds * gossipIntervalMs;
+/** Time until the last node that received a change has confirmed it, or has ended its exchange: ms. */
+function tailMs({ gossipNodes, gossipIntervalMs, syncIntervalMs }: StateWork): number {
+  return jitter * (gossipNodes === 0 ? syncIntervalMs : gossipIntervalMs);
 }

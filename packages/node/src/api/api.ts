@@ -256,7 +256,7 @@ export interface NodeStats {
   readonly streamsReceived: number;
   /** Number of members that watch this process by an idle connection. Normally three, from some seconds after the start. */
   readonly watchers: number;
-  /** Sent messages of replicated state, counters and aggregates in packets. 0 without replicated state. */
+  /** Sent messages of replicated state, counters and aggregates, in packets and on connections. 0 without replicated state. */
   readonly statePacketsSent: number;
   /** Received messages of these kinds. */
   readonly statePacketsReceived: number;

@@ -89,7 +89,7 @@ test("a node describes what it holds", () => {
   a.delete("gone", 0);
   for (const key of ["x", "y", "z"]) b.setShared(key, bytes("v"), 0);
   b.deleteShared("x", 0);
-  expect([inspect(a).rumours, inspect(b).rumours]).toEqual([1, 3]);
+  expect([inspect(a).isPushing, inspect(b).isPushing]).toEqual([true, true]);
   net.until(() => net.isEqual(), 10_000);
   net.run(5000);
   const line = { generation: wallStartMs, lastGcVersion: 0, heartbeat: 0, isListed: true };
@@ -104,7 +104,7 @@ test("a node describes what it holds", () => {
     ],
     sharedKeys: 2,
     sharedTombstones: 1,
-    rumours: 0,
+    isPushing: false,
     heldWrites: 0,
     heartbeats: 0,
   });

@@ -93,28 +93,24 @@ test("work that a caller waits for may be late only as far as the driver allows"
   expect([own.nextDeadline(), own.latestDeadline(5)]).toEqual([60, 65]);
   const gossiping = start([1], { syncIntervalMs: 100_000, gossipNodes: 1 });
   gossiping.set("k", bytes("v"), 0);
-  // The flood is never deferred. The first round follows it.
+  // A batch is never deferred.
   expect([gossiping.nextDeadline(), gossiping.latestDeadline(5)]).toEqual([10, 10]);
-  gossiping.handleTimeout(10);
-  const first = gossiping.nextDeadline();
-  expect(first).toBeLessThan(300);
-  expect(gossiping.latestDeadline(5)).toBe(first + 5);
 });
 
-test("a new write goes to the neighbours after 10 ms, and then to three peers in each round of about 200 ms", () => {
-  const node = start([1, 2, 3, 4], { gossipNodes: 3, retransmitMult: 8, syncIntervalMs: 1e9 });
+test("a write goes to the neighbours after 10 ms. Silent neighbours get one more batch and two offers, and then nothing", () => {
+  const node = start([1, 2, 3, 4], { gossipNodes: 3, syncIntervalMs: 1e9 });
   node.set("k", bytes("v"), 0);
-  const [flood, ...rounds] = roundsUntil(node, 60_000);
-  expect([flood!.at, flood!.to.length]).toEqual([10, 4]);
-  // Three quarters of 8 * ceil(log10(5 + 1)) repetitions, and the writer's reminder.
-  expect(rounds.map(({ to }) => to.length)).toEqual([3, 3, 1]);
-  expect(rounds[1]!.at - rounds[0]!.at).toBeGreaterThanOrEqual(160);
-  expect(rounds[1]!.at - rounds[0]!.at).toBeLessThanOrEqual(240);
+  const rounds = roundsUntil(node, 60_000).map(({ at, to }) => [at, to.length]);
+  expect(rounds).toEqual([
+    [10, 4],
+    [420, 8],
+    [830, 4],
+  ]);
 });
 
 test("without live peers, writes do not wait for gossip", () => {
   const node = start([10], { gossipNodes: 3, syncIntervalMs: 1e9 });
   node.set("k", bytes("v"), 0);
   roundsUntil(node, 1000);
-  expect(inspect(node).rumours).toBe(0);
+  expect(inspect(node).isPushing).toBe(false);
 });

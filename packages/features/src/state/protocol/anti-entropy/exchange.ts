@@ -29,13 +29,16 @@ import {
 import { fanOut, firstChild, type HashTree, isLeaf, treeNodes } from "../codec/hash-tree.ts";
 import {
   type DeletionLine,
+  type ExchangeHead,
+  type ExchangeStep,
   type RateLine,
+  requestHead,
   Section,
-  type StateMessage,
   type SubtreeDigest,
   Tree,
   type TreeId,
   treeIds,
+  type Wants,
 } from "../codec/messages.ts";
 import type { StateConfig } from "../config/config.ts";
 import type { Heartbeats } from "../heartbeats/heartbeats.ts";
@@ -69,7 +72,7 @@ interface AnswerOptions {
   readonly maxWrites: number;
   /** Write rates, sent even if the answer is empty otherwise. */
   readonly rates?: RateLine | undefined;
-  /** See `StateMessage.isBusy`. */
+  /** See `ExchangeStep.isBusy`. */
   readonly isBusy?: boolean;
 }
 
@@ -116,7 +119,7 @@ export class Exchange {
     const { mode } = this.#parts.config;
     const { size, root } = this.#tree(Tree.deletions);
     const roots = size === 0 ? this.#roots() : ([...this.#roots(), root] as const);
-    return builder.finish({ mode, initiator: true, rumour: false, roots, rates, lineage: this.#parts.lineage.line });
+    return builder.finish({ mode, initiator: true, roots, rates, lineage: this.#parts.lineage.line });
   }
 
   /** Packs a complete digest of these tree nodes, of any size, for a stream. */
@@ -144,7 +147,7 @@ export class Exchange {
   }
 
   /** The tree nodes in which the answer to `askForLeaves` shows a difference. */
-  differingLeaves(answer: StateMessage): Place[] {
+  differingLeaves(answer: ExchangeStep): Place[] {
     const plan = newPlan(answer);
     // The roots in the answer are due to `wrongRoots`.
     this.#compareHashes({ ...answer, nodes: answer.nodes.filter(({ node }) => node > 0) }, plan);
@@ -163,13 +166,13 @@ export class Exchange {
   }
 
   /** Whether the roots in the message equal this node's roots. */
-  isEqual(message: StateMessage): boolean {
+  isEqual(message: ExchangeStep): boolean {
     const roots = this.#roots();
     return message.roots !== undefined && message.roots[0] === roots[0] && message.roots[1] === roots[1];
   }
 
   /** Builds the answer to a message whose updates have been applied. */
-  answer(peer: Endpoint, message: StateMessage, options: AnswerOptions, wallMs: number, now: number): Answer {
+  answer(peer: Endpoint, message: ExchangeStep, options: AnswerOptions, wallMs: number, now: number): Answer {
     const { maxBytes, maxWrites, rates, isBusy } = options;
     const { mode, initiator, digests, ownerWants, keyWants, partBytes } = message;
     const overflowed = new OverflowedDeltas();
@@ -203,7 +206,6 @@ export class Exchange {
     const head = {
       mode,
       initiator: !initiator,
-      rumour: false,
       roots: undefined,
       rates,
       lineage: this.#parts.lineage.line,
@@ -217,13 +219,13 @@ export class Exchange {
    */
   packWanted(
     peer: Endpoint,
-    wants: StateMessage,
+    wants: Wants,
     limit: number,
     now: number,
   ): { builder: MessageBuilder; rest: OverflowedDeltas } {
     const { maxStreamBytes } = this.#parts.config;
     const builder = new MessageBuilder(Math.min(limit, maxStreamBytes));
-    const plan = newPlan(wants);
+    const plan = newPlan(requestHead);
     const overflowed = new OverflowedDeltas();
     this.#giveWanted(wants, plan);
     this.#pack(peer, plan, builder, builder.remainingBytes, overflowed, now);
@@ -268,7 +270,7 @@ export class Exchange {
     return id === Tree.owners ? this.#parts.maps.tree : this.#parts.keys;
   }
 
-  #compareHashes(message: StateMessage, plan: Plan): void {
+  #compareHashes(message: ExchangeStep, plan: Plan): void {
     const { roots } = message;
     for (const tree of treeIds) {
       if (roots?.[tree] !== undefined && roots[tree] !== this.#tree(tree).root) plan.places.push({ tree, node: 0 });
@@ -332,7 +334,7 @@ export class Exchange {
     for (const id of record.tree.names(node)) if (!held.has(id)) plan.deletions.add(record.get(id)!);
   }
 
-  #giveWanted(message: StateMessage, plan: Plan): void {
+  #giveWanted(message: Wants, plan: Plan): void {
     for (const line of message.ownerWants) {
       if (!this.#parts.maps.isListed(line.owner)) continue;
       const map = this.#parts.maps.find(line.owner)!;
@@ -402,7 +404,7 @@ function onePerNode<T extends Place>(places: readonly T[]): T[] {
   return [...last.values()];
 }
 
-function newPlan({ mode, initiator }: StateMessage): Plan {
+function newPlan({ mode, initiator }: ExchangeHead): Plan {
   return {
     gives: mode === "push-pull" || (mode === "push") !== initiator,
     takes: mode === "push-pull" || (mode === "push") === initiator,

@@ -33,8 +33,8 @@ describe.each(["own", "shared"])("%s keys", (kind) => {
   }
 
   it.each([
-    { perSecond: 100, size: 100, copies: 4 },
-    { perSecond: 1000, size: 100, copies: 3 },
+    { perSecond: 100, size: 100, copies: 2 },
+    { perSecond: 1000, size: 100, copies: 1.7 },
     { perSecond: 10, size: 3000, copies: 1.2 },
   ])("$perSecond writes of $size bytes a second arrive by gossip alone, twice", ({ perSecond, size, copies }) => {
     const { net, writeSteadily, missing, traffic } = start({ nodes: 10, config: withoutRepairs });
@@ -51,7 +51,7 @@ describe.each(["own", "shared"])("%s keys", (kind) => {
     }
   });
 
-  it("a write after a burst is repeated to random peers again, and needs no stream", () => {
+  it("a write after a burst goes to all neighbours, and needs no stream", () => {
     const { net, write, missing } = start({ nodes: 10, config: withoutRepairs });
     for (let i = 0; i < 2000; i++) write(0, 100);
     net.run(6000);
@@ -59,9 +59,9 @@ describe.each(["own", "shared"])("%s keys", (kind) => {
     write(0, 100);
     net.run(2000);
     expect([missing(), net.streams - streams]).toEqual([0, 0]);
-    // Each node repeats the write six times. The flood adds one to three packets for each node, and the writer two more.
-    expect(net.packets - packets).toBeGreaterThanOrEqual(10 * 7);
-    expect(net.packets - packets).toBeLessThanOrEqual(10 * 9 + 2);
+    // Each node sends up to three batches, the writer four. Each batch gets a confirmation.
+    expect(net.packets - packets).toBeGreaterThan(2 * 10);
+    expect(net.packets - packets).toBeLessThanOrEqual(2 * (10 * 3 + 1));
   });
 
   it("the largest value arrives beside steady pulls of smaller ones", () => {
@@ -71,7 +71,7 @@ describe.each(["own", "shared"])("%s keys", (kind) => {
     expect(missing(["largest"])).toBe(0);
   });
 
-  it("a flooded batch outlasts the loss of the writer's first packets", () => {
+  it("a batch outlasts the loss of the writer's first packets", () => {
     const { net, write, missing } = start({ nodes: 10, config: withoutRepairs });
     net.loss = 1;
     for (let i = 0; i < 15; i++) write(0, 100);

@@ -1,7 +1,7 @@
 /** The offers that wait between this node and one peer, in both directions. */
 import type { Endpoint, Rng } from "@hearsay/core";
-import { encodeDigest, encodeKeyLine, encodeOwnerLine, type MessageBuilder } from "../codec/encode.ts";
-import { Section, Tree } from "../codec/messages.ts";
+import { type Envelope, encodeDigest, encodeKeyLine, encodeOwnerLine, type MessageBuilder } from "../codec/encode.ts";
+import { requestHead, Section, Tree } from "../codec/messages.ts";
 import { shuffle } from "../maps/packing.ts";
 import type { Line } from "../model/updates.ts";
 
@@ -18,6 +18,8 @@ export class OfferLink {
   readonly incoming = new Map<string, Line>();
   /** Whether the outgoing offers wait for a stream. */
   needsStream = false;
+  /** See `Offer.isBypass`. */
+  isBypass = false;
 
   constructor(to: Endpoint) {
     this.to = { ...to };
@@ -27,8 +29,12 @@ export class OfferLink {
     return this.outgoing.size + this.incoming.size === 0;
   }
 
-  /** Moves as many offers into a message as fit. The choice is random, so that neighbours get different parts of a burst and share them. */
-  takeOffers(builder: MessageBuilder, rng: Rng): void {
+  /**
+   * Moves as many offers into a message as fit, and returns its head. The choice is random, so that neighbours get different parts of a
+   * burst and share them.
+   */
+  takeOffers(builder: MessageBuilder, rng: Rng): Envelope {
+    const head = { ...requestHead, isBypass: this.isBypass };
     const waiting = [...this.outgoing];
     shuffle(waiting, rng);
     const owners: Uint8Array[] = [];
@@ -42,7 +48,9 @@ export class OfferLink {
       this.outgoing.delete(id);
     }
     this.needsStream = this.outgoing.size > 0;
+    this.isBypass &&= this.needsStream;
     builder.add(Section.digests, encodeDigest(Tree.owners, 0, false, owners));
     builder.add(Section.digests, encodeDigest(Tree.keys, 0, false, keys));
+    return head;
   }
 }

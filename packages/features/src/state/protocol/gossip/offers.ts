@@ -1,5 +1,5 @@
 /**
- * Lazy push of the writes that exceed a round's packets: a node lists their versions, and the peer pulls those that it lacks.
+ * Lazy push of the writes that are large, surplus or overdue: a node lists their versions, and the peer pulls those that it lacks.
  *
  *   offer             ──>          by packet, if it fits one
  *                     <──   wants  on a stream
@@ -12,7 +12,7 @@
 import { type Endpoint, evictOldest, type Lateness, type Rng, setNewest } from "@hearsay/core";
 import type { Exchange } from "../anti-entropy/exchange.ts";
 import { encodeKeyWant, encodeOwnerLine, MessageBuilder } from "../codec/encode.ts";
-import { requestHead, Section, type StateMessage } from "../codec/messages.ts";
+import { type Offer, requestHead, Section, type StateMessage } from "../codec/messages.ts";
 import type { StateConfig } from "../config/config.ts";
 import type { NodeMaps } from "../maps/node-maps.ts";
 import type { Item, OverflowedDeltas } from "../maps/packing.ts";
@@ -29,7 +29,7 @@ import { Rewrites } from "./rewrites.ts";
 /** Maximum number of peers with waiting offers. Beyond this the offers of the longest-waiting peer are left to anti-entropy. */
 const maxLinks = 32;
 /** More offers than this are a burst. On a slow link they wait for a stream. */
-export const fewOffers = 4;
+const fewOffers = 4;
 /** Maximum number of pulls in each gossip interval. */
 const pullsPerRound = 3;
 /** Gossip intervals between two pulls of a key that is rewritten all the time, unless anti-entropy runs more often. */
@@ -44,8 +44,8 @@ interface OfferParts {
   readonly wholeMaps: WholeMaps;
   readonly slowRepair: SlowRepair;
   readonly inflow: Inflow;
-  readonly mayPull: boolean;
-  readonly isLeaving: boolean;
+  mayPull(): boolean;
+  isLeaving(): boolean;
   send(to: Endpoint, bytes: Uint8Array): void;
   wallAt(now: number): number;
   /** Applies a message. Undefined: it was refused. */
@@ -53,8 +53,6 @@ interface OfferParts {
 }
 
 export class Offers {
-  /** When the next stream may be due: monotonic ms. */
-  deadline = Number.POSITIVE_INFINITY;
   readonly pace: StreamPace;
   readonly rewrites: Rewrites;
   readonly #parts: OfferParts;
@@ -65,7 +63,12 @@ export class Offers {
   readonly #open = new Set<string>();
   /** The items that these streams pull, and since when: monotonic ms. */
   readonly #pulledAt = new Map<string, number>();
+  /** When the next stream may be due, and when the last one was opened: monotonic ms. */
+  #openAt = Number.POSITIVE_INFINITY;
   #openedAt = Number.NEGATIVE_INFINITY;
+  /** The same for the packets of offers. They cause streams, so they keep the same pace. */
+  #flushAt = Number.POSITIVE_INFINITY;
+  #flushedAt = Number.NEGATIVE_INFINITY;
 
   constructor(parts: OfferParts, rng: Rng, lateness: Lateness | undefined) {
     this.#parts = parts;
@@ -74,20 +77,27 @@ export class Offers {
     this.rewrites = new Rewrites(Math.min(rewriteRounds * parts.config.gossipIntervalMs, parts.config.syncIntervalMs));
   }
 
+  /** Monotonic ms. */
+  get deadline(): number {
+    return Math.min(this.#openAt, this.#flushAt);
+  }
+
   /** Whether this node has offers to send. */
   get areWaiting(): boolean {
     for (const { outgoing } of this.#links.values()) if (outgoing.size > 0) return true;
     return false;
   }
 
-  add(to: Endpoint, lines: readonly Line[]): void {
-    if (lines.length === 0) return;
+  /** @param earliest when the offer may leave: monotonic ms */
+  add(to: Endpoint, items: readonly Item[], earliest: number, isBypass: boolean): void {
+    this.#queue(to, items);
+    this.#linkTo(to).isBypass ||= isBypass;
+    this.#flushAt = Math.min(this.#flushAt, Math.max(earliest, this.#flushedAt + this.#pauseMs));
+  }
+
+  #queue(to: Endpoint, items: readonly Item[]): void {
     const { outgoing } = this.#linkTo(to);
-    for (const line of lines) {
-      const id = idOf(line);
-      // A writer's reminder may be older than the waiting offer.
-      if (!outgoing.has(id) || this.#parts.updates.isCurrent(line)) setNewest(outgoing, id, line, maxWaiting);
-    }
+    for (const line of this.#parts.updates.linesOf(items)) setNewest(outgoing, idOf(line), line, maxWaiting);
   }
 
   /**
@@ -105,7 +115,7 @@ export class Offers {
 
   /** Offers these items on a stream, which also serves a peer that cannot open streams. */
   addOnStream(to: Endpoint, items: readonly Item[], now: number): void {
-    this.add(to, this.#parts.updates.linesOf(items));
+    this.#queue(to, items);
     this.#linkTo(to).needsStream = true;
     this.#arm(now);
   }
@@ -116,8 +126,7 @@ export class Offers {
     const link = new OfferLink(to);
     for (const line of this.#parts.updates.linesOf(items.slice(0, fewOffers))) link.outgoing.set(idOf(line), line);
     const builder = new MessageBuilder(this.#parts.config.maxPacketBytes);
-    link.takeOffers(builder, this.#rng);
-    this.#parts.send(to, builder.finish({ ...requestHead, hasMore: true }));
+    this.#parts.send(to, builder.finish({ ...link.takeOffers(builder, this.#rng), hasMore: true }));
   }
 
   /** Withdraws the offers of versions that a peer holds. */
@@ -127,15 +136,16 @@ export class Offers {
     for (const version of versions) if (this.#parts.updates.isCurrent(version)) outgoing.delete(idOf(version));
   }
 
-  /** Sends each peer a packet of offers, unless they wait for a stream. Call it in each gossip round. */
-  flush(now: number): void {
+  /** Sends each peer a packet of offers, unless they wait for a stream. */
+  #flush(now: number): void {
+    this.#flushedAt = now;
+    this.#flushAt = Number.POSITIVE_INFINITY;
     for (const [address, link] of this.#links) {
       // Packets have no congestion control and no compression.
       if (link.outgoing.size > fewOffers && this.pace.isRecent("slow", now)) link.needsStream = true;
       if (link.outgoing.size > 0 && !link.needsStream) {
         const builder = new MessageBuilder(this.#parts.config.maxPacketBytes);
-        link.takeOffers(builder, this.#rng);
-        this.#parts.send(link.to, builder.finish(requestHead));
+        this.#parts.send(link.to, builder.finish(link.takeOffers(builder, this.#rng)));
       }
       if (link.isIdle) this.#links.delete(address);
       else this.#arm(now);
@@ -153,7 +163,7 @@ export class Offers {
   }
 
   /** Builds the reply on a peer's stream. */
-  answer(from: Endpoint, message: StateMessage, now: number): Uint8Array {
+  answer(from: Endpoint, message: Offer, now: number): Uint8Array {
     const address = addressOf(from);
     const link = this.#links.get(address) ?? new OfferLink(from);
     const { builder } = this.#parts.exchange.packWanted(from, message, this.pace.chunkBytes(address, now), now);
@@ -161,13 +171,16 @@ export class Offers {
     if (message.keyWants.length >= maxListed) this.pace.onFullList(now);
     // A firewall may admit only the streams that the peer opens.
     if (this.pace.isRecent("blocked", now)) this.#addWants(builder, this.#lackingOf(link, now));
-    link.takeOffers(builder, this.#rng);
-    return builder.finish({ ...requestHead, initiator: false });
+    return builder.finish({ ...link.takeOffers(builder, this.#rng), initiator: false });
+  }
+
+  handleTimeout(now: number): void {
+    if (now >= this.#flushAt) this.#flush(now);
+    if (now >= this.#openAt) this.#openStream(now);
   }
 
   /** Opens a stream to the first peer that needs one. */
-  handleTimeout(now: number): void {
-    if (now < this.deadline) return;
+  #openStream(now: number): void {
     const hasRoom = !this.#parts.inflow.isFull(now);
     for (const [address, link] of this.#links) {
       if (this.#open.has(address)) continue;
@@ -179,7 +192,7 @@ export class Offers {
         break;
       }
     }
-    this.deadline = this.#links.size > 0 ? now + this.#pauseMs : Number.POSITIVE_INFINITY;
+    this.#openAt = this.#links.size > 0 ? now + this.#pauseMs : Number.POSITIVE_INFINITY;
   }
 
   get #pauseMs(): number {
@@ -187,7 +200,7 @@ export class Offers {
   }
 
   #arm(now: number): void {
-    this.deadline = Math.min(this.deadline, Math.max(now, this.#openedAt + this.#pauseMs));
+    this.#openAt = Math.min(this.#openAt, Math.max(now, this.#openedAt + this.#pauseMs));
   }
 
   #linkTo(to: Endpoint): OfferLink {
@@ -203,7 +216,7 @@ export class Offers {
     const wallMs = this.#parts.wallAt(now);
     const lines: Line[] = [];
     for (const [id, line] of incoming) {
-      if (!this.#parts.mayPull || !this.#parts.updates.lacks(line, wallMs)) incoming.delete(id);
+      if (!this.#parts.mayPull() || !this.#parts.updates.lacks(line, wallMs)) incoming.delete(id);
       else if (isDue(id) && ("key" in line || this.#parts.wholeMaps.mayPull(line.owner, to, now))) lines.push(line);
       if (lines.length === maxListed) break;
     }
@@ -222,12 +235,12 @@ export class Offers {
     if (hasFullList) this.pace.onFullList(now);
     const builder = new MessageBuilder(config.maxStreamBytes);
     this.#addWants(builder, wants);
-    link.takeOffers(builder, this.#rng);
+    const request = builder.finish(link.takeOffers(builder, this.#rng));
     const ids = wants.map(idOf);
     for (const id of ids) this.#pulledAt.set(id, now);
     this.#openedAt = now;
     if (wants.length > 0) inflow.beginPull(addressOf(link.to), now);
-    this.#request(link.to, builder.finish(requestHead), wants, now, (reply, hasConnected) => {
+    this.#request(link.to, request, wants, now, (reply, hasConnected) => {
       inflow.endPull(addressOf(link.to));
       const before = exchange.checksum;
       if (reply) {
@@ -258,7 +271,7 @@ export class Offers {
   #onReply(from: Endpoint, bytes: Uint8Array, now: number): void {
     const message = this.#parts.receive(from, bytes, now);
     // A leaving node needs its link for the heir.
-    if (message === undefined || this.#parts.isLeaving) return;
+    if (message === undefined || !("keyWants" in message) || this.#parts.isLeaving()) return;
     const wanted = this.#parts.exchange.packWanted(from, message, maxChunkBytes, now).builder;
     if (!wanted.isEmpty) this.#request(from, wanted.finish(requestHead), [], now);
   }

@@ -1,17 +1,16 @@
 /**
- * Rate limit on pulls of keys that are rewritten all the time, so that their rewrites merge. A key may be pulled three times in a row, and
+ * Rate limit on keys that are rewritten all the time, so that their rewrites merge. A key may be sent three times in a row, and
  * then once in each period (a token bucket). The map of an owner waits only if all keys of its last delta have used up their tokens.
  */
 import { setNewest } from "@hearsay/core";
-import type { StateMessage } from "../codec/messages.ts";
-import { idOf, maxWaiting } from "../model/updates.ts";
+import { maxWaiting } from "../model/updates.ts";
 import { maxListed } from "./offer-link.ts";
 
 const bucketSize = 3;
 
 export class Rewrites {
   readonly #periodMs: number;
-  /** By key or item, least recently received first: when its bucket is full again, monotonic ms. */
+  /** By item, and by item and key, least recently counted first: when its bucket is full again, monotonic ms. */
   readonly #fullAt = new Map<string, number>();
 
   constructor(periodMs: number) {
@@ -23,18 +22,14 @@ export class Rewrites {
     return (this.#fullAt.get(id) ?? now) > now + (bucketSize - 1) * this.#periodMs;
   }
 
-  /** Counts the writes that a pull or a repair has brought. */
-  count({ deltas, writes }: StateMessage, now: number): void {
-    for (const [id, at] of this.#fullAt) {
+  /** Counts the writes of a shared key, or of an owner's delta. */
+  count(id: string, writes: readonly { readonly key: string }[], now: number): void {
+    for (const [oldest, at] of this.#fullAt) {
       if (at > now) break;
-      this.#fullAt.delete(id);
+      this.#fullAt.delete(oldest);
     }
-    for (const write of writes.slice(-maxListed)) this.#takeToken(idOf(write), now);
-    for (const delta of deltas) {
-      const id = idOf(delta);
-      const times = delta.writes.slice(-maxListed).map(({ key }) => this.#takeToken(`${id}\0${key}`, now));
-      if (times.length > 0) setNewest(this.#fullAt, id, Math.min(...times), maxWaiting);
-    }
+    const times = writes.slice(-maxListed).map(({ key }) => this.#takeToken(`${id}\0${key}`, now));
+    if (times.length > 0) setNewest(this.#fullAt, id, Math.min(...times), maxWaiting);
   }
 
   #takeToken(id: string, now: number): number {

@@ -2,7 +2,7 @@ import { Rng } from "@hearsay/core";
 import { describe, expect, it, test } from "vitest";
 import { decodeStateMessage } from "../codec/decode.ts";
 import { encodeHeartbeat, MessageBuilder, messageOverhead } from "../codec/encode.ts";
-import type { StateMessage } from "../codec/messages.ts";
+import type { Rumour } from "../codec/messages.ts";
 import { type Heartbeat, Section } from "../codec/messages.ts";
 import { checkedConfig, type StateConfig, stateDefaults } from "../config/config.ts";
 import { NodeMaps } from "../maps/node-maps.ts";
@@ -38,9 +38,9 @@ function begin(maps: NodeMaps, owner: string, generation: number): void {
   maps.apply({ owner, generation, from: 0, to: 0, lastGcVersion: 0, writes: [] }, 0);
 }
 
-function read(builder: MessageBuilder): StateMessage {
+function read(builder: MessageBuilder): Rumour {
   const bytes = builder.finish({ mode: "push", initiator: true, rumour: true, roots: undefined });
-  return decodeStateMessage(bytes, 100) as StateMessage;
+  return decodeStateMessage(bytes, 100) as Rumour;
 }
 
 describe("the queue of heartbeats", () => {

@@ -115,7 +115,7 @@ export class Lineage {
 
   /** To be called before the message's deletions are applied, and before it is answered. */
   onMessage(from: Endpoint, message: StateMessage, isFetched: boolean, wallMs: number, now: number): void {
-    const { lineage, roots } = message;
+    const lineage = message.kind === "exchange" ? message.lineage : undefined;
     this.isNeeded ||= lineage !== undefined;
     if (!this.isNeeded) return;
     this.contact.onMessage(from, wallMs);
@@ -128,7 +128,7 @@ export class Lineage {
       this.restored.discard((key) => view.lacks(key), wallMs);
     }
     if (this.#unconfirmed.size > 0) this.#confirm(new PeerView(message, keys));
-    if (lineage && roots?.[Tree.keys] === keys.root) this.#merge(lineage);
+    if (lineage && message.roots?.[Tree.keys] === keys.root) this.#merge(lineage);
   }
 
   /** To be called when this node has fetched all keys of a peer. */

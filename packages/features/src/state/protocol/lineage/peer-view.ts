@@ -1,6 +1,6 @@
 /** What one message of anti-entropy shows of its sender's shared map. */
 import { firstChild, type HashTree, isUnderAny } from "../codec/hash-tree.ts";
-import { type StateMessage, Tree } from "../codec/messages.ts";
+import { type ExchangeStep, Tree } from "../codec/messages.ts";
 
 export class PeerView {
   /** The tree nodes under which the sender has the same keys as this node. */
@@ -11,7 +11,7 @@ export class PeerView {
   readonly #hashes = new Map<string, number>();
 
   /** @param keys this node's hash tree */
-  constructor({ roots, nodes, digests }: StateMessage, keys: HashTree) {
+  constructor({ roots, nodes, digests }: ExchangeStep, keys: HashTree) {
     if (roots?.[Tree.keys] === keys.root) this.#equal.add(0);
     for (const { tree, node, children } of nodes) {
       if (tree !== Tree.keys) continue;

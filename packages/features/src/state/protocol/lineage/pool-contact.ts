@@ -27,7 +27,7 @@ export class PoolContact {
 
   constructor(peers: Peers, zone: Zone | undefined) {
     this.#peers = peers;
-    this.#zone = peers.hasPlainOverlay ? undefined : zone;
+    this.#zone = zone?.bridges === undefined ? undefined : zone;
   }
 
   /** Wall-clock ms. Infinity: until now. */

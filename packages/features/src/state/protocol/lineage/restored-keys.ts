@@ -4,7 +4,7 @@
  * whether that peer has it. If so, the key returns to the tree. Otherwise the node discards it.
  */
 import type { HashTree } from "../codec/hash-tree.ts";
-import type { StateMessage } from "../codec/messages.ts";
+import type { ExchangeStep } from "../codec/messages.ts";
 import type { SharedMap } from "../maps/shared-map.ts";
 import { linesIn } from "../model/updates.ts";
 
@@ -63,7 +63,7 @@ export class RestoredKeys {
   }
 
   /** Withholds the keys whose deletion a peer may have forgotten, except those that its message names. */
-  withhold(message: StateMessage, horizonMs: number, now: number): void {
+  withhold(message: ExchangeStep, horizonMs: number, now: number): void {
     if (!this.isWithholding) {
       for (const key of this.#unchanged) {
         if (this.#shared.get(key)!.ms >= horizonMs) continue;

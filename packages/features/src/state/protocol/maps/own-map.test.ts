@@ -4,7 +4,7 @@ import { Rng } from "@hearsay/core";
 import { expect, test } from "vitest";
 import { decodeStateMessage } from "../codec/decode.ts";
 import { firstLeaf } from "../codec/hash-tree.ts";
-import type { OwnerDelta, OwnerLine, StateMessage } from "../codec/messages.ts";
+import type { ExchangeStep, OwnerDelta, OwnerLine } from "../codec/messages.ts";
 import type { StateConfig } from "../config/config.ts";
 import { stateDefaults } from "../config/config.ts";
 import type { StateEvent } from "../model/types.ts";
@@ -93,7 +93,7 @@ test.each(["a digest", "an offer"])("a node requests nothing of %s that it would
     node.handlePacket(endpointOf(1), forged({ digests }), now);
     const answer = kind === "an offer" ? pulled() : node.pollPacket()?.bytes;
     if (answer === undefined) return [];
-    const { ownerWants, keyWants } = decodeStateMessage(answer, 100) as StateMessage;
+    const { ownerWants, keyWants } = decodeStateMessage(answer, 100) as ExchangeStep;
     return [...ownerWants.map(({ owner }) => owner), ...keyWants].sort();
   };
   const late = wallStartMs + stateDefaults.maxDriftMs;
@@ -138,12 +138,14 @@ test("the writes that get a new time keep their order, and are sent again", () =
   const node = start({ gossipNodes: 3 });
   node.setWallClock(wallStartMs + 3_600_000, 0);
   for (const key of ["first", "other", "first"]) node.setShared(key, bytes("v"), 0);
-  // Without peers, what waits to be sent is given up.
-  for (let now = 0; inspect(node).rumours > 0; now += 100) node.handleTimeout(now);
+  node.setPeer("o", endpointOf(1), "alive", 0);
   node.setWallClock(wallStartMs, 0);
   const stamps = ["other", "first"].map((key) => node.getShared(key)!);
   expect(stamps).toMatchObject([0, 1].map((count) => ({ ms: wallStartMs, count })));
-  expect(inspect(node).rumours).toBe(2);
+  node.handleTimeout(10);
+  expect(decodeStateMessage(node.pollPacket()!.bytes, 100)).toMatchObject({
+    writes: ["other", "first"].map((key) => ({ key, ms: wallStartMs })),
+  });
 });
 
 test("changes by others are not reported as this node's own, and a deletion of an unknown key not at all", () => {
@@ -189,7 +191,7 @@ test("heartbeats travel in packets, but not on streams, which only one peer read
   node.setShared("k", bytes("v"), 0);
   const question = forged({ roots: [0, 0] });
   const heartbeatsIn = (answer: Uint8Array) =>
-    (decodeStateMessage(answer, 100) as StateMessage).shortHeartbeats.map(({ heartbeat }) => heartbeat);
+    (decodeStateMessage(answer, 100) as ExchangeStep).shortHeartbeats.map(({ heartbeat }) => heartbeat);
   expect(heartbeatsIn(node.handleStreamRequest(endpointOf(1), question, 1500)!)).toEqual([]);
   node.handlePacket(endpointOf(1), question, 1500);
   expect(heartbeatsIn(node.pollPacket()!.bytes)).toHaveLength(1);

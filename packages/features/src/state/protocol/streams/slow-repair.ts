@@ -2,7 +2,7 @@
  * Admission control for repairs on a thin or long link. A node takes part in one slow repair at a time, whichever side has started it.
  * So the writes cross the link once, although every peer finds the same difference.
  */
-import type { StateMessage } from "../codec/messages.ts";
+import type { ExchangeStep } from "../codec/messages.ts";
 import { idOf } from "../model/updates.ts";
 
 interface Admitted {
@@ -27,7 +27,7 @@ export class SlowRepair {
   }
 
   /** Returns whether a slow repair may go on after this message from the peer. */
-  admit(address: string, initiator: Admitted["initiator"], message: StateMessage, now: number): boolean {
+  admit(address: string, initiator: Admitted["initiator"], message: ExchangeStep, now: number): boolean {
     const admitted = this.#at(now) ?? { address, initiator, until: now, arriving: [] };
     if (admitted.address !== address) this.#crowdedAt = now;
     if (admitted.address !== address || admitted.initiator !== initiator) return false;

@@ -18,7 +18,7 @@ export function inspect({ name, generation, roots, parts }: ReplicatedState) {
     owners,
     sharedKeys: parts.shared.liveCount,
     sharedTombstones: parts.shared.size - parts.shared.liveCount,
-    rumours: parts.gossip.size,
+    isPushing: parts.gossip.deadline < Number.POSITIVE_INFINITY,
     heartbeats: parts.heartbeats.waiting,
     heldWrites: parts.own.heldCount,
   };
@@ -31,5 +31,5 @@ export function fetchKeys(
   onEnd: (isComplete: boolean) => void,
   now: number,
 ): void {
-  parts.fetch = new StateFetch(parts, from, parts.fetch, now, onEnd);
+  parts.fetch = new StateFetch(parts.forRepair, from, parts.fetch, now, onEnd);
 }

@@ -5,7 +5,7 @@
 import { finish, hashNumber } from "@hearsay/mesh/peers/hash";
 import { encodeSharedWrite, MessageBuilder } from "../codec/encode.ts";
 import { compareStamps } from "../codec/hlc.ts";
-import { requestHead, Section, type SharedWrite, type StateMessage } from "../codec/messages.ts";
+import { type ExchangeStep, requestHead, Section, type SharedWrite } from "../codec/messages.ts";
 
 /** An heir gets this many of the latest deletions, and all that are younger than `recentMs`. More would prolong each stop of a busy server. */
 const leastHanded = 1024;
@@ -49,7 +49,7 @@ export class DeletionHandoff {
   }
 
   /** Evaluates a message from the heir. */
-  take({ initiator, partBytes }: StateMessage): void {
+  take({ initiator, partBytes }: ExchangeStep): void {
     if (initiator || partBytes === undefined || !this.#batch.delete(partBytes) || this.#batch.size > 0) return;
     this.confirmed++;
     this.#questions = 0;

@@ -11,9 +11,9 @@
 import { encodeTreeNode, MessageBuilder } from "../codec/encode.ts";
 import { fanOut, firstChild, type HashTree, isLeaf } from "../codec/hash-tree.ts";
 import {
+  type ExchangeStep,
   type OwnerLine,
   Section,
-  type StateMessage,
   type SubtreeDigest,
   Tree,
   type TreeId,
@@ -25,7 +25,7 @@ import { compareLines, type SharedMap } from "../maps/shared-map.ts";
 
 /** Maximum number of tree nodes in one question: about as many as one packet can answer. */
 const maxQuestions = 10;
-const head = { mode: "push-pull", initiator: true, rumour: false } as const;
+const head = { mode: "push-pull", initiator: true } as const;
 
 /** Encodes a question that a peer answers even if it holds the same data. */
 export function hailing(config: StateConfig, [owners, keys]: readonly [number, number]): Uint8Array {
@@ -93,7 +93,7 @@ export class StateHandoff {
    * Evaluates a message from the peer.
    * @param isSending whether writes are on their way to the peer on streams
    */
-  take({ nodes, digests }: StateMessage, isSending: boolean): void {
+  take({ nodes, digests }: ExchangeStep, isSending: boolean): void {
     for (const { tree, node, children } of nodes) {
       const wasOpen = this.#open[tree].delete(node);
       if (wasOpen) this.confirmed++;

@@ -1,0 +1,212 @@
+/**
+ * The writes that this node pushes to one peer. They leave in numbered batches, which the peer confirms. A batch takes the members'
+ * connection if that is open, and otherwise a packet. The connection also carries requests, so a window bounds the unconfirmed bytes.
+ *
+ * A link is late from an overdue confirmation until a timely one. It then has one packet on its way at most, and measures its round trip
+ * anew, because the peer may have become slower for good.
+ */
+import type { Endpoint } from "@hearsay/core";
+import { batchOverhead, emptyBatch, MessageBuilder } from "../codec/encode.ts";
+import { type Batch, rumourHead } from "../codec/messages.ts";
+import type { StateConfig } from "../config/config.ts";
+import type { Peer } from "../model/peers.ts";
+import type { Carrier } from "../model/types.ts";
+import { idOf, maxWaiting, merged, type Update, type Updates } from "../model/updates.ts";
+
+/** Takes 65 ms at 2 Mbit/s, which a request behind it must wait. */
+export const windowBytes = 16 * 1024;
+/** Packets have no congestion control, so only this many leave together. */
+export const maxPackets = 2;
+/** The pause after a batch, during which writes gather. This time and the next two are shares of the gossip interval. */
+const pauseShare = 1 / 8;
+/** The pause before a batch that has only rapid rewrites. */
+const rewritePauseShare = 1 / 2;
+/** The longest wait of a confirmation for a batch to travel with. */
+const confirmShare = 1 / 2;
+/** The round trip that a link assumes until it has measured one: ms. Each overdue batch doubles it, as in TCP (RFC 6298, section 5). */
+const firstRoundTripMs = 70;
+const maxRoundTripMs = 700;
+/** A confirmation is overdue after an interval and this many of the quickest round trips, which leaves room for jitter. */
+const roundTrips = 3;
+/** Maximum number of confirmations in one batch. */
+const maxOwed = 16;
+
+export interface PushLinkParts {
+  readonly config: StateConfig;
+  readonly updates: Updates;
+  readonly carrier: Carrier;
+  send(to: Endpoint, bytes: Uint8Array): void;
+}
+
+interface SentBatch {
+  readonly updates: readonly Update[];
+  readonly bytes: number;
+  readonly sentAt: number;
+}
+
+/** All times are monotonic ms. */
+export class PushLink {
+  readonly peer: Peer;
+  isLate = false;
+  readonly #parts: PushLinkParts;
+  /** By `idOf`, so that rewrites merge. */
+  readonly #waiting = new Map<string, Update>();
+  /** By number, oldest first. */
+  readonly #unconfirmed = new Map<number, SentBatch>();
+  /** The numbers of the peer's batches that this node has to confirm. */
+  readonly #owed: number[] = [];
+  #lastNumber: number;
+  /** The quickest round trip since the link was last late. */
+  #quickestMs: number | undefined;
+  #assumedMs = firstRoundTripMs;
+  #sendAt = Number.POSITIVE_INFINITY;
+  #sentAt = Number.NEGATIVE_INFINITY;
+
+  /** @param lastNumber random, so that a confirmation for an earlier process or link matches no batch */
+  constructor(peer: Peer, parts: PushLinkParts, lastNumber: number) {
+    this.peer = peer;
+    this.#parts = parts;
+    this.#lastNumber = lastNumber;
+  }
+
+  get deadline(): number {
+    return Math.min(this.#sendAt, this.#overdueAt);
+  }
+
+  get isIdle(): boolean {
+    return this.deadline === Number.POSITIVE_INFINITY;
+  }
+
+  /** Beyond `maxWaiting` writes, the new one is left to anti-entropy. */
+  add(update: Update, earliest: number, isRewrite = false): void {
+    const id = idOf(update);
+    if (this.#waiting.size < maxWaiting) this.#waiting.set(id, merged(this.#waiting.get(id), update));
+    const pauseMs = (isRewrite ? rewritePauseShare : pauseShare) * this.#parts.config.gossipIntervalMs;
+    this.#sendAt = Math.min(this.#sendAt, Math.max(earliest, this.#sentAt + pauseMs));
+  }
+
+  onBatch({ number, isUrgent, confirmed, writes }: Batch, now: number): void {
+    // The peer's writes need not go back.
+    for (const write of writes) if (this.#parts.updates.isCurrent(write)) this.#waiting.delete(idOf(write));
+    for (const one of confirmed) this.#onConfirmed(one, now);
+    if (number === 0) return;
+    this.#owed.push(number);
+    // The peer may have turned to packets because the connection has stalled.
+    if (isUrgent || this.#owed.length === maxOwed)
+      this.#parts.send(this.peer.endpoint, emptyBatch(this.#owed.splice(0)));
+    else this.#sendAt = Math.min(this.#sendAt, now + confirmShare * this.#parts.config.gossipIntervalMs);
+  }
+
+  /** Once a confirmation is overdue, gives up all writes that the peer may lack. */
+  takeOverdue(now: number): Update[] {
+    if (now < this.#overdueAt) return [];
+    this.#assumedMs = this.isLate
+      ? Math.min(2 * this.#assumedMs, maxRoundTripMs)
+      : Math.max(this.#quickestMs ?? 0, firstRoundTripMs);
+    this.isLate = true;
+    this.#quickestMs = undefined;
+    return this.takeAll();
+  }
+
+  takeAll(): Update[] {
+    const sent = [...this.#unconfirmed.values()].flatMap(({ updates }) => updates);
+    const all = [...sent, ...this.#waiting.values()];
+    this.#unconfirmed.clear();
+    this.#waiting.clear();
+    return all;
+  }
+
+  /** Sends the writes and confirmations that are due. Returns the writes that this link cannot take. */
+  send(now: number): Update[] {
+    if (now < this.#sendAt) return [];
+    this.#sendAt = Number.POSITIVE_INFINITY;
+    const { admitted, surplus } = this.#admit();
+    let rest = admitted;
+    for (let count = 0; count < maxPackets && rest.length > 0; count++) {
+      const unsent = this.#sendBatch(rest, now);
+      if (unsent === undefined) surplus.push(...rest);
+      rest = unsent ?? [];
+      // No write waits for the handshake. The connection serves later batches.
+      if (unsent?.length !== 0 && !this.isLate) this.#parts.carrier.connect(this.peer.name);
+    }
+    for (const update of rest) this.add(update, now);
+    if (this.#owed.length > 0) this.#post(emptyBatch(this.#owed.splice(0)));
+    return surplus;
+  }
+
+  #onConfirmed(number: number, now: number): void {
+    const batch = this.#unconfirmed.get(number);
+    if (batch === undefined) return;
+    this.#unconfirmed.delete(number);
+    this.#quickestMs = Math.min(this.#quickestMs ?? Number.POSITIVE_INFINITY, now - batch.sentAt);
+    this.isLate = false;
+  }
+
+  /** Divides the waiting writes into those that fit into the window, and the others. */
+  #admit(): { admitted: Update[]; surplus: Update[] } {
+    const admitted: Update[] = [];
+    const surplus: Update[] = [];
+    let freeBytes = this.#freeBytes;
+    for (const update of this.#waiting.values()) {
+      const bytes = this.#parts.updates.sizeOf(update);
+      const fits = bytes <= freeBytes;
+      (fits ? admitted : surplus).push(update);
+      if (fits) freeBytes -= bytes;
+    }
+    this.#waiting.clear();
+    return { admitted, surplus };
+  }
+
+  /** Returns the writes that did not fit. Undefined: none has fitted. */
+  #sendBatch(writes: readonly Update[], now: number): Update[] | undefined {
+    const { config, updates, carrier } = this.#parts;
+    const builder = this.#usesConnection
+      ? new MessageBuilder(2 * windowBytes)
+      : new MessageBuilder(config.maxPacketBytes - batchOverhead(this.#owed.length), config.maxPacketWrites);
+    const rest = updates.packAll(builder, writes, this.peer.endpoint, now);
+    if (builder.isEmpty) return rest.length > 0 ? undefined : rest;
+    this.#sentAt = now;
+    if (!carrier.takesBatches(this.peer.name)) {
+      this.#post(builder.finish(rumourHead));
+      return rest;
+    }
+    const number = ++this.#lastNumber;
+    const unsent = new Set(rest);
+    this.#unconfirmed.set(number, {
+      updates: writes.filter((one) => !unsent.has(one)),
+      bytes: builder.bytes,
+      sentAt: now,
+    });
+    const isUrgent = this.#quickestMs === undefined || this.#unconfirmedBytes > windowBytes / 4;
+    this.#post(builder.finishBatch({ number, isUrgent, confirmed: this.#owed.splice(0) }));
+    return rest;
+  }
+
+  #post(bytes: Uint8Array): void {
+    if (this.#usesConnection) this.#parts.carrier.send(this.peer.name, bytes);
+    else this.#parts.send(this.peer.endpoint, bytes);
+  }
+
+  get #usesConnection(): boolean {
+    return !this.isLate && this.#parts.carrier.isConnected(this.peer.name);
+  }
+
+  get #freeBytes(): number {
+    const { config, carrier } = this.#parts;
+    if (!carrier.takesBatches(this.peer.name)) return maxPackets * config.maxPacketBytes;
+    if (!this.isLate) return windowBytes - this.#unconfirmedBytes;
+    return this.#unconfirmed.size > 0 ? 0 : config.maxPacketBytes;
+  }
+
+  get #unconfirmedBytes(): number {
+    let sum = 0;
+    for (const { bytes } of this.#unconfirmed.values()) sum += bytes;
+    return sum;
+  }
+
+  get #overdueAt(): number {
+    const [oldest] = this.#unconfirmed.values();
+    if (oldest === undefined) return Number.POSITIVE_INFINITY;
+    return oldest.sentAt + this.#parts.config.gossipIntervalMs + roundTrips * (this.#quickestMs ?? this.#assumedMs);
+  }
+}
