@@ -6,6 +6,7 @@ import { CHANNEL_OPERATIONS } from "../../packages/features/src/channels/operati
 import { COUNTER_OPERATIONS } from "../../packages/features/src/counters/operations.ts";
 import { IDENTITY_OPERATIONS } from "../../packages/features/src/identity/operations.ts";
 import { STATE_OPERATIONS } from "../../packages/features/src/state/operations.ts";
+import { TERMINAL_OPERATIONS } from "../../packages/features/src/terminals/operations.ts";
 import { AGGREGATE_OPERATIONS } from "../../packages/fleet/src/aggregates/operations.ts";
 import { FILE_OPERATIONS } from "../../packages/fleet/src/files/operations.ts";
 import { LEVELS_OPERATIONS } from "../../packages/fleet/src/levels/operations.ts";
@@ -20,6 +21,7 @@ const tables: readonly OperationTable[] = [
   LEVELS_OPERATIONS,
   ROLLOUT_OPERATIONS,
   STATE_OPERATIONS,
+  TERMINAL_OPERATIONS,
 ];
 
 /** The request and the answer of each command. */

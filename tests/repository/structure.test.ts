@@ -96,6 +96,7 @@ describe("names of features", () => {
     "rate-limit": "(express|fastify) store|nest storage",
     cache: "create cache|keyv",
     "socket-io": "socket\\.io",
+    terminals: "remote commands|terminal (streams|message)|member greetings",
     "dial-back": "dial ?backs?",
     "broadcast-tree": "broadcast tree|plumtree|tree (extension|feature|message)",
   };
@@ -103,6 +104,7 @@ describe("names of features", () => {
   /** The files that may name every feature. */
   const mayNameAll = [
     /^hearsay\/(features|command-line)\.ts/, // The lists of features.
+    /^hearsay\/gossip-port\//, // The list of what a node serves to terminals.
     /^hearsay\/(api|app|cache|index|dashboard|rate-limit|socket\.io)\.ts|^node\/api\/(api|errors)\.ts/, // The public types, with the error codes.
     /^core\/model\/extension-types\.ts/, // The table of message types and capability letters.
     /^(sim|experiments|dashboard|hearsay\/(commands|test-pool))\//, // The simulator with its commands and test pool, and the pages.

@@ -2,6 +2,7 @@
 import type { DetectorsConfig } from "../../features/src/detectors/agent/part.ts";
 import type { IdentityConfig } from "../../features/src/identity/agent/part.ts";
 import type { StateConfig } from "../../features/src/state/agent/part.ts";
+import type { TerminalsConfig } from "../../features/src/terminals/agent/part.ts";
 import type { DevicesConfig } from "../../fleet/src/devices/agent/part.ts";
 import type { FilesConfig } from "../../fleet/src/files/agent/part.ts";
 import type { LevelsConfig } from "../../fleet/src/levels/agent/part.ts";
@@ -22,7 +23,8 @@ export type AgentConfig = DetectorsConfig &
   IdentityConfig &
   LevelsConfig &
   RolloutsConfig &
-  StateConfig;
+  StateConfig &
+  TerminalsConfig;
 export type ConfigLayer = { readonly [K in keyof AgentConfig]?: AgentConfig[K] | undefined } & {
   readonly role?: string;
 };

@@ -3,7 +3,9 @@
  * time passes by itself while a call of a node waits, and stands still otherwise.
  */
 import { activityMethod } from "@hearsay/node/activity";
+import { historyMethod } from "@hearsay/node/members/history";
 import type { ChannelSubscription, HearsayNode, QueryCall, StateValue } from "hearsay";
+import { gossipPortMethod } from "../../features/src/terminals/operations.ts";
 import { createTestPool, type TestNodeOptions, type TestPool } from "../../hearsay/src/test-pool/index.ts";
 import type { MemoryPool } from "../../hearsay/src/test-pool/test-pool.ts";
 
@@ -157,6 +159,7 @@ export class AgentPool implements AsyncDisposable {
           const result = Reflect.apply(value, part, args);
           if (result instanceof Promise) this.#waitFor(result);
           if (key === activityMethod) return { ...result, peers: this.#paced(result.peers, false) };
+          if (key === historyMethod || key === gossipPortMethod) return this.#paced(result, false);
           // A node that is alone emits its own event a moment after the call.
           if (name === "userEvent") return result.then(() => this.world.advance(1));
           if (name === "query") this.#onQuery(result, isAgents);

@@ -8,6 +8,7 @@ import type { ProcessEvents } from "@hearsay/features/processes/node/feature";
 import type { RequestApi, TypedRequests } from "@hearsay/features/requests/node/request-api";
 import type { RingApi, TypedRing } from "@hearsay/features/ring/node/ring-api";
 import type { KeysApi, KeysOptions, StateEvents } from "@hearsay/features/state/node/state-api";
+import type { TerminalOptions } from "@hearsay/features/terminals/node/feature";
 import type { AggregateApi } from "@hearsay/fleet/aggregates/node/aggregate-api";
 import type { GatewayOptions } from "@hearsay/fleet/devices/node/device-api";
 import type { FileApi, FileEvents, FileNodeOptions } from "@hearsay/fleet/files/node/file-api";
@@ -70,7 +71,8 @@ export interface NodeOptions
     FileNodeOptions,
     LevelsNodeOptions,
     GatewayOptions,
-    RolloutNodeOptions {}
+    RolloutNodeOptions,
+    TerminalOptions {}
 
 /** Options of `createNode` for replicated state. */
 export interface StateNodeOptions extends KeysOptions, DetectorOptions, ChannelNodeOptions {}

@@ -30,6 +30,7 @@ const ofNode = [
   "node-version",
   "protocol",
   "settings",
+  "tables",
   "values",
 ];
 
@@ -43,11 +44,11 @@ test.skipIf(!existsSync(join(dist, "index.js"))).each([
   ["testing.js", [...ofNode, "sim-world"]],
   ["rate-limit.js", ofNode],
   ["socket.io.js", ofNode],
-  ["dashboard.js", ["agent", "agent-settings", "cli", "client", "http", ...ofNode]],
+  ["dashboard.js", ["agent", "agent-settings", "cli", "client", "http", "mounted", ...ofNode]],
   ["bin.js", []],
   ["chunks/cli.js", ["settings"]],
   ["chunks/follow.js", []],
-  ["chunks/client.js", ["account-secret", "msgpack", "node-version", "values"]],
+  ["chunks/client.js", ["account-secret", "msgpack", "node-version", "settings", "tables", "values"]],
 ])("%s", (file, chunks) => {
   expect([...loadedWith(file)].filter((chunk) => chunk !== "rolldown-runtime").sort()).toEqual(chunks.toSorted());
 });

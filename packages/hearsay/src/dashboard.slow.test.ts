@@ -11,7 +11,7 @@ import { describe, expect, onTestFinished, test } from "vitest";
 import { ROUTES } from "../../agent/test/routes.ts";
 import { createDashboard, type DashboardOptions } from "./dashboard.ts";
 import type { HearsayNode } from "./index.ts";
-import { createTestPool } from "./test-pool/index.ts";
+import { createTestPool, type TestPool } from "./test-pool/index.ts";
 
 const token = "sesame";
 const authorized = { authorization: `Bearer ${token}` };
@@ -23,17 +23,19 @@ async function startPool() {
   return { pool, node: pool.nodes[0] as HearsayNode, other: pool.nodes[1] as HearsayNode };
 }
 
-/** Returns a client that sends each path unchanged. */
-async function serve(listener: RequestListener) {
+/** Returns a client that sends each path unchanged. @param pool its time passes during each request */
+async function serve(listener: RequestListener, pool?: TestPool) {
   const server = createServer(listener).listen(0, "127.0.0.1");
   await once(server, "listening");
   onTestFinished(() => void server.close());
   const { port } = server.address() as AddressInfo;
   return async (target: string, headers: Record<string, string> = {}, method = "GET") => {
-    const [response] = await once(
-      request({ host: "127.0.0.1", port, path: target, headers, method }).end(),
-      "response",
-    );
+    const sent = request({ host: "127.0.0.1", port, path: target, headers, method }).end();
+    let isOpen = true;
+    const answered = once(sent, "response").finally(() => (isOpen = false));
+    // The socket needs real time, and the questions to other members virtual time.
+    while (pool && isOpen) await Promise.all([pool.advance(1), nextTurn()]);
+    const [response] = await answered;
     const text = Buffer.concat(await response.toArray()).toString();
     return { status: response.statusCode as number, headers: response.headers, text };
   };
@@ -55,8 +57,8 @@ const servers: Record<string, (node: HearsayNode) => Promise<RequestListener>> =
 };
 
 test.each(Object.keys(servers))("below a path in %s", async (kind) => {
-  const { node } = await startPool();
-  const get = await serve(await servers[kind]!(node));
+  const { pool, node } = await startPool();
+  const get = await serve(await servers[kind]!(node), pool);
   expect(await get(`${path}?member=b`)).toMatchObject({ status: 302, headers: { location: "./pool/?member=b" } });
   const page = await get(`${path}/`, { host: "<script>" });
   expect(page.headers["content-security-policy"]).toContain("default-src 'none'");
@@ -76,8 +78,8 @@ test.each(Object.keys(servers))("below a path in %s", async (kind) => {
 });
 
 test("of the agent's routes, only these answer; none without the token, and no change", async () => {
-  const { node } = await startPool();
-  const get = await serve(createDashboard(node, { token }));
+  const { pool, node } = await startPool();
+  const get = await serve(createDashboard(node, { token }), pool);
   const served: string[] = [];
   for (const route of ROUTES) {
     const target = route.path.replace(/\{\w+\}/g, "b");
@@ -102,14 +104,8 @@ test("of the agent's routes, only these answer; none without the token, and no c
 
 test("events continue after an id, and no answer has the content of a message", async () => {
   const { pool, node, other } = await startPool();
-  const get = await serve(createDashboard(node, { guarded: true }));
-  const pageAfter = async (id: string): Promise<Page> => {
-    let text: string | undefined;
-    void get(`/v1/page?after=${id}`).then((answer) => (text = answer.text));
-    // The socket needs real time, and the page's survey virtual time.
-    while (text === undefined) await Promise.all([pool.advance(1), nextTurn()]);
-    return JSON.parse(text);
-  };
+  const get = await serve(createDashboard(node, { guarded: true }), pool);
+  const pageAfter = async (id: string): Promise<Page> => JSON.parse((await get(`/v1/page?after=${id}`)).text);
   const start = (await pageAfter("")).lastEventId;
   await pool.until(node.channel("orders").subscribe().ready);
   node.handle("price", () => "private");

@@ -5,6 +5,7 @@
 import { readFileSync } from "node:fs";
 import { posix } from "node:path";
 import { describe, expect, test } from "vitest";
+import { MEMBER_FLAGS } from "../../../hearsay/src/commands/specs.ts";
 import { COMMAND_SPECS, settingEntries } from "../../test/composed.ts";
 import { type AgentSetting, isRepeatable } from "../config/settings.ts";
 import { formatDuration } from "../duration.ts";
@@ -45,7 +46,7 @@ test("commands", () => {
 });
 
 test("flags, in their command's description", () => {
-  const everybodys = new Set(RPC_FLAGS.map(({ name }) => name));
+  const everybodys = new Set([...RPC_FLAGS, ...MEMBER_FLAGS].map(({ name }) => name));
   for (const { name, flags } of told.flatMap((spec) => [spec, ...(spec.verbs ?? [])])) {
     const text = description(name);
     for (const flag of flags) {

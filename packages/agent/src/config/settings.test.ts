@@ -99,6 +99,7 @@ const examples: Readonly<Record<string, readonly [value: unknown, changes: Parti
   host_grace: ["500ms", { hostGraceMs: 500 }],
   crash_grace: ["1s", { crashGraceMs: 1000 }],
   flap_damping: [false, { flapDamping: false }],
+  remote_commands: [false, { remoteCommands: false }],
   beacon_interval: ["1s", { beaconIntervalMs: 1000 }],
   retry_join_wan: [["x"], { retryJoinWan: ["x"] }],
   bind_wan: ["x", { bindWan: "x" }],

@@ -13,6 +13,7 @@ import { warnOfVariables } from "./variable-warnings.ts";
 const KEEP_APART =
   "give each application its own HEARSAY_ENCRYPT_KEY (npx hearsay keygen) and, on a shared host, its own ports, " +
   "such as HEARSAY_BIND=127.0.0.1:7962-7977";
+const SET_SEEDS = `set it to the addresses or DNS name of the application's hosts, or to 127.0.0.1 for a single host; ${KEEP_APART}`;
 
 /** The options of `createNode` that `optionsFromEnv` returns. */
 export interface EnvOptions {
@@ -45,6 +46,17 @@ type Variables = Readonly<Record<string, string | undefined>>;
 export function optionsFromEnv(env: Readonly<Record<string, string | undefined>> = process.env): EnvOptions {
   const variables = checkVariables(env);
   warnOfVariables(variables);
+  if (listOf(variables.HEARSAY_SEEDS).length === 0 && !isProduction(variables) && isInContainer(variables))
+    warnOnce(
+      "HEARSAY_CONTAINER_ALONE",
+      `HEARSAY_SEEDS is not set, so this node cannot find other containers; ${SET_SEEDS}`,
+    );
+  return readOptions(variables);
+}
+
+/** As `optionsFromEnv`, without its warnings. */
+export function readOptions(env: Variables): EnvOptions {
+  const variables = checkVariables(env);
   const addresses = addressesOf(variables);
   const name = textOf(variables.HEARSAY_NAME);
   const keys = listOf(variables.HEARSAY_ENCRYPT_KEY);
@@ -78,16 +90,10 @@ function addressesOf(env: Variables): EnvOptions {
   const seeds = seedsOf(textOf(env.HEARSAY_SEEDS));
   const bind = textOf(env.HEARSAY_BIND);
   const advertise = textOf(env.HEARSAY_ADVERTISE);
-  const wanted = `set it to the addresses or DNS name of the application's hosts, or to 127.0.0.1 for a single host; ${KEEP_APART}`;
   if (seeds.length === 0 && isProduction(env)) {
-    const message = `HEARSAY_SEEDS: is not set, and NODE_ENV is production; ${wanted}`;
+    const message = `HEARSAY_SEEDS: is not set, and NODE_ENV is production; ${SET_SEEDS}`;
     throw new NodeError("BAD_OPTION", message, { option: "HEARSAY_SEEDS" });
   }
-  if (seeds.length === 0 && isInContainer(env))
-    warnOnce(
-      "HEARSAY_CONTAINER_ALONE",
-      `HEARSAY_SEEDS is not set, so this node cannot find other containers; ${wanted}`,
-    );
   if (bind) checkBindRange("HEARSAY_BIND", bind, 7946);
   if (advertise) checkAdvertise("HEARSAY_ADVERTISE", advertise);
   const hosts = (advertise ? [advertise, ...seeds] : seeds).map(loopbackHost);

@@ -26,7 +26,11 @@ export type ExtensionDropReason =
   /** The sender is not a member here, or has not announced the extensions. */
   | "extension-stranger"
   /** The message type is unknown. */
-  | "extension-unknown-type";
+  | "extension-unknown-type"
+  /** A terminal's request belongs to no open session, or repeats an earlier one. */
+  | "terminal-session"
+  /** Terminals have too many sessions, waiting requests or unread bytes. */
+  | "terminal-limit";
 
 /** Why a peer refuses a process. */
 export type RefusalReason =

@@ -35,7 +35,7 @@ const counters = ["gap", "full", "own", "malformed", "unsent"].map((word) => `co
 /** Reasons that also occur in healthy pools. */
 const normal = new Set(
   `empty stream-truncated merge-refused unknown-ack serf-too-old serf-unasked serf-surplus-response serf-relay
-  extension-stranger`.split(/\s+/),
+  extension-stranger terminal-session`.split(/\s+/),
 );
 
 const levels = union("../../../fleet/src/levels/protocol/types.ts", "LevelsDropReason").map(
@@ -46,7 +46,7 @@ test("all parts are looked at", () => {
   expect([core.length, serf.length, extended.length, state.length, aggregates.length, levels.length]).toEqual([
     expect.toSatisfy((n: number) => n >= 35),
     expect.toSatisfy((n: number) => n >= 17),
-    3,
+    5,
     expect.toSatisfy((n: number) => n >= 12),
     7,
     6,

@@ -125,6 +125,8 @@ export const dropTexts: Readonly<Record<DropReason | SerfDropReason | ExtensionD
   "extension-malformed": newer("it is neither a Serf message nor a valid replication message"),
   "extension-stranger": normal("it carries replicated state, but the sender is not currently a known member"),
   "extension-unknown-type": newer("its replication message type is unknown"),
+  "terminal-session": normal("it belongs to a session that has ended, or repeats an earlier request"),
+  "terminal-limit": { cause: "too many commands are using the gossip port at once; end those that are not needed" },
 };
 
 export type HasDropTexts = { readonly dropTexts?: Readonly<Record<string, DropText>> };

@@ -85,6 +85,8 @@ const given: readonly object[] = [
   { beaconIntervalMs: 86_400_001 },
   { flapDamping: false },
   { flapDamping: { halfLifeMs: 5000 } },
+  { remoteCommands: false },
+  { remoteCommands: "no" as never },
   { state: false },
   { state: false, devices: true },
   { protocol: 2, devices: true },

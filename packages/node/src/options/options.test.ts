@@ -51,6 +51,7 @@ test("defaults", () => {
     crashGraceMs: 250,
     hostGraceMs: 0,
     flapDamping: {},
+    remoteCommands: true,
     devices: false,
     files: {
       folder: undefined,

@@ -5,6 +5,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { Explanation } from "hearsay";
 import { afterAll, afterEach, beforeAll, expect, test, vi } from "vitest";
+import { MEMBER_FLAGS } from "../../../../hearsay/src/commands/specs.ts";
 import { CliStand, IN_ZONE } from "../../../test/cli.ts";
 import { COMMAND_SPECS, main } from "../../../test/composed.ts";
 import { examples, show, showReading, showWriteTime } from "../../../test/examples.ts";
@@ -129,6 +130,8 @@ state delete k
 state delete -shared k
 state delete -scope=region k
 state delete -scope=all k
+status
+status -format=json
 tags -set=dc=eu -set=role=db -delete=rack
 why n3
 COLUMNS=40 why n3
@@ -157,7 +160,15 @@ const OTHERS = [
   "token",
   "top",
 ];
-const ALSO_OTHERS = ["validate", "version", "channel listen", "identity init", "identity issue", "state watch"];
+const ALSO_OTHERS = [
+  "dashboard",
+  "validate",
+  "version",
+  "channel listen",
+  "identity init",
+  "identity issue",
+  "state watch",
+];
 
 const SERF_COMMANDS = [
   "handshake",
@@ -190,6 +201,8 @@ const ELSEWHERE = { name: "far", tags: { zone: "us" }, levels: {} };
 const MEMBERS = [...IN_ZONE, { ...inZone("n3"), hasFailed: true as const }, ELSEWHERE].map((member) => ({
   ...member,
   keys: KEYS,
+  // The evidence of `fill` is made up, so no other member must add to it.
+  remoteCommands: false,
 }));
 
 const folder = mkdtempSync(join(tmpdir(), "hearsay-commands-"));
@@ -289,7 +302,9 @@ test("the list above has every command and flag that asks an agent", () => {
     .filter(({ name }) => ![...OTHERS, ...ALSO_OTHERS].includes(name))
     .flatMap(({ name, flags }) => {
       const lines = LINES.filter((line) => `${line} `.startsWith(`${name} `));
-      const own = flags.filter((flag) => !RPC_FLAGS.includes(flag)).map((flag) => ` -${flag.name}`);
+      const own = flags
+        .filter((flag) => ![...RPC_FLAGS, ...MEMBER_FLAGS].includes(flag))
+        .map((flag) => ` -${flag.name}`);
       return ["", ...own].filter((flag) => !lines.some((line) => line.includes(flag))).map((flag) => name + flag);
     });
   expect(missing).toEqual([]);

@@ -101,7 +101,7 @@ describe.skipIf(!has("bash"))("bash", () => {
     [["help", "rt"], ["rtt"]],
     [["keys", "-l"], ["-list"]],
     [["nonsense", "-"], []],
-    [["sta"], ["state"]],
+    [["sta"], ["state", "status"]],
     [
       ["state", ""],
       ["get", "set", "delete", "list", "watch"],

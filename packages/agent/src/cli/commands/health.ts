@@ -25,7 +25,7 @@ export async function run(call: Call): Promise<number> {
   const result = !health.live ? "not live" : health.ready ? "ready" : "not ready";
   if (format === "json") io.out(json(health));
   else {
-    const lines = health.reasons.map(({ code, message }) => `  ${printable(code)}: ${printable(message)}\n`);
+    const lines = health.reasons.map(({ code, message }) => `  ${printable(message ? `${code}: ${message}` : code)}\n`);
     io.out(`${result}\n${lines.join("")}`);
     // The reasons name the library's method.
     if (lines.some((line) => line.includes("forceLeave")))

@@ -2,7 +2,7 @@
 
 import { setTimeout as sleep } from "node:timers/promises";
 import { withHearsayAgent } from "../client/hearsay-agent.ts";
-import { DEFAULT_RPC_ADDR, withAgent } from "../client/rpc-connection.ts";
+import { serverOf, withAgent } from "../client/rpc-connection.ts";
 import { printable } from "../output.ts";
 import { type Call, CommandError } from "../spec.ts";
 import { columnsOf } from "../terminal-line.ts";
@@ -34,13 +34,12 @@ export async function run(call: Call): Promise<number> {
 }
 
 async function showScreen(call: Call, ending: AbortController): Promise<void> {
-  const { env } = call.io;
-  const agent = call.flags.text("rpc-addr") ?? (env.HEARSAY_RPC_ADDR || env.SERF_RPC_ADDR || DEFAULT_RPC_ADDR);
   const watch = new MemberWatch();
   let problem: string | undefined;
   const choice = new Choice();
   let terminal: Terminal | undefined;
   const draw = () => {
+    const agent = serverOf(call);
     terminal?.draw(topLines({ watch, agent, now: new Date(), problem, choice }, terminal.width, terminal.height));
   };
   const explain = async (name: string) => {

@@ -1,4 +1,4 @@
-/** A member's health report, with which it answers a survey. Every agent loads this file, so it imports neither HTTP nor schemas. */
+/** A member's health report, with which it answers a survey. */
 import { activityOf } from "@hearsay/node/activity";
 import type { RpcHost } from "../../operations/host.ts";
 import type { Activity } from "./schema.ts";
@@ -8,24 +8,18 @@ import { warningsOf } from "./warnings.ts";
 export const MAX_WARNINGS = 4;
 export const MAX_LETTERS = 300;
 
+type Source = Pick<RpcHost, "node" | "health">;
+
 const clipped = (text: string) => (text.length > MAX_LETTERS ? `${text.slice(0, MAX_LETTERS - 1)}…` : text);
 
 /** Health and work are read at the same moment, so that their figures agree. */
-export function readActivity(host: RpcHost) {
+export function readActivity(host: Source) {
   return { ...activityOf(host.node)!.read(), reasons: host.health().reasons.map(({ message }) => message) };
 }
 
-export function reportOf(host: RpcHost) {
+export function reportOf(host: Source) {
   const activity = readActivity(host) as Activity;
   const all = warningsOf(activity);
   const warnings = all.slice(0, MAX_WARNINGS).map(([kind, text, figure]) => [kind, clipped(text), figure]);
   return { latenessMs: activity.latenessMs, warnings, omitted: all.length - warnings.length };
-}
-
-/** An agent gives peers only its report. A program's dashboard that forwards a poll to the agent falls back to its own data. */
-export function answerSurveys(host: RpcHost): void {
-  activityOf(host.node)!.peers.answerWith((question) => {
-    if (question !== "report") throw new Error("agents support only health report requests");
-    return reportOf(host);
-  });
 }

@@ -1,6 +1,8 @@
 /** The survey among real agents, on nodes of the test pool. */
+import { agentHealthKey, type InternalOptions } from "@hearsay/node/options/options";
 import { createTestPool, type TestNodeOptions } from "hearsay/testing";
 import { expect, onTestFinished, test } from "vitest";
+import { serveGossipPort } from "../../../../hearsay/src/gossip-port/serve.ts";
 import { DEFAULT_CONFIG, program } from "../../../test/composed.ts";
 import { Agent } from "../../agent/agent.ts";
 import { AgentLog } from "../../log/agent-log.ts";
@@ -14,7 +16,11 @@ async function start(...others: TestNodeOptions[]) {
     const node = pool.nodes[index]!;
     const config = { ...DEFAULT_CONFIG, nodeName: node.name, bind: "127.0.0.1:0", rpcAddr: "127.0.0.1:0" };
     const log = new AgentLog({ level: "WARN", format: "text", write() {} });
-    return Agent.start(config, [], log, { ...program, createNode: async () => node });
+    const createNode = async (options: object) => {
+      serveGossipPort(node, (options as InternalOptions)[agentHealthKey]);
+      return node;
+    };
+    return Agent.start(config, [], log, { ...program, createNode });
   };
   const [host, peer] = [await startAgent(0), await startAgent(1)];
   onTestFinished(async () => {

@@ -1,5 +1,6 @@
 /** Routes that read the member list. */
 import type { Member } from "@hearsay/node/api/api";
+import { historyOf } from "@hearsay/node/members/history";
 import { firstList } from "@hearsay/node/port/join-wait";
 import * as v from "valibot";
 import { described } from "../base/describe.ts";
@@ -28,9 +29,9 @@ export const MEMBER_ROUTES: readonly Route[] = [
       tag: tagParameters,
     }),
     answer: membersSchema,
-    run({ host: { node }, query: { status, tag } }) {
+    async run({ host: { node }, query: { status, tag } }) {
       const tags = tagsOf(tag);
-      const members = node.members().filter((member) => hasTags(member, tags));
+      const members = (await historyOf(node).members()).filter((member) => hasTags(member, tags));
       return { members: members.filter((member) => !status || member.status === status).map(memberJson) };
     },
   }),
@@ -39,8 +40,8 @@ export const MEMBER_ROUTES: readonly Route[] = [
     path: "/v1/members/{name}",
     summary: "One member, with the evidence for its status.",
     answer: explanationSchema,
-    run({ host: { node }, params: { name = "" } }) {
-      const explanation = node.why(name);
+    async run({ host: { node }, params: { name = "" } }) {
+      const explanation = await historyOf(node).why(name);
       if (explanation === undefined) {
         throw new HttpProblem(404, "UNKNOWN_MEMBER", `no current or former member is named "${name}"`);
       }

@@ -5,6 +5,7 @@
  */
 
 import type { Socket } from "node:net";
+import type { Duplex } from "node:stream";
 import type { CallOptions } from "@hearsay/node/api/api";
 import { onAbort } from "@hearsay/node/api/on-abort";
 import type { MsgpackInput } from "@hearsay/wire";
@@ -21,6 +22,8 @@ const HELD_BYTES = 1024 * 1024;
 const HELD_BYTES_IN_CALL = 64 * 1024 * 1024;
 /** Stopped streams that are remembered, because records of them may still arrive. */
 const MAX_STOPPED = 1024;
+
+export type RpcSocket = Duplex & Pick<Socket, "destroySoon">;
 
 export interface CallSpec {
   readonly command: string;
@@ -49,7 +52,7 @@ interface Pending {
 type Feed = (bytes: Uint8Array) => boolean;
 
 export class RpcConnection {
-  readonly #socket: Socket;
+  readonly #socket: RpcSocket;
   readonly #timeoutMs: number;
   readonly #splitter = new ValueSplitter(MAX_ANSWER_BYTES);
   readonly #pending: Pending[] = [];
@@ -63,7 +66,7 @@ export class RpcConnection {
   #held = 0;
   #failure: RpcError | undefined;
 
-  constructor(socket: Socket, timeoutMs: number) {
+  constructor(socket: RpcSocket, timeoutMs: number) {
     this.#socket = socket;
     this.#timeoutMs = timeoutMs;
     socket.on("data", (chunk: Uint8Array) => this.#receive(chunk));

@@ -3,6 +3,7 @@
  * answers `Unsupported command`. Each entry says whether a body follows the request header, and runs the command.
  */
 
+import { historyOf } from "@hearsay/node/members/history";
 import { parseLogLevel } from "../../log/level.ts";
 import type { Answer } from "../messages/answer.ts";
 import { coordinateBody } from "../messages/coordinate-messages.ts";
@@ -55,13 +56,19 @@ export const COMMANDS: ReadonlyMap<string, Command> = new Map<string, Command>([
       },
     },
   ],
-  ["members", { hasBody: false, run: ({ host }) => ({ body: { Members: host.node.members().map(memberBody) } }) }],
+  [
+    "members",
+    {
+      hasBody: false,
+      run: async ({ host }) => ({ body: { Members: (await historyOf(host.node).members()).map(memberBody) } }),
+    },
+  ],
   [
     "members-filtered",
     {
       hasBody: true,
       async run({ host }, body) {
-        const members = await filterMembers(host.node.members(), decodeFilter(body));
+        const members = await filterMembers(await historyOf(host.node).members(), decodeFilter(body));
         return { body: { Members: members.map(memberBody) } };
       },
     },
@@ -131,9 +138,9 @@ export const COMMANDS: ReadonlyMap<string, Command> = new Map<string, Command>([
     "why",
     {
       hasBody: true,
-      run({ host }, body) {
+      async run({ host }, body) {
         const name = decodeText(body, "Node");
-        const explanation = host.node.why(name);
+        const explanation = await historyOf(host.node).why(name);
         return explanation === undefined
           ? { error: `no current or former member is named "${name}"` }
           : { body: explanationBody(explanation) };

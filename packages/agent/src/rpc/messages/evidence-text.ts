@@ -70,7 +70,8 @@ function streamFailure(reason: string | number | undefined): string {
 }
 
 export function evidenceText({ type, details }: EvidenceRecord): string {
-  if (Object.hasOwn(WORDS, type)) return WORDS[type as EvidenceType](details);
+  const witness = details.witness === undefined ? "" : `${details.witness} saw: `;
+  if (Object.hasOwn(WORDS, type)) return witness + WORDS[type as EvidenceType](details);
   // Evidence of a type that only newer agents know.
   return [type, ...Object.entries(details).map(([key, value]) => `${key}=${value}`)].join(" ");
 }

@@ -2,7 +2,7 @@
  * Writes to one RPC client with backpressure. Answers are written at once, as in Serf. Stream records are written only while
  * few bytes are waiting in the socket; the others stay in bounded queues. Callers can wait here until the socket accepts more.
  */
-import type { Socket } from "node:net";
+import type { Duplex } from "node:stream";
 import type { QueuedRecord } from "./record-queue.ts";
 
 /** Stream records stay in their queues while more bytes than this are waiting in the socket. */
@@ -11,10 +11,10 @@ const RECORD_ROOM_BYTES = 64 * 1024;
 const ANSWER_ROOM_BYTES = 1024 * 1024;
 
 export class BackpressureWriter {
-  readonly #socket: Socket;
+  readonly #socket: Duplex;
   #waiting: (() => void)[] = [];
 
-  constructor(socket: Socket) {
+  constructor(socket: Duplex) {
     this.#socket = socket;
     const wake = () => {
       for (const resolve of this.#waiting.splice(0)) resolve();

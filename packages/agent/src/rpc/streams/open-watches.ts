@@ -39,6 +39,10 @@ export class OpenWatches {
     this.#count = count;
   }
 
+  get size(): number {
+    return this.#watches.size;
+  }
+
   has(seq: bigint): boolean {
     return this.#watches.has(seq);
   }

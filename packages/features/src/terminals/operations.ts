@@ -1,0 +1,42 @@
+/** The operation behind `hearsay status`. */
+
+import { type Context, type OperationTable, operation } from "@hearsay/agent/operations/operation";
+import * as s from "@hearsay/agent/operations/shape";
+import { keyOfCopies } from "@hearsay/node/api/version";
+
+/** The node's method that returns its `GossipPort`. */
+export const gossipPortMethod = keyOfCopies("gossipPort");
+
+const report = s.struct({
+  name: s.text(),
+  address: s.text(),
+  /** `replaced`: failed, but another member has joined in its place. */
+  status: s.choice(["alive", "starting", "leaving", "suspect", "failed", "replaced"]),
+  /** Why the member is suspected or has failed. */
+  cause: s.optional(s.text()),
+  version: s.optional(s.text()),
+  /** The member's own verdict, or why there is none. */
+  health: s.choice([
+    "ready",
+    "not ready",
+    "not live",
+    "no answer",
+    "not asked",
+    "commands off",
+    "older release",
+    "serf",
+  ]),
+  reasons: s.list(s.struct({ code: s.text(), severity: s.text(), message: s.text() })),
+});
+export type MemberReport = s.ReadOf<typeof report>;
+
+export const TERMINAL_OPERATIONS = {
+  operations: {
+    status: operation({
+      output: s.list(report),
+      // Each 64 silent members can take 3 s.
+      rpc: { command: "status", field: "Members", limitMs: 120_000 },
+      run: ({ node }: Context<object>): Promise<MemberReport[]> => Reflect.get(node, gossipPortMethod)().status(),
+    }),
+  },
+} satisfies OperationTable;
