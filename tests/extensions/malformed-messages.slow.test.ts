@@ -1,6 +1,8 @@
 /** Malformed, forged and unexpected messages between capable nodes. Whole pools are in `tests/extensions/mixed-pool.slow.test.ts`. */
 import {
+  AheadKind,
   aggregateMessageType,
+  aheadType,
   channelMessageType,
   counterMessageType,
   type Endpoint,
@@ -176,6 +178,20 @@ describe("a message", () => {
       ...new Array(5).fill("extension-unknown-type"),
     ]);
     expect(side.packets()).toEqual([]);
+  });
+
+  it.each([
+    ["no message", [0, 0]],
+    ["further writes in place of a message", [0, 0, aheadType, 0, 0, 0xe0]],
+    ["a block that is cut short", [0, 9, aheadType]],
+    ["a head that is cut short", [0, 3, aheadType, AheadKind.clock, 0, 0, 0, 0xe0]],
+    ["a clock that is cut short", [0, 6, aheadType, AheadKind.clock, 0, 0, 0, 1, 0, 0, 0xe0]],
+    ["counts that are none", [0, 6, aheadType, AheadKind.counts, 0, 0, 0, 1, 0, 0, 0xe0]],
+    ["a deletion that is cut short", [0, 6, aheadType, AheadKind.openDeletions, 0, 0, 0, 1, 0, 0, 0xe0]],
+  ])("with preceding writes and %s is dropped and counted", (_what, bytes) => {
+    const side = new Side("a").know(new Side("b"));
+    side.scope.handleMessage(new Sealer("b").seal(Uint8Array.of(aheadType, ...bytes)), endpointOf("b"), 0);
+    expect([side.drops, side.packets()]).toEqual([["extension-malformed"], []]);
   });
 
   it("is answered at the member's address, not at the packet's source, which may be forged", () => {

@@ -5,6 +5,7 @@
 import { Dice } from "./dice.ts";
 import { AGED_SEEDS, drawAgedHistory, drawSpareHistory, SPARE_SEEDS } from "./draw-aged.ts";
 import { AGGREGATE_SEEDS, drawAggregateHistory } from "./draw-aggregates.ts";
+import { CHAIN_SEEDS, drawChainHistory } from "./draw-chains.ts";
 import { DISTANCE_SEEDS, drawDistantHistory } from "./draw-distance.ts";
 import { drawEventHistory, EVENT_SEEDS } from "./draw-events.ts";
 import { drawFirmwareHistory, FIRMWARE_SEEDS } from "./draw-firmware.ts";
@@ -45,6 +46,7 @@ type Kind = () => { readonly now: readonly Step[]; readonly later?: readonly Ste
 export function drawHistory(seed: number): History {
   if (seed > RECOVERY_SEEDS) return drawRecoveryHistory(seed);
   if (seed > AGGREGATE_SEEDS) return drawAggregateHistory(seed);
+  if (seed > CHAIN_SEEDS) return drawChainHistory(seed);
   if (seed > SHOP_SEEDS) return drawShopHistory(seed);
   if (seed > WITHOUT_UDP_SEEDS) return drawHistoryWithoutUdp(seed, drawHistory);
   if (seed > START_SEEDS) return drawStartHistory(seed);

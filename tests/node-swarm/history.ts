@@ -204,6 +204,8 @@ export interface History {
   readonly hasOnlyEvents?: true;
   /** The nodes contribute to one aggregate or read it, and use no other feature. */
   readonly hasOnlyAggregates?: true;
+  /** The nodes play chains of writes, messages and reactions until all faults have ended. */
+  readonly hasOnlyChains?: true;
   /** The only call is `fill`. Its keys have to cross a thin link `copies` times. */
   readonly repairs?: { readonly copies: number };
   /** The only calls are `fill` and one `add` for each counter. A single joiner fetches their data in `fetchMs`. */

@@ -23,6 +23,7 @@ From 11000001 on, signed counters meet power cuts. From 11100001 on, a federatio
 From 11200001 on, subscriptions begin while the bridges lack old messages.
 From 12000001 on, members leave, crash and pause while joiners fetch.
 From 13000001 on, only TCP passes. From 14000001 on, servers run the guides' samples through deploys, without faults.
+From 15000001 on, members play chains of writes, messages and reactions.
 From 19000001 on, members contribute to an aggregate or read it, through restarts and partitions.
 From 20000001 on, pools recover from crash loops, lost machines, slow starts, long partitions and wrong clocks.
 Exit codes: 0 no violations; 1 violations; 64 wrong arguments`;

@@ -7,6 +7,7 @@ import type { History } from "./history.ts";
 import { cases, historyOf, isCaught, losesWrites, restart, set, wait } from "./planted.ts";
 import { aggregateCases } from "./planted-aggregates.ts";
 import { eventCases } from "./planted-events.ts";
+import { furtherOrderCases, mainOrderCases } from "./planted-order.ts";
 import { furtherOwnerCases, mainOwnerCases } from "./planted-owners.ts";
 import { furtherRecoveryCases, mainRecoveryCases } from "./planted-recovery.ts";
 import { useCases } from "./planted-use.ts";
@@ -25,6 +26,8 @@ const all = [
   ...furtherRecoveryCases,
   ...useCases,
   ...aggregateCases,
+  ...mainOrderCases,
+  ...furtherOrderCases,
 ];
 
 test.each(all)("%s", async (...planted) => {

@@ -4,6 +4,7 @@ import { fixedSeeds } from "../seeds.ts";
 import { cases, isCaught } from "./planted.ts";
 import { aggregateCases } from "./planted-aggregates.ts";
 import { eventCases } from "./planted-events.ts";
+import { mainOrderCases } from "./planted-order.ts";
 import { mainOwnerCases } from "./planted-owners.ts";
 import { mainRecoveryCases } from "./planted-recovery.ts";
 import { useCases } from "./planted-use.ts";
@@ -12,9 +13,14 @@ import { seedOffset } from "./seed-tests.ts";
 fixedSeeds();
 
 // The histories force their bugs to show, so any seed will do. `planted.full.test.ts` checks that with further seeds.
-test.each([...cases, ...eventCases, ...mainOwnerCases, ...mainRecoveryCases, ...useCases, ...aggregateCases])(
-  "%s",
-  async (...planted) => {
-    expect(await isCaught(planted, seedOffset + 1)).toBe(true);
-  },
-);
+test.each([
+  ...cases,
+  ...eventCases,
+  ...mainOwnerCases,
+  ...mainRecoveryCases,
+  ...useCases,
+  ...aggregateCases,
+  ...mainOrderCases,
+])("%s", async (...planted) => {
+  expect(await isCaught(planted, seedOffset + 1)).toBe(true);
+});

@@ -11,6 +11,7 @@ import { counterHistory } from "../counter-history.ts";
 import type { OwnerLibrary } from "../owner-model/program.ts";
 import { type Checker, type Context, type Machine, type Process, RECOVERY_MS, type Violation } from "./checker.ts";
 import { AggregateChecker } from "./checkers/aggregates.ts";
+import { CHAIN_MS, ChainChecker } from "./checkers/chains.ts";
 import { ChannelChecker } from "./checkers/channels.ts";
 import { EventChecker } from "./checkers/events.ts";
 import { FileChecker } from "./checkers/files.ts";
@@ -145,6 +146,7 @@ class Run implements Context {
       (history.starts && StartChecker) ??
       (history.repairs && RepairChecker) ??
       (history.hasOnlyAggregates && AggregateChecker) ??
+      (history.hasOnlyChains && ChainChecker) ??
       (history.hasOnlyEvents && EventChecker);
     const several =
       (history.servers && [IdleServerChecker, OldKeyChecker]) ??
@@ -351,7 +353,8 @@ class Run implements Context {
 
   async #wait(ms: number): Promise<void> {
     const end = this.pool.now() + ms;
-    const checkMs = (this.history.writes && WRITE_MS) ?? (this.history.shop && ORDER_MS) ?? CHECK_MS;
+    const { writes, shop, hasOnlyChains } = this.history;
+    const checkMs = (writes && WRITE_MS) ?? (shop && ORDER_MS) ?? (hasOnlyChains && CHAIN_MS) ?? CHECK_MS;
     do {
       await this.pool.advance(Math.min(end - this.pool.now(), checkMs));
       const now = this.pool.now();

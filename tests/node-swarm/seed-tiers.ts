@@ -2,6 +2,7 @@
 import { LARGE_SEEDS } from "./draw.ts";
 import { AGED_SEEDS, SPARE_SEEDS } from "./draw-aged.ts";
 import { AGGREGATE_SEEDS } from "./draw-aggregates.ts";
+import { CHAIN_SEEDS } from "./draw-chains.ts";
 import { DISTANCE_SEEDS } from "./draw-distance.ts";
 import { EVENT_SEEDS } from "./draw-events.ts";
 import { FIRMWARE_SEEDS, LOST_GATEWAYS_SEEDS, NEVER_WAKES_SEEDS } from "./draw-firmware.ts";
@@ -62,6 +63,7 @@ const series: readonly Series[] = [
   { base: WITHOUT_UDP_SEEDS, last: 100, inCi: [1, 2, 3, 19, 59] },
   // 6 uses channels, requests, a ring and a cache. 19 deletes counters. In 26, the table of recent keys must forget old keys.
   { base: SHOP_SEEDS, last: 100, inCi: [6, 19, 26] },
+  { base: CHAIN_SEEDS, last: 60, inCi: [1, 2] },
   { base: AGGREGATE_SEEDS, last: 100, inCi: [1, 2, 3, 4] },
   // These fail if a merge deletes keys that a peer merely lacks, or if flap damping outlasts a crash loop by minutes.
   // 268 leaves one of five owners of a cache.

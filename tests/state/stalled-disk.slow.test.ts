@@ -248,3 +248,17 @@ test("after a start on a full disk, an addition causes no save, and resolves as 
   expect(saves).not.toHaveBeenCalled();
   expect((await pool.restart(0)).counter("n").value()).toBe(7n);
 });
+
+test("an addition precedes a request only once the log has it", async () => {
+  const { pool, stallDisks } = await watchedPool([{ stateFile }, {}]);
+  const [gateway, billing] = [pool.nodes[0]!, pool.nodes[1]!];
+  billing.handle("total", () => Number(billing.counter("usage").value()));
+  const total = () => pool.until(gateway.request(billing.name, "total", null));
+  await pool.until(gateway.counter("usage").add());
+  const resume = stallDisks();
+  const added = gateway.counter("usage").add();
+  expect(await total()).toBe(1);
+  resume();
+  await pool.until(added);
+  expect(await total()).toBe(2);
+});

@@ -8,6 +8,8 @@ export class QueuedFrame implements Frame {
   isCancelled = false;
   /** Bytes that have been written. */
   offset = 0;
+  /** For a large frame: the leading frame that has to be written first. */
+  leader: QueuedFrame | undefined;
   #parts: readonly Uint8Array[];
 
   constructor(parts: readonly Uint8Array[]) {
@@ -44,9 +46,14 @@ export class FrameQueue {
   readonly large = new Fifo<QueuedFrame>();
   /** Bytes of all frames, each with `frameCostBytes`. */
   bytes = 0;
+  #lastLeader: QueuedFrame | undefined;
 
-  push(frame: QueuedFrame): void {
-    (frame.length > smallFrameBytes ? this.large : this.small).push(frame);
+  /** @param isLeading the frame takes the lane of small frames at any size, and later large frames wait for it */
+  push(frame: QueuedFrame, isLeading = false): void {
+    const isLarge = frame.length > smallFrameBytes && !isLeading;
+    if (isLeading) this.#lastLeader = frame;
+    else if (isLarge) frame.leader = this.#lastLeader;
+    (isLarge ? this.large : this.small).push(frame);
     this.bytes += frame.length + frameCostBytes;
   }
 

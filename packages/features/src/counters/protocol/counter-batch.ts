@@ -16,7 +16,7 @@ import type { GenerationDelta, SignedDelta } from "./table/counter-generation.ts
 import type { CounterTable } from "./table/counter-table.ts";
 
 /** Bytes of a message in addition to its generations. */
-const headBytes = 8;
+export const headBytes = 8;
 
 export class DeltaBatch {
   readonly #packetBytes: number;

@@ -51,6 +51,7 @@ export class NodeCounts {
   constructor(host: RingHost) {
     this.#host = host;
     host.requests.handle(countsHandler, (message, { from }) => this.#onMessage(from, checkMessage(message)));
+    host.requests.unordered.add(countsHandler);
     host.activities.add(() => ({ kind: "rate-limit", ...this.measures, ...this.numbers().stats }));
     host.metrics.push(() => readMetrics(rateLimitMetricSpecs, this.numbers()));
     host.stop.add({

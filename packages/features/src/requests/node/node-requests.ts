@@ -110,6 +110,8 @@ export class NodeRequests {
   readonly binary = new Set<string>();
   /** The reserved handlers that only observe the pool. This node's calls to them count neither as replies nor as errors. */
   readonly uncounted = new Set<string>();
+  /** The reserved handlers whose requests and replies have nothing to do with replicated data. No recent writes precede them. */
+  readonly unordered = new Set<string>();
   /** The name under which the current call of a handler is timed. A handler that delegates the request sets the other handler's name. */
   timedName = "";
   /** Whether the program's handlers serve this caller after `finish`. */
@@ -202,7 +204,7 @@ export class NodeRequests {
       const number = ++this.#lastCall;
       const stopListening = signal && onAbort(signal, () => this.#abort(number, signal));
       this.#calls.set(number, { to, name, at: (this.#calledAt ??= this.#now()), stopListening, resolve, reject });
-      this.#submit(["call", number, bytes, to, name, timeoutMs, headers]);
+      this.#submit(["call", number, bytes, to, name, timeoutMs, headers, !this.unordered.has(name)]);
     });
   }
 
@@ -409,10 +411,11 @@ export class NodeRequests {
   }
 
   async #reply(key: string, reply: unknown, run: Run): Promise<void> {
+    const followsWrites = !this.unordered.has(run.name);
     try {
-      this.#submit(["answer", key, this.#encode(run.name, await reply), "replied"]);
+      this.#submit(["answer", key, this.#encode(run.name, await reply), "replied", followsWrites]);
     } catch (error) {
-      this.#submit(["answer", key, encodeLimited(describeThrown(error)), "threw"]);
+      this.#submit(["answer", key, encodeLimited(describeThrown(error)), "threw", followsWrites]);
     } finally {
       this.#jobs.delete(key);
       if (run.isPending) this.#answered.push(run);

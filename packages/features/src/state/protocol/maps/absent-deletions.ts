@@ -6,13 +6,23 @@
  * In a file or a message, such a deletion is a write without a value that covers no version: its `coversMs` is 0.
  */
 import { setNewest } from "@hearsay/core";
-import { compareStamps } from "../codec/hlc.ts";
+import { compareStamps, type Stamp } from "../codec/hlc.ts";
 import type { SharedWrite } from "../codec/messages.ts";
 
 const maxRemembered = 16_384;
 
 /** A write that arrives within this time of a deletion may have been on its way, whatever its stamp says: ms. */
-const transitMs = 500;
+export const transitMs = 500;
+
+/**
+ * A writer that knows of such a deletion sets these bits in the counter of its stamp, and so shows that its write is the later one. A stamp
+ * passes unchanged through members of any release. An ordinary counter has these bits once in 1,024 writes of one ms.
+ */
+const reactionBits = 0x3ff;
+
+export function asReaction({ ms, count }: Stamp): Stamp {
+  return { ms, count: count | reactionBits };
+}
 
 interface Remembered {
   readonly deletion: SharedWrite;
@@ -66,7 +76,7 @@ export class AbsentDeletions {
     if (remembered === undefined) return undefined;
     const { deletion, calledMs } = remembered;
     if (compareStamps(write, deletion) < 0) return deletion;
-    if (calledMs === undefined) return undefined;
+    if (calledMs === undefined || (write.count & reactionBits) === reactionBits) return undefined;
     // A stamp from the future shows that the clocks differ. If they differ by more than the deletion's age, the stamps cannot show the order.
     const ageMs = Math.abs(wallMs - calledMs);
     return ageMs < Math.min(transitMs, write.ms - wallMs) ? deletion : undefined;

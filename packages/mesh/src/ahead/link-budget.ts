@@ -1,0 +1,89 @@
+/**
+ * Limits the writes that precede the messages to one peer, so that they do not fill a thin link. A near peer has no budget until its link
+ * proves thin. Any other peer has a token bucket. Receipts measure the link: bytes that have arrived quickly are refunded, and a large
+ * burst that has arrived quickly enlarges the bucket.
+ */
+import { maxLeadingBytes } from "../model/contract.ts";
+
+/** A peer with a longer round trip is distant: ms. */
+const nearMs = 10;
+/** The first size of the bucket, and the rate at which it fills without receipts. */
+const firstBytes = 16 * 1024;
+const bytesPerMs = 4;
+/** A burst is quick if it takes no longer than a round trip, this jitter, and its transfer at this speed (2 Mbit/s). */
+const jitterMs = 20;
+const quickBytesPerMs = 256;
+/** Size of the bucket in relation to the largest quick burst. */
+const growth = 8;
+/** A burst that trickles in for longer shows a thin link, and the link then counts as thin for `thinMs`. */
+const slowMs = 250;
+const thinMs = 120_000;
+/** A peer without a budget is asked for a receipt after this many bytes. */
+const measuredBytes = 8 * 1024;
+
+interface Measurement {
+  readonly at: number;
+  /** The bytes that were queued at that time, and all bytes since the previous measurement. */
+  readonly burstBytes: number;
+  readonly coveredBytes: number;
+}
+
+/** Times are monotonic ms. */
+export class LinkBudget {
+  /** The quickest round trip of a probe or a receipt. 0 before the first probe. */
+  #roundTripMs = 0;
+  #thinUntil = 0;
+  #bucketBytes = firstBytes;
+  /** When the bucket is full again. */
+  #paidAt = 0;
+  #uncoveredBytes = 0;
+  #measurement: Measurement | undefined;
+
+  /**
+   * The bytes that may precede a message now. Infinity: there is no budget.
+   * @param probedMs see `Swim.roundTripMs`
+   */
+  room(probedMs: number, now: number): number {
+    if (this.#roundTripMs === 0 || probedMs < this.#roundTripMs) this.#roundTripMs = probedMs;
+    if (!this.#applies(now)) return Number.POSITIVE_INFINITY;
+    return this.#bucketBytes - Math.max(0, this.#paidAt - now) * bytesPerMs;
+  }
+
+  /** Charges a burst. Returns whether the peer has to be asked for a receipt. */
+  spend(bytes: number, now: number): boolean {
+    const applies = this.#applies(now);
+    if (applies) this.#paidAt = Math.max(this.#paidAt, now) + bytes / bytesPerMs;
+    this.#uncoveredBytes += bytes;
+    if (this.#measurement || this.#uncoveredBytes < (applies ? firstBytes / growth : measuredBytes)) return false;
+    this.#measurement = { at: now, burstBytes: bytes, coveredBytes: this.#uncoveredBytes };
+    this.#uncoveredBytes = 0;
+    return true;
+  }
+
+  /** @param hasTrickled whether the peer has seen the bytes arrive slowly. A pause or an outage also delays a receipt */
+  onReceipt(hasTrickled: boolean, now: number): void {
+    if (this.#measurement === undefined) return;
+    const { at, burstBytes, coveredBytes } = this.#measurement;
+    this.#measurement = undefined;
+    // A busy start can make the first probes slow.
+    this.#roundTripMs = Math.min(this.#roundTripMs, now - at);
+    const delayMs = now - at - this.#roundTripMs;
+    if (hasTrickled && delayMs > slowMs) {
+      this.#thinUntil = now + thinMs;
+      this.#bucketBytes = firstBytes;
+      this.#paidAt = now + firstBytes / bytesPerMs;
+    } else if (delayMs <= jitterMs + burstBytes / quickBytesPerMs) {
+      this.#paidAt -= coveredBytes / bytesPerMs;
+      this.#bucketBytes = Math.min(Math.max(this.#bucketBytes, growth * burstBytes), maxLeadingBytes);
+    }
+  }
+
+  /** The connection has ended, so no receipt will come. */
+  onLoss(): void {
+    this.#measurement = undefined;
+  }
+
+  #applies(now: number): boolean {
+    return this.#roundTripMs > nearMs || now < this.#thinUntil;
+  }
+}

@@ -1,0 +1,62 @@
+/** A message never overtakes its sender's writes, and a reaction wins: random chains, with unequal clocks and through deploys. */
+import type { HearsayNode } from "hearsay";
+import { createTestPool, type TestNodeOptions } from "hearsay/testing";
+import { expect, test } from "vitest";
+import { Dice } from "../node-swarm/dice.ts";
+import { seedShift } from "../seeds.ts";
+import { fullOnly } from "../tiers.ts";
+import { Chains } from "./chains.ts";
+
+const setups = {
+  plain: { size: 5, options: {} },
+  "with state files": { size: 4, options: { stateFile: "/data/state" } },
+  signed: { size: 4, options: { signedClaims: "enforce", identityFile: "/data/identity.json" } },
+  "with forwarded messages": { size: 20, options: {} },
+} satisfies Record<string, { size: number; options: TestNodeOptions }>;
+
+const names = Object.keys(setups) as (keyof typeof setups)[];
+const rows = [1, ...fullOnly(2, 3, 4, 5, 6, 7, 8)].flatMap((seed) => names.map((name) => ({ name, seed })));
+
+test.each(rows)("chains keep their order: $name, seed $seed", async ({ name, seed }) => {
+  const { size, options } = setups[name];
+  const dice = new Dice(seed + 100 * seedShift);
+  await using pool = await createTestPool({ seed, disk: "memory", nodes: Array.from({ length: size }, () => options) });
+  const serving = new Set<HearsayNode>();
+  const violations: string[] = [];
+  const chains = new Chains({
+    dice,
+    now: () => pool.now(),
+    nodes: () => [...serving],
+    // Own keys disappear with their process.
+    wereConnected: (sender) => serving.has(sender),
+    report: (kind, text) => violations.push(`${kind}: ${text}`),
+  });
+  const serve = (node: HearsayNode) => {
+    pool.setClock(pool.nodes.indexOf(node), dice.pick([0, 3, -40, 300, -2000, 140_000, -140_000]));
+    chains.serve(node);
+    serving.add(node);
+  };
+  const play = async (count: number) => {
+    for (let i = 0; i < count; i++) {
+      chains.begin(dice.pick([...serving]));
+      await pool.advance(dice.pick([0, 1, 5, 30, 200]));
+    }
+  };
+  for (const node of pool.nodes) serve(node);
+  await pool.advance("3s");
+  for (let deploy = 0; deploy < 2; deploy++) {
+    await play(30);
+    const old = dice.pick([...serving]);
+    serving.delete(old);
+    const left = old.leave();
+    await play(10);
+    await pool.until(left);
+    serve(await (dice.chance(50) ? pool.restart(pool.nodes.indexOf(old)) : pool.add(options)));
+  }
+  await play(30);
+  await pool.advance("10s");
+
+  expect([...violations, ...chains.lostWrites()]).toEqual([]);
+  expect(chains.orderedCount).toBeGreaterThan(80);
+  expect(Math.min(...Object.values(chains.judged))).toBeGreaterThan(20);
+});
