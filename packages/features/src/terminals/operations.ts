@@ -12,8 +12,10 @@ const report = s.struct({
   address: s.text(),
   /** `replaced`: failed, but another member has joined in its place. */
   status: s.choice(["alive", "starting", "leaving", "suspect", "failed", "replaced"]),
-  /** Why the member is suspected or has failed. */
+  /** Why the member is silent, is suspected or has failed. */
   cause: s.optional(s.text()),
+  /** The evidence for a suspicion or failure, as in `why`. */
+  summary: s.optional(s.text()),
   version: s.optional(s.text()),
   /** The member's own verdict, or why there is none. */
   health: s.choice([

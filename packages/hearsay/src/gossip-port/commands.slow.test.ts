@@ -55,6 +55,14 @@ test("the commands read and write through a member, which logs each write and se
   expect(a.node.members().map(({ name, status }) => `${name} ${status}`)).toEqual(["a alive", "b alive", "c left"]);
 });
 
+test("without a logger, each write is a process warning", async () => {
+  const a = await startMember("a", { logger: undefined } as never);
+  using warning = vi.spyOn(process, "emitWarning").mockImplementation(() => {});
+  for (const line of ["counter add hits", "counter get hits", "counter add hits"]) await a.run(line);
+  const text = '"a" is writing for a terminal at 127.0.0.1: counter-add "hits"';
+  expect(warning.mock.calls.map(([message]) => (message as Error).message ?? message)).toEqual([text, text]);
+});
+
 test("a watch gets the changes, and ends with its member", async () => {
   const a = await startMember("a");
   await a.node.shared.set("first", 1);

@@ -11,6 +11,7 @@ import { activityOf } from "@hearsay/node/activity";
 import type { BaseNode, Health, Logger } from "@hearsay/node/api/api";
 import { onAbort } from "@hearsay/node/api/on-abort";
 import { ConditionLog } from "@hearsay/node/log/condition-log";
+import { emitWarning } from "@hearsay/node/log/process-warning";
 import { dataCommands, diagnosisCommands } from "./allowed-commands.ts";
 import { PolledPages } from "./pages.ts";
 
@@ -37,7 +38,7 @@ export function serveGossipPort(node: BaseNode, agentHealth: (() => Health) | un
     return commands.get(name) ?? { hasBody: false, run: () => ({ error, close: true }) };
   };
   const onSession = (stream: TerminalSession) => {
-    const log = logOf(port.logger, stream.remoteAddress);
+    const log = logOf(port.logger, node.name, stream.remoteAddress);
     // The allowed commands need no more of an agent.
     const host: Partial<RpcHost> = {
       node,
@@ -68,9 +69,12 @@ function codesIfBare(health: Health): Health {
   return { ...health, reasons: health.reasons.map((one) => ({ ...one, message: one.message || one.code })) };
 }
 
-/** Names the terminal in each line. */
-function logOf(logger: Logger | undefined, address: string): Logger {
-  const line = (level: keyof Logger) => (fields: object, message: string) =>
-    logger?.[level]({ ...fields, terminal: address }, `terminal at ${address}: ${message}`);
+/** Names the terminal in each line. Only writes have the level `info`: without a logger, each is a process warning. */
+function logOf(logger: Logger | undefined, name: string, address: string): Logger {
+  const line = (level: keyof Logger) => (fields: object, message: string) => {
+    const text = `terminal at ${address}: ${message}`;
+    if (logger) logger[level]({ ...fields, terminal: address }, text);
+    else if (level === "info") emitWarning("HEARSAY_REMOTE_WRITE", `${JSON.stringify(name)} is writing for a ${text}`);
+  };
   return { trace: line("trace"), debug: line("debug"), info: line("info"), warn: line("warn"), error: line("error") };
 }

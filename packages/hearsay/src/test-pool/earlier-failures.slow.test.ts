@@ -88,8 +88,8 @@ test("status tells sick, silent and failed members from those that cannot answer
   const start = pool.now();
   expect(await status(pool, pool.nodes[0]!)).toMatchObject([
     { name: "a", health: "ready", reasons: [], version: expect.any(String) },
-    { name: "frozen", health: "no answer" },
-    { name: "gone", status: "failed", health: "not asked", cause: expect.stringMatching(/^failed at/) },
+    { name: "frozen", health: "no answer", cause: expect.stringContaining("frozen") },
+    { name: "gone", status: "failed", health: "not asked", cause: expect.stringMatching(/^its process has ended/) },
     { name: "off", health: "commands off" },
     { name: "serf", health: "serf" },
     { name: "sick", health: "not ready", reasons: [{ code: "unhealthy" }] },

@@ -49,7 +49,8 @@ test.each([
   gossip.close();
 });
 
-const START = '; start one with "hearsay agent", or pass its address with -rpc-addr';
+const START =
+  '; start one with "hearsay agent", or pass its address with -rpc-addr; for an application without an agent, use "hearsay status"';
 const GOSSIP = "; use the RPC port (7373 by default), not the gossip port (7946) or the HTTP port (7374)";
 
 test.each<[RpcErrorCode, string, string]>([

@@ -1,4 +1,4 @@
-import { expect, test } from "vitest";
+import { expect, onTestFinished, test, vi } from "vitest";
 import type { MemberReport } from "../operations.ts";
 import { statusText } from "./status.ts";
 
@@ -11,8 +11,13 @@ const many = (length: number, fields?: Partial<MemberReport>) =>
 const full = { reasons: [{ code: "state-file", severity: "warning", message: "the disk is \x1b[2Jfull" }] };
 
 test("of 1,000 members, those in trouble are listed, and the others are counted", () => {
+  vi.stubEnv("NO_COLOR", "1");
+  onTestFinished(() => void vi.unstubAllEnvs());
+  const cause = "the process may be frozen, its event loop blocked, or its TCP port unreachable";
   const others = [...many(996), ...many(2, { version: "", health: "older release" })];
-  expect(statusText([member("sick", full), member("mute", { version: "", health: "no answer" }), ...others], 60)).toBe(
+  expect(
+    statusText([member("sick", full), member("mute", { version: "", health: "no answer", cause }), ...others], 60),
+  ).toBe(
     `sick  10.0.0.1:7946  alive  1.0.0  ready
   state-file: the disk is \\u001b[2Jfull
 mute  10.0.0.1:7946  alive         no answer

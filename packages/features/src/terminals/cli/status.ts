@@ -3,6 +3,7 @@
 import { withAgent } from "@hearsay/agent/cli/client/rpc-connection";
 import { json, parseFormat, printable, table } from "@hearsay/agent/cli/output";
 import type { Call } from "@hearsay/agent/cli/spec";
+import { paint } from "@hearsay/agent/cli/terminal-line";
 import { wrap } from "@hearsay/core";
 import { type MemberReport, TERMINAL_OPERATIONS } from "../operations.ts";
 
@@ -17,7 +18,6 @@ const HEALTH_TEXTS: Partial<Record<MemberReport["health"], string>> = {
   "older release": "cannot answer: Hearsay before 0.15",
   serf: "cannot answer: Serf agent",
 };
-const SILENCE = "the process may be frozen, its event loop blocked, or its TCP port unreachable";
 
 export async function run(call: Call): Promise<number> {
   const format = parseFormat(call.flags.text("format"));
@@ -35,13 +35,17 @@ function isTroubled({ status, health, reasons }: MemberReport): boolean {
   return status === "failed" || status === "suspect";
 }
 
-export function statusText(members: readonly MemberReport[], columns = Number.POSITIVE_INFINITY): string {
+/** @param columns set for a terminal */
+export function statusText(members: readonly MemberReport[], columns?: number): string {
   const troubled = members.filter(isTroubled);
   const listed = members.length <= MAX_ROWS ? members : troubled.slice(0, MAX_ROWS);
   const rows = table(listed.map((member) => [member.name, member.address, ...stateOf(member)])).split("\n");
+  const unlimited = Number.POSITIVE_INFINITY;
+  const rowOf = (member: MemberReport, row: string) =>
+    columns && isTroubled(member) ? paint([[row, "red"]], unlimited) : row;
   const lines = listed.flatMap((member, i) => [
-    rows[i]!.trimEnd(),
-    ...detailsOf(member).flatMap((detail) => wrap(printable(detail), columns, "  ", 2)),
+    rowOf(member, rows[i]!.trimEnd()),
+    ...detailsOf(member).flatMap((detail) => wrap(printable(detail), columns ?? unlimited, "  ", 2)),
   ]);
   const shown = new Set(listed);
   const counts = new Map<string, number>();
@@ -58,8 +62,7 @@ function stateOf({ status, version = "", health }: MemberReport): string[] {
   return [status, version, HEALTH_TEXTS[health] ?? health];
 }
 
-function detailsOf({ status, cause, health, reasons }: MemberReport): string[] {
+function detailsOf({ reasons, cause, summary }: MemberReport): string[] {
   const texts = reasons.map(({ code, message }) => (message ? `${code}: ${message}` : code));
-  if (status === "alive" && health === "no answer") return [SILENCE];
-  return cause ? [...texts, cause] : texts;
+  return [...texts, cause, summary].filter((text) => text !== undefined);
 }

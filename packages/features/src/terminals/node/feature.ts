@@ -15,9 +15,6 @@ export interface TerminalOptions {
   readonly remoteCommands?: boolean;
 }
 
-/** Time limit of a greeting, for connecting and again for the reply: ms. */
-const GREETING_MS = 1500;
-
 function serviceOf({ scope, post }: Host): Service & PortCalls {
   /** Ends each open greeting. */
   const greetings = new Set<(reply: Uint8Array | undefined) => void>();
@@ -26,13 +23,13 @@ function serviceOf({ scope, post }: Host): Service & PortCalls {
       if (event.type === "terminal-exchange") post(event, event.bytes.length);
     },
     answer: async (id, reply) => scope.run(TerminalStreams, (streams) => streams.answer(id, reply)),
-    greet: (to, request) =>
+    greet: (to, request, timeoutMs) =>
       new Promise((resolve) => {
         const end = (reply: Uint8Array | undefined) => {
           greetings.delete(end);
           resolve(reply);
         };
-        scope.run(MemberGreetings, (machine) => machine.greet(to, request, GREETING_MS, end));
+        scope.run(MemberGreetings, (machine) => machine.greet(to, request, timeoutMs, end));
         greetings.add(end);
       }),
     stop() {

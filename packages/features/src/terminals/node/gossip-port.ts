@@ -14,11 +14,14 @@ import { Sessions, type TerminalSession } from "./sessions.ts";
 
 /** Most failed members in a greeting. */
 const MAX_FAILED = 1024;
+/** Time limits of a greeting, for connecting and again for the reply: ms. A suspected or failed member has had its time already. */
+const GREETING_MS = 1500;
+const ACCUSED_MS = 500;
 
 export interface PortCalls {
   answer(id: number, reply: Reply): Promise<void>;
   /** Resolves to the reply, if there is one. */
-  greet(to: Endpoint, request: Request): Promise<Uint8Array | undefined>;
+  greet(to: Endpoint, request: Request, timeoutMs: number): Promise<Uint8Array | undefined>;
 }
 
 export type WithRemoteCommands = { readonly remoteCommands: boolean };
@@ -113,11 +116,15 @@ export class GossipPort {
     };
   }
 
-  readonly #greet = async ({ name, address, port }: Member, question: Question): Promise<Welcome | undefined> => {
+  readonly #greet = async (
+    { name, address, port, state }: Member,
+    question: Question,
+  ): Promise<Welcome | undefined> => {
     if (name === this.#host.settings.name) return this.#welcome();
     const request = { step: Step.greet, session: randomBytes(SESSION_BYTES), count: 0, bytes: jsonBytes(question) };
+    const timeoutMs = state === "alive" ? GREETING_MS : ACCUSED_MS;
     // The call fails when the node has closed.
-    const reply = await this.#calls.greet({ address, port }, request).catch(() => undefined);
+    const reply = await this.#calls.greet({ address, port }, request, timeoutMs).catch(() => undefined);
     const welcome = reply && readWelcome(reply);
     return welcome?.name === name ? welcome : undefined;
   };

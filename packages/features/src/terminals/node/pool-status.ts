@@ -21,23 +21,11 @@ export async function poolStatus(host: ApiHost, history: History, greet: Greet):
   const [earlier] = await Promise.all([history.failures(), ...Array.from({ length: WIDTH }, askEach)]);
   const reports = members.map((asked) => {
     // A silent member may have failed meanwhile.
-    const { member = asked, summary } = host.publicNode.why(asked.name) ?? {};
+    const { member = asked, summary = "" } = host.publicNode.why(asked.name) ?? {};
     const answer = answers.get(member.name);
-    const isTroubled = member.status === "failed" || member.state === "suspect";
-    return {
-      ...listed(member),
-      ...(isTroubled && summary && { cause: summary }),
-      ...(answer && { version: answer.version }),
-      health: healthOf(member, answer),
-      reasons: answer?.health?.reasons ?? [],
-    };
+    return reportOf(member, summary, healthOf(member, answer), answer);
   });
-  const failed = earlier.map(({ member, summary }) => ({
-    ...listed(member),
-    cause: summary,
-    health: "not asked" as const,
-    reasons: [],
-  }));
+  const failed = earlier.map(({ member, summary }) => reportOf(member, summary, "not asked"));
   return [...reports, ...failed].sort((a, b) => (a.name < b.name ? -1 : 1));
 }
 
@@ -46,8 +34,26 @@ function mayRun({ status, cause, replaced }: Member): boolean {
   return status === "alive" || (status === "failed" && !cause && !replaced);
 }
 
-function listed(member: Member) {
-  return { name: member.name, address: formatEndpoint(member), status: statusOf(member) };
+function reportOf(member: Member, summary: string, health: MemberReport["health"], answer?: Welcome): MemberReport {
+  const status = statusOf(member);
+  const isAccused = member.status === "failed" || status === "suspect";
+  const isSilent = status === "alive" && health === "no answer";
+  return {
+    name: member.name,
+    address: formatEndpoint(member),
+    status,
+    ...(isAccused && { cause: causeOf(member, answer), summary }),
+    ...(isSilent && { cause: "its process may be frozen, its event loop blocked, or its TCP port unreachable" }),
+    ...(answer && { version: answer.version }),
+    health,
+    reasons: answer?.health?.reasons ?? [],
+  };
+}
+
+function causeOf({ cause }: Member, answer: Welcome | undefined): string {
+  if (cause) return `its process has ended: ${cause}`;
+  if (answer) return "its process runs, but has not answered the probes";
+  return "it has not responded: its process may be frozen, or its host down or unreachable";
 }
 
 function statusOf({ status, state, stopping, replaced, reservedTags }: Member): MemberReport["status"] {
