@@ -9,9 +9,9 @@ import { parseAst } from "rolldown/parseAst";
 
 const packages = fileURLToPath(new URL("../../packages/", import.meta.url));
 const coverage = fileURLToPath(new URL("./coverage.ts", import.meta.url));
-/** The decoders of the protocols, the machines, and the RPC of the agent. */
+/** The decoders of the protocols, the machines, and the RPC and greetings of the agent. */
 const underTest =
-  /packages\/(?:(?:core|wire|serf|mesh)\/src|node\/src\/values|agent\/src\/(?:rpc|operations|discovery)|(?:features|fleet)\/src\/(?:[\w-]+\/(?:protocol|agent)|(?:state|counters)\/node))\/.*\.ts$/;
+  /packages\/(?:(?:core|wire|serf|mesh)\/src|node\/src\/values|agent\/src\/(?:rpc|operations|discovery|health)|(?:features|fleet)\/src\/(?:[\w-]+\/(?:protocol|agent)|(?:state|counters)\/node))\/.*\.ts$/;
 
 /** @param {string} file where to write the bundle */
 export async function bundleFuzzer(file) {
