@@ -111,8 +111,10 @@ export class CounterLog implements TableLog {
   }
 
   commitAtExit(): void {
-    const { data } = this.#linesSince(this.#written);
-    if (data.length > 0) this.#file.appendAtExit(data);
+    const lines = this.#linesSince(this.#written);
+    if (lines.data.length === 0) return;
+    this.#file.appendAtExit(lines.data);
+    this.#onWritten(lines);
   }
 
   async onSaved(): Promise<void> {

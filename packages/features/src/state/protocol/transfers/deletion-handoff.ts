@@ -15,6 +15,12 @@ const batchSize = 4;
 /** The unconfirmed packets of a batch are repeated with every so many questions. */
 const questionsPerRepetition = 4;
 
+/** The deletions that a node hands over, latest first. */
+export function handedDeletions(deletions: readonly SharedWrite[], wallMs: number): SharedWrite[] {
+  const latestFirst = deletions.toSorted((a, b) => compareStamps(b, a));
+  return latestFirst.filter(({ ms }, i) => i < leastHanded || ms > wallMs - recentMs);
+}
+
 export class DeletionHandoff {
   /** Number of batches that the heir has confirmed. */
   confirmed = 0;
@@ -25,8 +31,7 @@ export class DeletionHandoff {
   #questions = 0;
 
   constructor(deletions: readonly SharedWrite[], maxPacketBytes: number, wallMs: number) {
-    const latestFirst = deletions.toSorted((a, b) => compareStamps(b, a));
-    for (const deletion of latestFirst.filter(({ ms }, i) => i < leastHanded || ms > wallMs - recentMs)) {
+    for (const deletion of handedDeletions(deletions, wallMs)) {
       const bytes = encodeSharedWrite(deletion);
       if (this.#rest.at(-1)?.[1].add(Section.writes, bytes)) continue;
       const builder = new MessageBuilder(maxPacketBytes);
