@@ -114,7 +114,7 @@ test("a pod keeps serving while its endpoint is removed, and ends before it is k
 });
 
 describe.skipIf(!canRunImage)("the containers of the application", () => {
-  test.each(platforms)("form a pool, leave it, and admit a shell: $name", async (platform) => {
+  test.each(platforms)("form a pool, leave it, answer a command, and admit a shell: $name", async (platform) => {
     const { seed, addressOf, variables, listsOnlyHealthy, ownName } = platform;
     await using network = new Network(3);
     if (addressOf === ipv6Of) network.addIPv6();
@@ -160,6 +160,8 @@ describe.skipIf(!canRunImage)("the containers of the application", () => {
 
     const first = containers[0]!;
     const env = Object.entries({ ...ofImage, ...variables(addressOf(first.host)) }).map((pair) => pair.join("="));
+    const { members } = JSON.parse(await first.exec(["sh", "-c", "hearsay status -format=json || [ $? = 3 ]"]));
+    expect(members).toMatchObject(["web-0", "web-1"].map((name) => ({ name, status: "alive", health: "ready" })));
     const shell = ["env", ...env, "hearsay", "shell", "-e", "[node.port, ...node.alive().map(({ name }) => name)]"];
     expect(JSON.parse(await first.exec(shell))).toEqual([7961, "web-0", "web-1"]);
   });
