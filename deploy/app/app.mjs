@@ -13,7 +13,7 @@ import { Server } from "socket.io";
 const { SEEDS, ADVERTISE, HOST, METRICS, READY_ALONE } = process.env;
 const number = (name) => (process.env[name] ? Number(process.env[name]) : undefined);
 
-// SEEDS and ADVERTISE are aliases for containers. `hearsay shell` reads only the HEARSAY_ names.
+// SEEDS and ADVERTISE are aliases for containers. The `hearsay` command reads only the HEARSAY_ names.
 const aliases = { HEARSAY_SEEDS: SEEDS, HEARSAY_ADVERTISE: ADVERTISE, HEARSAY_BIND: SEEDS && "[::]:7946" };
 const node = await createNode({
   ...optionsFromEnv({ ...aliases, ...process.env }),
@@ -49,7 +49,7 @@ app.get("/reports/:id", async ({ params }, response) => {
   response.json(await reports.fetch(params.id, loadReport, { ttl: 10 * 60_000 }));
 });
 
-// One member runs each tick. To watch them: hearsay shell -e 'node.channel("heartbeats")'
+// One member runs each tick. To watch them: hearsay channel listen heartbeats
 schedule(node, "heartbeat", { everyMs: 5000 }, ({ time, signal }) =>
   node.channel("heartbeats").publish(time, { signal }),
 );
