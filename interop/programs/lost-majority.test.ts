@@ -1,4 +1,4 @@
-/** The command in the report of a cache's lost majority, as an operator pastes it into a shell. */
+/** The remedies for a cache's lost majority: the command in the health reason, and the one in the manual. */
 
 import { execFile } from "node:child_process";
 import { homedir } from "node:os";
@@ -11,7 +11,9 @@ import { needs } from "../../tests/needs.ts";
 
 const bin = fileURLToPath(new URL("../../dist/bin.js", import.meta.url));
 
-test("the printed command restores a lost majority", needs("Linux", process.platform === "linux"), async () => {
+const onLinux = needs("Linux", process.platform === "linux");
+
+test.for(["the printed command", "force-leave"])("%s restores a lost majority", onLinux, async (remedy) => {
   const nodes: HearsayNode[] = [];
   for (const name of ["web-1", "web-2", "Ann's $HOME"]) {
     const seeds = nodes.map(({ port }) => `127.0.0.1:${port}`);
@@ -29,6 +31,10 @@ test("the printed command restores a lost majority", needs("Linux", process.plat
   const { message } = node.health().reasons.find(({ code }) => code === "cache-minority")!;
   const command = message.split("run: npx hearsay ")[1];
   const env = { HOME: homedir(), HEARSAY_SEEDS: `127.0.0.1:${node.port}`, HEARSAY_BIND: "127.0.0.1:0" };
-  await promisify(execFile)("/bin/sh", ["-c", `"$0" "$1" ${command}`, process.execPath, bin], { env });
+  const run = (line: string, ...args: string[]) =>
+    promisify(execFile)("/bin/sh", ["-c", `"$0" "$1" ${line}`, process.execPath, bin, ...args], { env });
+  if (remedy === "force-leave")
+    for (const { name } of lost) await run('force-leave -seeds="$HEARSAY_SEEDS" "$2"', name);
+  else await run(command!);
   await expect.poll(() => caches[0]!.set("k", 1).then(() => caches[0]!.get("k"))).toBe(1);
 });

@@ -40,8 +40,9 @@ loses the additions that have reached no other member.`,
     name: "counter delete",
     args: "NAME",
     summary: "Deletes a counter",
-    about: `Deletes a counter in the whole pool, and prints the total that it has removed. Additions that have not reached
-this agent yet remain, so repeated deletions print each addition once. The exit code is 1 if the counter does not exist.`,
+    about: `Deletes a counter in the whole pool, and prints the total that it has removed. Additions that have not
+reached this agent yet remain, so repeated deletions print each addition once.
+The exit code is 1 if the counter does not exist.`,
     flags: [COUNTER_SCOPE, FORMAT, ...RPC_FLAGS],
     load: async () => ({ run: (await import("./counter.ts")).remove }),
   },
