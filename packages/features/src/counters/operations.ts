@@ -4,10 +4,10 @@ import { setImmediate as nextTurn } from "node:timers/promises";
 import { type Context, type OperationTable, operation } from "@hearsay/agent/operations/operation";
 import { Refusal } from "@hearsay/agent/operations/refusal";
 import * as s from "@hearsay/agent/operations/shape";
-import type { NodeError } from "@hearsay/node/api/errors";
+import { NodeError } from "@hearsay/node/api/errors";
 import type { Scope } from "@hearsay/node/api/serf-api";
 import { FETCH_LIMIT_MS, firstFetch } from "../state/fetch-wait.ts";
-import { scope, stateErrors, ttlOption } from "../state/operations.ts";
+import { scope, stateErrors, ttlOption, type Waiting, waiting, waitOptions } from "../state/operations.ts";
 import type { Counter, CounterApi } from "./node/counter-api.ts";
 
 /** Longest time of work before other tasks get a turn: ms. */
@@ -33,14 +33,19 @@ const removed = s.struct({
 });
 
 /** Deletes a counter, and returns what the deletion has removed. */
-async function take({ node, signal }: Context<CounterApi>, { name, scope }: { name: string; scope: Scope }) {
+async function take(
+  { node, signal }: Context<CounterApi>,
+  { name, scope, ...input }: { name: string; scope: Scope } & Waiting,
+) {
   await firstFetch({ node, signal }, { kind: "counters", scope });
   const taken = node.counter(name, { scope });
   // No addition can arrive between the reading and the deletion, because both happen in one turn of the event loop.
   const record = recordOf(taken);
   try {
-    if (await taken.delete({ signal })) return record;
+    if (await taken.delete({ signal, ...waitOptions(input) })) return record;
   } catch (error) {
+    if (error instanceof NodeError && error.code === "TIMED_OUT")
+      throw new NodeError(error.code, `the deletion has removed a total of ${record.value}; ${error.message}`);
     return { ...record, unsaved: whyUnsaved(error) };
   }
   throw new Refusal(404, "UNKNOWN_COUNTER", `counter "${name}" does not exist`, "No such counter");
@@ -95,6 +100,7 @@ export const COUNTER_OPERATIONS = {
         },
         ttlMs: s.optional(s.positive("The same as `ttl`.")),
         scope,
+        ...waiting,
       },
       output: s.struct({
         ...counterFields,
@@ -105,7 +111,7 @@ export const COUNTER_OPERATIONS = {
         ),
       }),
       // An addition that was not saved is an error in the RPC. In HTTP, an error status would make clients repeat it.
-      rpc: { command: "counter-add", field: "Counter", refuse: ({ unsaved }) => unsaved },
+      rpc: { command: "counter-add", field: "Counter", limitMs: FETCH_LIMIT_MS, refuse: ({ unsaved }) => unsaved },
       http: { route: "POST /v1/counters/{name}", summary: "Adds to a counter." },
       async run({ node, signal }: Context<CounterApi>, { name, amount, scope, ...input }) {
         if (!Number.isSafeInteger(amount)) {
@@ -113,7 +119,7 @@ export const COUNTER_OPERATIONS = {
         }
         const added = node.counter(name, { scope });
         try {
-          await added.add(amount, { signal, ...ttlOption(input) });
+          await added.add(amount, { signal, ...ttlOption(input), ...waitOptions(input) });
           return recordOf(added);
         } catch (error) {
           return { ...recordOf(added), unsaved: whyUnsaved(error) };
@@ -121,7 +127,7 @@ export const COUNTER_OPERATIONS = {
       },
     }),
     take: operation({
-      input: { name: s.text(), scope },
+      input: { name: s.text(), scope, ...waiting },
       output: removed,
       // A command of its own: an earlier agent would ignore a field, delete the counter, and leave the client waiting for a body.
       rpc: { command: "counter-take", field: "Counter", limitMs: FETCH_LIMIT_MS },
@@ -132,7 +138,7 @@ export const COUNTER_OPERATIONS = {
       run: take,
     }),
     delete: operation({
-      input: { name: s.text(), scope },
+      input: { name: s.text(), scope, ...waiting },
       output: removed,
       rpc: {
         command: "counter-delete",

@@ -42,7 +42,7 @@ test("the commands read and write through a member, which logs each write and se
 
   // The value needs several exchanges.
   const secret = randomBytes(20_000).toString("hex");
-  await a.run(`state set -shared mode ${secret}`);
+  await a.run(`state set -shared -wait mode ${secret}`);
   expect(await out("state get -shared mode")).toBe(`${secret}\n`);
   await a.run("state delete -shared mode");
   expect([await out("counter add hits 5"), await out("counter delete hits")]).toEqual(["5\n", "5\n"]);

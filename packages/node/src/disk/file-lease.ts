@@ -1,5 +1,5 @@
 /**
- * A lease that decides which process may write a file. The holder has an empty file `PATH.lock-N`, and a later process takes the
+ * A lease that decides which process may write a file. The holder has a file `PATH.lock-N` with its member name, and a later process takes the
  * lease by removing that file. So a start never waits, and the holder learns of its loss by one system call.
  *
  * A killed holder leaves its lock behind. Node.js has no file locks, and neither process ids nor sockets reach across containers
@@ -20,8 +20,17 @@ export const silenceMs = 3000;
 /** Time between two looks for the answer: ms. */
 const LOOK_EVERY_MS = 100;
 
+export interface LeaseHolder {
+  /** The name of the lock file, without its folder. */
+  readonly lock: string;
+  /** Empty if the lock has no name: its disk was full, or its holder is of 0.14.0. */
+  readonly member: string;
+}
+
 /** Its methods throw the system's errors. */
 export class FileLease {
+  /** The name for this process's locks. */
+  member = "";
   readonly #path: string;
   readonly #questionPath: string;
   readonly #disk: Disk;
@@ -33,6 +42,21 @@ export class FileLease {
     this.#questionPath = `${path}.ask`;
     this.#disk = disk;
     this.#time = time;
+  }
+
+  /** The `LeaseHolder.lock` of this process's latest lock. */
+  get lock(): string | undefined {
+    return this.#lockPath && basename(this.#lockPath);
+  }
+
+  /** The other process with the latest lock. Never rejects. */
+  async holder(): Promise<LeaseHolder | undefined> {
+    try {
+      const path = (await this.#otherLocks()).sort().at(-1);
+      return path === undefined ? undefined : { lock: basename(path), member: String(await this.#disk.readFile(path)) };
+    } catch {
+      return undefined;
+    }
   }
 
   async isHeld(): Promise<boolean> {
@@ -70,7 +94,7 @@ export class FileLease {
   /** Asks the holder. Resolves to whether it has released the lease or is silent, and to false when the signal fires. */
   async hasHolderEnded(signal: AbortSignal): Promise<boolean> {
     if (await this.isFree()) return true;
-    await this.#createEmpty(this.#questionPath, "a");
+    await this.#create(this.#questionPath, "a");
     const question = await this.#question();
     // Counts the looks, so that a pause of this process is no silence of the holder.
     for (let looks = 0; looks < silenceMs / LOOK_EVERY_MS; looks++) {
@@ -92,7 +116,7 @@ export class FileLease {
     for (let number = Math.floor(this.#time.wallNow()); ; number++) {
       const path = `${this.#path}.lock-${number}`;
       try {
-        await this.#createEmpty(path, "wx");
+        await this.#create(path, "wx", Buffer.from(this.member));
         return path;
       } catch (error) {
         if (systemCode(error) !== "EEXIST") throw error;
@@ -100,8 +124,10 @@ export class FileLease {
     }
   }
 
-  async #createEmpty(path: string, flags: "a" | "wx"): Promise<void> {
+  async #create(path: string, flags: "a" | "wx", content?: Uint8Array): Promise<void> {
     const file = await this.#disk.open(path, flags, 0o600);
+    // The lease also works on a full disk.
+    if (content?.length) await file.write(content, 0, content.length, null).catch(() => {});
     await file.close();
   }
 

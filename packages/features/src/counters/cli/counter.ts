@@ -7,6 +7,7 @@ import { type Call, CommandError, UsageError } from "@hearsay/agent/cli/spec";
 import { readTtl } from "@hearsay/agent/cli/ttl";
 import { named } from "@hearsay/agent/cli/value-text";
 import type { RpcClient, RpcError } from "@hearsay/agent/rpc/client/client";
+import { readWait, requireWaiting } from "../../state/cli/wait.ts";
 import { COUNTER_OPERATIONS, type CounterRecord } from "../operations.ts";
 
 const NO_COUNTERS = "does not support counters";
@@ -21,9 +22,11 @@ export async function add(call: Call): Promise<number> {
   }
   const ttl = readTtl(call.flags.text("ttl"));
   const scope = scopeOf(call.flags.text("scope"));
-  return one(call, `Error adding to ${named(name)}`, (client) =>
-    client.of(COUNTER_OPERATIONS).add({ name, amount: n, ttlMs: ttl, scope }),
-  );
+  const waiting = readWait(call.flags);
+  return one(call, `Error adding to ${named(name)}`, async (client) => {
+    await requireWaiting(client, waiting);
+    return client.of(COUNTER_OPERATIONS).add({ name, amount: n, ttlMs: ttl, scope, ...waiting });
+  });
 }
 
 export async function remove(call: Call): Promise<number> {
@@ -31,14 +34,16 @@ export async function remove(call: Call): Promise<number> {
   const scope = scopeOf(call.flags.text("scope"));
   const format = parseFormat(call.flags.text("format"));
   const failing = `Error deleting ${named(name)}`;
-  const removed = await withHearsayAgent(call, failing, NO_COUNTERS, (client) =>
-    client
+  const waiting = readWait(call.flags);
+  const removed = await withHearsayAgent(call, failing, NO_COUNTERS, async (client) => {
+    await requireWaiting(client, waiting);
+    return client
       .of(COUNTER_OPERATIONS)
-      .take({ name, scope })
+      .take({ name, scope, ...waiting })
       .catch((error: RpcError) => {
         if (error.refusal !== "unsupportedCommand") throw error;
-      }),
-  );
+      });
+  });
   if (removed === undefined) {
     // Agents of 0.14.0 lack `counter-take`. An unknown command ends the connection.
     await withHearsayAgent(call, failing, NO_COUNTERS, (client) =>

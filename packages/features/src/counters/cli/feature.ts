@@ -3,6 +3,7 @@ import type { AgentFeature } from "@hearsay/agent/agent/feature";
 import { RPC_FLAGS } from "@hearsay/agent/cli/client/rpc-connection";
 import type { CommandSpec } from "@hearsay/agent/cli/spec";
 import { FORMAT, family, scopeFlag } from "@hearsay/agent/cli/specs/shared";
+import { WAIT_FLAGS } from "../../state/cli/feature.ts";
 
 const COUNTER_SCOPE = scopeFlag(
   "zone (the default): the counters of the agent's pool. region: the counters of its region. all: the counters of all zones.",
@@ -23,6 +24,7 @@ loses the additions that have reached no other member.`,
         value: "DURATION",
         help: "Delete the counter after this time, such as 1m. Only if this command creates it. Default: never.",
       },
+      ...WAIT_FLAGS,
       FORMAT,
       ...RPC_FLAGS,
     ],
@@ -43,7 +45,7 @@ loses the additions that have reached no other member.`,
     about: `Deletes a counter in the whole pool, and prints the total that it has removed. Additions that have not
 reached this agent yet remain, so repeated deletions print each addition once.
 The exit code is 1 if the counter does not exist.`,
-    flags: [COUNTER_SCOPE, FORMAT, ...RPC_FLAGS],
+    flags: [COUNTER_SCOPE, ...WAIT_FLAGS, FORMAT, ...RPC_FLAGS],
     load: async () => ({ run: (await import("./counter.ts")).remove }),
   },
   {

@@ -1,7 +1,6 @@
 /** The public API of counters. */
 
-import type { CallOptions } from "@hearsay/node/api/cancellation";
-import type { ScopeOptions, SetOptions } from "../../state/node/state-api.ts";
+import type { ScopeOptions, SetOptions, WriteOptions } from "../../state/node/state-api.ts";
 
 /**
  * A number to which all members can add at the same time without coordination (a CRDT). Its value is exact once all additions
@@ -17,16 +16,17 @@ export interface Counter {
    * @param options `ttl`: the counter ends on all members this long after its first `add`: ms. Use it for counters for each
    * minute or user. For an existing counter it has no effect. Members whose clocks differ end the counter at different moments.
    * @throws NodeError BAD_OPTION (amount, ttl), COUNTER_OVERFLOW (the additions of this process would exceed 2^53 - 1),
-   * TOO_MANY_COUNTERS, STATE_FILE (the addition counts but could not be written), UNSUPPORTED, LEFT, CLOSED, ABORTED
+   * TOO_MANY_COUNTERS, STATE_FILE (the addition counts but could not be written), TIMED_OUT (with `wait`: it counts, but is not confirmed),
+   * UNSUPPORTED, LEFT, CLOSED, ABORTED
    */
   add(amount?: number | bigint, options?: SetOptions): Promise<void>;
   /**
    * Removes, on all members, exactly the additions that `value` shows here. Additions that have not arrived yet remain. Resolves to
    * whether the counter existed here; with `stateFile`, when the deletion is written there.
-   * @throws NodeError STATE_FILE (the deletion counts but could not be written), TOO_MANY_COUNTERS, UNSUPPORTED, LEFT,
+   * @throws NodeError STATE_FILE (the deletion counts but could not be written), TIMED_OUT, TOO_MANY_COUNTERS, UNSUPPORTED, LEFT,
    * CLOSED, ABORTED
    */
-  delete(options?: CallOptions): Promise<boolean>;
+  delete(options?: WriteOptions): Promise<boolean>;
   /** Sum of all additions that have arrived here, and that no deletion has removed. */
   value(): bigint;
   /**

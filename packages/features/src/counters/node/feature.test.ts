@@ -1,7 +1,7 @@
 /** Tests the public API and the service of counters over protocol machines that note their commands. */
 
 import type { Scope } from "@hearsay/node/api/serf-api";
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
 import { fakeHost } from "../../../../node/src/testing/fake-host.ts";
 import { StateCalls } from "../../state/node/state-calls.ts";
 import { CounterError, type CounterErrorCode } from "../protocol/table/counter-errors.ts";
@@ -9,6 +9,11 @@ import { maxCounterNameBytes } from "../protocol/table/counter-limits.ts";
 import type { CounterApi } from "./counter-api.ts";
 import { CounterCalls } from "./counter-calls.ts";
 import { countersFeature } from "./feature.ts";
+
+vi.mock("../../state/node/feature.ts", async (original) => ({
+  ...(await original<object>()),
+  writeWaitsOf: () => ({ run: (_scope: Scope, _subject: object, _wait: object, write: () => unknown) => write() }),
+}));
 
 const scopes = ["zone", "region", "all"] as const;
 

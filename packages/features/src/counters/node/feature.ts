@@ -2,11 +2,11 @@
 
 import { optionError } from "@hearsay/node/api/errors";
 import { checkMemberName, requireScope } from "@hearsay/node/options/call-checks";
-import { callOptions, refuseFilter, unlessIndex } from "@hearsay/node/options/call-options";
+import { refuseFilter, unlessIndex } from "@hearsay/node/options/call-options";
 import type { ApiPart, Feature } from "@hearsay/node/port/feature";
-import { stateFeature } from "../../state/node/feature.ts";
+import { stateFeature, writeWaitsOf } from "../../state/node/feature.ts";
 import type { ScopeOptions } from "../../state/node/state-api.ts";
-import { checkName, checkWrite, scopeIn } from "../../state/node/state-checks.ts";
+import { type CheckedWrite, checkDeletion, checkName, checkWrite, scopeIn } from "../../state/node/state-checks.ts";
 import { withState } from "../../state/node/state-errors.ts";
 import type { LogSupplier } from "../../state/node/store/table-log.ts";
 import { countersExtension } from "../protocol/extension.ts";
@@ -46,21 +46,33 @@ export const countersFeature: Feature<CounterCalls | undefined, CounterPort | un
     };
     return {
       members: {
-        counter: (name, options) => counterFor(portFor("counter", unlessIndex(options)), name),
+        counter(name, options) {
+          const port = portFor("counter", unlessIndex(options));
+          const scope = options?.scope ?? "zone";
+          return counterFor(port, name, (checked, write) =>
+            writeWaitsOf(host).run(scope, { is: "counts" }, checked, write),
+          );
+        },
         counters: (options) => [...portFor("counters", options).counters.names()].sort(),
       },
     };
   },
 };
 
-function counterFor(port: CounterPort, name: string): Counter {
+/** See `WriteWaits.run`. */
+type Change = <T>(options: CheckedWrite, write: () => Promise<T>) => Promise<T>;
+
+function counterFor(port: CounterPort, name: string, change: Change): Counter {
   return {
     name: checkName("the counter name", name, maxCounterNameBytes),
     async add(amount = 1, options) {
-      const { ttl, signal } = checkWrite("counter.add", options);
-      await port.add(name, checkAmount(amount), ttl, signal);
+      const checked = checkWrite("counter.add", options);
+      await change(checked, () => port.add(name, checkAmount(amount), checked.ttl, checked.signal));
     },
-    delete: async (options) => port.delete(name, undefined, callOptions("counter.delete", options).signal),
+    async delete(options) {
+      const checked = checkDeletion("counter.delete", options);
+      return change(checked, () => port.delete(name, undefined, checked.signal));
+    },
     value(member?: unknown) {
       refuseFilter("counter.value", member, "for the share of one member, use contribution(member)");
       return port.counters.value(name);

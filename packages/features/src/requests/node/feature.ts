@@ -36,17 +36,19 @@ const DASHBOARD_HANDLER = "hearsay:dashboard";
 
 const byHost = new WeakMap<ApiHost, NodeRequests>();
 
-/** The requests of a node, for the features after this one. */
-export const requestsOf = (host: ApiHost): NodeRequests => byHost.get(host)!;
+/** The requests of a node, for other features. */
+export function requestsOf(host: ApiHost): NodeRequests {
+  if (!byHost.has(host)) byHost.set(host, new NodeRequests(host.node, host.port(requestsFeature)));
+  return byHost.get(host)!;
+}
 
 export const requestsFeature: Feature<RequestService | undefined, RequestPort | undefined> = {
   name: "requests",
   extensions: ({ isExtended }) => (isExtended ? [(scope) => new Requests(scope)] : []),
   open: (host) => (host.settings.isExtended ? new RequestService(host) : undefined),
   mirror,
-  api(host, port): ApiPart<RequestApi> {
-    const requests = new NodeRequests(host.node, port);
-    byHost.set(host, requests);
+  api(host): ApiPart<RequestApi> {
+    const requests = requestsOf(host);
     const node = host.settings.name;
     requests.isStillServed = (caller) => caller === node && host.stop.awaitsLeave;
     requests.uncounted.add(DASHBOARD_HANDLER);

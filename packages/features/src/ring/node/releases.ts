@@ -1,17 +1,21 @@
-/** The old owner's side of a hand-over: waits for the running work of released keys, then calls the listener. Calls do not overlap. */
+/**
+ * The old owner's side of a hand-over: waits for the running work of released keys, then calls the listener. Calls do not overlap.
+ * Each next owner begins when it has confirmed the old owner's writes.
+ */
 
 import { withoutContext } from "@hearsay/node/api/async-context";
-import { closedError, NodeError } from "@hearsay/node/api/errors";
+import { closedError, NodeError, show } from "@hearsay/node/api/errors";
 import { onAbort } from "@hearsay/node/api/on-abort";
 import { PATIENCE_MS } from "@hearsay/node/port/stop";
 import { pause } from "@hearsay/node/time/pause";
 import { isThenable } from "../../requests/node/node-requests.ts";
 import { describeThrown } from "../../requests/node/request-errors.ts";
+import { type Confirmation, canConfirm } from "../../state/node/confirmation/confirmations.ts";
 import type { Cause } from "../protocol/contract.ts";
 import type { Batch, ReleaseQueue } from "../protocol/release-queue.ts";
 import { type HandOverHost, type Holder, type RingView, RUNNING_WORK_MS } from "./hand-over-contract.ts";
 
-/** The time limit of one call of the listener: ms. */
+/** The time limit of one call of the listener, together with the confirmation of its writes: ms. */
 const LISTENER_MS = 10_000;
 /** Interval at which a release checks the running work: ms. */
 const POLL_MS = 10;
@@ -28,6 +32,7 @@ export class Releases {
   readonly #running = new Set<{ readonly key: string }>();
   readonly #queue: ReleaseQueue;
   #isReleasing = false;
+  #isLeaving = false;
   /** End of the next batch's wait for running work: monotonic ms. */
   #dueAt = Number.POSITIVE_INFINITY;
 
@@ -54,6 +59,7 @@ export class Releases {
   start(cause: Cause): void {
     const { node, stop } = this.#host;
     const { leftMs } = stop.phases.finish;
+    this.#isLeaving ||= cause === "leave";
     // Without a deadline, the end of the phase does not cut the listener, so a short phase is not halved.
     const leastMs = stop.hasDeadline ? 0 : PATIENCE_MS;
     const patienceMs =
@@ -76,6 +82,7 @@ export class Releases {
       failure ??= new NodeError(code, message, { cause });
       this.#host.warn("release-failed", "HEARSAY_RELEASE_FAILED", message, cause);
     };
+    const confirmed: Promise<void>[] = [];
     while (this.#queue.next) {
       while (hasTime() && [...this.#running].some(isAwaited)) await pause(time, POLL_MS, ended);
       if (ended.aborted) return closedError();
@@ -83,8 +90,10 @@ export class Releases {
       for (const work of overdue) this.#running.delete(work);
       if (overdue.length > 0 && !this.#holder.patienceMs) fail("TIMED_OUT", "a handler did not finish in time");
       this.#dueAt = Number.POSITIVE_INFINITY;
+      const batch = this.#queue.begin();
+      const endsAt = time.now() + LISTENER_MS;
       try {
-        const isInTime = await this.#call(this.#queue.begin());
+        const isInTime = await this.#call(batch);
         if (!isInTime && ended.aborted) return closedError();
         // The leave has its own warning for data that has not moved.
         const isCut = this.#holder.movesData && stop.phases.handOver.signal.aborted;
@@ -92,11 +101,48 @@ export class Releases {
       } catch (error) {
         fail("HANDLER_FAILED", `the listener threw: ${describeThrown(error)[0]}`, error);
       }
+      // After a loss, the next owners have begun already.
+      const needsWrites = !batch.isLost && time.now() < endsAt && this.#holder.savesWrites?.();
+      const writes = needsWrites && (await this.#host.confirmations.ofHandOver().catch(() => undefined));
+      const onLate = (member: string) => fail("TIMED_OUT", `member ${show(member)} did not confirm the writes in time`);
+      if (writes) confirmed.push(this.#confirm(batch, writes, endsAt, onLate));
       this.#queue.end();
       this.#onProgress();
     }
     this.#isReleasing = false;
+    if (confirmed.length > 0) await Promise.all(confirmed);
     return failure;
+  }
+
+  /** Holds back each next owner of a batch until it has the writes. Neither the other owners nor later batches wait for it. */
+  async #confirm(batch: Batch, writes: Confirmation, endsAt: number, onLate: (member: string) => void): Promise<void> {
+    const { node, stop, ended } = this.#host;
+    const { note } = this.#holder;
+    const isAwaited = (member: string) => this.#isNextOwner(batch, member) && !writes.isConfirmedBy(member);
+    const isLate = (member: string) =>
+      node.scheduler.time.now() >= endsAt ||
+      stop.phases.handOver.signal.aborted ||
+      (this.#isLeaving && stop.isSilent(member));
+    let awaited: string[] = [];
+    this.#queue.unconfirmed.add(isAwaited);
+    await writes.until(() => {
+      const before = awaited.length;
+      awaited = (note ? this.#ring.candidates.rank(note.key, 2) : this.#ring.names).filter(isAwaited);
+      if (awaited.length !== before) this.#onProgress();
+      return awaited.every(isLate);
+    });
+    this.#queue.unconfirmed.delete(isAwaited);
+    this.#onProgress();
+    if (awaited.length > 0 && !ended.aborted) onLate(awaited[0]!);
+  }
+
+  /** Only members that can confirm writes. A newcomer counts without a mark, too, because its mark may follow its entry. */
+  #isNextOwner({ rivals, gainers }: Batch, member: string): boolean {
+    const { name, living } = this.#host;
+    if (member === name || !this.#ring.has(member) || (rivals && !gainers.has(member))) return false;
+    const { note } = this.#holder;
+    if (note && this.#ring.candidates.rank(note.key, 2).find((other) => other !== name) !== member) return false;
+    return canConfirm(living.member(member));
   }
 
   /** Resolves to false if the listener's time is over. */

@@ -176,7 +176,7 @@ export class HandOver {
 
   /** To be called at `asker.nextDeadline`, soon after `progress`, and every `CHECK_MS`. */
   handleTimeout(): void {
-    if (this.#stage === Stage.releasing && !this.releases.isBusy && !this.#hasExited) this.#announce(Stage.out);
+    if (this.#stage === Stage.releasing && this.releases.isOver && !this.#hasExited) this.#announce(Stage.out);
     this.asker.advance();
     for (const { name, told } of this.#peers.told)
       if (this.#stateFor(name) !== told) this.#s.emit({ type: "notice", question: this.question(name) });

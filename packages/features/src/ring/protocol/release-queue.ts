@@ -16,6 +16,8 @@ export class ReleaseQueue {
   readonly #s: Shared;
   next: Batch | undefined;
   #running: Batch | undefined;
+  /** For each released batch whose saved writes are on their way: whether a member has yet to get them. */
+  readonly unconfirmed = new Set<(member: string) => boolean>();
 
   constructor(shared: Shared) {
     this.#s = shared;
@@ -23,6 +25,11 @@ export class ReleaseQueue {
 
   get isBusy(): boolean {
     return (this.next ?? this.#running) !== undefined;
+  }
+
+  /** Whether all keys are released, and all members have the saved writes. */
+  get isOver(): boolean {
+    return !this.isBusy && this.unconfirmed.size === 0;
   }
 
   isIn(batch: Batch | undefined, key: string): boolean {
@@ -34,6 +41,7 @@ export class ReleaseQueue {
   }
 
   owes(member: string): boolean {
+    for (const isAwaited of this.unconfirmed) if (isAwaited(member)) return true;
     const running = this.#s.view.isDoneWith(member) ? undefined : this.#running;
     return [this.next, running].some((batch) => batch && (!batch.rivals || batch.gainers.has(member)));
   }

@@ -58,8 +58,8 @@ test.each(["state", "shared"] as const)("a key in /v1/%s may keep its inner slas
 });
 
 test.each([
-  ["PUT /v1/shared/k", { value: 1, EX: 5 }, "value, valueBase64, ttl, ttlMs"],
-  ["POST /v1/counters/c", { EX: 5 }, "amount, ttl, ttlMs"],
+  ["PUT /v1/shared/k", { value: 1, EX: 5 }, "value, valueBase64, ttl, ttlMs, wait, timeoutMs"],
+  ["POST /v1/counters/c", { EX: 5 }, "amount, ttl, ttlMs, wait, timeoutMs"],
 ])("%s answers an unknown field with the known ones", async (route, body, known) => {
   await using agent = await HttpTest.start();
   expect((await agent.ask(route, { body })).body.message).toBe(`unknown field "EX"; this route accepts ${known}`);
@@ -173,4 +173,28 @@ test("replicated state that is off", async () => {
   for (const route of ["GET /v1/shared", "GET /v1/state-changes", "GET /v1/counters", "GET /v1/channels/news"]) {
     expect(await agent.ask(route)).toMatchObject({ status: 501, body: { code: "UNSUPPORTED" } });
   }
+});
+
+test.each([
+  ["PUT /v1/shared/k", { value: 1 }, 204],
+  ["PUT /v1/state/k", { value: 1 }, 204],
+  ["POST /v1/counters/k", {}, 200],
+])("%s and its deletion wait for the other members", async (route, body, status) => {
+  const { agent, b } = await pool();
+  await using _ = agent;
+  const isThere = () => b.shared.count() + b.state.of("a").count() + b.counters().length > 0;
+  const deletion = route.replace(/^\w+/, "DELETE");
+  expect([(await agent.ask(route, { body: { ...body, wait: true } })).status, isThere()]).toEqual([status, true]);
+  expect([(await agent.ask(`${deletion}?wait=true`)).status, isThere()]).toEqual([status, false]);
+  expect(await agent.ask(route, { body: { ...body, timeoutMs: 5 } })).toMatchObject({ status: 400 });
+});
+
+test("a change that a member does not confirm is answered with 504", async () => {
+  const { agent } = await pool();
+  await using _ = agent;
+  agent.pool.silence("b");
+  expect(await agent.ask("POST /v1/counters/k", { body: { wait: true, timeoutMs: 100 } })).toMatchObject({
+    status: 504,
+    body: { code: "TIMED_OUT", message: expect.stringContaining('"b" did not confirm it') },
+  });
 });

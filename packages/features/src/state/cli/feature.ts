@@ -10,6 +10,15 @@ const SCOPE = scopeFlag(
 );
 const PREFIX: FlagSpec = { name: "prefix", value: "TEXT", help: "Only keys with this prefix." };
 
+export const WAIT_FLAGS: readonly FlagSpec[] = [
+  { name: "wait", help: "End only when each live member has the change. Only in the scope zone." },
+  {
+    name: "timeout",
+    value: "DURATION",
+    help: "The limit of -wait. Default 5s. After it the command fails, although the change has taken effect.",
+  },
+];
+
 const memberFlag = (byDefault: string): FlagSpec => ({
   name: "member",
   value: "NAME",
@@ -45,6 +54,7 @@ if it begins with a dash.`,
         value: "FILE",
         help: "Use the bytes of this file as the value. FILE - is standard input.",
       },
+      ...WAIT_FLAGS,
       ...RPC_FLAGS,
     ],
     load: async () => ({ run: (await import("./keys.ts")).set }),
@@ -54,7 +64,7 @@ if it begins with a dash.`,
     args: "KEY",
     summary: "Deletes a key",
     about: `Deletes one of the agent's own keys, or a shared key. If the agent does not have the key, the exit code is 1.`,
-    flags: [SHARED, SCOPE, ...RPC_FLAGS],
+    flags: [SHARED, SCOPE, ...WAIT_FLAGS, ...RPC_FLAGS],
     load: async () => ({ run: (await import("./keys.ts")).remove }),
   },
   {

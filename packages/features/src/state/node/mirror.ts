@@ -24,6 +24,7 @@ interface StateBatch {
   /** Undefined: deleted. */
   readonly keys: readonly (readonly [owner: string, key: string, value: Uint8Array | undefined])[];
   readonly shared: readonly SharedUpdate[];
+  readonly isFileTaken: boolean;
 }
 
 export const collect = (state: StatePort) => new StateCollector(state);
@@ -37,6 +38,7 @@ class StateCollector implements Collector<StateBatch>, StateListener {
   readonly #keys = new Map<string, Set<string>>();
   /** Changed shared keys, with the last writer of each. */
   readonly #shared = new Map<string, string>();
+  #isFileTaken = false;
 
   constructor(state: StatePort) {
     this.#state = state;
@@ -56,7 +58,7 @@ class StateCollector implements Collector<StateBatch>, StateListener {
   }
 
   isDue(): boolean {
-    return this.#keys.size + this.#shared.size > 0;
+    return this.#keys.size + this.#shared.size > 0 || this.#isFileTaken !== this.#state.isFileTaken;
   }
 
   take(): StateBatch {
@@ -70,7 +72,8 @@ class StateCollector implements Collector<StateBatch>, StateListener {
     });
     this.#keys.clear();
     this.#shared.clear();
-    return { keys, shared };
+    this.#isFileTaken = state.isFileTaken;
+    return { keys, shared, isFileTaken: this.#isFileTaken };
   }
 }
 
@@ -101,6 +104,11 @@ class MirroredState implements StatePort, Copy<StateBatch> {
   readonly deleteShared: StatePort["deleteShared"];
   readonly saveState: StatePort["saveState"];
   readonly hasRestored: StatePort["hasRestored"];
+  readonly idsOf: StatePort["idsOf"];
+  readonly idsForHandOver: StatePort["idsForHandOver"];
+  readonly confirm: StatePort["confirm"];
+  readonly log: StatePort["log"];
+  isFileTaken = false;
   readonly #listeners: StateListener[] = [];
   readonly #maps = new Map<string, IndexedMap<StoredKey>>();
   readonly #shared = { public: new IndexedMap<StoredShared>(), reserved: new IndexedMap<StoredShared>() };
@@ -118,6 +126,10 @@ class MirroredState implements StatePort, Copy<StateBatch> {
     this.deleteShared = calls.deleteShared;
     this.saveState = calls.saveState;
     this.hasRestored = calls.hasRestored;
+    this.idsOf = calls.idsOf;
+    this.idsForHandOver = calls.idsForHandOver;
+    this.confirm = calls.confirm;
+    this.log = calls.log;
   }
 
   listen(listener: StateListener): void {
@@ -154,6 +166,7 @@ class MirroredState implements StatePort, Copy<StateBatch> {
 
   apply(batch: StateBatch): void {
     const time = this.date();
+    this.isFileTaken = batch.isFileTaken;
     this.#changes = batch.keys.flatMap(([owner, key, value]) => this.#put(owner, key, value, time));
     this.#sharedChanges = batch.shared.flatMap((one) => this.#putShared(one, time));
   }

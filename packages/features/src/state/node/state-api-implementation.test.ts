@@ -55,7 +55,9 @@ function setUp(places: readonly Scope[] = scopes) {
     hasListener: () => false,
     isFirstTurn: () => false,
   };
-  const { members, end } = stateApi(host as never, (scope) => ({ zone: port, region, all })[scope]);
+  const { members, end } = stateApi(host as never, (scope) => ({ zone: port, region, all })[scope], {
+    run: (_scope, _subject, _options, write) => write(),
+  });
   const report = (scope: Scope, tell: (listener: StateListener) => void) => listeners[scope].forEach(tell);
   return { api: members, calls, report, end };
 }

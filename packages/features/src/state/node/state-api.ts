@@ -42,8 +42,22 @@ export type JsonShape<T> = T extends StateValue | undefined
           ? { readonly [K in keyof T]: JsonShape<T[K]> }
           : never;
 
+/** Options of each change of a key or a counter. */
+export interface WriteOptions extends CallOptions {
+  /**
+   * Resolve only when each member of `alive()` that replicates the data has the change. Default false. Beyond the zone, and among over
+   * 256 members, the call rejects with BAD_OPTION before it writes.
+   */
+  readonly wait?: boolean;
+  /**
+   * The time limit of `wait`: ms. Default 5,000. If members have not confirmed the change by then, or this node is cut off from most of
+   * its pool, the call rejects with TIMED_OUT. The change has still taken effect.
+   */
+  readonly timeoutMs?: number;
+}
+
 /** Options of a write to a key or a counter. */
-export interface SetOptions extends CallOptions {
+export interface SetOptions extends WriteOptions {
   /** Time to live: ms, a whole number of at least 1. The key is then deleted on every member. Default: none, also if the key had one. */
   readonly ttl?: number;
   /** Same as `ttl`, which takes precedence. */
@@ -125,7 +139,7 @@ export interface WriteValue {
   set<T extends object>(key: string, value: T & JsonShape<T>, options?: SetOptions): Promise<void>;
   /**
    * Writes a key. Resolves when the value is stored here and on its way to the other members. The value is copied. With
-   * `state.flow` a write may first wait for its turn: the call resolves before that, and the value can be read after it.
+   * `state.flow` a write may first wait for its turn: without `wait` the call resolves before that, and the value can be read after it.
    */
   set(key: string, value: StateValue, options?: SetOptions): Promise<void>;
 }
@@ -153,12 +167,12 @@ export interface MemberState extends ReadValue {
  *
  * Writes reject with NodeError BAD_KEY_NAME (not 1 to 255 bytes of well-formed text), VALUE_TOO_LARGE (over
  * `state.maxValueBytes` as stored), BAD_VALUE (JSON cannot hold it), TOO_MANY_KEYS, BAD_OPTION (`ttl`), UNSUPPORTED (`state:
- * false`, or Serf protocol below 3), LEFT, CLOSED or ABORTED. A rejected write has changed nothing, with one exception: if a
- * node with `isolate` rejects with ABORTED or CLOSED, the write may have been carried out.
+ * false`, or Serf protocol below 3), LEFT, CLOSED or ABORTED. A rejected write has changed nothing, with two exceptions. With `wait`,
+ * TIMED_OUT follows the write, and ABORTED, LEFT or CLOSED may. With `isolate`, ABORTED or CLOSED may follow the write.
  */
 export interface NodeState extends MemberState, WriteValue {
   /** Deletes a key. Resolves to whether it existed. */
-  delete(key: string, options?: CallOptions): Promise<boolean>;
+  delete(key: string, options?: WriteOptions): Promise<boolean>;
   /** The keys of another member, or of this node by its name. Empty if the member is unknown, is failed or has left. */
   of(member: string): MemberState;
   /** Names of the members that have keys, in name order. Omits members that are failed or have left. */
@@ -204,7 +218,7 @@ export interface SharedState extends ReadValue, WriteValue {
    * Deletes a key on all members. An earlier write that has not arrived yet is deleted when it reaches this node. Resolves to whether this
    * node had the key.
    */
-  delete(key: string, options?: CallOptions & ScopeOptions): Promise<boolean>;
+  delete(key: string, options?: WriteOptions & ScopeOptions): Promise<boolean>;
   /** As `NodeState.watch`. */
   watch<T = StateValue>(
     prefix?: string,
@@ -246,8 +260,8 @@ export interface KeysOptions {
   readonly state?: boolean | Partial<StateConfig>;
   /**
    * File that keeps shared keys and counters across restarts. Created if missing, in a folder that exists. Further files, whose
-   * names begin with this one, log the latest changes. Each node needs its own file: if two nodes have the same, the one that
-   * started last keeps it until it ends, and writes of the other reject meanwhile. Default: none.
+   * names begin with this one, log the latest changes. Each node needs its own file, except in a reload: the node that
+   * started last keeps the file until it ends, and logs the writes of the other if both are in one pool. Default: none.
    */
   readonly stateFile?: string;
   /**

@@ -3,13 +3,23 @@
  * itself.
  */
 
-import { NodeError, optionError, show } from "@hearsay/node/api/errors";
+import { badOption, NodeError, optionError, show } from "@hearsay/node/api/errors";
 import type { Scope } from "@hearsay/node/api/serf-api";
-import { checkScope } from "@hearsay/node/options/call-checks";
+import { checkFlag, checkScope } from "@hearsay/node/options/call-checks";
 import { callOptions, refuseListener } from "@hearsay/node/options/call-options";
+import { checkSetting } from "@hearsay/node/options/option-checks";
+import { MAX_DELAY_MS } from "@hearsay/node/time/scheduler";
 import { maxKeyBytes, maxTtlMs } from "../protocol/config/config.ts";
 import { reservedPrefixOf } from "../protocol/config/reserved-keys.ts";
-import type { ScopeOptions, SetOptions, WatchOptions } from "./state-api.ts";
+import type { Wait } from "./confirmation/write-waits.ts";
+import type { ScopeOptions, SetOptions, WatchOptions, WriteOptions } from "./state-api.ts";
+
+/** The default of `WriteOptions.timeoutMs`. */
+const DEFAULT_WAIT_MS = 5000;
+
+export interface CheckedWrite extends Wait {
+  readonly ttl?: number | undefined;
+}
 
 export function checkKeyName(key: unknown): string {
   return checkName("the key", key, maxKeyBytes);
@@ -21,8 +31,8 @@ export function checkReadKey(key: unknown): string {
 }
 
 /** @throws NodeError BAD_OPTION */
-export function checkWrite(method: string, options: SetOptions | undefined): SetOptions {
-  const known = ["ttl", "ttlMs", ...scopeOf(method), "signal"];
+export function checkWrite(method: string, options: SetOptions | undefined): CheckedWrite {
+  const known = ["ttl", "ttlMs", ...scopeOf(method), "wait", "timeoutMs", "signal"];
   const form = method === "counter.add" ? "counter(name).add(amount" : `${method}(key, value`;
   const usage = `use node.${form}, { ttl }), with ttl in milliseconds`;
   const { signal, ttlMs, ttl = ttlMs } = callOptions(method, options, known, usage);
@@ -30,10 +40,22 @@ export function checkWrite(method: string, options: SetOptions | undefined): Set
     const problem = `must be an integer from 1 to ${maxTtlMs} (milliseconds)`;
     throw optionError(Object.is(ttl, ttlMs) ? "ttlMs" : "ttl", ttl, problem);
   }
-  return {
-    ...(ttl === undefined ? {} : { ttl }),
-    ...(signal ? { signal } : {}),
-  };
+  return { ttl, waitMs: checkWait(options), signal };
+}
+
+/** @throws NodeError BAD_OPTION */
+export function checkDeletion(method: string, options: WriteOptions | undefined): CheckedWrite {
+  const { signal } = callOptions(method, options, [...scopeOf(method), "wait", "timeoutMs", "signal"]);
+  return { waitMs: checkWait(options), signal };
+}
+
+function checkWait(options: WriteOptions = {}): number | undefined {
+  const { wait = false, timeoutMs } = options;
+  checkFlag("wait", wait);
+  if (wait) return Number(checkSetting("timeoutMs", timeoutMs ?? DEFAULT_WAIT_MS, [1, MAX_DELAY_MS]));
+  // The context of a roll-out has a time limit of its own, and programs pass it on for its signal.
+  if (timeoutMs === undefined || "before" in options) return undefined;
+  throw badOption("timeoutMs", "limits the wait for other members, so it needs wait: true");
 }
 
 /** Keys that hold deletions of counters cannot be written as shared keys. @throws NodeError BAD_KEY_NAME */
