@@ -27,6 +27,7 @@ export const parts = {
   "one-sick-server": "bench/one-sick-server.mjs",
 
   requests: "bench/requests.mjs",
+  "confirmed-writes": "bench/confirmed-writes.mjs",
   spread: "bench/spread.mjs",
   "event-rate": "bench/event-rate.mjs",
   "write-rates": "bench/write-rates.mjs",

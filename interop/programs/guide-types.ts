@@ -18,6 +18,7 @@ export const guides: Readonly<Record<string, TypedForm>> = {
   members: {},
   "service-registry": {},
   presence: {},
+  sessions: {},
   "replicated-state": {
     printed: [
       ["watch(", "watch<Guest>("],

@@ -7,6 +7,7 @@ const guides = [
   "members",
   "service-registry",
   "presence",
+  "sessions",
   "channels",
   "counters",
   "replicated-state",
