@@ -60,8 +60,8 @@ describe.skipIf(!canRunImage)("hearsay status", () => {
       expect(text.split(/^(?=\S)/m), text).toEqual([
         expect.stringMatching(/^web-0 .* alive .* ready\n$/),
         expect.stringMatching(/^web-1 .* alive .* ready\n$/),
-        expect.stringMatching(/^web-2 .* failed\n.*connection refused/),
-        expect.stringMatching(/^web-3 .* no answer\n +\S/),
+        expect.stringMatching(/^web-2 .* failed\n.*its process has ended/),
+        expect.stringMatching(/^web-3 .* no answer\n.*may be frozen/),
         expect.stringMatching(/^web-4 .* alive .*\n.*state\.json.*(no space|ENOSPC|full)/i),
         "5 members, 3 in trouble\n",
         "exit 3\n",
