@@ -145,9 +145,12 @@ test("the JSON flag of one key is not passed on to the next one", async () => {
     await browser.press("Edit");
     await write({ Key: "a", Value: "1.10" });
     await write({ "Parse as JSON": true, Key: "b", Value: "2" });
+    // The same name is typed again.
+    await browser.enter("Key", "", "Write a shared key");
+    await write({ Key: "b", Value: "3" });
     await write({ Key: "c", Value: "1.10" });
     expect(agent.changes.map((change) => change.split(" ").at(-1))).toEqual(
-      ["1.10", 2, "1.10"].map((value) => JSON.stringify({ value })),
+      ["1.10", 2, 3, "1.10"].map((value) => JSON.stringify({ value })),
     );
   });
 });

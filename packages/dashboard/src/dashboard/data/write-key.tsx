@@ -18,14 +18,14 @@ export interface Draft {
   readonly key: string;
   readonly value: string;
   readonly isJson: boolean;
-  /** The draft has been loaded from its key, or written to it. `isJson` then belongs to that key, and ends with another name. */
-  readonly isOfStoredKey?: boolean;
+  /** The key from which the draft was loaded, or to which it was written. `isJson` then holds only for that key. */
+  readonly storedKey?: string;
 }
 
 /** A field drops carriage returns, and an empty field deletes the key. So the field holds such strings as JSON. */
 export function draftOf({ key, value }: SharedKey): Draft {
   const isText = typeof value === "string" && /^[^\r]+$/.test(value);
-  return { key, value: isText ? value : JSON.stringify(value), isJson: !isText, isOfStoredKey: true };
+  return { key, value: isText ? value : JSON.stringify(value), isJson: !isText, storedKey: key };
 }
 
 interface WriteKeyProps {
@@ -36,7 +36,8 @@ interface WriteKeyProps {
 
 export function WriteKey({ scope, draft, onDraft }: WriteKeyProps): JSX.Element {
   const { api } = useDashboard();
-  const { key, value, isJson } = draft;
+  const { key, value, storedKey = key } = draft;
+  const isJson = draft.isJson && key === storedKey;
   /** Read anew, because the table may be seconds old or lack this key. A key is the first of those that begin with it. */
   const present = () =>
     api.json<KeyPage<SharedKey>>(`v1/shared?scope=${scope}&prefix=${encodeURIComponent(key)}`).then(
@@ -45,12 +46,11 @@ export function WriteKey({ scope, draft, onDraft }: WriteKeyProps): JSX.Element 
     );
   const compared = async (): Promise<[old: string, next: string]> => {
     const old = await present();
-    const next = value === "" ? "None" : wholeValueText({ value: storedValue(draft) });
+    const next = value === "" ? "None" : wholeValueText({ value: storedValue(value, isJson) });
     if (typeof old === "string") return [old, clipped(next)];
     const texts = value === "" ? ([typedValueText(old), next] as const) : differing(wholeValueText(old), next);
     return [`${texts[0]}, written by ${short(old.writer)}`, texts[1]];
   };
-  const setKey = (key: string) => onDraft({ key, value, isJson: isJson && !draft.isOfStoredKey });
   return (
     <ActionForm
       title="Write a shared key"
@@ -71,14 +71,14 @@ export function WriteKey({ scope, draft, onDraft }: WriteKeyProps): JSX.Element 
         );
       }}
       run={async () => {
-        onDraft({ ...draft, isOfStoredKey: true });
+        onDraft({ key, value, isJson, storedKey: key });
         const path = `v1/shared/${encodeURIComponent(key)}?scope=${scope}`;
         if (value === "") await api.json(path, { method: "DELETE" });
-        else await api.json(path, { method: "PUT", body: { value: storedValue(draft) } });
+        else await api.json(path, { method: "PUT", body: { value: storedValue(value, isJson) } });
         return `${value === "" ? "Deleted" : "Wrote"} ${withOuterSpaces(key)}.`;
       }}
     >
-      <Field title="Key" value={key} onValue={setKey} placeholder="feature/new-search" />
+      <Field title="Key" value={key} onValue={(key) => onDraft({ ...draft, key })} placeholder="feature/new-search" />
       <ContentField title="Value" value={value} onValue={(value) => onDraft({ ...draft, value })} />
       <Checkbox title="Parse as JSON" value={isJson} onValue={(isJson) => onDraft({ key, value, isJson })} />
     </ActionForm>
@@ -86,7 +86,7 @@ export function WriteKey({ scope, draft, onDraft }: WriteKeyProps): JSX.Element 
 }
 
 /** The value to store, by the rule of `hearsay state set` and its flag `-json`. @throws ApiError */
-function storedValue({ value, isJson }: Draft): unknown {
+function storedValue(value: string, isJson: boolean): unknown {
   if (!isJson) return value;
   const rounded = roundedInteger(value);
   if (rounded !== undefined) throw refusal(rounded);
