@@ -10,7 +10,12 @@ import { encode } from "@hearsay/agent/rpc/messages/messages";
 import { MessageType, Rng, terminalMessageType } from "@hearsay/core";
 import { STATE_OPERATIONS } from "@hearsay/features/state/operations";
 import { exchange, greet } from "@hearsay/features/terminals/node/terminal";
-import { encodeRequest, MAX_REQUEST_BYTES, Step } from "@hearsay/features/terminals/protocol/extension";
+import {
+  encodeRequest,
+  MAX_REQUEST_BYTES,
+  Step,
+  TerminalStreams,
+} from "@hearsay/features/terminals/protocol/extension";
 import { expect, test, vi } from "vitest";
 import { dataCommands } from "./allowed-commands.ts";
 import { startMember } from "./testing/members.ts";
@@ -60,6 +65,22 @@ test("a request that was held back for over 30 s has no effect", async () => {
   const now = performance.now.bind(performance);
   using _ = vi.spyOn(performance, "now").mockImplementation(() => now() + 31_000);
   expect(await send(a, session, Step.write, 0, HANDSHAKE)).toBeUndefined();
+});
+
+test("a main thread that answers nothing is sent at most 128 requests in 30 s", () => {
+  const scope = { emit: vi.fn(), drop: vi.fn(), answer: vi.fn() };
+  const streams = new TerminalStreams(scope as never);
+  const request = encodeRequest(terminalMessageType, {
+    step: Step.greet,
+    session: randomBytes(12),
+    count: 0,
+    bytes: EMPTY,
+  });
+  const terminal = { name: "", endpoint: { address: "10.0.0.9", port: 1 }, can: "", alive: false };
+  for (let id = 0; id < 1000; id++) streams.onRequest(terminal, request, id, id);
+  expect([scope.emit.mock.calls.length, scope.drop.mock.lastCall![0]]).toEqual([128, "terminal-limit"]);
+  expect(streams.onRequest(terminal, request, 31_000, 1000)).toBe("later");
+  expect(scope.answer).toHaveBeenCalledTimes(128);
 });
 
 test("a thousand idle or malformed sessions hold bounded memory, and disturb no probe, watch or command", async () => {

@@ -35,6 +35,14 @@ test("a fault of all members is counted by its code", () => {
   expect(statusText(many(1000, full))).toMatch(/\n980 more: alive, 1.0.0, ready, state-file\n\n1000 members, 1000 in/);
 });
 
+test("many failures are listed with their causes, but without their evidence", () => {
+  const failed = { status: "failed", cause: "ended", summary: "evidence" } as const;
+  expect([3, 4].map((count) => statusText(many(count, failed)).match(/ended(\s+evidence)?/)![0])).toEqual([
+    "ended\n  evidence",
+    "ended",
+  ]);
+});
+
 test("a start with a fault is trouble", () => {
   expect(statusText([member("a", { status: "starting", ...full })])).toMatch(/1 member, 1 in trouble\n$/);
 });

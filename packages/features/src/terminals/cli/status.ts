@@ -9,6 +9,8 @@ import { type MemberReport, TERMINAL_OPERATIONS } from "../operations.ts";
 
 /** Most members that the text lists. */
 const MAX_ROWS = 20;
+/** Most members in trouble for which the text also has the evidence, which takes several lines. */
+const MAX_SUMMARIES = 3;
 const TROUBLE_EXIT_CODE = 3;
 const OLD_AGENT = "this agent is running Serf, or Hearsay before 0.15; ask a newer member with -seeds";
 
@@ -45,7 +47,9 @@ export function statusText(members: readonly MemberReport[], columns?: number): 
     columns && isTroubled(member) ? paint([[row, "red"]], unlimited) : row;
   const lines = listed.flatMap((member, i) => [
     rowOf(member, rows[i]!.trimEnd()),
-    ...detailsOf(member).flatMap((detail) => wrap(printable(detail), columns ?? unlimited, "  ", 2)),
+    ...detailsOf(member, troubled.length <= MAX_SUMMARIES).flatMap((detail) =>
+      wrap(printable(detail), columns ?? unlimited, "  ", 2),
+    ),
   ]);
   const shown = new Set(listed);
   const counts = new Map<string, number>();
@@ -62,7 +66,7 @@ function stateOf({ status, version = "", health }: MemberReport): string[] {
   return [status, version, HEALTH_TEXTS[health] ?? health];
 }
 
-function detailsOf({ reasons, cause, summary }: MemberReport): string[] {
+function detailsOf({ reasons, cause, summary }: MemberReport, hasRoom: boolean): string[] {
   const texts = reasons.map(({ code, message }) => (message ? `${code}: ${message}` : code));
-  return [...texts, cause, summary].filter((text) => text !== undefined);
+  return [...texts, cause, hasRoom ? summary : undefined].filter((text) => text !== undefined);
 }
