@@ -83,6 +83,15 @@ test("a main thread that answers nothing is sent at most 128 requests in 30 s", 
   expect(scope.answer).toHaveBeenCalledTimes(128);
 });
 
+test("idle sessions do not displace a command between two of its reads", async () => {
+  const a = await startMember("a");
+  const session = await offer(a);
+  await send(a, session, Step.write, 0, HANDSHAKE);
+  await send(a, session, Step.read, 0);
+  for (let i = 0; i < 40; i++) expect(await send(a, await offer(a), Step.write, 0)).toBeDefined();
+  expect(await send(a, session, Step.write, 1)).toBeDefined();
+});
+
 test("a thousand idle or malformed sessions hold bounded memory, and disturb no probe, watch or command", async () => {
   const a = await startMember("a");
   const b = await startMember("b", { seeds: a.seeds });

@@ -26,6 +26,8 @@ export class TerminalSession extends Duplex {
   #unsent: { readonly bytes: Uint8Array; done(): void } | undefined;
   /** Set while the step `read` waits. */
   #wake: (() => void) | undefined;
+  /** When the last read has ended: ms. */
+  #readAt = Number.NEGATIVE_INFINITY;
 
   constructor({ address, port }: Endpoint) {
     super({ readableHighWaterMark: MAX_UNREAD_BYTES });
@@ -33,13 +35,13 @@ export class TerminalSession extends Duplex {
     this.remotePort = port;
   }
 
-  /** A running command always waits for bytes. */
-  get isRead(): boolean {
-    return this.#wake !== undefined;
+  /** A running command reads again as soon as a read has ended. */
+  get isIdle(): boolean {
+    return !this.#wake && performance.now() - this.#readAt > READ_MS;
   }
 
   async answer({ step, count, bytes }: ExchangeEvent): Promise<Reply> {
-    if (count !== this.#counts[step] || (step === Step.read && this.isRead)) return "terminal-session";
+    if (count !== this.#counts[step] || (step === Step.read && this.#wake)) return "terminal-session";
     this.#counts[step] = count + 1;
     this.#idle.refresh();
     if (step === Step.read) return this.#fetch();
@@ -55,6 +57,7 @@ export class TerminalSession extends Duplex {
       this.#wake = undefined;
       clearTimeout(timer);
     }
+    this.#readAt = performance.now();
     if (this.destroyed) return undefined;
     const unsent = this.#unsent;
     this.#unsent = undefined;
@@ -118,7 +121,7 @@ export class Sessions {
   }
 
   #evictIdle(): boolean {
-    const [id, idle] = [...this.#open].find(([, session]) => !session.isRead) ?? [];
+    const [id, idle] = [...this.#open].find(([, session]) => session.isIdle) ?? [];
     idle?.destroy();
     return id !== undefined && this.#open.delete(id);
   }
