@@ -3,7 +3,7 @@
 import { gossipPortMethod, type MemberReport } from "@hearsay/features/terminals/operations";
 import { historyOf } from "@hearsay/node/members/history";
 import { expect, test } from "vitest";
-import type { HearsayNode } from "../index.ts";
+import type { HearsayNode, Member } from "../index.ts";
 import type { TestPool } from "./api.ts";
 import { createTestPool } from "./test-pool.ts";
 
@@ -54,9 +54,10 @@ test("a frozen member delays one request by half a second, and another member re
   const late = await pool.add({ name: "late" });
   pool.pause(0, "4s");
   for (const limitMs of [510, 50]) {
-    const start = pool.now();
-    expect(await listed(pool, late)).toContain("c failed");
-    expect(pool.now() - start).toBeLessThan(limitMs);
+    let members: Member[] = [];
+    void Promise.resolve(historyOf(late).members()).then((answer) => (members = answer));
+    await pool.advance(limitMs);
+    expect(members).toContainEqual(expect.objectContaining({ name: "c", status: "failed" }));
     await pool.advance("1s");
   }
 });
