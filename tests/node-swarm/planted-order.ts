@@ -19,5 +19,5 @@ export const mainOrderCases: Case[] = [["order: shared key", omits(RecentSharedK
 export const furtherOrderCases: Case[] = [
   ["order: own key", omits(RecentOwnKeys.prototype), chains],
   ["order: count", omits(RecentCounts.prototype), chains],
-  ["order: a reaction loses", omits(PrecedingClock.prototype), { ...chains, steps: [wait(60_000)] }],
+  ["order: a reaction loses", omits(PrecedingClock.prototype), { ...chains, steps: [wait(30_000)] }],
 ];

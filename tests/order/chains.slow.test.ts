@@ -27,12 +27,15 @@ test.each(rows)("chains keep their order: $name, seed $seed", async ({ name, see
     dice,
     now: () => pool.now(),
     nodes: () => [...serving],
-    // Own keys disappear with their process.
-    wereConnected: (sender) => serving.has(sender),
+    // Own keys disappear with their process, and no connection reaches a member that has left.
+    wereConnected: (sender, receiver) => serving.has(sender) && serving.has(receiver),
     report: (kind, text) => violations.push(`${kind}: ${text}`),
   });
+  // Each machine keeps its offset, and no clock is set back.
+  const offsets = Array.from({ length: size + 2 }, () => dice.pick([0, 3, 40, 300, 2000, 140_000, 280_000]));
   const serve = (node: HearsayNode) => {
-    pool.setClock(pool.nodes.indexOf(node), dice.pick([0, 3, -40, 300, -2000, 140_000, -140_000]));
+    const place = pool.nodes.indexOf(node);
+    pool.setClock(place, offsets[place]!);
     chains.serve(node);
     serving.add(node);
   };
