@@ -113,7 +113,7 @@ describe("names of features", () => {
   /** Files, the words that they may use, and the reason. */
   const exceptions: readonly (readonly [files: RegExp, words: RegExp, reason: string])[] = [
     [
-      /^(mesh\/model\/extension|core\/context\/(peer-choice|zoned-peers)|features\/state\/protocol\/model\/neighbours)\.ts|^features\/(channels|counters)\//,
+      /^(mesh\/model\/extension|core\/context\/(peer-choice|zoned-peers)|features\/state\/protocol\/(model\/(neighbours|peers)|gossip\/routes|lineage\/pool-contact))\.ts|^features\/(channels|counters)\//,
       /^bridge/,
       "a role in every scope over several zones",
     ],

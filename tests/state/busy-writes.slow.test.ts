@@ -1,4 +1,4 @@
-/** A busy pool sends its writes along trees. With the flood alone, 100 writes a second have a p99 of about 340 ms, at 24 kB a second. */
+/** Steady writes in whole nodes: their delay and traffic, also beside faults. */
 import type { TestPool } from "hearsay/testing";
 import { describe, expect, test } from "vitest";
 import { busyWrites, tenMembers } from "./busy-pool.ts";
@@ -10,11 +10,11 @@ const eachLink = (link: Parameters<TestPool["setLink"]>[1]) => (pool: TestPool) 
 };
 
 describe.each(maps)("node.%s", (map) => {
-  test("100 writes a second arrive within 180 ms, and about once", async () => {
+  test("100 writes a second arrive within 80 ms, and about once", async () => {
     const { p99, missing, bytesPerSecond } = await busyWrites({ map });
     expect(missing).toBe(0);
-    expect(p99).toBeLessThan(180);
-    expect(bytesPerSecond).toBeLessThan(17_500);
+    expect(p99).toBeLessThan(80);
+    expect(bytesPerSecond).toBeLessThan(16_500);
   });
 
   test.each<[string, (pool: TestPool) => void]>([
@@ -30,8 +30,8 @@ describe.each(maps)("node.%s", (map) => {
   ])("writes pass %s without waiting for anti-entropy", async (_, fault) => {
     const { p99, missing } = await busyWrites({ map, writers: others, readers: others, fault });
     expect(missing).toBe(0);
-    // The flood takes 350 to 550 ms, and anti-entropy takes seconds.
-    expect(p99).toBeLessThan(750);
+    // Anti-entropy takes seconds.
+    expect(p99).toBeLessThan(600);
   });
 });
 
@@ -51,7 +51,20 @@ test.each([
 ])("a pool with %s uses the trees", async (_, story) => {
   const { p99, missing, suspicions } = await busyWrites({ rate: 70, ...story });
   expect({ missing, suspicions }).toEqual({ missing: 0, suspicions: 0 });
-  expect(p99).toBeLessThan(220);
+  expect(p99).toBeLessThan(100);
+});
+
+test("1,000 writes a second arrive within 120 ms", async () => {
+  const { p99, missing } = await busyWrites({ map: "shared", rate: 1000, seconds: 1 });
+  expect(missing).toBe(0);
+  expect(p99).toBeLessThan(120);
+});
+
+test("a member gets all writes in time, although it is cut off from three others", async () => {
+  const fault = (pool: TestPool) => others.slice(-3).map((i) => pool.cut(0, i));
+  const { p99, missing } = await busyWrites({ map: "shared", readers: [0], fault });
+  expect(missing).toBe(0);
+  expect(p99).toBeLessThan(600);
 });
 
 test("a sole writer does not overfill its thin link", async () => {
@@ -70,7 +83,7 @@ test.each([
   expect(bytesPerSecond).toBeLessThan(mostBytes);
 });
 
-test("two batches a second keep the flood, whose duplicates hide a paused member", async () => {
+test("two bursts a second go to all neighbours, and the duplicates hide a paused member", async () => {
   const { pool, write } = await keyPool(10);
   for (let batch = 1; batch <= 27; batch++) {
     const paused = others[batch % others.length]!;

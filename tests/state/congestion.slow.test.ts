@@ -1,4 +1,5 @@
 /** Congestion control of replicated keys in whole nodes. Each test bounds the traffic that one rule saves on a thin link. */
+import { createCache } from "hearsay/cache";
 import { describe, expect, test } from "vitest";
 import { keyPool, type MapName } from "./key-pool.ts";
 
@@ -23,8 +24,9 @@ async function start(size: number, map: MapName = "shared") {
     converge,
     /** Lets every node pull a value of each peer, so that the nodes notice their thin links. */
     async pullFromAll(bytes: number) {
+      const count = countAt(writer, map) + size;
       for (const node of pool.nodes) await write(map, 1, bytes, node);
-      await pool.until(() => pool.nodes.every((node) => countAt(node, map) === size));
+      await pool.until(() => pool.nodes.every((node) => countAt(node, map) === count));
     },
     /** Writes batches of new keys, and waits until they have arrived. Returns the meter of one node. */
     async trafficUnder({ batches, keys, bytes, everyMs }: Load, measured = writer) {
@@ -39,51 +41,33 @@ async function start(size: number, map: MapName = "shared") {
   };
 }
 
-describe("packets", () => {
-  /** A pool on thin links, whose nodes have just had slow streams. */
-  async function congested() {
-    const started = await start(3);
-    const { pool, pullFromAll } = started;
-    for (const i of pool.nodes.keys()) pool.setLink(i, thin);
-    await pullFromAll(20_000);
-    const recover = () => {
-      pool.heal();
-      return pool.advance("15s");
-    };
-    return { ...started, recover };
-  }
-
-  test("batches make room for streams while the link is slow", async () => {
-    const { trafficUnder, recover } = await congested();
-    const load = { batches: 20, keys: 4, bytes: 500, everyMs: 250 };
-    expect((await trafficUnder(load))("stateBytesSent")).toBeLessThan(55_000);
-    await recover();
-    expect((await trafficUnder(load))("stateBytesSent")).toBeGreaterThan(70_000);
+describe("pushes and offers", () => {
+  test("a writer pushes no more than its thin link carries, and its calls of a cache are answered meanwhile", async () => {
+    const { pool, write, converge } = await start(3);
+    const [cache] = pool.nodes.map((node) => createCache(node, { name: "pages", maxBytes: 1e6 }));
+    await pool.advance("5s");
+    pool.setLink(0, { ...megabit, delayMs: 10 });
+    const waits: Promise<number>[] = [];
+    // Both peers together need twice the link's speed.
+    for (let i = 0; i < 30; i++) {
+      await write("shared", 25, 500);
+      const began = pool.now();
+      waits.push(cache!.set(`page/${i}`, i).then(() => pool.now() - began));
+      await pool.advance(100);
+    }
+    await converge();
+    expect(Math.max(...(await Promise.all(waits)))).toBeLessThan(1000);
   });
 
   test("many offers wait for a stream while the link is slow", async () => {
-    const { trafficUnder, recover } = await congested();
-    const whileSlow = await trafficUnder({ batches: 20, keys: 20, bytes: 80, everyMs: 250 });
-    expect(whileSlow("stateBytesSent")).toBeLessThan(40_000);
-    await recover();
-    const later = await trafficUnder({ batches: 10, keys: 10, bytes: 3000, everyMs: 1000 });
-    expect(later("streamsSent")).toBeLessThan(10);
-  });
-
-  test("single writes share their packets while the link is slow", async () => {
-    const { trafficUnder, recover } = await congested();
-    const load = { batches: 70, keys: 1, bytes: 1, everyMs: 70 };
-    expect((await trafficUnder(load))("statePacketsSent")).toBeLessThan(175);
-    await recover();
-    expect((await trafficUnder(load))("statePacketsSent")).toBeGreaterThan(175);
-  });
-
-  test("batches make room for streams while they overflow the packets of every round", async () => {
-    const { pool, trafficUnder } = await start(3);
-    pool.setLink(0, megabit);
-    const load = { batches: 30, keys: 10, bytes: 400 };
-    expect((await trafficUnder({ ...load, everyMs: 200 }))("stateBytesSent")).toBeLessThan(105_000);
-    expect((await trafficUnder({ ...load, everyMs: 1000 }))("stateBytesSent")).toBeGreaterThan(105_000);
+    const { pool, pullFromAll, trafficUnder } = await start(3);
+    const load = { batches: 5, keys: 10, bytes: 4200, everyMs: 1000 };
+    const whileFast = (await trafficUnder(load))("streamsSent");
+    for (const i of pool.nodes.keys()) pool.setLink(i, thin);
+    await pool.advance("1s");
+    await pullFromAll(20_000);
+    expect(whileFast).toBeLessThan(5);
+    expect((await trafficUnder(load))("streamsSent")).toBeGreaterThan(5);
   });
 });
 

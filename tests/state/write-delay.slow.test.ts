@@ -1,4 +1,4 @@
-/** Writes leave at once within a budget, and once in each interval beyond that budget. */
+/** A write leaves after a twentieth of the gossip interval, and frequent writes share their batches. */
 import { describe, expect, test } from "vitest";
 import { keyPool, maps } from "./key-pool.ts";
 
@@ -14,13 +14,13 @@ describe.each(maps)("node.%s", (map) => {
     }
   });
 
-  test("keys that are set 2 ms apart arrive together, but an endless row does not wait", async () => {
+  test("keys that are set within 10 ms arrive together, but an endless row does not wait", async () => {
     const { pool, write } = await keyPool(3);
     const times: number[] = [];
     pool.nodes[1]!.on(`${map}-change`, () => times.push(pool.now()));
     for (let i = 0; i < 10; i++) {
       await write(map, 1, 10);
-      await pool.advance(2);
+      await pool.advance(1);
     }
     await pool.advance("1s");
     expect(times).toEqual(Array(10).fill(times[0]));
@@ -31,7 +31,7 @@ describe.each(maps)("node.%s", (map) => {
     expect(times.length).toBeGreaterThan(10);
   });
 
-  test("the budget bounds the packets of frequent writes, and a longer interval saves packets", async () => {
+  test("frequent writes share packets, and a longer interval saves packets", async () => {
     const packetsPerSecond = async (gossipIntervalMs: number) => {
       const { pool, meter } = await keyPool(6, Array(6).fill({ state: { gossipIntervalMs } }));
       const traffic = meter();

@@ -28,6 +28,8 @@ const firstRoundTripMs = 70;
 const maxRoundTripMs = 700;
 /** A confirmation is overdue after an interval and this many of the quickest round trips, which leaves room for jitter. */
 const roundTrips = 3;
+/** After an overdue backlog, the window is one packet for this many intervals. The connection drains, and streams carry the surplus. */
+const congestedIntervals = 10;
 /** Maximum number of confirmations in one batch. */
 const maxOwed = 16;
 
@@ -59,6 +61,7 @@ export class PushLink {
   /** The quickest round trip since the link was last late. */
   #quickestMs: number | undefined;
   #assumedMs = firstRoundTripMs;
+  #congestedUntil = Number.NEGATIVE_INFINITY;
   #sendAt = Number.POSITIVE_INFINITY;
   #sentAt = Number.NEGATIVE_INFINITY;
 
@@ -103,6 +106,9 @@ export class PushLink {
     this.#assumedMs = this.isLate
       ? Math.min(2 * this.#assumedMs, maxRoundTripMs)
       : Math.max(this.#quickestMs ?? 0, firstRoundTripMs);
+    const { gossipIntervalMs, maxPacketBytes } = this.#parts.config;
+    if (this.#unconfirmedBytes > maxPackets * maxPacketBytes)
+      this.#congestedUntil = now + congestedIntervals * gossipIntervalMs;
     this.isLate = true;
     this.#quickestMs = undefined;
     return this.takeAll();
@@ -120,17 +126,17 @@ export class PushLink {
   send(now: number): Update[] {
     if (now < this.#sendAt) return [];
     this.#sendAt = Number.POSITIVE_INFINITY;
-    const { admitted, surplus } = this.#admit();
+    const { admitted, surplus } = this.#admit(now);
     let rest = admitted;
     for (let count = 0; count < maxPackets && rest.length > 0; count++) {
       const unsent = this.#sendBatch(rest, now);
       if (unsent === undefined) surplus.push(...rest);
       rest = unsent ?? [];
       // No write waits for the handshake. The connection serves later batches.
-      if (unsent?.length !== 0 && !this.isLate) this.#parts.carrier.connect(this.peer.name);
+      if (unsent?.length !== 0 && !this.#isNarrow(now)) this.#parts.carrier.connect(this.peer.name);
     }
     for (const update of rest) this.add(update, now);
-    if (this.#owed.length > 0) this.#post(emptyBatch(this.#owed.splice(0)));
+    if (this.#owed.length > 0) this.#post(emptyBatch(this.#owed.splice(0)), now);
     return surplus;
   }
 
@@ -143,10 +149,10 @@ export class PushLink {
   }
 
   /** Divides the waiting writes into those that fit into the window, and the others. */
-  #admit(): { admitted: Update[]; surplus: Update[] } {
+  #admit(now: number): { admitted: Update[]; surplus: Update[] } {
     const admitted: Update[] = [];
     const surplus: Update[] = [];
-    let freeBytes = this.#freeBytes;
+    let freeBytes = this.#freeBytes(now);
     for (const update of this.#waiting.values()) {
       const bytes = this.#parts.updates.sizeOf(update);
       const fits = bytes <= freeBytes;
@@ -160,14 +166,14 @@ export class PushLink {
   /** Returns the writes that did not fit. Undefined: none has fitted. */
   #sendBatch(writes: readonly Update[], now: number): Update[] | undefined {
     const { config, updates, carrier } = this.#parts;
-    const builder = this.#usesConnection
+    const builder = this.#usesConnection(now)
       ? new MessageBuilder(2 * windowBytes)
       : new MessageBuilder(config.maxPacketBytes - batchOverhead(this.#owed.length), config.maxPacketWrites);
     const rest = updates.packAll(builder, writes, this.peer.endpoint, now);
     if (builder.isEmpty) return rest.length > 0 ? undefined : rest;
     this.#sentAt = now;
     if (!carrier.takesBatches(this.peer.name)) {
-      this.#post(builder.finish(rumourHead));
+      this.#post(builder.finish(rumourHead), now);
       return rest;
     }
     const number = ++this.#lastNumber;
@@ -178,24 +184,28 @@ export class PushLink {
       sentAt: now,
     });
     const isUrgent = this.#quickestMs === undefined || this.#unconfirmedBytes > windowBytes / 4;
-    this.#post(builder.finishBatch({ number, isUrgent, confirmed: this.#owed.splice(0) }));
+    this.#post(builder.finishBatch({ number, isUrgent, confirmed: this.#owed.splice(0) }), now);
     return rest;
   }
 
-  #post(bytes: Uint8Array): void {
-    if (this.#usesConnection) this.#parts.carrier.send(this.peer.name, bytes);
+  #post(bytes: Uint8Array, now: number): void {
+    if (this.#usesConnection(now)) this.#parts.carrier.send(this.peer.name, bytes);
     else this.#parts.send(this.peer.endpoint, bytes);
   }
 
-  get #usesConnection(): boolean {
-    return !this.isLate && this.#parts.carrier.isConnected(this.peer.name);
+  #usesConnection(now: number): boolean {
+    return !this.#isNarrow(now) && this.#parts.carrier.isConnected(this.peer.name);
   }
 
-  get #freeBytes(): number {
+  #isNarrow(now: number): boolean {
+    return this.isLate || now < this.#congestedUntil;
+  }
+
+  #freeBytes(now: number): number {
     const { config, carrier } = this.#parts;
     if (!carrier.takesBatches(this.peer.name)) return maxPackets * config.maxPacketBytes;
-    if (!this.isLate) return windowBytes - this.#unconfirmedBytes;
-    return this.#unconfirmed.size > 0 ? 0 : config.maxPacketBytes;
+    if (this.isLate && this.#unconfirmed.size > 0) return 0;
+    return (this.#isNarrow(now) ? config.maxPacketBytes : windowBytes) - this.#unconfirmedBytes;
   }
 
   get #unconfirmedBytes(): number {

@@ -1,6 +1,6 @@
 /**
  * Congestion control for the streams of `offers.ts`. A receiver applies only a whole message.
- * So the durations of recent streams set the size of the next chunk, and tell gossip and anti-entropy to send less.
+ * So the durations of recent streams set the size of the next chunk, and tell offers and anti-entropy to send less.
  */
 import { type Lateness, setNewest } from "@hearsay/core";
 import { maxDistanceMs, roundTripsFor } from "./distance.ts";
