@@ -144,8 +144,10 @@ export class PushLink {
     const batch = this.#unconfirmed.get(number);
     if (batch === undefined) return;
     this.#unconfirmed.delete(number);
-    this.#quickestMs = Math.min(this.#quickestMs ?? Number.POSITIVE_INFINITY, now - batch.sentAt);
     this.isLate = false;
+    // On a thin link, a larger batch would measure its own transfer.
+    if (batch.bytes <= this.#parts.config.maxPacketBytes)
+      this.#quickestMs = Math.min(this.#quickestMs ?? Number.POSITIVE_INFINITY, now - batch.sentAt);
   }
 
   /** Divides the waiting writes into those that fit into the window, and the others. */
