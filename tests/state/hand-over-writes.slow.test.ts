@@ -7,7 +7,7 @@ import { expect, onTestFinished, test } from "vitest";
 const tags = { role: "docs" };
 const ids = Array.from({ length: 32 }, (_, i) => `doc-${i}`);
 /** The documents of one owner exceed the writes that travel ahead of a message. */
-const text = "x".repeat(30_000);
+const text = "x".repeat(60_000);
 
 /** A client, and three owners that save their documents in shared keys, and count their saved edits. */
 async function start() {
@@ -56,18 +56,21 @@ async function start() {
     await pool.until(Promise.all(editing));
     return [...lost];
   }
-  const join = async () => serve(await pool.add(options, { wait: false }));
+  async function join() {
+    serve(await pool.add(options, { wait: false }));
+    pool.setLink(pool.nodes.length - 1, { delayMs: 10, bytesPerSecond: 150_000 });
+  }
   for (const i of [0, 1, 2, 3]) pool.setLink(i, { delayMs: 10 });
   return { pool, ring, warnings, join, edit, editDuring };
 }
 
 type Story = Awaited<ReturnType<typeof start>>;
 const changes: Record<string, (story: Story) => Promise<unknown>> = {
-  "a join": ({ pool, join }) => join().then(() => pool.advance(700)),
+  "a join": ({ pool, join }) => join().then(() => pool.advance(1500)),
   "two joins": ({ pool, join }) =>
     join()
       .then(join)
-      .then(() => pool.advance(700)),
+      .then(() => pool.advance(1500)),
   "a drain": ({ pool }) => pool.until(pool.nodes[1]!.ring(tags).drain()),
   "a leave": ({ pool }) => pool.until(pool.nodes[1]!.leave()),
   "a join during a leave": ({ pool, join }) => join().then(() => pool.until(pool.nodes[1]!.leave())),
@@ -138,7 +141,7 @@ test("the next owner of a job has the writes of the last run", async () => {
     schedule(node, "import", { everyMs: 1000 }, async ({ signal }) => {
       runs.push({ by: node.name, found: node.shared.count() });
       await new Promise((resolve) => signal.addEventListener("abort", resolve));
-      for (let i = 0; i < 12; i++) await node.shared.set(`row/${i}`, text);
+      for (let i = 0; i < 6; i++) await node.shared.set(`row/${i}`, text);
     }),
   );
   pool.setLink(1, { delayMs: 10, bytesPerSecond: 200_000 });
@@ -146,5 +149,5 @@ test("the next owner of a job has the writes of the last run", async () => {
   const owner = pool.nodes.findIndex(({ name }) => name === runs[0]!.by);
   void jobs[owner]!.close();
   await pool.until(() => runs.length === 2);
-  expect(runs[1]).toEqual({ by: `node-${1 - owner}`, found: 12 });
+  expect(runs[1]).toEqual({ by: `node-${1 - owner}`, found: 6 });
 });
