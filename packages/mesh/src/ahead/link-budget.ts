@@ -10,9 +10,9 @@ const nearMs = 10;
 /** The first size of the bucket, and the rate at which it fills without receipts. */
 const firstBytes = 16 * 1024;
 const bytesPerMs = 4;
-/** A burst is quick if it takes no longer than a round trip, this jitter, and its transfer at this speed (2 Mbit/s). */
-const jitterMs = 20;
-const quickBytesPerMs = 256;
+/** A burst is quick if it takes no longer than a round trip, this jitter, and its transfer at this speed (10 Mbit/s). All peers share the sender's link. */
+const jitterMs = 10;
+const quickBytesPerMs = 1250;
 /** Size of the bucket in relation to the largest quick burst. */
 const growth = 8;
 /** A burst that trickles in for longer shows a thin link, and the link then counts as thin for `thinMs`. */
