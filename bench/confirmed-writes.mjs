@@ -27,7 +27,8 @@ const { createNode } = await import("hearsay");
 const { isolate, encrypt, seed } = values;
 const options = { bind: "127.0.0.1:0", isolate, keys: encrypt ? [Buffer.alloc(32, 1)] : [], insecure: true };
 const value = { user: 4711, action: "read", tags: ["a", "b"], text: "x".repeat(40) };
-const keyOf = (/** @type {number} */ i) => `session/${i % 1000}`;
+const keyCount = 1000;
+const keyOf = (/** @type {number} */ i) => `session/${i % keyCount}`;
 
 if (seed) {
   const node = await createNode({ ...options, name: `member-${process.pid}`, seeds: [seed] });
@@ -52,7 +53,7 @@ if (seed) {
     read: async (i) => node.shared.get(keyOf(i)),
     redisRead: async (i) => JSON.parse(String(await redis.get(keyOf(i)))),
   };
-  await Promise.all(Array.from({ length: 1000 }, (_, i) => [calls.write(i), calls.redisWrite(i)]).flat());
+  for (let i = 0; i < keyCount; i++) await Promise.all([calls.write(i), calls.redisWrite(i)]);
   const ms = Number(values.ms);
   /** @type {Record<string, { us: number, rate: number }>[]} */
   const runs = [];
