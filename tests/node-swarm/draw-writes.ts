@@ -8,9 +8,9 @@ export const WRITE_SEEDS = 6_000_000;
 /**
  * Three seeds in a row have these loads:
  *
- * - Many small values, which take the trees of a busy pool.
- * - Statuses of half a packet. Their rate is near the threshold of a busy pool, so most seeds use both the trees and the flood.
- * - Values that exceed a packet, which never take the trees.
+ * - Many small values, which take their trees.
+ * - Statuses of half a packet. Some follow a quiet interval, and go to all neighbours.
+ * - Values that exceed a packet, which take connections or offers.
  */
 const loads = [
   { rate: 10, keys: 100, bytes: 150 },

@@ -42,7 +42,7 @@ const series: readonly Series[] = [
   { base: NEWCOMER_SEEDS, last: 30, inCi: [1, 2] },
   { base: REUNION_SEEDS, last: 60, inCi: [1, 2] },
   { base: MAJORITY_SEEDS, last: 100, inCi: [1, 2, 3] },
-  // 3 uses the trees of a busy pool, and 7 uses both the trees and the flood.
+  // 3 has many small values, and 7 has statuses.
   { base: WRITE_SEEDS, last: 60, inCi: [3, 7] },
   { base: EVENT_SEEDS, last: 200, inCi: [1, 2, 3, 8] },
   { base: FIRMWARE_SEEDS, last: 80, inCi: [1] },
