@@ -13,7 +13,6 @@ const date = v.pipe(v.string(), v.toDate());
 const versions = ["protocolMin", "protocolMax", "protocolCur", "delegateMin", "delegateMax", "delegateCur"] as const;
 const whole = (max: number) => v.pipe(v.number(), v.integer(), v.minValue(0), v.maxValue(max));
 
-/** Without `replaced`: the join of the member that asks may have caused that mark. */
 const member = v.object({
   ...v.entriesFromList(["name", "address", "capabilities"], v.string()),
   ...v.entriesFromList(versions, whole(0xff)),
@@ -25,6 +24,7 @@ const member = v.object({
   state: v.picklist(["alive", "suspect", "dead", "left"]),
   since: date,
   cause: v.exactOptional(v.literal("connection refused")),
+  replaced: v.exactOptional(v.literal(true)),
 }) satisfies v.GenericSchema<unknown, Member>;
 
 const evidence = v.objectWithRest(

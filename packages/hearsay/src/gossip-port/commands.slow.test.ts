@@ -103,6 +103,7 @@ test.each<[string, NodeOptions, string[]]>([
   ["an agent", asAgent, DIAGNOSIS],
   ["an unencrypted member", { insecure: true }, DIAGNOSIS],
   ["a member that accepts unencrypted messages", { verifyIncoming: false }, DIAGNOSIS],
+  ["a member that signs beside members that may enforce", { signedClaims: "observe" }, DIAGNOSIS],
   ["a member that enforces claims", { signedClaims: "enforce" }, DIAGNOSIS],
 ])("of all commands of an agent, %s serves only its list", async (_, options, expected) => {
   const a = await startMember("a", options);

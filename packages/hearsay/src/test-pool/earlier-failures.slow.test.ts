@@ -29,13 +29,24 @@ test("a late member shows an earlier failure until a forced leave, and does not 
   const late = await pool.add({ name: "late" });
   expect(await listed(pool, late)).toEqual(["a alive", "b alive", "c failed", "late alive"]);
   expect((await why(pool, late, "c"))?.summary).toMatch(/^failed at .*connection refused.*\(as [ab] saw it\)$/);
-  expect(await status(pool, late)).toContainEqual(expect.objectContaining({ name: "c", status: "failed" }));
   expect(await why(pool, late, "nobody")).toBeUndefined();
   expect([late.member("c"), late.stats().failed]).toEqual([undefined, 0]);
 
   await pool.until(late.forceLeave("c"));
   await pool.advance("3s");
   expect(await listed(pool, late)).toEqual(["a alive", "b alive", "late alive"]);
+});
+
+test.each([
+  ["a program", false, "replaced"],
+  ["an agent", true, "failed"],
+])("%s that joins after a crash shows the right status of the crashed member", async (_, isAgent, expected) => {
+  await using pool = await afterCrash();
+  const late = await pool.add({ name: "late" });
+  if (isAgent) Reflect.get(late, gossipPortMethod)().serve(() => {}, late.health.bind(late));
+  await pool.until(() => pool.nodes.slice(0, 2).every((node) => node.member("c")?.replaced));
+  expect(await status(pool, late)).toContainEqual(expect.objectContaining({ name: "c", status: expected }));
+  expect((await why(pool, late, "c"))?.member?.replaced).toBe(isAgent ? undefined : true);
 });
 
 test("after a restart under the same name, the new process and a late member show the crash", async () => {

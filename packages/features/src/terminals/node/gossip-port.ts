@@ -41,7 +41,7 @@ export class GossipPort {
   #status: Promise<MemberReport[]> | undefined;
 
   constructor(host: ApiHost, calls: PortCalls) {
-    const { keys, keyringFile, verifyIncoming, verifyOutgoing, isForceLeaveLocal, remoteCommands } =
+    const { keys, keyringFile, verifyIncoming, verifyOutgoing, isSigning, remoteCommands } =
       host.settings as ApiHost<WithRemoteCommands>["settings"];
     this.#host = host;
     this.#calls = calls;
@@ -49,7 +49,8 @@ export class GossipPort {
     this.isOn = remoteCommands;
     this.#isEncrypted = (keys.length > 0 || keyringFile !== undefined) && verifyIncoming && verifyOutgoing;
     if (!this.#isEncrypted) this.restriction = "its pool is not encrypted";
-    else if (isForceLeaveLocal) this.restriction = "its pool enforces claims";
+    // Also in the mode `observe`: the node would sign a terminal's counts, and members that enforce claims would accept them.
+    else if (isSigning) this.restriction = "it signs its claims";
     this.#startedAt = host.node.scheduler.time.now();
     this.#readHealth = () => host.publicNode.health();
     this.history = new History(host, this.#greet);
@@ -63,6 +64,7 @@ export class GossipPort {
     this.#sessions = new Sessions(onSession);
     if (!agentHealth) return;
     this.#readHealth = agentHealth;
+    this.history.isOfAgent = true;
     this.restriction = "it is an agent, whose RPC port serves all other commands";
   }
 

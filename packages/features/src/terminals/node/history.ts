@@ -20,6 +20,8 @@ export type Greet = (member: Member, question: Question) => Promise<Welcome | un
 export type Failure = NonNullable<Welcome["failed"]>[number];
 
 export class History implements MemberHistory {
+  /** An agent may be an operator's, which replaces no member. Its join has caused the witness's mark `replaced` all the same. */
+  isOfAgent = false;
   readonly #host: ApiHost;
   readonly #greet: Greet;
   /** The oldest member that knows further failures, with its last answer. */
@@ -48,7 +50,10 @@ export class History implements MemberHistory {
     await this.#round.waited;
     const witness = this.#witness;
     if (!witness) return [];
-    return this.#unknown(witness).map(({ member, summary }) => ({ member, summary: seenBy(witness, summary) }));
+    return this.#unknown(witness).map(({ member, summary }) => ({
+      member: this.#shown(member),
+      summary: seenBy(witness, summary),
+    }));
   }
 
   async why(name: string): Promise<Explanation | undefined> {
@@ -62,7 +67,8 @@ export class History implements MemberHistory {
     const own = publicNode.why(name);
     const [witness] = answers.sort((a, b) => b.ageMs - a.ageMs);
     if (!witness?.why) return own;
-    const { member, summary } = witness.why;
+    const { summary } = witness.why;
+    const member = witness.why.member && this.#shown(witness.why.member);
     const evidence = witness.why.evidence.map((one) => ({ ...one, witness: witness.name }) as unknown as WallEvidence);
     // A living member that this node does not list is no part of its history.
     if (!own) return member?.status === "alive" ? own : { name, member, evidence, summary: seenBy(witness, summary) };
@@ -93,6 +99,11 @@ export class History implements MemberHistory {
       } else if (isWitness || answer.ageMs > (this.#witness?.ageMs ?? 0)) this.#witness = answer;
     });
     return this.#wait(asked.filter((_, i) => !wasSilent.has(members[i]!.name)));
+  }
+
+  #shown(member: Failure["member"]): Failure["member"] {
+    const { replaced: _, ...unmarked } = member;
+    return this.isOfAgent ? unmarked : member;
   }
 
   #unknown({ failed = [] }: Welcome): Failure[] {
