@@ -14,3 +14,8 @@ export interface MemberHistory {
 export function historyOf(node: BaseNode): MemberHistory {
   return Reflect.get(node, historyMethod)?.() ?? node;
 }
+
+/** Whether operators see this member. Other members are asked only if the node does not know it. */
+export async function isListed(node: BaseNode, name: string): Promise<boolean> {
+  return node.member(name) !== undefined || (await historyOf(node).members()).some((member) => member.name === name);
+}

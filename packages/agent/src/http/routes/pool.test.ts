@@ -1,8 +1,11 @@
 /** Members, tags, joins, coordinates and encryption keys over HTTP. */
 import { keyInUse } from "@hearsay/node/keys/device-count";
 import { expect, test, vi } from "vitest";
+import { TestHost } from "../../../test/host.ts";
 import { HttpTest } from "../../../test/http-server.ts";
 import { showCoordinates } from "../../../test/members.ts";
+import { AgentPool } from "../../../test/pool.ts";
+import { POOL_ROUTES } from "./pool.ts";
 
 function withMembers(options: { readonly keys?: readonly string[] } = {}) {
   const web = { ...options, tags: { role: "web" } };
@@ -82,6 +85,18 @@ test("join, force-leave and tags", async () => {
     status: 200,
     body: { name: "a", tags: { role: "db", dc: "x" } },
   });
+});
+
+test("force-leave accepts a member that had failed before the agent's join", async () => {
+  await using pool = await AgentPool.start("a", "b", { name: "c", hasFailed: true });
+  await pool.world.advance("1m");
+  await pool.world.add({ name: "late" });
+  const host = new TestHost(pool.around("late"));
+  expect(host.node.member("c")).toBeUndefined();
+  const route = POOL_ROUTES.find(({ path }) => path.endsWith("/force-leave"))!;
+  await route.run!({ host, params: { name: "c" }, query: { prune: false } } as never);
+  await pool.settle();
+  expect(pool.node.member("c")?.status).toBe("left");
 });
 
 test("tags may have any name", async () => {

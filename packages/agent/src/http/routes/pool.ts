@@ -1,4 +1,5 @@
 /** Routes that change the agent's membership: join, leave, force-leave and tags. */
+import { isListed } from "@hearsay/node/members/history";
 import * as v from "valibot";
 import { joinErrorText, oneLine } from "../../rpc/commands/join-error.ts";
 import { described, integer, switchParameter, valuesByName } from "../base/describe.ts";
@@ -49,7 +50,7 @@ export const POOL_ROUTES: readonly Route[] = [
       prune: described("Also remove the member from the list.", v.optional(switchParameter, "false")),
     }),
     async run({ host, params: { name = "" }, query: { prune } }) {
-      if (host.node.member(name) === undefined) {
+      if (!(await isListed(host.node, name))) {
         throw new HttpProblem(404, "UNKNOWN_MEMBER", `unknown member "${name}"`);
       }
       await host.forceLeave(name, prune);
