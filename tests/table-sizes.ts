@@ -51,6 +51,7 @@ export const limitedTables: ReadonlyMap<string, number> = new Map([
   ["Table.#released.keys[]", 2], // a hash and a version
   ["TokenBucket.#taken", 16], // the peers of one second, in a pool of up to 16 nodes
   ["Tombstones.#byName", 4096], // maxTombstones
+  ["UnsettledWrites.partners", 3], // maxPartners
   ["Vivaldi.#shown.vec", 8], // dimensions; a copy that exists only at times
   ["ZoneReport.#failures", 16], // maxFailures
   ["ZoneTable.#zones[].summaries[].summary.failures", 16],
