@@ -141,6 +141,13 @@ test("a warning counts the writes for which the time is too short, and names no 
   expect(server.shared.get("secret/999")).toBeDefined();
 });
 
+test("the burst of one isolated node leaves the time for another one", async () => {
+  const server = await startServer();
+  const { errors } = await startScript(server, "two nodes", { options: { isolate: true } }).ended;
+  expect(errors).not.toContain('"second" has exited');
+  await expect.poll(() => server.shared.entries("second/").length, patience).toBe(10);
+});
+
 test("writes that a peer has long held cause no warning", async () => {
   const server = await startServer();
   const { ended } = startScript(server, "long ago");

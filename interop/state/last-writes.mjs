@@ -48,6 +48,12 @@ const stories = {
   async "too much"() {
     await setMany(1000, 1000);
   },
+  async "two nodes"() {
+    const second = await createNode({ ...options, name: "second" });
+    await second.ready();
+    await setMany(1000, 1000);
+    await Promise.all(Array.from({ length: 10 }, (_, i) => second.shared.set(`second/${i}`, randomBytes(1000))));
+  },
   async "long ago"() {
     await setMany(1000, 1000);
     await once(node, "user-event");

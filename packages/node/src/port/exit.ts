@@ -19,19 +19,28 @@ const PACKET_MS = 1;
 /** The number of writes that have not left. "unknown": the sending has failed, or the worker thread has not reported in time. */
 export type Unsent = number | "unknown";
 
+/** `until` is the end of the sending, by `processTime`. */
+export interface ExitPort {
+  /** Lets a worker thread begin to send. All threads begin before the main thread sends or waits, so they share the time. */
+  beginExit?(until: number): void;
+  /** Sends the last writes, or waits for the worker thread to send them. */
+  sendAtExit(until: number): Unsent;
+}
+
 /** By `processTime`. Set when the exit has begun. */
 let sendingEndsAt: number | undefined;
 
-/**
- * Has `send` called at the exit, and warns of the writes that it leaves. Returns a function that cancels this.
- * @param send gets its deadline, by `processTime`
- */
-export function sendAtExit(name: string, send: (until: number) => Unsent): () => void {
-  const task = () => {
-    sendingEndsAt ??= processTime() + SENDING_MS;
+/** Has the port send at the exit, and warns of the writes that it leaves. Returns a function that cancels this. */
+export function sendAtExit(name: string, port: ExitPort): () => void {
+  const begin = () => {
+    const until = (sendingEndsAt ??= processTime() + SENDING_MS);
+    port.beginExit?.(until);
+    atExit(() => finish(until));
+  };
+  const finish = (until: number) => {
     let unsent: Unsent = "unknown";
     try {
-      unsent = send(sendingEndsAt);
+      unsent = port.sendAtExit(until);
     } catch {
       // The exit may have begun within the machine, such as in a logger. An exception would change the exit code.
     }
@@ -43,7 +52,7 @@ export function sendAtExit(name: string, send: (until: number) => Unsent): () =>
     );
   };
   // A task that is added during the exit runs last, after the logs of the state file: an addition must not leave before it is logged.
-  return atExit(() => atExit(task));
+  return atExit(() => atExit(begin));
 }
 
 /**
