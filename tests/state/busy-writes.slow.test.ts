@@ -95,3 +95,18 @@ test("two bursts a second go to all neighbours, and the duplicates hide a paused
     await pool.advance(450);
   }
 });
+
+test.each(maps)("a large burst of node.%s each second is passed on along the tree", async (map) => {
+  const { pool, write } = await keyPool(10);
+  const sent = () => pool.nodes.reduce((sum, node) => sum + node.stats().stateBytesSent, 0);
+  let copies = 0;
+  // The first bursts open the connections.
+  for (let burst = 0; burst < 4; burst++) {
+    const before = sent();
+    await write(map, 12, 1000);
+    await pool.advance("1s");
+    copies = (sent() - before) / (others.length * 12 * 1000);
+  }
+  expect(copies).toBeGreaterThan(1);
+  expect(copies).toBeLessThan(1.9);
+});
