@@ -149,3 +149,13 @@ test("two members that keep sharing a file get a warning after a minute, and the
   expect(warnings).toContainEqual(expect.stringContaining("give each node its own state file"));
   await write(pool, first, "late");
 });
+
+test("two nodes that start on a free file at the same instant both start, and lose no write", async () => {
+  const { pool, first, second, saved } = await deploy({ inOnePool: true });
+  await pool.until(Promise.all([first.close(), second.close()]));
+  const twins = await Promise.all(["a", "b"].map((name) => pool.add({ ...options, name }, { wait: false })));
+  await pool.advance("5s");
+  for (const twin of twins) await write(pool, twin, `twin ${twin.name}`);
+  for (const twin of twins) pool.crash(pool.nodes.indexOf(twin));
+  expect(await saved()).toEqual(inBothScopes("before", "second", "twin a", "twin b"));
+});
