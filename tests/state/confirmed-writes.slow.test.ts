@@ -177,3 +177,14 @@ test("wrong options reject before the write", async () => {
     [],
   ]);
 });
+
+test("the own keys of an earlier process with a later clock confirm no write", async () => {
+  const { pool, writer } = await start(4);
+  for (let i = 0; i < 5; i++) await writer.state.set("k", "old");
+  await pool.advance("1s");
+  pool.crash(0);
+  pool.setClock(0, -140_000);
+  const restarted = await pool.restart(0, { wait: false });
+  const read = () => pool.nodes.slice(1).map((node) => node.state.of(restarted.name).get("k"));
+  expect(await pool.until(restarted.state.set("k", "new", wait).then(read))).toEqual(["new", "new", "new"]);
+});

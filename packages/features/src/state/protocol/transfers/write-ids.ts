@@ -59,7 +59,8 @@ export class WriteIds {
     if (id[0] === "own") {
       const [, owner, generation, version] = id;
       const map = maps.find(owner);
-      return map !== undefined && (map.generation - generation || map.maxVersion - version) >= 0;
+      // A higher generation is the owner's refutation, which keeps the versions, or belongs to an earlier process with a later clock.
+      return map !== undefined && !map.isOutdated && map.generation >= generation && map.maxVersion >= version;
     }
     const line = lineOf(id);
     const entry = shared.get(line.key);
