@@ -22,20 +22,26 @@ test.each(rows)("chains keep their order: $name, seed $seed", async ({ name, see
   const dice = new Dice(seed + 100 * seedShift);
   await using pool = await createTestPool({ seed, disk: "memory", nodes: Array.from({ length: size }, () => options) });
   const serving = new Set<HearsayNode>();
+  const setBackAt = new Map<HearsayNode, number>();
   const violations: string[] = [];
   const chains = new Chains({
     dice,
     now: () => pool.now(),
     nodes: () => [...serving],
-    // Own keys disappear with their process, and no connection reaches a member that has left.
-    wereConnected: (sender, receiver) => serving.has(sender) && serving.has(receiver),
+    // Own keys disappear with their process. A member that leaves gets a channel's last messages in packets.
+    wereConnected: (sender, receiver, _, way) => serving.has(sender) && (way !== "channel" || serving.has(receiver)),
+    isBehindPredecessor: (sender, at) => at < (setBackAt.get(sender) ?? Number.NEGATIVE_INFINITY) + 2000,
     report: (kind, text) => violations.push(`${kind}: ${text}`),
   });
-  // Each machine keeps its offset, and no clock is set back.
-  const offsets = Array.from({ length: size + 2 }, () => dice.pick([0, 3, 40, 300, 2000, 140_000, 280_000]));
+  /** By machine: the offset of its clock, and the highest offset at the start of a process. */
+  const clocks = Array.from({ length: size + 2 }, () => ({ offset: 0, highest: 0 }));
   const serve = (node: HearsayNode) => {
     const place = pool.nodes.indexOf(node);
-    pool.setClock(place, offsets[place]!);
+    const clock = clocks[place]!;
+    if (clock.offset < clock.highest && !("stateFile" in options)) setBackAt.set(node, pool.now());
+    clock.highest = Math.max(clock.highest, clock.offset);
+    clock.offset = dice.pick([0, 3, -40, 300, -2000, 140_000, -140_000]);
+    pool.setClock(place, clock.offset);
     chains.serve(node);
     serving.add(node);
   };

@@ -14,7 +14,9 @@ export interface ChainHost {
   /** The nodes that may get a turn. */
   nodes(): readonly HearsayNode[];
   /** Whether the promise covers a message that was sent at this time. */
-  wereConnected(sender: HearsayNode, receiver: HearsayNode, since: number): boolean;
+  wereConnected(sender: HearsayNode, receiver: HearsayNode, since: number, way: keyof Chains["judged"]): boolean;
+  /** Whether the sender had just restarted at this time, with a clock that was set back. */
+  isBehindPredecessor?(sender: HearsayNode, at: number): boolean;
   report(kind: string, text: string): void;
 }
 
@@ -161,7 +163,7 @@ export class Chains {
   #judge(way: keyof Chains["judged"], node: HearsayNode, id: number): Message {
     const message = this.#messages[id]!;
     const { chain, sender, sentAt, place, heir = node.name } = message;
-    if (!this.#host.wereConnected(sender.node, node, sentAt)) {
+    if (!this.#host.wereConnected(sender.node, node, sentAt, way)) {
       if (way !== "channel" || heir === node.name) chain.isOrdered = false;
       return message;
     }
@@ -175,7 +177,8 @@ export class Chains {
     if (chain.isOrdered && place !== undefined && !chain.values.slice(place).includes(value))
       report("shared key", `${value} in ${chain.key}`, chain.values[place]);
     const status = node.state.of(sender.node.name).get<number>("status") ?? 0;
-    if (status < sender.status) report("own key", status, sender.status);
+    if (status < sender.status && !this.#host.isBehindPredecessor?.(sender.node, sentAt))
+      report("own key", status, sender.status);
     const count = node.counter(sender.counter).value();
     if (count < sender.additions) report("count", count, sender.additions);
     return message;
