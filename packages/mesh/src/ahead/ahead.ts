@@ -1,26 +1,27 @@
 /**
  * Sends recent writes ahead of messages, and applies those of peers (`model/ahead.ts`). For each connection it remembers how far the
  * writes of each writer have been carried. A member that passes a message on does the same with the writes that came ahead of it.
- *
- *     writes    0xfc    kind of data, u8    age in ms, u16    the writer's name, empty for the sender    a message of the data
- *     ask       0xfc    0x80                                  asks for a receipt
- *     receipt   0xfc    0x81    1 if the bytes have trickled in, else 0
- *     packet    0xfc    any number of `writes`, each after its length, u16    0, u16    the message that they precede
  */
 import { AheadKind, aheadType, type Lateness, type PacketSource } from "@hearsay/core";
-import { FixedReader, FixedWriter } from "@hearsay/wire";
+import { FixedWriter } from "@hearsay/wire";
 import type { ConnectionTable } from "../connections/connection-table.ts";
 import { type AheadData, type Mark, recentMs, type WritesAhead } from "../model/ahead.ts";
 import { maxLeadingBytes } from "../model/contract.ts";
 import type { Extension, ZoneScope } from "../model/extension.ts";
 import type { CapablePeer, CapablePeers } from "../peers/capable-peers.ts";
 import { LinkBudget } from "./link-budget.ts";
+import {
+  type AheadWrites,
+  askKind,
+  decodeAheadPacket,
+  decodeAheadWrites,
+  encodeAheadHead,
+  receiptKind,
+} from "./messages.ts";
 
 /** The first protocol revision that reads these messages. */
 const aheadRevision = 11;
 const types = [aheadType];
-const askKind = 0x80;
-const receiptKind = 0x81;
 const askFrame = Uint8Array.of(aheadType, askKind);
 /** The bytes of a packet in addition to its writes and its message, and the bytes of the length of each block of writes. */
 const packetHeadBytes = 3;
@@ -151,8 +152,7 @@ export class Ahead implements Extension, WritesAhead {
   #pack({ data, latest }: Due, writer: string, after: Mark | undefined, to: CapablePeer, bytes: number) {
     const { name, now } = this.#host;
     const ageMs = Math.max(0, Math.ceil(now - latest.at));
-    const fields = new FixedWriter().u8(aheadType).u8(data.kind).u16(ageMs);
-    const head = fields.text(writer === name ? "" : writer).finish();
+    const head = encodeAheadHead({ kind: data.kind, ageMs, writer: writer === name ? "" : writer });
     const { message, isWhole } = data.pack(writer, after, to, bytes - head.length, now);
     return { block: message && ([head, message] as const), isWhole };
   }
@@ -177,33 +177,25 @@ export class Ahead implements Extension, WritesAhead {
     else {
       this.#host.traffic.packetsReceived++;
       this.#host.traffic.bytesReceived += body.length;
-      return this.#take(from, body, now);
+      const writes = decodeAheadWrites(body);
+      return writes !== undefined && this.#take(from, writes, now);
     }
     return true;
   }
 
   onMessage(from: CapablePeer, body: Uint8Array, now: number, source?: PacketSource): boolean {
-    const reader = new FixedReader(body, 1);
-    for (let block = reader.block("u16"); block.length > 0; block = reader.block("u16"))
-      if (!this.#take(from, block, now)) return false;
-    const message = reader.rest();
-    if (!reader.ok || message.length === 0 || message[0] === aheadType) return false;
-    this.#host.dispatch(from, message, source, now);
+    const packet = decodeAheadPacket(body);
+    if (!packet?.blocks.every((writes) => this.#take(from, writes, now))) return false;
+    this.#host.dispatch(from, packet.message, source, now);
     return true;
   }
 
-  #take(from: CapablePeer, block: Uint8Array, now: number): boolean {
-    const reader = new FixedReader(block, 1);
-    const kind = reader.u8();
-    const at = now - reader.u16();
-    const named = reader.text();
-    const message = reader.rest();
-    if (!reader.ok) return false;
+  #take(from: CapablePeer, { kind, ageMs, writer: named, message }: AheadWrites, now: number): boolean {
     // The clock causes no event and no timer.
     if (kind !== AheadKind.clock) this.#host.widen();
     // All writers that are not listed share one name, which bounds the memory of the notes.
     const writer = named === "" ? from.name : (this.#host.peers.find(named)?.name ?? "");
-    return this.#data.find((data) => data.kind === kind)?.take(writer, from, message, at, now) ?? true;
+    return this.#data.find((data) => data.kind === kind)?.take(writer, from, message, now - ageMs, now) ?? true;
   }
 
   #sendReceipt(to: string, now: number): void {
