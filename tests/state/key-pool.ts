@@ -9,12 +9,12 @@ export const maps = ["state", "shared"] as const;
 export type MapName = (typeof maps)[number];
 
 /** Starts a pool without compression. `options` has the settings of single nodes, by index. */
-export async function keyPool(size: number, options: Record<number, NodeOptions> = {}) {
+export async function keyPool(size: number, options: Record<number, NodeOptions> = {}, seed?: number) {
   const warnings: string[] = [];
   const warn = (_: object, text: string) => void warnings.push(text);
   const logger = { trace() {}, debug() {}, info() {}, warn, error: warn };
   const nodes = Array.from({ length: size }, (_, i) => ({ compression: false, logger, ...options[i] }));
-  const pool = await createTestPool({ nodes });
+  const pool = await createTestPool({ nodes, ...(seed && { seed }) });
   onTestFinished(() => pool.close());
   await pool.advance("5s");
   const writer = pool.nodes[0]!;

@@ -10,6 +10,19 @@ const connectionsOf = (node: HearsayNode) =>
 const noise = (length: number, seed: number) =>
   Array.from({ length }, (_, i) => String.fromCharCode(33 + (((i + seed) ** 3 % 8191) % 90))).join("");
 
+test("keys of up to a packet need no connection and no repair with an MTU of 1,280", async () => {
+  const pool = await createTestPool(5);
+  for (const index of pool.nodes.keys()) pool.setLink(index, { mtu: 1280 });
+  await pool.advance("6s");
+  for (const size of [10, 600, 1000]) {
+    await pool.nodes[0]!.shared.set("key", noise(size, 0));
+    await pool.advance(50);
+    expect(pool.nodes.map((node) => node.shared.get("key"))).toEqual(Array(5).fill(noise(size, 0)));
+    await pool.advance("1s");
+  }
+  expect(pool.nodes.map(connectionsOf)).toEqual([0, 0, 0, 0, 0]);
+});
+
 test.each([
   ["an MTU of 1,280", { mtu: 1280 }, [0, 1, 2, 3, 4]],
   ["one member without UDP", { blocksUdp: true }, [2]],
@@ -28,7 +41,8 @@ test.each([
     Array.from({ length: 100 }, (_, k) => node.counter(`counter number ${k}`).value()).every((value) => value === 5n);
   await pool.advance("8s");
   expect(pool.nodes.map(isComplete)).toEqual([true, true, true, true, true]);
-  expect(pool.nodes.some((node) => connectionsOf(node) > 0)).toBe("blocksUdp" in link);
+  // A burst opens connections on any network.
+  expect(pool.nodes.some((node) => connectionsOf(node) > 0)).toBe(true);
 
   pool.heal();
   await pool.advance("150s");
