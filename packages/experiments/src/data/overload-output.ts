@@ -164,7 +164,7 @@ export class OverloadOutput {
         `${fixed(capacity)} writes per second for each of ${nodes} members. The members write ${fixed(normal)}, and ` +
         `${fixed(normal * factor)} in overload, to random keys at random times.`,
       "Staleness of a replica (one member's copy of another member's keys): the age of the oldest write that it lacks. Stale " +
-        "keys: keys that are outdated or missing in a replica. Only push-pull anti-entropy runs; rumours and streams are off.",
+        "keys: keys that are outdated or missing in a replica. Only push-pull anti-entropy runs; gossip and streams are off.",
       `Recovery: the time from the end of the overload until the mean staleness is within ${overFactor} times its earlier value.`,
       "Flow control queues writes at the writer, and repeated writes of a queued key cost one write. Staleness omits queued " +
         "writes; the delay from the call includes them.",

@@ -146,9 +146,9 @@ export class StateOutput {
   // Modes
 
   beginModes(nodes: number): void {
-    this.#modes = this.#report.table("modes", `${nodes} nodes: anti-entropy modes without and with rumours`, [
+    this.#modes = this.#report.table("modes", `${nodes} nodes: anti-entropy modes without and with gossip`, [
       { key: "mode", title: "mode" },
-      { key: "rumours", title: "rumours" },
+      { key: "gossip", title: "gossip" },
       ...timeColumns,
       { key: "rounds", title: "100 %, rounds", digits: 1 },
       { key: "theory", title: "in synchronous rounds", digits: 1 },
@@ -169,7 +169,7 @@ export class StateOutput {
     const epidemic: Epidemic = { mode, nodes, fanout: 1, loss: 0 };
     this.#modes?.rows.push({
       mode,
-      rumours: alone ? "none" : `to ${gossipNodes}`,
+      gossip: alone ? "off" : "on",
       ...row,
       rounds: row.everyoneMs === null ? null : row.everyoneMs / syncIntervalMs,
       theory: alone ? this.#synchronous(epidemic) : null,

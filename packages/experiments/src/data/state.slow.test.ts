@@ -56,27 +56,27 @@ describe("state", () => {
   });
 
   it("counts the transmissions of a change, and little else", () => {
-    for (const { nodes, packets, bytes } of rowsOf(report, "changes")) {
-      // Every node transmits it at most 4, 8 or 12 times, by the logarithm of the number of nodes.
-      expect(packets as number).toBeGreaterThan(0.5 * 4 * Math.ceil(Math.log10((nodes as number) + 1)));
-      expect(packets as number).toBeLessThan(1.5 * 4 * Math.ceil(Math.log10((nodes as number) + 1)));
-      expect((bytes as number) / (packets as number)).toBeGreaterThan(32);
+    for (const { packets, bytes } of rowsOf(report, "changes")) {
+      // Every node sends a rare write to three neighbours at most, and confirms as many copies.
+      expect(packets as number).toBeGreaterThan(2);
+      expect(packets as number).toBeLessThan(7);
+      expect((bytes as number) / (packets as number)).toBeGreaterThan(20);
       expect((bytes as number) / (packets as number)).toBeLessThan(150);
     }
   });
 
   it("compares the modes: push-pull is fastest, and each is near its epidemic", () => {
     const rows = rowsOf(report, "modes");
-    expect(rows.map(({ mode, rumours }) => `${mode} ${rumours}`)).toEqual([
-      "push none",
-      "pull none",
-      "push-pull none",
-      "push-pull to 3",
+    expect(rows.map(({ mode, gossip }) => `${mode} ${gossip}`)).toEqual([
+      "push off",
+      "pull off",
+      "push-pull off",
+      "push-pull on",
     ]);
-    const [push, pull, both, rumours] = rows.map(({ rounds }) => rounds as number);
+    const [push, pull, both, withGossip] = rows.map(({ rounds }) => rounds as number);
     expect(both).toBeLessThan(push!);
     expect(both).toBeLessThan(pull!);
-    expect(rumours).toBeLessThan(both! / 2);
+    expect(withGossip).toBeLessThan(both! / 2);
     for (const { rounds, theory, incomplete } of rows.slice(0, 3)) {
       expect(incomplete).toBe(0);
       expect(rounds).toBeGreaterThan(0.4 * (theory as number));

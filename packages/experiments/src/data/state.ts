@@ -31,7 +31,11 @@ const declared = {
     "push-pull",
     epidemicModes,
   ),
-  gossipNodes: setting.integer("members that each round repeats a write to; 0: anti-entropy only", 3, [0, 20]),
+  gossipNodes: setting.integer(
+    "0: anti-entropy only; any other fan-out pushes each write to fixed neighbours",
+    3,
+    [0, 20],
+  ),
   gossipIntervalMs: setting.duration("interval between two gossip rounds: a tick", 200, [10, 10_000]),
   syncIntervalMs: setting.duration("between two exchanges that a node opens: a round", 1000, [50, 60_000]),
   repeat: setting.integer("changes of each kind in each pool", 10, [1, 1000]),
@@ -74,7 +78,7 @@ function* run(report: Report, settings: Values): Generator<Progress, void, void>
 
 function* measure(given: Omit<StateWork, "seed">, rng: Rng, tracker: Tracker): Generator<Progress, StatePoint, void> {
   const { nodes, mode, gossipNodes, restMs, changes, syncIntervalMs } = given;
-  const doing = `${nodes} nodes, ${mode}, ${gossipNodes === 0 ? "no rumours" : `rumours to ${gossipNodes}`}`;
+  const doing = `${nodes} nodes, ${mode}, ${gossipNodes === 0 ? "no gossip" : "gossip"}`;
   const work = { ...given, seed: rng.fork(`pool ${nodes} ${mode} ${gossipNodes}`).uint32() };
   const pool = yield* tracker.follow(doing, createPool(work), nodes, nodes / 2);
   const lengthMs = restMs + 2 * changes * syncIntervalMs * Math.log2(nodes);
