@@ -558,3 +558,19 @@ test("the time at which a bridge skips a gap does not pass for the date of the m
       { do: "stop", on: "n1", by: "leave" },
     ],
   }));
+
+test("the date of a new bridge's start does not pass for a loss in a subscription that began earlier", () =>
+  expectNoViolation({
+    seed: 228,
+    nodes: [
+      { name: "n1", zone: "us", subscribes: true },
+      { name: "n2", zone: "eu", subscribes: true },
+      { name: "g0", zone: "eu", subscribes: true, isGuest: true },
+    ],
+    devices: [],
+    steps: [
+      { do: "publish", on: "n1", scope: "all", count: 1, bytes: 0 },
+      { do: "start", on: "g0" },
+      { do: "wait", ms: 9000 },
+    ],
+  }));

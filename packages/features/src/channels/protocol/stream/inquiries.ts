@@ -22,6 +22,8 @@ const briefMs = 250;
 /** A start that a member has named without being a witness. */
 interface Estimate extends LogPlace {
   readonly from: string;
+  /** When the record at this place was published, if the member has named that: ms. */
+  readonly droppedAt: number | undefined;
 }
 
 export class Inquiry {
