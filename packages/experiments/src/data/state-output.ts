@@ -226,7 +226,7 @@ export class StateOutput {
     this.#report.notes.push(
       `Every node has ${keysPerNode} keys with values of ${valueBytes} bytes, and starts with the keys of all nodes and one ` +
         `shared key. Times are medians of ${changes} changes. Packets and bytes are means of the traffic beyond that at rest, until ` +
-        `the last node has stopped retransmitting. A tick is ${tick}. Bytes exclude UDP and IP headers.`,
+        `the last node has confirmed the change. A tick is ${tick}. Bytes exclude UDP and IP headers.`,
       "With gossip, a write waits for a twentieth of a tick, and then takes one packet's delay for each hop between neighbours. " +
         "The number of hops grows with the logarithm of the number of nodes.",
       "Full exchange: calculated, not simulated. The size is that of one encoded message with all data. Each node starts one " +
