@@ -45,6 +45,8 @@ counter list
 counter list -scope=region
 counter list -scope=all -format=json
 counter delete hits
+counter add -wait -timeout=2s hits
+counter delete -wait -timeout=2s hits
 counter delete -scope=region hits
 counter delete -scope=all -format=json hits
 devices
@@ -127,6 +129,8 @@ state list -shared
 state list -scope=all -prefix=k -format=json
 state list -member=n1 -prefix=k -format=json
 state delete k
+state set -wait -timeout=2s k text
+state delete -wait -timeout=2s k
 state delete -shared k
 state delete -scope=region k
 state delete -scope=all k
@@ -353,7 +357,7 @@ function fill({ host, node, pool }: CliStand): void {
   showCoordinates(node, { n1: place(0), n2: place(0.01), n3: place(0.05) });
   // Both sign their claims; n2 takes no revocations.
   changeMembers(node, {
-    n1: { reservedTags: { hs: "ir" } },
+    n1: { reservedTags: { hs: "11ir" } },
     n2: { reservedTags: { hs: "i" } },
     n3: { reservedTags: {} },
   });
