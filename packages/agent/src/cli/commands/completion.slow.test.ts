@@ -107,7 +107,10 @@ describe.skipIf(!has("bash"))("bash", () => {
       ["get", "set", "delete", "list", "watch"],
     ],
     [["state", "w"], ["watch"]],
-    [["state", "set", "-t"], ["-ttl=", "-timeout="]],
+    [
+      ["state", "set", "-t"],
+      ["-ttl=", "-timeout="],
+    ],
     [["state", "get", "-t"], []],
     [["state", "list", "-format", "=", "j"], ["json"]],
     [["state", "set", "-file", "hear"], ["hearsay.bash"]],
