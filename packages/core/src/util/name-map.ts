@@ -77,6 +77,16 @@ export class NameMap<V> {
     return false;
   }
 
+  /** In no particular order. */
+  keysWhere(predicate: (value: V) => boolean): string[] {
+    const names: string[] = [];
+    for (let id = 0; id < this.#end; id++) {
+      const value = this.#values[id];
+      if (value !== undefined && predicate(value)) names.push(this.#names.nameOf(id));
+    }
+    return names;
+  }
+
   *keys(): IterableIterator<string> {
     for (const id of this.#ids()) yield this.#names.nameOf(id);
   }
@@ -106,7 +116,7 @@ export class NameMap<V> {
   #grow(): void {
     const length = this.#longer(this.#values.length);
     const values = new Array<V | undefined>(length);
-    for (const id of this.#ids()) values[id] = this.#values[id];
+    for (let id = 0; id < this.#end; id++) values[id] = this.#values[id];
     this.#values = values;
   }
 

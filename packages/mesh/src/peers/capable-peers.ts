@@ -54,6 +54,11 @@ export class CapablePeers {
     return this.#all.keys();
   }
 
+  /** Number of peers with this capability, dead ones included. */
+  count(letter: string): number {
+    return this.#all.keysWhere(({ can }) => can.includes(letter)).length;
+  }
+
   /** Adds or replaces a peer. Returns whether anything changed. */
   set(peer: CapablePeer): boolean {
     const before = this.#all.get(peer.name);

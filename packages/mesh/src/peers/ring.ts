@@ -94,11 +94,12 @@ export class Ring {
   }
 
   #insert(name: string): boolean {
-    const { sides, groupOf } = this.#shape;
+    const { seeds, sides, groupOf } = this.#shape;
     if (groupOf && groupOf(name) === groupOf(this.#self)) return false;
     let hasChanged = false;
-    for (const [ring, angle] of this.#anglesOf(name).entries()) {
-      const after = (angle - this.#own[ring]! + circumference) % circumference;
+    const zone = this.#zoneOf(name);
+    for (let ring = 0; ring < seeds.length; ring++) {
+      const after = (angleOf(name, zone, seeds[ring]) - this.#own[ring]! + circumference) % circumference;
       const distance = sides < 0 ? circumference - after : after;
       if (this.#offer(Math.abs(sides) * ring, { name, distance })) hasChanged = true;
       if (sides === 2 && this.#offer(2 * ring + 1, { name, distance: circumference - after })) hasChanged = true;

@@ -34,7 +34,7 @@ export function memberFor(member: SerfMember, clock: WallClock, traits: Partial<
 
 /** Separates the reserved tags, so that a program can pass the other tags to `setTags` again. */
 export function dividedTags(all: Readonly<Record<string, string>>): Pick<Member, "tags" | "reservedTags"> {
-  if (!Object.hasOwn(all, capabilityTag)) return { tags: all, reservedTags: {} };
+  if (!Object.hasOwn(all, capabilityTag)) return { tags: { ...all }, reservedTags: {} };
   const isSigning = capabilitiesOf(all).includes(Capability.signatures);
   const reservedTags: Record<string, string> = { [capabilityTag]: all[capabilityTag]! };
   if (all[drainTag] !== undefined) reservedTags[drainTag] = all[drainTag];

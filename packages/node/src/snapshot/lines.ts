@@ -28,13 +28,15 @@ export type SnapshotRecord =
  * Longest line that is read: bytes. The longest line that Hearsay writes, with a name of 255 bytes, has less than half of that.
  */
 export const MAX_LINE_BYTES = 1024;
+/** Longest name that is written: UTF-16 units. Each takes at most three bytes. */
+const MAX_NAME_LENGTH = 255;
 
 /** The beginnings of all lines except `leave` and comments. */
 const PREFIXES = ["alive: ", "not-alive: ", "clock: ", "event-clock: ", "query-clock: ", "coordinate: "] as const;
 
 /** Whether a name can be written in one line. */
 export function isNameWritable(name: string): boolean {
-  return name !== "" && !name.includes("\n");
+  return name !== "" && name.length <= MAX_NAME_LENGTH && !name.includes("\n");
 }
 
 /** The record as a line with its line feed. The name must be writable. */

@@ -2,7 +2,7 @@
 import type { MemberView, Swim } from "@hearsay/core";
 import { type SerfMembers, statusNames } from "../model/members.ts";
 import type { MemberRecordMessage } from "../model/messages.ts";
-import { decodeTags } from "../model/tags.ts";
+import { tagsOf } from "../model/tags.ts";
 import type { SerfMember } from "../model/types.ts";
 
 export class MemberViews {
@@ -24,7 +24,7 @@ export class MemberViews {
       addr: view.addr,
       port: view.port,
       endpoint: view.endpoint,
-      tags: decodeTags(view.meta),
+      tags: tagsOf(view),
       status: statusNames[members.status(id)],
       state: view.state,
       incarnation: view.incarnation,

@@ -49,7 +49,8 @@ export class PoolContact {
     const heardMs = this.#heardMs.get(addressOf(endpoint)) ?? wallMs - verdictsMs;
     this.forget(endpoint);
     if (this.#partition) return;
-    this.#lost = [...this.#lost.filter((lost) => lost.now > now - verdictsMs), { now, heardMs }];
+    while (this.#lost[0] && this.#lost[0].now <= now - verdictsMs) this.#lost.shift();
+    this.#lost.push({ now, heardMs });
     if (this.#lost.length < this.#members) return;
     const sinceMs = Math.min(...this.#lost.map((lost) => lost.heardMs)) - spreadMs;
     this.#partition = { sinceMs, members: this.#members + this.#lost.length };
