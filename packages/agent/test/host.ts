@@ -78,6 +78,8 @@ export class TestHost implements RpcHost {
     const kept = Object.entries(this.node.local().tags).filter(([key]) => !remove.includes(key));
     return this.node.setTags({ ...Object.fromEntries(kept), ...set });
   }
+  wantMembers(): void {}
+
   follow(listener: (event: AgentEvent) => void): () => void {
     if (this.#followers.size === 0) for (const listen of this.#listeners) listen("on");
     this.#followers.add(listener);

@@ -1,5 +1,6 @@
 /** Records of members, for tests of what reads or prints them. */
-import type { Coordinate, HearsayNode, Member } from "hearsay";
+import { noticeEvent, noticeOf } from "@hearsay/node/events/member-notice";
+import type { Coordinate, HearsayNode, Member, MemberEventType } from "hearsay";
 
 export function memberRecord(name: string, fields: Partial<Member> = {}): Member {
   return {
@@ -21,6 +22,12 @@ export function memberRecord(name: string, fields: Partial<Member> = {}): Member
     delegateCur: 5,
     ...fields,
   };
+}
+
+/** Lets a node emit a member event that has not happened in its pool. */
+export function emitMember(node: HearsayNode, type: MemberEventType, member: Member): void {
+  node.emit(noticeEvent as never, ...([noticeOf(type, member)] as never));
+  node.emit(type, member);
 }
 
 /** Lets a node list these members, which a pool cannot hold: very many, very large ones, or ones in a passing state. */

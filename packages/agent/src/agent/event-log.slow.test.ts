@@ -1,6 +1,6 @@
 import type { Explanation, HearsayNode, Logger, Member } from "hearsay";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
-import { memberRecord, showMembers } from "../../test/members.ts";
+import { emitMember, memberRecord, showMembers } from "../../test/members.ts";
 import { startNode } from "../../test/pool.ts";
 import { logEvents } from "./event-log.ts";
 
@@ -30,17 +30,17 @@ test("member events in Serf's words, and the reason for a failure", () => {
   const failed: Member = { ...b, status: "failed", state: "dead" };
   const explanation: Explanation = { name: "b", member: failed, evidence: [], summary: "failed because" };
   node.why = () => explanation;
-  node.emit("member-join", b);
-  node.emit("member-update", b);
-  node.emit("member-suspect", b);
-  node.emit("member-refuted", b);
-  node.emit("member-failed", failed);
+  emitMember(node, "member-join", b);
+  emitMember(node, "member-update", b);
+  emitMember(node, "member-suspect", b);
+  emitMember(node, "member-refuted", b);
+  emitMember(node, "member-failed", failed);
   // The member is alive again before its failure can be explained.
   node.why = () => ({ ...explanation, member: b, summary: "alive" });
-  node.emit("member-failed", failed);
-  node.emit("member-leave", { ...b, state: "dead" });
-  node.emit("member-leave", { ...b, state: "left" });
-  node.emit("member-reap", b);
+  emitMember(node, "member-failed", failed);
+  emitMember(node, "member-leave", { ...b, state: "dead" });
+  emitMember(node, "member-leave", { ...b, state: "left" });
+  emitMember(node, "member-reap", b);
   expect(lines).toEqual([
     "INFO serf: EventMemberJoin: b 10.0.0.2",
     "INFO serf: EventMemberUpdate: b",
@@ -93,7 +93,7 @@ test.each([
   ["member-suspect", "::1", "[::1]:7946"],
   ["member-refuted", "::1", "[::1]:7946"],
 ] as const)("fields of the JSON log for %s", (event, address, endpoint) => {
-  node.emit(event, memberRecord("b", { address }));
+  emitMember(node, event, memberRecord("b", { address }));
   expect(lastFields).toEqual({ event, member: "b", address: endpoint });
 });
 

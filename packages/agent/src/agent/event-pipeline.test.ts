@@ -1,7 +1,7 @@
 import { once } from "node:events";
 import type { HearsayNode, UserEvent } from "hearsay";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
-import { memberRecord } from "../../test/members.ts";
+import { emitMember, memberRecord } from "../../test/members.ts";
 import { startNode } from "../../test/pool.ts";
 import type { AgentEvent } from "../agent-event.ts";
 import { EventPipeline } from "./event-pipeline.ts";
@@ -14,6 +14,7 @@ beforeEach(async () => {
   node = await startNode("me", { name: "gone", hasFailed: true });
   vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout", "performance", "Date"] });
   pipeline = new EventPipeline(node);
+  pipeline.wantMembers();
   told = [];
   pipeline.follow((event) => told.push(text(event)));
 });
@@ -57,12 +58,12 @@ test("a burst becomes one event, after at most three seconds", () => {
   vi.advanceTimersByTime(1001);
   told.length = 0;
   for (let i = 0; i < 4; i++) {
-    node.emit("member-join", memberRecord(`n${i}`, { port: 8000 + i }));
+    emitMember(node, "member-join", memberRecord(`n${i}`, { port: 8000 + i }));
     vi.advanceTimersByTime(900);
   }
   expect(told).toEqual(["member-join n0,n1,n2,n3"]);
-  node.emit("member-failed", memberRecord("n1", { port: 8001 }));
-  node.emit("member-leave", memberRecord("n0", { port: 8000 }));
+  emitMember(node, "member-failed", memberRecord("n1", { port: 8001 }));
+  emitMember(node, "member-leave", memberRecord("n0", { port: 8000 }));
   vi.advanceTimersByTime(1001);
   expect(told.slice(1)).toEqual(["member-leave n0", "member-failed n1"]);
 });
@@ -109,11 +110,11 @@ test("after close, no timers and listeners are left", () => {
 });
 
 test("a new port is a move, and the old one departs with a fitting status", () => {
-  node.emit("member-join", memberRecord("web", { port: 1 }));
+  emitMember(node, "member-join", memberRecord("web", { port: 1 }));
   pipeline.flush();
   const events: AgentEvent[] = [];
   pipeline.follow((event) => events.push(event));
-  node.emit("member-update", memberRecord("web", { port: 2 }));
+  emitMember(node, "member-update", memberRecord("web", { port: 2 }));
   pipeline.flush();
   expect(events).toMatchObject([
     { kind: "member-failed", members: [{ port: 1, status: "failed" }] },

@@ -24,7 +24,9 @@ export function watchName(node: BaseNode, config: AgentConfig, stop: (message: s
   const started = performance.now();
   let accepted = Number.POSITIVE_INFINITY;
   const onJoin = ({ name }: Member) => {
-    if (name !== node.name) accepted = Math.min(accepted, performance.now());
+    if (name === node.name) return;
+    accepted = performance.now();
+    node.off("member-join", onJoin);
   };
   const onConflict = ({ own, name, claimed }: BaseEventMap["conflict"][0]) => {
     const now = performance.now();

@@ -93,13 +93,13 @@ function withoutEvents(logger: Logger): Logger {
   const silence =
     (level: keyof Logger) =>
     (fields: object, text: string): void => {
-      const message = withFlagRemedies(text);
       // The agent logs each of its failed joins.
       if ("code" in fields && fields.code === "joining") return;
-      if (!("event" in fields)) logger[level](fields, message);
-      else if (fields.event === "dropped") logger[level]({ ...fields, component: "memberlist" }, message);
+      const log = (added?: object) => logger[level]({ ...fields, ...added }, withFlagRemedies(text));
+      if (!("event" in fields)) log();
+      else if (fields.event === "dropped") log({ component: "memberlist" });
       else if ((level === "warn" || level === "error") && !LOGGED_BY_AGENT.has(fields.event)) {
-        logger[level]({ ...fields, component: "serf" }, message);
+        log({ component: "serf" });
       }
     };
   return {

@@ -35,6 +35,8 @@ export interface RpcHost {
   metrics(options: MetricsOptions): Promise<string>;
   /** Calls `listener` for each event, coalesced as in Serf's agent, until the returned function is called. */
   follow(listener: (event: AgentEvent) => void): () => void;
+  /** The listeners of `follow` get member events only after this call. */
+  wantMembers(): void;
 }
 
 /** The agent has a feature's table only if its node has that feature. */

@@ -2,8 +2,8 @@
  * Records the living members, the Lamport times and the seen events of a node in its snapshot. `snapshot/` has the file format.
  */
 
-import { eventHash, type RestoredState, type SerfStats, type SerfUserEvent } from "@hearsay/serf";
-import type { Logger, Member, MemberEventType } from "../api/api.ts";
+import { eventHash, type RestoredState, type SerfMember, type SerfStats, type SerfUserEvent } from "@hearsay/serf";
+import type { Logger, MemberEventType } from "../api/api.ts";
 import type { NodeSettings } from "../api/settings.ts";
 import { ConditionLog } from "../log/condition-log.ts";
 import { type DataTroubles, rootCause } from "../log/data-troubles.ts";
@@ -57,10 +57,10 @@ export class SnapshotRecorder {
   }
 
   /** Records a member event, also if it concerns this node. */
-  onMember(type: MemberEventType, member: Member): void {
+  onMember(type: MemberEventType, member: SerfMember): void {
     // An update can change the address. Unchanged data is not written again.
     if (type === "member-join" || type === "member-update") {
-      this.#snapshot.alive(member.name, member.address, member.port);
+      this.#snapshot.alive(member.name, member.endpoint.address, member.port);
     } else if (type === "member-failed") this.#snapshot.failed(member.name);
     else if (type === "member-leave" || type === "member-reap") this.#snapshot.notAlive(member.name);
   }

@@ -49,6 +49,10 @@ export abstract class Observable<
 
   protected abstract keepProcess(keeps: boolean): void;
 
+  protected get hasStreams(): boolean {
+    return this.#streams.size > 0;
+  }
+
   protected stream(event: Streamed): void {
     this.#streams.push(event);
   }

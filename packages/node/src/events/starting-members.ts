@@ -4,14 +4,15 @@
  */
 
 import { isStarting } from "@hearsay/mesh/peers/capabilities";
-import type { Member, MemberEventType } from "../api/api.ts";
+import type { SerfMember } from "@hearsay/serf";
+import type { MemberEventType } from "../api/api.ts";
 
-type Report = (type: MemberEventType, member: Member) => void;
+type Report = (type: MemberEventType, member: SerfMember) => void;
 
 export class StartingMembers {
   readonly #report: Report;
   /** The members whose join the program has not received yet, each as it joined or was last updated. */
-  readonly #newcomers = new Map<string, Member>();
+  readonly #newcomers = new Map<string, SerfMember>();
   /** The members that have begun a new start while the program knew them as alive. */
   readonly #restarting = new Set<string>();
 
@@ -20,7 +21,7 @@ export class StartingMembers {
   }
 
   /** Reports an event of another member now, later or never. */
-  onEvent(type: MemberEventType, member: Member): void {
+  onEvent(type: MemberEventType, member: SerfMember): void {
     const { name } = member;
     const newcomer = this.#newcomers.get(name);
     if (type === "member-suspect" || type === "member-refuted") {
@@ -30,7 +31,7 @@ export class StartingMembers {
       // Programs pair each departure with a join.
       if (newcomer) this.#report("member-join", newcomer);
       this.#report(type, member);
-    } else if (!isStarting(member.reservedTags)) this.#onServing(type, member);
+    } else if (!isStarting(member.tags)) this.#onServing(type, member);
     else if (type === "member-join" || newcomer) this.#newcomers.set(name, member);
     else {
       this.#restarting.add(name);
@@ -38,7 +39,7 @@ export class StartingMembers {
     }
   }
 
-  #onServing(type: "member-join" | "member-update", member: Member): void {
+  #onServing(type: "member-join" | "member-update", member: SerfMember): void {
     const isNew = this.#newcomers.has(member.name);
     const hasRestarted = this.#restarting.has(member.name);
     this.#forget(member.name);

@@ -17,6 +17,8 @@ export function publishEvent(node: string, event: string, args: readonly unknown
   if (events.hasSubscribers) events.publish({ node, event, args });
 }
 
+export const areEventsTraced = (): boolean => events.hasSubscribers;
+
 /** Runs an asynchronous method of a node, between the events of a tracing channel. */
 export function traced<T>(node: string, method: string, run: () => Promise<T>): Promise<T> {
   return calls.hasSubscribers ? calls.tracePromise(run, { node, method }) : run();

@@ -56,17 +56,23 @@ export class HeldJoins<M> {
     return passed;
   }
 
+  /** Enters a member at its endpoint, and holds no join for it. */
+  occupy(name: string, member: M): Occupant<M> {
+    const endpoint = this.#endpointOf(member);
+    const occupant = { name, member, hasUpdate: false };
+    this.#occupants.set(endpoint, (this.#occupants.get(endpoint) ?? new Map()).set(name, occupant));
+    return occupant;
+  }
+
   /** Returns whether the change is held back. */
   #record({ kind, name, member, isLateLeave }: Change<M>, now: number): boolean {
+    if (kind === "member-join") {
+      this.#hold(this.occupy(name, member), now);
+      return true;
+    }
     const endpoint = this.#endpointOf(member);
     const occupants = this.#occupants.get(endpoint) ?? new Map<string, Occupant<M>>();
     const occupant = occupants.get(name);
-    if (kind === "member-join") {
-      const joiner = { name, member, hasUpdate: false };
-      this.#occupants.set(endpoint, occupants.set(name, joiner));
-      this.#hold(joiner, now);
-      return true;
-    }
     if (kind === "member-update" && occupant) {
       occupant.member = member;
       occupant.hasUpdate = this.#held.has(occupant);

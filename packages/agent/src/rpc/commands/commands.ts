@@ -4,6 +4,7 @@
  */
 
 import { historyOf } from "@hearsay/node/members/history";
+import { MEMBER_KINDS } from "../../agent-event.ts";
 import { parseLogLevel } from "../../log/level.ts";
 import type { Answer } from "../messages/answer.ts";
 import { coordinateBody } from "../messages/coordinate-messages.ts";
@@ -158,6 +159,7 @@ export const COMMANDS: ReadonlyMap<string, Command> = new Map<string, Command>([
         if (session.streams.size >= MAX_STREAMS) {
           return { error: `too many concurrent streams: ${MAX_STREAMS} are open on this connection` };
         }
+        if (MEMBER_KINDS.some((kind) => filter.wants(kind, ""))) session.host.wantMembers();
         return { after: () => session.streams.open(seq, filter) };
       },
     },

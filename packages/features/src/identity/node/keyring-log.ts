@@ -17,7 +17,7 @@ export class KeyringLog {
     this.#machine = machine;
     this.#claims = claims;
     this.#logger = logger;
-    this.#hasWarned = !hasKeys;
+    this.#hasWarned = !hasKeys || !claims;
   }
 
   onEvent(event: MeshEvent): void {
