@@ -56,6 +56,8 @@ interface ClaimListener {
   /** A member became alive (`onJoined`), or is dead or has left (`onGone`). */
   onJoined(member: Member): void;
   onGone(member: Member): void;
+  /** See `Merger.mergeEarly`. */
+  onUnknownAccused(name: string): void;
   /** See `Absence.onAlive`. */
   onAlive(name: string): boolean;
   /** See `Exchanges.askToRefute`. */
@@ -272,7 +274,8 @@ export class Claims {
   // Steps of suspect and dead messages
 
   /** The living member that a claim accuses; undefined if there is none, or if the claim is outdated or invalid. */
-  #accusedBy(claim: Accusation, { from }: ClaimOrigin): Member | undefined {
+  #accusedBy(claim: Accusation, { kind, from }: ClaimOrigin): Member | undefined {
+    if (kind === "gossip" && !this.#s.members.get(claim.node)) this.#listener.onUnknownAccused(claim.node);
     const member = this.#s.members.get(claim.node);
     if (!member || claim.incarnation < member.incarnation) return undefined;
     if (!this.validator.allowsAccusation(claim, member, from)) return undefined;

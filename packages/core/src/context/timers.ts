@@ -36,6 +36,8 @@ export const TimerKind = {
   verification: 14,
   /** Ping the members that are unverified after an absence (`absence.ts`). */
   absence: 15,
+  /** Merge the next slice of a long member list. */
+  merge: 16,
 } as const;
 export type TimerKind = (typeof TimerKind)[keyof typeof TimerKind];
 

@@ -7,10 +7,13 @@
  *
  * A node that was alone does not gossip the living members of a long list that it has asked for: they know each other. memberlist
  * gossips them, which costs N log N bytes for each join.
+ *
+ * A list with many changes is merged in slices, so that the process keeps its event loop. Further lists wait for their turn.
  */
 
 import type { Claims } from "../claims/claims.ts";
 import { type Shared, Urgency } from "../context/shared.ts";
+import { TimerKind } from "../context/timers.ts";
 import { type ClaimOrigin, type ClaimOutcome, isSamePlace } from "../model/claim.ts";
 import { countDrop } from "../model/drop-report.ts";
 import { addressText, type Endpoint, sameAddress } from "../model/endpoint.ts";
@@ -23,6 +26,10 @@ import { checkVersions } from "./version-check.ts";
 
 /** Longest list that a node gossips after its first join. It fits about one packet, and helps members that join at the same time. */
 const maxGossipedList = 16;
+/** Most entries with a change in one slice. Each costs the layers above up to 0.1 ms. */
+const sliceEntries = 256;
+/** Pause between two slices: ms. */
+const slicePauseMs = 1;
 
 interface Refusal {
   readonly reason: "version-mismatch" | "member-unsupported" | "merge-refused";
@@ -49,14 +56,29 @@ export interface ListOrigin {
   readonly joinId: number;
 }
 
+/** A list that has passed the checks. */
+interface AcceptedList {
+  readonly remote: PushPull;
+  readonly origin: ListOrigin;
+  readonly done: (result: MergeResult) => void;
+}
+
 /** The state of one merge. */
 interface MergeRun {
   readonly origin: ListOrigin;
+  readonly nodes: readonly PushPullNode[];
+  /** Whether this node knew no other living member before. */
+  readonly wasAlone: boolean;
+  /** Index of the next entry. */
+  next: number;
   /** The alive entries that this node gossips if they change its list. */
   readonly news: "all" | "known-members" | "none";
   learned: number;
   disagreed: boolean;
 }
+
+/** See `#moveAt`. */
+type MoveStep = "opens" | "closes" | undefined;
 
 interface MergeListener {
   /** The peer's list has an entry about this node. */
@@ -76,12 +98,25 @@ export class Merger {
   readonly #listener: MergeListener;
   /** Whether this node has merged a list without gossiping it. */
   #hasWithheld = false;
+  /** The lists to merge. `#run` belongs to the first. */
+  readonly #lists: AcceptedList[] = [];
+  #run: MergeRun | undefined;
 
   constructor(shared: Shared, claims: Claims, absence: Absence, listener: MergeListener) {
     this.#s = shared;
     this.#claims = claims;
     this.#absence = absence;
     this.#listener = listener;
+  }
+
+  /** Whether a long list is partly merged. The member list is then no evidence of missed news. */
+  get isMerging(): boolean {
+    return (this.#run?.nodes.length ?? 0) > sliceEntries;
+  }
+
+  /** See `Swim.isMergingFirstList`. */
+  get isMergingFirstList(): boolean {
+    return this.isMerging && this.#run!.wasAlone;
   }
 
   /** This node's member list, itself included, in probe order. */
@@ -93,30 +128,71 @@ export class Merger {
     return nodes.map((node) => (node.name === name ? { ...node, state: MemberState.suspect } : node));
   }
 
-  merge(remote: PushPull, origin: ListOrigin): MergeResult {
+  /**
+   * Checks a list at once, and merges it now or in slices. Returns why the list is refused.
+   * @param done called after the refusal or the last slice
+   */
+  merge(remote: PushPull, origin: ListOrigin, done: AcceptedList["done"]): Refusal | undefined {
     const s = this.#s;
-    const { from, join, initiator, joinId } = origin;
-    const refused = this.#checkList(remote, join);
+    const refused = this.#checkList(remote, origin.join);
     if (refused !== undefined) {
       countDrop(s.counters.drops, refused.reason);
-      s.events.push({ type: "merge-refused", peer: from, reason: refused.text });
-      return { refused, learned: 0, disagreed: false };
-    }
+      s.events.push({ type: "merge-refused", peer: origin.from, reason: refused.text });
+      done({ refused, learned: 0, disagreed: false });
+    } else if (this.#lists.push({ remote, origin, done }) === 1) this.mergeSlice();
+    return refused;
+  }
+
+  mergeSlice(): void {
+    const s = this.#s;
+    const list = this.#lists[0];
+    if (!list) return;
+    const run = (this.#run ??= this.#begin(list));
+    const isFirstSlice = run.next === 0;
+    for (let changes = 0; changes < sliceEntries && run.next < run.nodes.length; run.next++)
+      if (this.#mergeEntry(run.next, run)) changes++;
+    const { userState: payload } = list.remote;
+    const { initiator, join } = list.origin;
+    if (run.next === run.nodes.length) this.#end(list, run);
+    else if (isFirstSlice && payload.length > 0) s.events.push({ type: "merge-begun", payload, initiator, join });
+    if (this.#lists.length > 0) s.timers.set(TimerKind.merge, 0, s.now + slicePauseMs);
+  }
+
+  /** Merges all waiting lists now. */
+  finish(): void {
+    while (this.#lists.length > 0) this.mergeSlice();
+  }
+
+  /** Merges the entry of this member before its slice, because gossip accuses the member. The accusation would be lost otherwise. */
+  mergeEarly(name: string): void {
+    const run = this.#run;
+    const i = run?.nodes.findLastIndex((node) => node.name === name) ?? -1;
+    if (run && i >= run.next) this.#mergeEntry(i, run);
+  }
+
+  #begin({ remote, origin }: AcceptedList): MergeRun {
+    const s = this.#s;
+    const { nodes } = remote;
+    const { from, join, initiator } = origin;
     for (const reason of remote.refusals ?? []) s.drop(reason, from);
-    this.#absence.onList(remote.nodes, initiator);
+    this.#absence.onList(nodes, initiator);
     if (initiator && join) s.joinedAt ??= s.now;
-    if (initiator && !s.hasMetMembers) this.#inheritTombstones(remote.nodes);
+    if (initiator && !s.hasMetMembers) this.#inheritTombstones(nodes);
+    const news = this.#newsIn(remote, origin);
+    this.#hasWithheld ||= news === "none";
+    return { origin, nodes, wasAlone: s.members.aliveCount <= 1, next: 0, news, learned: 0, disagreed: false };
+  }
 
-    const run: MergeRun = { origin, news: this.#newsIn(remote, origin), learned: 0, disagreed: false };
-    this.#hasWithheld ||= run.news === "none";
-    for (let i = 0; i < remote.nodes.length; i++) this.#mergeEntry(remote.nodes, i, run);
-
-    if (remote.nodes.length === 1) this.#checkSender(remote.nodes[0]!);
+  #end({ remote, origin, done }: AcceptedList, { nodes, learned, disagreed }: MergeRun): void {
+    const s = this.#s;
+    const { join, initiator, joinId } = origin;
+    this.#lists.shift();
+    this.#run = undefined;
+    if (nodes.length === 1) this.#checkSender(nodes[0]!);
     if (remote.userState.length > 0) {
       s.events.push({ type: "remote-state", payload: remote.userState, join, initiator, joinId });
     }
-    const own = remote.nodes.find(({ name }) => name === s.name);
-    return { refused: undefined, learned: run.learned, disagreed: run.disagreed, own };
+    done({ refused: undefined, learned, disagreed, own: nodes.find(({ name }) => name === s.name) });
   }
 
   /**
@@ -169,12 +245,17 @@ export class Merger {
     return options.carrier?.covers(nodes) ? "known-members" : "all";
   }
 
-  #mergeEntry(nodes: readonly PushPullNode[], i: number, run: MergeRun): void {
+  /** Returns whether the entry may have changed the member list. */
+  #mergeEntry(i: number, run: MergeRun): boolean {
+    const node = run.nodes[i]!;
+    const member = this.#s.members.get(node.name);
+    if (member && this.#repeats(node, member)) return false;
+    this.#mergeChange(node, member, this.#moveAt(run.nodes, i), run);
+    return true;
+  }
+
+  #mergeChange(node: PushPullNode, member: Member | undefined, move: MoveStep, run: MergeRun): void {
     const s = this.#s;
-    const node = nodes[i]!;
-    const member = s.members.get(node.name);
-    if (member && this.#repeats(node, member)) return;
-    const move = this.#moveAt(nodes, i);
     if (move === "opens") return;
     if (node.state === MemberState.suspect && node.name !== s.name) {
       if (!member) this.#learnSuspect(node, run);
@@ -245,7 +326,7 @@ export class Merger {
    * first two ("opens"), which are skipped here. The third ("closes") changes the address, so that the member does not seem to
    * leave and join.
    */
-  #moveAt(nodes: readonly PushPullNode[], i: number): "opens" | "closes" | undefined {
+  #moveAt(nodes: readonly PushPullNode[], i: number): MoveStep {
     const { name } = nodes[i]!;
     if (nodes[i - 1]?.name !== name && nodes[i + 1]?.name !== name) return undefined;
     const first = [i - 2, i - 1, i].find((start) => isMoveAt(nodes, start));

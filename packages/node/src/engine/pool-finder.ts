@@ -181,7 +181,8 @@ export class PoolFinder {
   }
 
   get #isNew(): boolean {
-    return !this.#wasMember && this.#options.swim.aliveCount <= 1;
+    const { swim } = this.#options;
+    return !this.#wasMember && (swim.aliveCount <= 1 || swim.isMergingFirstList);
   }
 
   /** Whether this node has seeds, or members of an earlier run, to join. */
