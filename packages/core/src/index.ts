@@ -61,6 +61,7 @@ export { Fifo } from "./util/fifo.ts";
 export { fnvBasis, fnvBytes, fnvPrime, fnvText } from "./util/fnv.ts";
 export { NameMap } from "./util/name-map.ts";
 export { NameTable } from "./util/name-table.ts";
+export { PeerList } from "./util/peer-list.ts";
 export { RateLimiter } from "./util/rate-limiter.ts";
 export { Rng } from "./util/rng.ts";
 export { editDistance, wrap } from "./util/text.ts";

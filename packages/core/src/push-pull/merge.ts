@@ -158,9 +158,11 @@ export class Merger {
     if (this.#lists.length > 0) s.timers.set(TimerKind.merge, 0, s.now + slicePauseMs);
   }
 
-  /** Merges all waiting lists now. */
-  finish(): void {
+  /** Merges all waiting lists now. Returns whether there were any. */
+  finish(): boolean {
+    const hadAny = this.#lists.length > 0;
     while (this.#lists.length > 0) this.mergeSlice();
+    return hadAny;
   }
 
   /** Merges the entry of this member before its slice, because gossip accuses the member. The accusation would be lost otherwise. */

@@ -1,7 +1,7 @@
 /**
  * Table of the members that support the extensions: their addresses, capabilities and liveness.
  */
-import { type Endpoint, type MemberView, NameMap, NameTable, type Swim } from "@hearsay/core";
+import { type Endpoint, type MemberView, NameMap, NameTable, PeerList, type Swim } from "@hearsay/core";
 
 /** Never changed but replaced, so that several tables can share it. */
 export interface CapablePeer {
@@ -25,13 +25,11 @@ export class SeenPeers {
   }
 }
 
-/** Names of the live members with a capability, in the order of the table. */
+/** Names of the live members with a capability. */
 interface Living {
   /** The capabilities. In most pools all members have the same ones, so that few lists are needed. */
   letters: string;
-  readonly names: string[];
-  /** The numbers of `names`, from the first removal on. A search among numbers does not have to load each name. */
-  ids?: number[];
+  readonly names: PeerList<string>;
 }
 
 export class CapablePeers {
@@ -73,44 +71,37 @@ export class CapablePeers {
     return this.#all.delete(name);
   }
 
-  /** A list without the member is updated in place: after a crash, every member does this at the same moment. */
+  /** The lists are updated in place: after a crash, every member does this at the same moment. */
   #updateLiving(before: CapablePeer | undefined, after: CapablePeer | undefined): void {
     let areValid = true;
     for (const living of this.#living) {
       const was = countOf(before, living.letters);
       const is = countOf(after, living.letters);
       const isWhole = (count: number) => count === 0 || count === living.letters.length;
-      if (!isWhole(was) || !isWhole(is) || (was === 0 && is > 0 && before !== undefined)) {
-        // The letters need different lists from now on, or the place of the member is not known.
+      const isReturn = was === 0 && is > 0 && before !== undefined;
+      if (!isWhole(was) || !isWhole(is) || (isReturn && living.names.isShort)) {
+        // The letters need different lists from now on, or the member takes its earlier place.
         living.letters = "";
         areValid = false;
-      } else if (was > is) this.#remove(living, before!.name);
-      else if (is > was) this.#append(living, after!.name);
+      } else if (was > is) living.names.remove(before!.name);
+      else if (is > was) living.names.add(after!.name);
     }
     if (!areValid) this.#living = this.#living.filter(({ letters }) => letters !== "");
   }
 
-  #append(living: Living, name: string): void {
-    living.names.push(name);
-    living.ids?.push(this.#names.find(name));
-  }
-
-  #remove(living: Living, name: string): void {
-    living.ids ??= living.names.map((one) => this.#names.find(one));
-    const place = living.ids.indexOf(this.#names.find(name));
-    living.names.splice(place, 1);
-    living.ids.splice(place, 1);
-  }
-
-  /** Names of the live peers with this capability. The array is valid until the next change. */
+  /** Names of the live peers with this capability; in a small pool, in the order of the table. The array is valid until the next change. */
   living(letter: string): readonly string[] {
-    for (const { letters, names } of this.#living) if (letters.includes(letter)) return names;
+    for (const { letters, names } of this.#living) if (letters.includes(letter)) return names.items;
     const names: string[] = [];
     for (const peer of this.#all.values()) if (countOf(peer, letter) > 0) names.push(peer.name);
-    const same = this.#living.find((other) => isSameList(other.names, names));
-    if (same === undefined) this.#living.push({ letters: letter, names });
+    const same = this.#living.find((other) => this.#hasExactly(other, names));
+    if (same === undefined) this.#living.push({ letters: letter, names: new PeerList(this.#names, String, names) });
     else same.letters += letter;
-    return same?.names ?? names;
+    return same?.names.items ?? names;
+  }
+
+  #hasExactly({ letters, names: { items } }: Living, names: readonly string[]): boolean {
+    return items.length === names.length && names.every((name) => countOf(this.find(name), letters) > 0);
   }
 }
 
@@ -131,10 +122,6 @@ function countOf(peer: CapablePeer | undefined, letters: string): number {
   let count = 0;
   for (const letter of letters) if (peer.can.includes(letter)) count++;
   return count;
-}
-
-function isSameList(a: readonly string[], b: readonly string[]): boolean {
-  return a.length === b.length && a.every((name, i) => name === b[i]);
 }
 
 function isSamePeer(a: CapablePeer, b: CapablePeer): boolean {

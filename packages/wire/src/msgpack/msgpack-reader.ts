@@ -342,7 +342,7 @@ export class Reader {
    * bytes start at `offset`, which the caller must then move after them.
    */
   blobHead(): number {
-    const code = this.code();
+    const code = this.offset < this.end ? this.bytes[this.offset++]! : this.code();
     let length: number;
     if (code >= 0xa0 && code <= 0xbf) length = code & 0x1f;
     else {

@@ -1,0 +1,53 @@
+/**
+ * An array of members with a bounded cost for each removal. A short list keeps the order in which its members were added. In a long one,
+ * the last member takes the free place.
+ */
+import type { NameTable } from "./name-table.ts";
+
+const maxOrdered = 256;
+
+export class PeerList<T> {
+  readonly #items: T[];
+  readonly #names: NameTable;
+  readonly #nameOf: (item: T) => string;
+  /** The index of each item, by the number of its name. Made at the first removal from a long list. */
+  #places: number[] | undefined;
+
+  /** @param names must have the name of each item, from before `add` until after `remove` */
+  constructor(names: NameTable, nameOf: (item: T) => string, items: T[] = []) {
+    this.#names = names;
+    this.#nameOf = nameOf;
+    this.#items = items;
+  }
+
+  /** Always the same array. */
+  get items(): readonly T[] {
+    return this.#items;
+  }
+
+  /** Whether a removal keeps the order. */
+  get isShort(): boolean {
+    return !this.#places && this.#items.length <= maxOrdered;
+  }
+
+  add(item: T): void {
+    this.#put(item, this.#items.length);
+  }
+
+  /** @param item must be in the list */
+  remove(item: T): void {
+    if (this.isShort) return void this.#items.splice(this.#items.indexOf(item), 1);
+    if (!this.#places) {
+      this.#places = new Array<number>(this.#names.length).fill(0);
+      for (const [place, listed] of this.#items.entries()) this.#put(listed, place);
+    }
+    const place = this.#places[this.#names.find(this.#nameOf(item))]!;
+    const last = this.#items.pop()!;
+    if (place < this.#items.length) this.#put(last, place);
+  }
+
+  #put(item: T, place: number): void {
+    this.#items[place] = item;
+    if (this.#places) this.#places[this.#names.find(this.#nameOf(item))] = place;
+  }
+}
