@@ -135,3 +135,12 @@ test("each name and address in conflict, and each peer and reason of a refused m
     node.emit("merge-refused", { peer: peer!, reason: reason! });
   expect(lines).toHaveLength(6);
 });
+
+test("a mass failure has a line for each member, and a bounded number of explanations", () => {
+  vi.useFakeTimers({ toFake: ["performance"] });
+  const failed = memberRecord("b", { status: "failed", state: "dead" });
+  node.why = () => ({ name: "b", member: failed, evidence: [], summary: "failed because" });
+  for (let i = 0; i < 300; i++) emitMember(node, "member-failed", failed);
+  const count = (text: string) => lines.filter((line) => line.includes(text)).length;
+  expect([count("EventMemberFailed"), count("failed because")]).toEqual([300, 100]);
+});

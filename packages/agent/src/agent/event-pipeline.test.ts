@@ -1,7 +1,7 @@
 import { once } from "node:events";
-import type { HearsayNode, UserEvent } from "hearsay";
+import type { HearsayNode, Member, UserEvent } from "hearsay";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
-import { emitMember, memberRecord } from "../../test/members.ts";
+import { emitMember, memberRecord, showMembers } from "../../test/members.ts";
 import { startNode } from "../../test/pool.ts";
 import type { AgentEvent } from "../agent-event.ts";
 import { EventPipeline } from "./event-pipeline.ts";
@@ -121,4 +121,26 @@ test("a new port is a move, and the old one departs with a fitting status", () =
     { kind: "member-join", members: [{ port: 2, status: "alive" }] },
     { kind: "member-update", members: [{ port: 2, status: "alive" }] },
   ]);
+});
+
+test("a late reader gets the same member events as an early one", () => {
+  const titles: string[] = [];
+  const late = new EventPipeline(node, { onEvent: (title) => titles.push(title), onLateLeave: () => {} });
+  const lateTold: string[] = [];
+  late.follow((event) => lateTold.push(text(event)));
+  const [a, b, c] = ["a", "b", "c"].map((name, i) => memberRecord(name, { port: i + 1 })) as [Member, Member, Member];
+  for (const member of [a, b]) emitMember(node, "member-join", member);
+  vi.advanceTimersByTime(1001);
+  expect([titles, lateTold, told.splice(0)]).toEqual([["member-join"], [], ["member-join a,b,me"]]);
+
+  emitMember(node, "member-join", c);
+  showMembers(node, [a, b, c, node.local()]);
+  late.wantMembers();
+  emitMember(node, "member-failed", a);
+  emitMember(node, "member-join", a);
+  emitMember(node, "member-update", { ...b, port: 9 });
+  vi.advanceTimersByTime(1001);
+  late.close();
+  expect(told).toEqual(["member-failed b", "member-join b,c", "member-update a,b"]);
+  expect(lateTold).toEqual(told);
 });
