@@ -25,18 +25,18 @@ it("lists the live members with a capability, whatever changed since the last li
   }
 });
 
-it("a failure neither rebuilds the list of live members nor searches its names", () => {
+it("in a large pool, a failure neither rebuilds the list of live members nor searches its names", () => {
   const peers = new CapablePeers();
   const set = (i: number, alive: boolean) =>
     peers.set({ name: `member ${i}`, endpoint: { address: "10.0.0.1", port: i }, can: "s", alive });
-  for (let i = 0; i < 100; i++) set(i, true);
+  for (let i = 0; i < 1000; i++) set(i, true);
   const names = peers.living("s");
   const readFirst = vi.fn(() => "member 0");
   Object.defineProperty(names, 0, { get: readFirst });
   for (let i = 50; i < 75; i++) set(i, false);
   expect(readFirst.mock.calls.length).toBeLessThanOrEqual(1);
   expect(peers.living("s")).toBe(names);
-  expect(names).toHaveLength(75);
+  expect(names).toHaveLength(975);
 });
 
 it("machines of one process share equal records", () => {
