@@ -93,6 +93,7 @@ class Harness {
       onJoined: () => {},
       onGone: () => {},
       onSuspicion: () => {},
+      onUnknownAccused: () => {},
       onAlive: () => true,
       askToRefute: () => {},
       doubtsDeath: () => false,
@@ -152,6 +153,7 @@ class Harness {
       this.merger.merge(
         { type: 6, join: false, nodes: [node], userState: new Uint8Array(0) },
         { from, join: false, initiator: true, joinId: 0 },
+        () => {},
       );
     }
     if (step.op === "leave") {
