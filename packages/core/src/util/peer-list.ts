@@ -38,8 +38,9 @@ export class PeerList<T> {
   remove(item: T): void {
     if (this.isShort) return void this.#items.splice(this.#items.indexOf(item), 1);
     if (!this.#places) {
-      this.#places = new Array<number>(this.#names.length).fill(0);
-      for (const [place, listed] of this.#items.entries()) this.#put(listed, place);
+      const places = new Array<number>(this.#names.length).fill(0);
+      for (let i = 0; i < this.#items.length; i++) places[this.#names.find(this.#nameOf(this.#items[i]!))] = i;
+      this.#places = places;
     }
     const place = this.#places[this.#names.find(this.#nameOf(item))]!;
     const last = this.#items.pop()!;
