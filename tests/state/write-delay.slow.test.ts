@@ -14,6 +14,15 @@ describe.each(maps)("node.%s", (map) => {
     }
   });
 
+  test("a second rare write does not wait for the pause after the first", async () => {
+    const { pool, write, countAt } = await keyPool(10);
+    for (const count of [1, 2]) {
+      await write(map, 1, 100);
+      await pool.advance(14);
+      expect(pool.nodes.map((node) => countAt(node, map))).toEqual(Array(10).fill(count));
+    }
+  });
+
   test("keys that are set within 10 ms arrive together, but an endless row does not wait", async () => {
     const { pool, write } = await keyPool(3);
     const times: number[] = [];

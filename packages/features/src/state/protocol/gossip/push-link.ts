@@ -64,6 +64,7 @@ export class PushLink {
   #congestedUntil = Number.NEGATIVE_INFINITY;
   #sendAt = Number.POSITIVE_INFINITY;
   #sentAt = Number.NEGATIVE_INFINITY;
+  #pausesFrom = Number.NEGATIVE_INFINITY;
 
   /** @param lastNumber random, so that a confirmation for an earlier process or link matches no batch */
   constructor(peer: Peer, parts: PushLinkParts, lastNumber: number) {
@@ -85,7 +86,7 @@ export class PushLink {
     const id = idOf(update);
     if (this.#waiting.size < maxWaiting) this.#waiting.set(id, merged(this.#waiting.get(id), update));
     const pauseMs = (isRewrite ? rewritePauseShare : pauseShare) * this.#parts.config.gossipIntervalMs;
-    this.#sendAt = Math.min(this.#sendAt, Math.max(earliest, this.#sentAt + pauseMs));
+    this.#sendAt = Math.min(this.#sendAt, Math.max(earliest, this.#pausesFrom + pauseMs));
   }
 
   onBatch({ number, isUrgent, confirmed, writes }: Batch, now: number): void {
@@ -173,6 +174,8 @@ export class PushLink {
       : new MessageBuilder(config.maxPacketBytes - batchOverhead(this.#owed.length), config.maxPacketWrites);
     const rest = updates.packAll(builder, writes, this.peer.endpoint, now);
     if (builder.isEmpty) return rest.length > 0 ? undefined : rest;
+    // A batch after a quiet interval causes no pause, so that a second rare write does not wait.
+    this.#pausesFrom = now - this.#sentAt < config.gossipIntervalMs ? now : Number.NEGATIVE_INFINITY;
     this.#sentAt = now;
     if (!carrier.takesBatches(this.peer.name)) {
       this.#post(builder.finish(rumourHead), now);
