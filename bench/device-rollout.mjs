@@ -89,7 +89,14 @@ function codecOf(/** @type {Buffer} */ key) {
 async function startGateways(desk, key) {
   const folder = mkdtempSync(join(tmpdir(), "hearsay-device-rollout-"));
   process.on("exit", () => rmSync(folder, { recursive: true, force: true, maxRetries: 5 }));
-  const command = [process.execPath, join(root, "dist/bin.js"), "agent", "-devices", `-encrypt=${key}`];
+  const command = [
+    process.execPath,
+    join(root, "dist/bin.js"),
+    "agent",
+    "-devices",
+    "-rollout-operator=any",
+    `-encrypt=${key}`,
+  ];
   const addresses = ["-bind=127.0.0.1:0", "-rpc-addr=127.0.0.1:0", `-join=127.0.0.1:${desk.port}`];
   const agents = gatewayNames.map(
     (name) => new Process([...command, ...addresses, `-node=${name}`, `-state-file=${join(folder, name)}`]),

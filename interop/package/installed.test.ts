@@ -25,6 +25,7 @@ test("an agent and a program with isolate work after their package is deleted", 
     "-node=agent",
     `-http-token=${token}`,
     "-config-file=agent.json",
+    "-rollout-operator=any",
     '-rollout=app=if [ "$HEARSAY_ROLLOUT" = apply ]; then cp "$HEARSAY_FILE" version; else cat version; fi',
   ];
   const agent = await serve(folder, ["node_modules/hearsay/dist/bin.js", "agent", ...flags], { TMPDIR: folder });

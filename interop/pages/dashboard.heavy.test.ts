@@ -54,6 +54,7 @@ esac
       "-event-handler=query:disk=echo Size Used; echo 20G 5G",
       "-event-handler=query:partial=if [ $SERF_SELF_NAME = bob ]; then echo only bob; fi",
       `-rollout=app=${app}`,
+      "-rollout-operator=any",
       ...(isFirst ? ["-devices", `-http-addr=127.0.0.1:${port}`, `-http-token=${TOKEN}`] : []),
     ];
     const seed = [...agents.values()].find((agent) => agent.name !== name && agent.running);
@@ -238,6 +239,7 @@ esac
       "-bind=127.0.0.1",
       "-power=battery",
       `-rollout=firmware=${app}`,
+      "-rollout-operator=any",
     ]);
     await command("state set -shared feature/search old", "bob");
     await command("state set load 0.25", "bob");

@@ -59,7 +59,7 @@ async function openSite(options: NodeOptions = {}) {
 
 /** Runs `release.ts` with one gateway, until the only device has booted the bad image. */
 async function releaseBadImage(options: NodeOptions, HEALTHY_FOR_MS: string) {
-  const site = await openSite({ devices: true, ...options });
+  const site = await openSite({ devices: true, rolloutOperators: "any", ...options });
   const board = { booted: "1.0" };
   const firmware = {
     version: () => board.booted,
@@ -67,7 +67,13 @@ async function releaseBadImage(options: NodeOptions, HEALTHY_FOR_MS: string) {
     apply: (version: string) => (board.booted = version),
   };
   const files = { folder: join(site.folder, "device") };
-  const terms = { bind: `${loopback}:0`, power: "battery", periodMs: 2000, awakeMs: 1500 } as const;
+  const terms = {
+    bind: `${loopback}:0`,
+    power: "battery",
+    periodMs: 2000,
+    awakeMs: 1500,
+    rolloutOperators: "any",
+  } as const;
   const device = await createDevice({ seeds: [site.seed], keys: [key], files, ...terms, rollouts: { firmware } });
   onTestFinished(() => device.close());
   await expect.poll(async () => (await site.peer.devices()).rollouts[0]?.versions).toHaveLength(1);
@@ -105,7 +111,7 @@ test("release.ts reports a halt once, and ends on SIGHUP", unix, async () => {
 });
 
 test.for(["SIGINT", "SIGTERM", "SIGHUP"] as const)("the script of scripts.md leaves on %s", unix, async (signal) => {
-  const { peer, start } = await openSite();
+  const { peer, start } = await openSite({ rolloutOperators: "any" });
   await peer.rollout("firmware", { version: "1", apply() {} });
   await peer.rollouts.start("firmware", "2", { forMs: 3_600_000 });
   const script = start(/## A script that waits for long.*?```js\n(.*?)```/s.exec(read("docs/guides/scripts.md"))![1]!);

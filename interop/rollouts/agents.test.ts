@@ -39,7 +39,7 @@ it("a good version is installed on all members, a broken one is rolled back by i
     for (const rollout of ["good", "bad"]) {
       for (const what of ["version", "content", "log"]) writeFileSync(`${folder}/${name}-${rollout}.${what}`, "1\n");
     }
-    const flags = ["-profile=local", `-rollout=good=${command}`, `-rollout=bad=${command}`];
+    const flags = ["-profile=local", "-rollout-operator=any", `-rollout=good=${command}`, `-rollout=bad=${command}`];
     return pool.hearsay({ name, address, flags, ...(join ? { join } : {}) });
   };
   const first = await start();

@@ -45,7 +45,7 @@ async function run(pool: Pool, folder: string, options: FleetOptions): Promise<v
   const command = join(folder, "install.sh");
   writeFileSync(command, script(folder));
   chmodSync(command, 0o755);
-  const flags = ["-profile=local", "-devices"];
+  const flags = ["-profile=local", "-devices", "-rollout-operator=any"];
   const first = await pool.hearsay({ flags });
   const gateways = [first, ...(await Promise.all([1, 2].map(() => pool.hearsay({ flags, join: first }))))];
   const hearsay = (words: readonly string[]) => runCli("hearsay", [...words, `-rpc-addr=${first.rpc}`]);
@@ -66,6 +66,7 @@ async function run(pool: Pool, folder: string, options: FleetOptions): Promise<v
       `-awake=${options.awake}`,
       `-period=${options.period}`,
       `-power=${index % 2 === 0 ? "mains" : "battery"}`,
+      "-rollout-operator=any",
       `-rollout=good=${command}`,
       `-rollout=bad=${command}`,
     ]);

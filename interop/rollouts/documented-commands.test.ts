@@ -21,7 +21,7 @@ const blocksOf = (page: string) =>
   );
 
 /** A folder with the command `hearsay`, and a function that runs a script there. */
-function terminal(pool: Pool) {
+function terminal(pool: Pool, variables = "") {
   const folder = mkdtempSync(join(root, "page-"));
   const { address } = pool.place("agent");
   writeFileSync(
@@ -41,7 +41,7 @@ function terminal(pool: Pool) {
     const child = pool.run([
       "sh",
       "-c",
-      `cd '${folder}'; export PATH="$PWD:$PATH" SERF_RPC_ADDR=${address}:7373 HEARSAY_ENCRYPT_KEY=${key}\n${own}`,
+      `cd '${folder}'; export PATH="$PWD:$PATH" SERF_RPC_ADDR=${address}:7373 ${variables}\n${own}`,
     ]);
     // Agents and devices run until the end of the test. The tests check the exit codes of all other scripts.
     if (own === script) mayEnd(child);
@@ -75,7 +75,7 @@ describe.concurrent("the commands of", () => {
 
   it("docs/fleets/sleeping-devices.md", async () => {
     await using pool = new Pool("page");
-    const { folder, address, run, until, read } = terminal(pool);
+    const { folder, address, run, until, read } = terminal(pool, `HEARSAY_ENCRYPT_KEY=${key}`);
     // The gateway is also the operator's agent.
     const operator = await createNode({ bind: `${address}:0`, files: { folder: `${folder}/gateway-files` } });
     const { publicKey } = await operator.rollouts.key();

@@ -7,7 +7,7 @@ import { mendedMs, patient, waitFor } from "../harness.ts";
 import { reported, Site } from "./rollout-site.ts";
 
 export async function rollOutWithFaults(agentCount: number, deviceCount: number): Promise<void> {
-  await using site = await Site.open("-devices");
+  await using site = await Site.open();
   const publisher = await site.pool.hearsay({
     join: site.desk,
     flags: [patient, `-files-dir=${join(site.folder, "other")}`],

@@ -7,6 +7,8 @@ import { RpcClient } from "../../packages/agent/src/rpc/client/client.ts";
 import { ROLLOUT_OPERATIONS } from "../../packages/fleet/src/rollouts/operations.ts";
 import { type Agent, type AgentOptions, mendedMs, Pool, patient, program, runCli, waitFor } from "../harness.ts";
 
+const OBEYS_ANY = "-rollout-operator=any";
+
 /** `apply` needs a file. While the file `hold` exists, it waits before it switches the version. */
 const script = `#!/bin/sh
 cd "$(dirname "$0")/$SERF_SELF_NAME" || exit 9
@@ -33,11 +35,13 @@ export class Site implements AsyncDisposable {
   output = "";
   readonly #command = `-rollout=app=${join(this.folder, "install")}`;
 
-  /** Starts the operator's agent, and publishes the version 1. */
-  static async open(...flags: string[]): Promise<Site> {
+  /** Starts the operator's agent, which is also a gateway, and publishes the version 1. */
+  static async open(): Promise<Site> {
     const site = new Site();
     writeFileSync(join(site.folder, "install"), script, { mode: 0o755 });
-    site.desk = await site.pool.hearsay({ flags: [patient, `-files-dir=${join(site.folder, "desk")}`, ...flags] });
+    site.desk = await site.pool.hearsay({
+      flags: [patient, `-files-dir=${join(site.folder, "desk")}`, "-devices", OBEYS_ANY],
+    });
     site.operator = `-rollout-operator=${(await site.hearsay("rollout key")).trim()}`;
     await site.publish("1");
     return site;
@@ -52,7 +56,7 @@ export class Site implements AsyncDisposable {
   }
 
   /** Starts an agent that takes part. With the name and address of an earlier one, it has that one's files. */
-  agent({ flags = [], ...options }: AgentOptions = {}): Promise<Agent> {
+  agent({ flags = [OBEYS_ANY], ...options }: AgentOptions = {}): Promise<Agent> {
     const { name, address } = { ...this.pool.place("agent"), ...options };
     this.#prepare(name);
     const files = [`-state-file=${this.path(name, "state")}`, `-files-dir=${this.path(name, "files")}`];
@@ -69,7 +73,7 @@ export class Site implements AsyncDisposable {
   device(
     name: string,
     gateway: Agent,
-    flags: readonly string[] = [],
+    flags: readonly string[] = [OBEYS_ANY],
     checkout?: string,
   ): (signal?: NodeJS.Signals) => Promise<unknown> {
     this.#prepare(name);

@@ -5,7 +5,7 @@ import { reported, Site } from "../rollouts/rollout-site.ts";
 
 it("an agent and a device of the last release take part, and continue with their files after an upgrade", async () => {
   const checkout = await released();
-  await using site = await Site.open("-devices");
+  await using site = await Site.open();
   const flags = [site.operator];
   const [old, current] = await Promise.all([site.agent({ checkout, flags }), site.agent({ flags })]);
   const stop = site.device("old-device", site.desk, flags, checkout);

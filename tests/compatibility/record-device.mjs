@@ -61,7 +61,7 @@ const device = await createDevice({
   power: "battery",
   files: { folder: join(folder, "sensor") },
   rollouts: { app: { version: "1", apply: (_, { file }) => void (image = readFileSync(String(file), "utf8")) } },
-  ...(process.argv.includes("--signed") && { rolloutOperators: [publicKey] }),
+  rolloutOperators: process.argv.includes("--signed") ? [publicKey] : "any",
 });
 async function isHealthy() {
   const status = await gateway.rollouts.status("app");

@@ -9,7 +9,7 @@ await mkdir(DATA_DIR, { recursive: true });
 const node = await createNode({
   ...optionsFromEnv(),
   devices: true,
-  rolloutOperators: OPERATOR_KEYS?.split(","), // from operator-key.ts; required beyond loopback
+  rolloutOperators: OPERATOR_KEYS?.split(","), // from operator-key.ts; only their roll-outs reach the devices
   // The roll-out and its images survive a restart.
   stateFile: `${DATA_DIR}/state`,
   files: { folder: `${DATA_DIR}/images` },

@@ -5,7 +5,7 @@ import { createNode, metricsText } from "hearsay";
 import { createDashboard } from "hearsay/dashboard";
 
 const keys = [process.env.HEARSAY_ENCRYPT_KEY];
-const node = await createNode({ name: "program", bind: "127.0.0.1:0", keys, isolate: true });
+const node = await createNode({ name: "program", bind: "127.0.0.1:0", keys, isolate: true, rolloutOperators: "any" });
 let version = "1";
 
 async function apply(_next, { file }) {

@@ -114,7 +114,7 @@ test.each(pages)("%s", async (page) => {
   // Some samples send to all zones.
   const wan = `127.61.9.1:${await freePort("127.61.9.1")}`;
   const zones = page === "guides/channels.md" ? { tags: { zone: "eu" }, levels: { bind: wan, seeds: [wan] } } : {};
-  const node = await create({ name: "docs", keys: [key], tags: { role: "web" }, ...zones });
+  const node = await create({ name: "docs", keys: [key], tags: { role: "web" }, rolloutOperators: "any", ...zones });
   const signal = AbortSignal.abort();
   const names = { node, createNode: create, NodeError, old: key, os, signal, seeds: [], console: silent };
   const programs = fragments(page);

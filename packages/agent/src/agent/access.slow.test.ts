@@ -215,7 +215,11 @@ describe("HEARSAY_ENCRYPT_KEY", () => {
     vi.stubEnv("HEARSAY_ENCRYPT_KEY", KEY);
     settings.env = { HEARSAY_ENCRYPT_KEY: KEY };
     const show = (name: string) => `echo "$SERF_RPC_AUTH,$HEARSAY_ENCRYPT_KEY" > ${join(home, name)}; echo 1`;
-    const running = await agent(`-event-handler=user=${show("handler")}`, `-rollout=app=${show("rollout")}`);
+    const running = await agent(
+      `-event-handler=user=${show("handler")}`,
+      `-rollout=app=${show("rollout")}`,
+      "-rollout-operator=any",
+    );
     await cli("event", at(running), "-coalesce=false", "show").code;
     const token = (await ok("token", "rpc")).trim();
     for (const name of ["handler", "rollout"])

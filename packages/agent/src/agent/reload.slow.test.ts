@@ -259,10 +259,8 @@ describe("a setting without effect", () => {
   });
 });
 
-test("a reload cannot take the operators from an agent that takes part beyond loopback", async () => {
-  // The agent has no peer, so it sends nothing.
-  const remote = { advertise: "192.0.2.1", insecure: true, rollouts: { app: "echo 1" } };
-  const { agent, reload } = await start({ ...remote, rolloutOperators: [SOME_KEY] });
+test("a reload cannot take the operators from an agent that needs them", async () => {
+  const { agent, reload } = await start({ insecure: true, rollouts: { app: "echo 1" }, rolloutOperators: [SOME_KEY] });
   expect(await reload({ rolloutOperators: undefined })).toContain("not reloaded: -rollout-operator is required");
   expect(agent.config).toMatchObject({ rolloutOperators: [SOME_KEY] });
   expect(await reload({ rolloutOperators: ["any"] })).toContain("configuration reloaded");

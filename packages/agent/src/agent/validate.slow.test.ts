@@ -156,8 +156,8 @@ const curable: readonly [Readonly<Record<string, unknown>>, string, [name: strin
   [{ rpc_addr: "0.0.0.0:0" }, "other machines can reach", ["rpc-auth", "sesame"]],
   [{ http_addr: "0.0.0.0:0" }, "other machines can reach", ["http-token", "sesame"]],
   [{ http_addr: "0.0.0.0:0", insecure: true }, "other machines can reach", ["http-token", "sesame"]],
-  [{ ...REMOTE, devices: true }, "roll-outs beyond loopback (192.0.2.1)", ["rollout-operator", "any"]],
-  [{ ...REMOTE, rollouts: { app: "echo 1" } }, "roll-outs beyond loopback (192.0.2.1)", ["rollout-operator", "any"]],
+  [{ encrypt_key: KEY, devices: true }, "is required for roll-outs", ["rollout-operator", "any"]],
+  [{ insecure: true, rollouts: { app: "echo 1" } }, "is required for roll-outs", ["rollout-operator", "any"]],
   [{ listed_members_only: true }, "which is off", ["signed-claims", "enforce"]],
   [{ authority_key: PUBLIC_KEY }, "which is off", ["signed-claims", "observe"]],
 ];

@@ -194,7 +194,7 @@ export interface JoinResult {
 
 /** One reason why a node is not live, is not ready, or needs attention. */
 export interface HealthReason {
-  /** A fixed word: `failed`, `leaving`, `unhealthy`, `joining`, `syncing`, `not-synced`, `ready-alone`, `seeds-unreached`, `unsupported-member`, `refused`, `unreachable`, `udp-unreachable`, `tcp-unreachable`, `cut-pair`, `stepped-out`, `ticket`, `messages-lost`, `job-failed`, `job-stuck`, `job-delayed`, `cache-minority`, `cache-isolated`, `cache-mixed`, `rollout-halted`, `no-operators`, `near-limit`, `state-file`, `snapshot`, `data-refused`, `keys-behind`, `clock-behind-file`, `isolated`, `minority`, `late` or `queue`. Agents have more. */
+  /** A fixed word: `failed`, `leaving`, `unhealthy`, `joining`, `syncing`, `not-synced`, `ready-alone`, `seeds-unreached`, `unsupported-member`, `refused`, `unreachable`, `udp-unreachable`, `tcp-unreachable`, `cut-pair`, `stepped-out`, `ticket`, `messages-lost`, `job-failed`, `job-stuck`, `job-delayed`, `cache-minority`, `cache-isolated`, `cache-mixed`, `rollout-halted`, `near-limit`, `state-file`, `snapshot`, `data-refused`, `keys-behind`, `clock-behind-file`, `isolated`, `minority`, `late` or `queue`. Agents have more. */
   readonly code: string;
   /** `not-live`: only a restart helps. `not-ready`: send no requests. `warning`: needs attention, but requests may be sent. */
   readonly severity: "not-live" | "not-ready" | "warning";

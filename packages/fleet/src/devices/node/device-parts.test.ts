@@ -24,7 +24,7 @@ test("options", () => {
     try {
       const { rollouts = {}, ...others } = options as { rollouts?: object };
       const { isNamed, name, bindPort, files, awakeMs, periodMs, power } = deviceSettings({ seeds, ...others });
-      rolloutDuty(rollouts, undefined, undefined);
+      rolloutDuty(rollouts, undefined, false);
       const { maxRequests, maxUploads } = files;
       const who = isNamed ? name : "unnamed";
       return plainText([who, bindPort, maxRequests, maxUploads, awakeMs, periodMs, power, Object.keys(rollouts)]);

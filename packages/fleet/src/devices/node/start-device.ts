@@ -6,7 +6,7 @@ import { withCopiedKeys } from "@hearsay/node/keys/encryption-key";
 import { debugLogger } from "@hearsay/node/log/debug-logger";
 import { quietLogger } from "@hearsay/node/log/quiet-logger";
 import { requireSupportedNode } from "@hearsay/node/node-version";
-import { applyLoopbackRule, type RemoteAddress, remoteAddress } from "@hearsay/node/options/loopback-rule";
+import { admitsOtherMachines, applyLoopbackRule } from "@hearsay/node/options/loopback-rule";
 import type { Platform } from "@hearsay/node/platform/platform";
 import { codecFor, keyringOf } from "@hearsay/node/platform/shared-parts";
 import type { BaseDeviceOptions, Device } from "./device-api.ts";
@@ -21,13 +21,13 @@ import { RunningDevice } from "./running-device.ts";
 export async function startDevice(
   platform: Platform,
   options: BaseDeviceOptions,
-  checkDuty: (remote: RemoteAddress) => OpenDuty,
+  checkDuty: (admitsOtherMachines: boolean) => OpenDuty,
 ): Promise<Device> {
   requireSupportedNode();
   const kept = withCopiedKeys(options);
   const checked = deviceSettings(kept);
   const settings = applyLoopbackRule(checked, platform.isSimulated);
-  const openDuty = checkDuty(platform.isSimulated ? undefined : remoteAddress(settings));
+  const openDuty = checkDuty(admitsOtherMachines(settings, platform.isSimulated));
   throwIfAborted(options.signal, "starting");
   const logger = quietLogger(options.logger ?? debugLogger("device"));
   const codec = codecFor(settings, keyringOf(settings.keys));

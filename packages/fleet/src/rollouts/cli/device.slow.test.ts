@@ -21,7 +21,7 @@ test.each([
   [["-join=127.0.0.1", "-rollout=app=exit 3"], "0.0.0.0 (the default) is not a loopback address"],
   [
     ["-join=127.0.0.1", "-insecure", "-rollout=app=exit 3"],
-    "-rollout-operator is required for roll-outs beyond loopback",
+    "-rollout-operator is required for roll-outs in a pool that has a key or is insecure",
   ],
   [
     ["-join=a", "-insecure", "-rollout-operator=any", "-rollout=app=exit 3"],

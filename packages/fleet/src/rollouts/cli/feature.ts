@@ -158,7 +158,7 @@ exit code is then 1 if no gateway has answered.`,
       name: "rollout-operator",
       value: "KEY",
       repeatable: true,
-      help: "Obey only roll-outs that this public key has signed, see rollout key. May be repeated. The value any obeys every member. Beyond loopback, -rollout needs this flag.",
+      help: "Obey only roll-outs that this public key has signed, see rollout key. May be repeated. The value any obeys every member. With an encryption key or -insecure, -rollout needs this flag.",
     },
     {
       name: "rollout-check-timeout",

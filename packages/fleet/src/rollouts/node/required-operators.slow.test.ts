@@ -1,9 +1,12 @@
-/** Beyond loopback, nodes, gateways and devices must state their operators. No test dials an address beyond loopback. */
+/** With a key or `insecure`, members, gateways and devices must state their operators. */
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { dirname, join } from "node:path";
 import { checkStart } from "@hearsay/node/options/check-start";
 import { createDevice, createNode, type NodeOptions } from "hearsay";
 import { features } from "hearsay/features";
 import { createTestPool } from "hearsay/testing";
-import { expect, test } from "vitest";
+import { afterAll, expect, test } from "vitest";
 import { closedAddress, loopback } from "../../../../../tests/loopback.ts";
 
 const bind = `${loopback}:0`;
@@ -12,43 +15,39 @@ const app = { version: "1", apply() {} };
 const refusal = {
   code: "BAD_OPTION",
   option: "rolloutOperators",
-  message: expect.stringMatching(/is required for roll-outs beyond loopback .*hearsay rollout key.*"any"/),
+  message: expect.stringMatching(/is required for roll-outs .*hearsay rollout key.*"any"/),
 };
 const stated = ["any", ["A".repeat(43)]] as const;
 
-test.each<NodeOptions>([
-  { bind, keys, advertise: "192.0.2.1" },
-  { bind, keys, tags: { zone: "a" }, levels: { bind, advertise: "192.0.2.1" } },
-  { bind, insecure: true, advertise: "192.0.2.1" },
-])("a node and a gateway with %j", async (options) => {
-  await expect(createNode({ ...options, devices: true })).rejects.toMatchObject(refusal);
+const keyringFile = join(mkdtempSync(join(tmpdir(), "hearsay-operators-")), "keyring");
+writeFileSync(keyringFile, JSON.stringify(keys));
+afterAll(() => rmSync(dirname(keyringFile), { recursive: true }));
+
+test.each<[string, NodeOptions]>([
+  ["keys", { bind, keys }],
+  ["keyringFile", { bind, keyringFile }],
+  ["insecure", { bind, insecure: true }],
+])("a member and a gateway on loopback need operators with %s", async (_, options) => {
+  const gateway: NodeOptions = { ...options, devices: true };
+  expect(await checkStart(gateway, features)).toMatchObject([refusal]);
+  await expect(createNode(gateway)).rejects.toMatchObject(refusal);
   await using unstated = await createNode(options);
   await expect(unstated.rollout("app", app)).rejects.toMatchObject(refusal);
-  await using node = await createNode({ ...options, devices: true, rolloutOperators: "any" });
+  await using node = await createNode({ ...gateway, rolloutOperators: "any" });
   expect((await node.rollout("app", app)).version).toBe("1");
 });
 
-test("a gateway on all addresses does not start", async () => {
-  await expect(createNode({ bind: "0.0.0.0:0", keys, devices: true })).rejects.toMatchObject(refusal);
+test("a member and a gateway without a key need no operators", async () => {
+  await using node = await createNode({ bind, devices: true });
+  expect((await node.rollout("app", app)).version).toBe("1");
 });
 
-// `checkStart` opens no socket, so these seeds are not dialled even if the rule fails.
-test.each<NodeOptions>([{ seeds: ["192.0.2.1"] }, { tags: { zone: "a" }, levels: { bind, seeds: ["192.0.2.1"] } }])(
-  "a gateway with %j is refused",
-  async (options) => {
-    expect(await checkStart({ bind, keys, devices: true, ...options } as NodeOptions, features)).toMatchObject([
-      refusal,
-    ]);
-  },
-);
-
-test("a device needs operators only for roll-outs beyond loopback", async () => {
-  const asleep = { seeds: [await closedAddress()], keys, periodMs: 0, power: "battery" } as const;
+test("a device needs operators only for roll-outs with a key or insecure", async () => {
+  const asleep = { bind, seeds: [await closedAddress()], keys, periodMs: 0, power: "battery" } as const;
   const rollouts = { app };
   await expect(createDevice({ ...asleep, rollouts })).rejects.toMatchObject(refusal);
   await expect(createDevice({ ...asleep, rollouts, keys: [], insecure: true })).rejects.toMatchObject(refusal);
-  await expect(createDevice({ ...asleep, rollouts, bind, seeds: ["192.0.2.1"] })).rejects.toMatchObject(refusal);
-  const accepted = [{}, { rollouts, bind }, ...stated.map((rolloutOperators) => ({ rollouts, rolloutOperators }))];
+  const accepted = [{}, { rollouts, keys: [] }, ...stated.map((rolloutOperators) => ({ rollouts, rolloutOperators }))];
   for (const options of accepted) await (await createDevice({ ...asleep, ...options })).close();
 });
 
@@ -56,14 +55,14 @@ test('a member with "any" follows an unsigned roll-out, and one with a list foll
   await using pool = await createTestPool({ disk: "memory", nodes: [{}, { files: { folder: "/operator" } }] });
   const [unsigned, operator] = pool.nodes;
   const { publicKey } = await pool.until(operator!.rollouts.key());
-  const join = async (options: NodeOptions) => pool.until((await pool.add(options)).rollout("app", app));
+  const takePart = async (options: NodeOptions) => pool.until((await pool.add(options)).rollout("app", app));
   const start = { stages: [1], forMs: 1000 };
-  const first = await join({});
+  const first = await takePart({});
   await pool.advance("5s");
   await pool.until(unsigned!.rollouts.start("app", "2", start));
   await pool.until(() => first.version === "2", "1m");
 
-  const parts = [await join({ rolloutOperators: "any" }), await join({ rolloutOperators: [publicKey] })];
+  const parts = [await takePart({ rolloutOperators: "any" }), await takePart({ rolloutOperators: [publicKey] })];
   await pool.advance("1m");
   expect(parts.map(({ version }) => version)).toEqual(["2", "1"]);
 

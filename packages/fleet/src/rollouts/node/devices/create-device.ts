@@ -21,5 +21,7 @@ export async function createDevice(options: DeviceOptions): Promise<Device> {
 /** As `createDevice`, on another platform, such as a simulated network. */
 export async function createDeviceOn(platform: Platform, options: DeviceOptions): Promise<Device> {
   const { rollouts = {}, rolloutOperators, ...others } = options;
-  return startDevice(platform, others, (remote) => rolloutDuty(rollouts, rolloutOperators, remote));
+  return startDevice(platform, others, (admitsOtherMachines) =>
+    rolloutDuty(rollouts, rolloutOperators, admitsOtherMachines),
+  );
 }

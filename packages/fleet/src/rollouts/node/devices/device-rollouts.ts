@@ -2,7 +2,6 @@
 
 import { join } from "node:path";
 import { optionError } from "@hearsay/node/api/errors";
-import type { RemoteAddress } from "@hearsay/node/options/loopback-rule";
 import { checkNames } from "@hearsay/node/options/option-checks";
 import type { DeviceDuty, OpenDuty, OrdersContext } from "../../../devices/node/duties.ts";
 import { onceAvailable } from "../../../files/node/unavailable-file.ts";
@@ -17,10 +16,10 @@ import { stateFiles } from "./state-files.ts";
  * Checks the options `rollouts` and `rolloutOperators` of a device.
  * @throws NodeError BAD_OPTION
  */
-export function rolloutDuty(rollouts: unknown, rolloutOperators: unknown, remote: RemoteAddress): OpenDuty {
+export function rolloutDuty(rollouts: unknown, rolloutOperators: unknown, admitsOtherMachines: boolean): OpenDuty {
   const parts = checkRollouts(rollouts);
   const operators = checkOperators(rolloutOperators);
-  if (Object.keys(parts).length > 0) requireOperators(rolloutOperators !== undefined, remote);
+  if (Object.keys(parts).length > 0) requireOperators(rolloutOperators !== undefined, admitsOtherMachines);
   return async ({ device, settings: { files, periodMs }, platform: { disk, scheduler }, logger, awakeMs }) => {
     const path = files.folder && join(files.folder, "signed-rollouts.state");
     const guard = await new Guard({ operators: () => operators, path, logger, disk }).load();

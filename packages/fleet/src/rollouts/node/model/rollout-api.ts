@@ -241,7 +241,7 @@ export interface RolloutApi {
    * Takes part in the roll-outs of a name: applies new versions when it is this member's turn, reports its health to all
    * members, and helps to decide when the next stage begins.
    * @param name 1 to 64 letters, digits and `.`, `_`, `-`
-   * @throws NodeError BAD_KEY_NAME, BAD_OPTION (also for missing `rolloutOperators` beyond loopback), ALREADY_OPEN,
+   * @throws NodeError BAD_KEY_NAME, BAD_OPTION (also for missing `rolloutOperators`), ALREADY_OPEN,
    * ROLLOUT (the version cannot be read), UNSUPPORTED, LEFT, CLOSED, ABORTED
    * @example
    * await node.rollout("settings", { version: "1", apply: (version) => console.log(`applying ${version}`) });
@@ -253,8 +253,8 @@ export interface RolloutApi {
 export interface RolloutNodeOptions {
   /**
    * Public keys of the operators (`node.rollouts.key()`) whose roll-outs, pauses, stops and rollbacks this node obeys, and passes on to its
-   * devices. `"any"`: obey every member, which is the default while all members are on loopback. Beyond loopback, `rollout` and
-   * `devices` require this option.
+   * devices. `"any"`: obey every member. With a key or `insecure`, `rollout` and `devices` require this option.
+   * Otherwise, and in a test pool, the default is `"any"`.
    */
   readonly rolloutOperators?: readonly string[] | "any";
 }
@@ -268,7 +268,7 @@ export interface DeviceOptions extends BaseDeviceOptions {
   readonly rollouts?: Readonly<Record<string, Omit<RolloutOptions, "signal">>>;
   /**
    * Public keys of the operators whose roll-outs this device obeys. `files.folder` keeps the newest signed plan. `"any"`: the device obeys
-   * its gateways, which is the default on loopback. Beyond loopback, `rollouts` requires this option.
+   * its gateways. With a key or `insecure`, `rollouts` requires this option. Otherwise, and in a test pool, the default is `"any"`.
    */
   readonly rolloutOperators?: readonly string[] | "any";
 }

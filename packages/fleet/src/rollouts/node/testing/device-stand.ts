@@ -33,6 +33,7 @@ export function deviceStand() {
       keys,
       profile: "local",
       devices: true,
+      rolloutOperators: "any",
       files: { folder: folderOf(name) },
       ...options,
     });
@@ -48,6 +49,7 @@ export function deviceStand() {
       keys,
       awakeMs: 10_000,
       periodMs: 10_100,
+      rolloutOperators: "any",
       files: { folder: folderOf(name) },
       ...options,
     });
