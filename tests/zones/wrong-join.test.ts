@@ -41,6 +41,36 @@ test("zones stay apart, also through a member without levels, and both sides lea
   expect((await pool.nodes[1]!.zones()).memberCount).toBe(5);
 });
 
+test("a member without levels that joins two zones at once enters only one", async () => {
+  const pool = await start(["eu", "eu", "us", "us"].map(federated));
+  const servers = [...pool.nodes];
+  const [joins, events] = [servers.map(() => 0), servers.map((): string[] => [])];
+  for (const [i, node] of servers.entries()) {
+    node.on("member-join", ({ name }) => name === "script" && joins[i]!++);
+    node.on("user-event", ({ name }) => events[i]!.push(name));
+  }
+  const seeds = servers.map(({ address }) => address);
+  const script = await pool.add({ name: "script" });
+  const { contacted, failures } = await pool.until(script.join(seeds));
+  expect([contacted, failures]).toMatchObject([2, Array(2).fill({ error: expect.stringMatching(refusal) })]);
+  await pool.advance("5s");
+  for (const [i, zone] of [
+    [1, "eu"],
+    [3, "us"],
+  ] as const)
+    await pool.until(servers[i]!.userEvent(zone, ""));
+  await pool.advance("40s");
+  expect(events).toEqual([["eu"], ["eu"], ["us"], ["us"]]);
+  expect(joins).toEqual(script.member("node-0") ? [1, 1, 0, 0] : [0, 0, 1, 1]);
+});
+
+test("a seed lists a member without levels as soon as its join has ended", async () => {
+  const pool = await start(["eu", "us"].map(federated));
+  const [seed, script] = [pool.nodes[0]!, await pool.add({ name: "script" })];
+  const listed = await pool.until(script.join([seed.address]).then(() => seed.member("script")));
+  expect(listed?.status).toBe("alive");
+});
+
 test("members with different tags `zone` and without levels form one pool", async () => {
   const pool = await start(["eu", "us", "asia"].map((zone) => ({ tags: { zone } })));
   await pool.until(pool.nodes[0]!.shared.set("database", "one"));

@@ -110,6 +110,11 @@ export interface SwimOptions {
    * then drops the member's alive messages, and refuses each join whose list has the member as living.
    */
   readonly refusalOf?: ((name: string, meta: Uint8Array) => string | undefined) | undefined;
+  /**
+   * Whether a joiner with this list must accept this node's list first. Its own list is then not merged, and the reply lacks the flag
+   * `join`. A joiner that accepts such a reply joins again, so a pool that it refuses never lists it.
+   */
+  readonly defersJoin?: ((nodes: readonly PushPullNode[]) => boolean) | undefined;
   /** The payload of the ack to a node that has not joined yet (`Swim.pingFrom`). */
   readonly referral?: () => Uint8Array | null;
 }

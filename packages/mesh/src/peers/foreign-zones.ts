@@ -1,10 +1,14 @@
 /**
  * Keeps the pools of a federation apart: all federated members of a pool have the same tag `zone`. A member of another zone would mix
- * the shared keys of both zones. Members outside a federation may have any zone.
+ * the shared keys of both zones. A member without `levels` may have any tag `zone`, and belongs to the zone whose list it accepts first.
  */
 
-import type { Serf, Tags } from "@hearsay/serf";
-import { Capability, capabilitiesOf } from "./capabilities.ts";
+import { MemberState, type PushPullNode } from "@hearsay/core";
+import { decodeTags, type Serf, type Tags } from "@hearsay/serf";
+import { Capability, capabilitiesOf, revisionOf } from "./capabilities.ts";
+
+/** From this revision of the protocol on, a member repeats a deferred join. */
+const repeatsJoinSince = 11;
 
 interface Pool {
   readonly serf: Pick<Serf, "name" | "member">;
@@ -12,15 +16,29 @@ interface Pool {
 }
 
 /** Why a member with these tags does not belong in the pool. Undefined if it does. */
-export function foreignZoneRefusal({ serf, peers }: Pool, name: string, tags: Tags): string | undefined {
+export function foreignZoneRefusal(pool: Pool, name: string, tags: Tags): string | undefined {
   const zone = federatedZoneOf(tags);
   if (zone === undefined) return undefined;
-  // A node outside the federation also refuses, because it would pass data between the zones.
-  const peer = peers.living(Capability.levels).find((other) => other !== name);
-  const own = federatedZoneOf(serf.member(serf.name)?.tags) ?? federatedZoneOf(serf.member(peer ?? "")?.tags);
+  const own = zoneOfPool(pool, name);
   if (own === undefined || own === zone) return undefined;
   const problem = `member ${JSON.stringify(name)} of zone ${zone} cannot be in the pool of zone ${own}`;
   return `${problem}; each zone of a federation is a separate pool, so use only seeds and join addresses of the same zone`;
+}
+
+/** Whether this pool is a zone, and a joiner with this list is in no zone yet. It may be joining other zones at the same time. */
+export function mustChooseZone(pool: Pool, nodes: readonly PushPullNode[]): boolean {
+  if (zoneOfPool(pool) === undefined) return false;
+  return nodes.every(({ state, meta }) => {
+    if (state === MemberState.dead || state === MemberState.left) return true;
+    const tags = decodeTags(meta ?? new Uint8Array());
+    return revisionOf(tags) >= repeatsJoinSince && federatedZoneOf(tags) === undefined;
+  });
+}
+
+/** A node without `levels` has the zone of its peers, because it would pass data between the zones too. */
+function zoneOfPool({ serf, peers }: Pool, ignoredPeer?: string): string | undefined {
+  const peer = peers.living(Capability.levels).find((name) => name !== ignoredPeer);
+  return federatedZoneOf(serf.member(serf.name)?.tags) ?? federatedZoneOf(serf.member(peer ?? "")?.tags);
 }
 
 function federatedZoneOf(tags: Tags | undefined): string | undefined {
