@@ -63,23 +63,119 @@ test("members that are silent, have no space or send no files are passed over", 
   expect(await holders(pool, [2, 3, 4])).toEqual([4]);
 });
 
+/** Space for this many files. */
+const roomFor = (count: number) => ({ files: { folder: "/files", maxBytes: count * content.length } });
+
+/** Publishes a further file of the same size. */
+async function publishAt(pool: TestPool, node: number, name: string): Promise<void> {
+  pool.disk(node).write(`/${name}`, name.padEnd(content.length));
+  await pool.until(pool.nodes[node]!.publishFile(`/${name}`, { version: "1" }));
+  await pool.advance("1s");
+}
+
+/** Lets a node fetch files from a new member. */
+async function fetchOthers(pool: TestPool, node: number, names: readonly string[]): Promise<void> {
+  await pool.add({ files: { maxBytes: names.length * content.length } });
+  for (const name of names) {
+    await publishAt(pool, pool.nodes.length - 1, name);
+    await pool.until(pool.nodes[node]!.fetchFile(name));
+  }
+}
+
+async function filesAt(pool: TestPool, node: number): Promise<string[]> {
+  const files = await pool.until(pool.nodes[node]!.files());
+  return files.flatMap(({ name, state }) => (state === "complete" ? name : []));
+}
+
 test.each(["has fetched", "inherits"])(
-  "an heir keeps the latest version that it %s, and refuses the older",
+  "an heir keeps a file that it %s, also after a crash, until the file is withdrawn",
   async (how) => {
-    const { logger, lines } = recordingLogger();
-    const pool = await publish([{ logger }, { files: { maxBytes: 1.5 * content.length } }]);
-    pool.disk(0).write("/model", content.toUpperCase());
-    await pool.advance("1s");
-    await pool.until(pool.nodes[0]!.publishFile("/model", { version: "2" }));
-    await pool.advance("1s");
-    if (how === "has fetched") await pool.until(pool.nodes[1]!.fetchFile("model"));
+    const pool = await publish([{}, { ...roomFor(2), stateFile: "/state" }]);
+    if (how === "has fetched") await expectFetch(pool, 1);
     await pool.until(pool.nodes[0]!.leave());
-    expect((await pool.until(pool.nodes[1]!.files())).map(({ state }) => state)).toEqual(["none", "complete"]);
-    expect(lines.map(({ message }) => message).join()).toContain(
-      "no other member confirmed a copy of the file model 1",
-    );
+    await fetchOthers(pool, 1, ["a", "b"]);
+    pool.crash(1);
+    await pool.restart(1);
+    await fetchOthers(pool, 1, ["c"]);
+    expect(await filesAt(pool, 1)).toEqual(["c", "model"]);
+    await pool.until(pool.nodes[2]!.removeFile("model", { everywhere: true }));
+    await fetchOthers(pool, 1, ["d"]);
+    expect(await filesAt(pool, 1)).toEqual(["c", "d"]);
   },
 );
+
+test("only one of several holders keeps the file, and a later leaver relies on the same one", async () => {
+  const pool = await publish([{}, {}, roomFor(2), roomFor(2), roomFor(2)]);
+  const servers = [2, 3, 4];
+  for (const i of servers) await expectFetch(pool, i);
+  await pool.until(pool.nodes[0]!.leave());
+  await expectFetch(pool, 1);
+  await pool.until(pool.nodes[1]!.leave());
+  for (const i of servers) await fetchOthers(pool, i, [`a${i}`, `b${i}`]);
+  const lists = await Promise.all(servers.map((i) => filesAt(pool, i)));
+  expect(lists.filter((names) => names.includes("model"))).toHaveLength(1);
+});
+
+test("the duty to keep a file moves on at the heir's leave", async () => {
+  const pool = await publish([{}, roomFor(2)]);
+  await pool.until(pool.nodes[0]!.leave());
+  await pool.add(roomFor(2));
+  await pool.until(pool.nodes[1]!.leave());
+  await pool.restart(1);
+  for (const i of [1, 2]) await fetchOthers(pool, i, [`a${i}`, `b${i}`]);
+  expect([await filesAt(pool, 1), await filesAt(pool, 2)]).toEqual([
+    ["a1", "b1"],
+    ["b2", "model"],
+  ]);
+});
+
+test("an heir with a full folder evicts a file, unless another member has free space", async () => {
+  for (const hasSpareMember of [false, true]) {
+    const pool = await publish([{}, roomFor(2)]);
+    await fetchOthers(pool, 1, ["a", "b"]);
+    if (hasSpareMember) await pool.add({});
+    await pool.until(pool.nodes[0]!.leave());
+    expect(await filesAt(pool, 1)).toEqual(hasSpareMember ? ["a", "b"] : ["b", "model"]);
+  }
+});
+
+test.each([1, 2])(
+  "each of %i heirs keeps up to half of maxBytes, and the leaver warns about the rest",
+  async (heirs) => {
+    const { logger, lines } = recordingLogger();
+    const pool = await publish([{ logger }, ...Array(heirs).fill(roomFor(3))]);
+    await publishAt(pool, 0, "newer");
+    await pool.until(pool.nodes[0]!.leave());
+    const warnings = lines.filter(({ message }) => message.includes("no other member confirmed that it keeps"));
+    if (heirs === 2) {
+      expect([warnings, [...(await filesAt(pool, 1)), ...(await filesAt(pool, 2))].sort()]).toEqual([
+        [],
+        ["model", "newer"],
+      ]);
+      return;
+    }
+    expect(warnings).toHaveLength(1);
+    // The copy beyond the limit is evictable.
+    expect(await filesAt(pool, 1)).toEqual(["model", "newer"]);
+    await fetchOthers(pool, 1, ["a", "b"]);
+    expect(await filesAt(pool, 1)).toEqual(["a", "b", warnings[0]!.message.includes("file model") ? "newer" : "model"]);
+  },
+);
+
+test("an inherited copy yields only to the file of a roll-out, with a warning", async () => {
+  const { logger, lines } = recordingLogger();
+  const pool = await publish([{}, { ...roomFor(2), logger }]);
+  await pool.until(pool.nodes[0]!.leave());
+  const [heir, operator] = [pool.nodes[1]!, await pool.add({ disk: { "/app": content + content } })];
+  await pool.until(operator.publishFile("/app", { version: "2" }));
+  await expect(pool.until(heir.fetchFile("app"))).rejects.toMatchObject({ code: "FILE_STORAGE" });
+  const part = await pool.until(heir.rollout("app", { version: "1", apply() {} }));
+  await pool.advance("5s");
+  await pool.until(operator.rollouts.start("app", "2", { stages: [1], requireFiles: false }));
+  await pool.until(() => part.version === "2", "1m");
+  expect(await filesAt(pool, 1)).toEqual(["app"]);
+  expect(lines.map(({ message }) => message).join()).toContain("model 1 was evicted for a roll-out");
+});
 
 test("sixty small files move within a second", async () => {
   const pool = await publish([{}, {}]);
@@ -107,7 +203,9 @@ test("a leave keeps its deadline, and names the file that it leaves behind", asy
   const { logger, lines } = recordingLogger();
   const pool = await publish([{ logger, files: { uploadRate: 10_000 } }, {}]);
   await pool.until(pool.nodes[0]!.leave({ timeoutMs: 2000 }), "2100ms");
-  expect(lines.map(({ message }) => message).join()).toContain("no other member confirmed a copy of the file model 1");
+  expect(lines.map(({ message }) => message).join()).toContain(
+    "no other member confirmed that it keeps the file model 1",
+  );
 });
 
 test("the last member of a zone hands a file of all zones to another zone", async () => {

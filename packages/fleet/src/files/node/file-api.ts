@@ -10,7 +10,8 @@ export interface FileOptions {
   readonly folder?: string;
   /**
    * Largest size of all files in the folder, with what running downloads will need: bytes. Beyond it, the least recently used
-   * (LRU) file is deleted, but never a pinned one or one that is being fetched. Default 10 GiB.
+   * (LRU) file is deleted, but never a pinned one or one that is being fetched. Files that leaving members have handed over are kept too,
+   * and take at most half of this size. Default 10 GiB.
    */
   readonly maxBytes?: number;
   /** Limit for sending to other members: bytes a second. Default: none. */

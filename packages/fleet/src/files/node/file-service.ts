@@ -4,7 +4,7 @@ import type { Signer } from "@hearsay/features/identity/protocol/signer";
 import { abortable, abortedError, closedError, NodeError, throwIfAborted } from "@hearsay/node/api/errors";
 import { within } from "@hearsay/node/time/pause";
 import { deleteChunk } from "../protocol/chunk-set.ts";
-import type { HeirStatus } from "../protocol/heir-messages.ts";
+import type { HeirRequest, HeirStatus } from "../protocol/heir-messages.ts";
 import type { Manifest } from "../protocol/manifest.ts";
 import { Pacer } from "../protocol/pacer.ts";
 import type { PoolFile } from "./file-api.ts";
@@ -72,6 +72,11 @@ export class FileService {
     this.#settings = settings;
     this.#store = store;
     this.publications = new Publications(network, settings.publishers, signer);
+    store.listed = () => this.publications.list();
+    store.onInheritedEvicted = ({ name, version }) => {
+      const text = `${name} ${version} was evicted for a roll-out, and may have been the pool's only copy; if fetches fail, publish again`;
+      network.logger?.warn({ file: name }, text);
+    };
     this.#onProgress = onProgress;
     this.#downloadPacer = new Pacer(settings.downloadRate, network.time.now());
     this.#uploads = new Uploads(network, settings);
@@ -133,7 +138,9 @@ export class FileService {
     if (manifest === undefined) return undefined;
     const known = this.#store.find(manifest);
     const hasSpace =
-      known?.isComplete || known?.wanted || (await this.#store.hasSpareSpace(manifest.size - (known?.bytes ?? 0)));
+      known?.isComplete ||
+      known?.wanted ||
+      (await this.#store.hasSpareSpace(manifest.size - (known?.bytes ?? 0), manifest));
     return hasSpace ? this.#obtainOnce(manifest.root, known, manifest) : undefined;
   }
 
@@ -176,9 +183,16 @@ export class FileService {
     }
   }
 
-  /** Fetches the file of a member that leaves. */
-  async inherit(root: Uint8Array, from: string): Promise<HeirStatus> {
-    const begun = this.#inheriting.then(() => this.#beginToInherit(root));
+  /** The state of this node's copy, for a member that leaves. */
+  heirStatus(root: Uint8Array): HeirStatus {
+    const file = this.withRoot(root);
+    if (!file?.isComplete) return "absent";
+    return file.isKept ? "kept" : "evictable";
+  }
+
+  /** Keeps the file of a member that leaves, and fetches it if it is missing. */
+  async inherit({ root, wants }: HeirRequest, from: string): Promise<HeirStatus> {
+    const begun = this.#inheriting.then(() => this.#beginToInherit(root, wants === "last-resort"));
     this.#inheriting = begun.catch(() => {});
     const file = await begun;
     if (typeof file === "string") return file;
@@ -187,18 +201,31 @@ export class FileService {
       active.download.addHolder(from);
       await within(this.#network.time, heirReplyMs, active.done, () => {}).catch(() => {});
     }
-    if (file.isComplete) return "complete";
+    if (file.isComplete) return this.heirStatus(root);
     return this.#active.get(file.id)?.download.isStuck === false ? "fetching" : "refused";
   }
 
-  /** Evicts no file: the program may use that file, or the leaving member may rely on that copy. */
-  async #beginToInherit(root: Uint8Array): Promise<StoredFile | "absent" | "refused"> {
-    const known = this.withRoot(root);
-    if (known && (known.isComplete || this.#active.has(known.id))) return known;
-    const manifest = known?.manifest ?? (await this.#publishedWith(root));
+  /** Evicts files only as the last resort, because the program may use them. */
+  async #beginToInherit(root: Uint8Array, isLastResort: boolean): Promise<StoredFile | HeirStatus> {
+    const store = this.#store;
+    let file = this.withRoot(root);
+    const manifest = file?.manifest ?? (await this.#publishedWith(root));
     if (manifest === undefined) return "absent";
-    if (!(await this.#store.hasFreeSpace(manifest.size - (known?.bytes ?? 0)))) return "refused";
-    return (await this.#obtainOnce(root, known, manifest)) ?? "refused";
+    const mayKeep = file?.isKept || store.mayInherit(manifest.size);
+    if (!mayKeep && !isLastResort) return "full";
+    if (!file || !(file.isComplete || this.#active.has(file.id))) {
+      const bytes = manifest.size - (file?.bytes ?? 0);
+      const fits = mayKeep && isLastResort ? store.hasSpareSpace(bytes, manifest) : store.hasFreeSpace(bytes);
+      if (!(await fits)) return "full";
+      file = await this.#obtainOnce(root, file, manifest);
+    }
+    if (mayKeep) await file?.set({ inherited: true });
+    return file ?? "refused";
+  }
+
+  /** Another member keeps this content from now on. */
+  async onHandedOver(root: Uint8Array): Promise<void> {
+    await this.withRoot(root)?.set({ inherited: false });
   }
 
   async #publishedWith(root: Uint8Array): Promise<Manifest | undefined> {
@@ -421,7 +448,7 @@ export class FileService {
       (error: unknown) => {
         forget();
         // Without this, its missing parts would keep the space from other files. After a restart of the node it continues.
-        if (!this.#closed) file.set({ wanted: false }).catch(() => {});
+        if (!this.#closed) file.set({ wanted: false, inherited: false }).catch(() => {});
         throw this.#failed(manifest, error);
       },
     );

@@ -20,8 +20,14 @@ export type Content = Pick<Manifest, "size" | "chunkBytes" | "root">;
 /** Whether a roll-out needs the file with this name and version. */
 type IsNeeded = (name: string, version: string) => boolean;
 
+/** Inherited copies, and files that a roll-out needs, are evicted only for a file of a roll-out. */
+const Worth = { cached: 0, inherited: 1, needed: 2 } as const;
+
 export class FileStore {
   readonly folder: string;
+  /** The published files. An inherited copy is kept while its content is among them. */
+  listed: () => readonly Manifest[] = () => [];
+  onInheritedEvicted: (manifest: Manifest) => void = () => {};
   readonly #isTemporary: boolean;
   readonly #maxBytes: number;
   readonly #isNeeded: IsNeeded;
@@ -84,10 +90,11 @@ export class FileStore {
     return this.#files.get(idOf(manifest));
   }
 
-  /** A file with this content, one that has the chunk if there is one. */
+  /** A file with this content. A complete one is preferred, and among these one that is not evicted. */
   withRoot(root: Uint8Array): StoredFile | undefined {
     const same = this.files().filter(({ manifest }) => Buffer.compare(manifest.root, root) === 0);
-    return same.find(({ isComplete }) => isComplete) ?? same[0];
+    const complete = same.filter(({ isComplete }) => isComplete);
+    return complete.find(({ isKept }) => isKept) ?? complete[0] ?? same[0];
   }
 
   /** Begins a download. Throws the system's error, or FILE_STORAGE if the file is too large for the folder. */
@@ -209,29 +216,51 @@ export class FileStore {
     return bytes + this.#reserved <= Math.min(free - unwritten, this.#maxBytes - sum(files));
   }
 
-  /** Whether these bytes fit without the eviction of a file that a roll-out needs. */
-  async hasSpareSpace(bytes: number): Promise<boolean> {
+  /** Whether these bytes of a file fit without the eviction of a file that a roll-out needs. */
+  async hasSpareSpace(bytes: number, wanted: Manifest): Promise<boolean> {
     const free = await this.#disk.freeBytes(this.folder);
-    const spare = this.files().filter(
-      (file) => isEvictable(file) && !this.#isNeeded(file.manifest.name, file.manifest.version),
-    );
+    const spare = this.#evictableFor(wanted).flatMap(({ file, worth }) => (worth === Worth.needed ? [] : file));
     return bytes <= sum(spare) + Math.min(free, this.#maxBytes - sum(this.files()) - this.#reserved);
   }
 
+  /** Whether the inherited copies would take at most half of `maxBytes` with a further one of this size. */
+  mayInherit(size: number): boolean {
+    return sum(this.#inherited()) + size <= this.#maxBytes / 2;
+  }
+
+  /** The inherited copies of published files. A pinned copy is kept anyway, and does not count. */
+  #inherited(): StoredFile[] {
+    const marked = this.files().filter(({ inherited, pinned }) => inherited && !pinned);
+    if (marked.length === 0) return marked;
+    const rootOf = ({ root }: Manifest) => Buffer.from(root).toString("hex");
+    const roots = new Set(this.listed().map(rootOf));
+    return marked.filter(({ manifest }) => roots.has(rootOf(manifest)));
+  }
+
+  /** The files that may be deleted for this one, in that order: by their worth, and then the least recently used first. */
+  #evictableFor(wanted: Manifest | undefined): { file: StoredFile; worth: number }[] {
+    const isNeeded = ({ name, version }: Manifest) => this.#isNeeded(name, version);
+    const isForRollout = wanted !== undefined && isNeeded(wanted);
+    const inherited = new Set(this.#inherited());
+    const worthOf = (file: StoredFile) => {
+      if (isNeeded(file.manifest)) return Worth.needed;
+      return inherited.has(file) ? Worth.inherited : Worth.cached;
+    };
+    return this.files()
+      .filter((file) => isEvictable(file) && !(wanted && file === this.find(wanted)))
+      .map((file) => ({ file, worth: worthOf(file) }))
+      .filter(({ worth }) => worth === Worth.cached || isForRollout)
+      .sort((a, b) => a.worth - b.worth || a.file.usedAt - b.file.usedAt);
+  }
+
   /**
-   * Deletes files until the disk has `free` bytes and `maxBytes` allows `added` further ones: the least recently used first, never a
-   * pinned one or one that is being fetched. Files that a roll-out needs are deleted last, and only for another file of a roll-out.
+   * Deletes files until the disk has `free` bytes and `maxBytes` allows `added` further ones.
    * @param wanted the file that needs the space
    * @throws NodeError FILE_STORAGE if that would not be enough; no file is deleted then
    */
   async #makeSpace(free: number, added: number, wanted: Manifest | undefined): Promise<void> {
-    const isNeeded = ({ name, version }: Manifest) => this.#isNeeded(name, version);
-    const mayTakeNeeded = wanted !== undefined && isNeeded(wanted);
-    const evictable = this.files()
-      .filter((file) => isEvictable(file) && !(wanted && file === this.find(wanted)))
-      .map((file) => ({ file, needed: isNeeded(file.manifest) }))
-      .filter(({ needed }) => !needed || mayTakeNeeded)
-      .sort((a, b) => Number(a.needed) - Number(b.needed) || a.file.usedAt - b.file.usedAt);
+    const evictable = this.#evictableFor(wanted);
+    const kept = new Set(this.files().filter(({ isKept }) => isKept));
     const beyondLimit = () => sum(this.files()) + this.#reserved + added - this.#maxBytes;
     const missing = async () => Math.max(beyondLimit(), free - (await this.#disk.freeBytes(this.folder)));
     if ((await missing()) > sum(evictable.map(({ file }) => file))) {
@@ -241,10 +270,12 @@ export class FileStore {
         `${this.folder} does not have room for ${free} bytes: ${reason}; remove unneeded files`,
       );
     }
-    for (const { file } of evictable) {
+    for (const { file, worth } of evictable) {
       if ((await missing()) <= 0) return;
-      // Pinned or fetched while others were deleted.
-      if (isEvictable(file)) await this.remove(file);
+      // Pinned, inherited or fetched while others were deleted.
+      if (!isEvictable(file) || (file.isKept && !kept.has(file))) continue;
+      if (file.inherited && worth !== Worth.cached) this.onInheritedEvicted(file.manifest);
+      await this.remove(file);
     }
   }
 

@@ -1,6 +1,7 @@
 /**
  * Hands over the files of a leaving node, so that each published file has a copy on a member that stays. The node asks some members for
- * their copies. If none has one, a member that has answered fetches the file. Bridges of other zones are the last choice.
+ * their copies. If none keeps one yet, a member that has answered inherits the file: if possible, one that has an evictable copy.
+ * Bridges of other zones are the last choice.
  *
  * A leaving member refuses, also if it has a copy. So two holders that leave together do not rely on each other.
  */
@@ -38,7 +39,7 @@ export class FileHandOver {
     this.#endsAt = endsAt;
   }
 
-  /** Resolves to the files for which no member has confirmed a copy. */
+  /** Resolves to the files that no member has promised to keep. */
   async run(files: readonly HeldFile[]): Promise<Manifest[]> {
     const waiting = [...files];
     const lost: Manifest[] = [];
@@ -60,7 +61,9 @@ export class FileHandOver {
 
   async #handOver({ manifest, peers }: HeldFile): Promise<boolean> {
     const network = this.#network;
+    const { root } = manifest;
     const asked = new Set(this.#silent);
+    const full: string[] = [];
     for (let round = 0; round < MAX_ROUNDS && !this.#isOver; round++) {
       const unasked = (names: readonly string[]) => names.filter((name) => !asked.has(name));
       const near = new Set(unasked(network.heirs()));
@@ -68,10 +71,18 @@ export class FileHandOver {
       const likelyFirst = new Set([...peers, ...network.servers(), ...near].filter((name) => near.has(name)));
       const members = (near.size > 0 ? [...likelyFirst] : far).slice(0, ASKED_AT_ONCE);
       for (const member of members) asked.add(member);
-      const statuses = await this.#survey(members, manifest.root);
-      if ([...statuses.values()].includes("complete")) return true;
-      for (const [member, status] of statuses)
-        if (status === "absent" && (await this.#copyTo(member, manifest.root))) return true;
+      const statuses = await this.#survey(members, root);
+      const having = (status: HeirStatus) => [...statuses.keys()].filter((member) => statuses.get(member) === status);
+      if (having("kept").length > 0) return true;
+      for (const member of [...having("evictable"), ...having("absent")]) {
+        const status = await this.#copyTo(member, { root, wants: "copy" });
+        if (status === "kept") return true;
+        if (status === "full") full.push(member);
+      }
+    }
+    for (const member of full) {
+      const status = await this.#copyTo(member, { root, wants: "last-resort" });
+      if (status === "kept" || status === "evictable") return status === "kept";
     }
     return false;
   }
@@ -87,20 +98,21 @@ export class FileHandOver {
     for (const member of members) open.set(member, ask(member));
     const has = (status: HeirStatus) => [...statuses.values()].includes(status);
     const since = this.#now;
-    const endsAt = () => since + (has("absent") ? PATIENCE_MS : STALLED_MS);
-    while (open.size > 0 && !has("complete") && this.#now < endsAt() && !this.#isOver)
+    const waitMs = () => (has("absent") ? PATIENCE_MS : STALLED_MS);
+    const endsAt = () => since + (has("evictable") ? CHECK_MS : waitMs());
+    while (open.size > 0 && !has("kept") && this.#now < endsAt() && !this.#isOver)
       await within(this.#network.time, CHECK_MS, Promise.race(open.values()), () => {});
     if (this.#now >= since + STALLED_MS) for (const member of open.keys()) this.#silent.add(member);
     return statuses;
   }
 
-  /** Resolves to whether the member has fetched the file. The member ends a download without progress itself. */
-  async #copyTo(member: string, root: Uint8Array): Promise<boolean> {
+  /** Resolves to the member's last answer. The member ends a download without progress itself. */
+  async #copyTo(member: string, request: HeirRequest): Promise<HeirStatus | undefined> {
     let endsAt = this.#now + STALLED_MS;
     const isAwaited = () => this.#now < endsAt && this.#network.isLiving(member);
     while (isAwaited() && !this.#isOver) {
       let answer: { readonly status: HeirStatus | undefined } | undefined;
-      const answered = this.#ask(member, { root, wants: "copy" }).then((status) => {
+      const answered = this.#ask(member, request).then((status) => {
         answer = { status };
       });
       while (answer === undefined && isAwaited() && !this.#isOver)
@@ -109,9 +121,9 @@ export class FileHandOver {
       // On a thin link, the next request can wait behind a chunk.
       if (status === "fetching") endsAt = this.#now + requestMs;
       else if (status === "absent") await nextCheck(this.#network.time);
-      else return status === "complete";
+      else return status;
     }
-    return false;
+    return undefined;
   }
 
   async #ask(member: string, request: HeirRequest): Promise<HeirStatus | undefined> {

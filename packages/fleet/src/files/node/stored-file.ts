@@ -1,7 +1,7 @@
 /**
  * One file in the folder of a node. Its parts have names made of a hash, never of a text from the network:
  *
- *     ID.json     manifest, whether it is pinned, whether it is being fetched
+ *     ID.json     manifest, whether it is pinned or inherited, whether it is being fetched
  *     ID.hashes   hashes of all chunks
  *     ID.part     content of an unfinished file; chunks are written at their places
  *     ID.have     numbers of the chunks in ID.part, in order of arrival, u32 each
@@ -43,6 +43,8 @@ export class StoredFile {
   /** Wall-clock ms. */
   usedAt = 0;
   pinned = false;
+  /** Whether a member that has left relies on this copy. */
+  inherited = false;
   /** Whether the download continues after a restart. */
   wanted = true;
   isComplete = false;
@@ -92,9 +94,14 @@ export class StoredFile {
     if (manifest === undefined || idOf(manifest) !== id) return undefined;
     const file = new StoredFile(folder, manifest, disk);
     file.pinned = record.pinned === true;
+    file.inherited = record.inherited === true;
     file.wanted = record.wanted === true;
     await file.#restore();
     return file;
+  }
+
+  get isKept(): boolean {
+    return this.pinned || this.inherited;
   }
 
   get isChecking(): boolean {
@@ -113,11 +120,10 @@ export class StoredFile {
     return countChunks(this.have) * this.manifest.chunkBytes - missing;
   }
 
-  async set(change: { pinned?: boolean; wanted?: boolean; manifest?: Manifest }): Promise<void> {
-    const { pinned = this.pinned, wanted = this.wanted, manifest = this.manifest } = change;
-    if (pinned === this.pinned && wanted === this.wanted && textOf(manifest) === textOf(this.manifest)) return;
-    Object.assign(this, { pinned, wanted, manifest });
-    await this.#save();
+  async set(change: Partial<Pick<StoredFile, "pinned" | "inherited" | "wanted" | "manifest">>): Promise<void> {
+    const before = this.#record();
+    Object.assign(this, change);
+    if (this.#record() !== before) await this.#save();
   }
 
   /** Returns false if these are not the hashes of the file. */
@@ -334,9 +340,14 @@ export class StoredFile {
     return handle;
   }
 
+  #record(): string {
+    const { manifest, pinned, inherited, wanted } = this;
+    const text = Buffer.from(encodeManifest(manifest)).toString("base64");
+    return JSON.stringify({ manifest: text, pinned, wanted, ...(inherited && { inherited }) });
+  }
+
   #save(): Promise<void> {
-    const text = () => JSON.stringify({ manifest: textOf(this.manifest), pinned: this.pinned, wanted: this.wanted });
-    return this.#inTurn(() => replaceFile(`${this.#base}.json`, [`${text()}\n`], { disk: this.#disk }));
+    return this.#inTurn(() => replaceFile(`${this.#base}.json`, [`${this.#record()}\n`], { disk: this.#disk }));
   }
 
   /** Replaces files one after the other: two replacements of one file at the same time would fail. */
@@ -346,8 +357,6 @@ export class StoredFile {
     await turn;
   }
 }
-
-const textOf = (manifest: Manifest) => Buffer.from(encodeManifest(manifest)).toString("base64");
 
 async function writeAll(file: DiskFile, data: Uint8Array, position: number): Promise<void> {
   for (let at = 0; at < data.length; ) {
