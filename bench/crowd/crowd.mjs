@@ -165,12 +165,12 @@ export class Crowd {
   }
 
   /** @returns {StreamMessage} */
-  #wholeList() {
+  #wholeList(join = false) {
     const nodes = this.#list.all();
     const leftMembers = nodes.filter(({ state }) => state === MemberState.left).map(({ name }) => name);
     const clocks = { lTime: this.#lTime, eventLTime: 1, queryLTime: 1 };
     const userState = encodeState({ ...clocks, statusLTimes: this.#statusLTimes, leftMembers, events: [] });
-    return { type: MessageType.pushPull, join: false, nodes, userState };
+    return { type: MessageType.pushPull, join, nodes, userState };
   }
 
   /** See `features/src/broadcast-tree/protocol/list-digests.ts`. The flags say that the list has settled. */
@@ -243,7 +243,7 @@ export class Crowd {
       case MessageType.ping:
         return this.#ackFor(message);
       case MessageType.pushPull: {
-        const reply = this.#wholeList();
+        const reply = this.#wholeList(message.join);
         const guest = message.nodes.find(({ name }) => name === GUEST);
         if (guest) this.#onGuest(guest);
         return reply;

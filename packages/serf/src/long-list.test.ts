@@ -21,7 +21,7 @@ function listOf(prefix: string): PushPull {
   const statusLTimes = new Map(nodes.map(({ name }) => [name, 40]));
   const clocks = { lTime: 50, eventLTime: 60, queryLTime: 70 };
   const userState = encodeState({ ...clocks, statusLTimes, leftMembers: [], events: [] });
-  return { type: MessageType.pushPull, join: false, nodes, userState };
+  return { type: MessageType.pushPull, join: true, nodes, userState };
 }
 
 /** A node whose seeds have just replied with these lists. */
