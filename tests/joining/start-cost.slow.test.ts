@@ -1,6 +1,7 @@
 /** The second claim of each start, which removes the entry `start`, adds little to the traffic of a large pool. */
 import { createTestPool, type TestPool } from "hearsay/testing";
 import { expect, test } from "vitest";
+import type { ExtendedPool } from "../facade.ts";
 
 const SIZE = 200;
 /** The traffic with one claim for each start. */
@@ -30,4 +31,17 @@ test("a common start of 200 members, and a further join", async () => {
   const idle = await packetsDuring();
   expect((await packetsDuring(() => pool.add())) - idle).toBeLessThan(1.3 * ONE_CLAIM.packetsOfJoin);
   expect(listsAll(pool)).toBe(true);
+});
+
+test("the seed of a large pool learns from each joiner itself that its start has ended", async () => {
+  await using pool = await createTestPool(40);
+  await pool.advance("10s");
+  const { world } = pool as unknown as ExtendedPool;
+  // In a rush of joins, the news of other members lags far behind.
+  world.network.filter = (from, to) => to.index !== 0 || from.index >= 40;
+  const joiners = await Promise.all(Array.from({ length: 5 }, () => pool.add()));
+  await pool.advance(100);
+  expect(pool.nodes[0]!.alive().map(({ name }) => name)).toEqual(
+    expect.arrayContaining(joiners.map(({ name }) => name)),
+  );
 });
