@@ -16,16 +16,17 @@ export function nodeCipher(bytes: Uint8Array): Cipher {
       cipher.final();
       target.set(cipher.getAuthTag(), offset + plain.length);
     },
-    open(nonce, aad, sealed, target, offset) {
+    open(nonce, aad, sealed) {
+      if (sealed.length < 16) return undefined;
       const decipher = createDecipheriv(algorithm, key, nonce, { authTagLength: 16 });
       decipher.setAAD(aad);
       decipher.setAuthTag(sealed.subarray(sealed.length - 16));
-      target.set(decipher.update(sealed.subarray(0, sealed.length - 16)), offset);
+      const plain = decipher.update(sealed.subarray(0, sealed.length - 16));
       try {
         decipher.final();
-        return true;
+        return plain;
       } catch {
-        return false;
+        return undefined;
       }
     },
   };

@@ -17,9 +17,18 @@ test("AES-GCM: test case 4 of the GCM specification, in place", () => {
   target.set(plain, 10);
   cipher.seal(nonce, aad, target.subarray(10, 10 + plain.length), target, 10);
   expect(target.subarray(10, 10 + sealed.length)).toEqual(sealed);
-  const opened = new Uint8Array(100);
-  expect(cipher.open(nonce, aad, sealed, opened, 5)).toBe(true);
-  expect(opened.subarray(5, 5 + plain.length)).toEqual(plain);
+  expect(cipher.open(nonce, aad, sealed)).toEqual(Buffer.from(plain));
+});
+
+test("large plaintexts stay intact while the cipher works on others", () => {
+  const cipher = nodeCipher(new Uint8Array(32));
+  const [nonce, none, size] = [new Uint8Array(12), new Uint8Array(0), 40_000];
+  const bytes = new Uint8Array(size + 16);
+  const opened = [1, 2, 3].map((value) => {
+    cipher.seal(nonce, none, bytes.fill(value).subarray(0, size), bytes, 0);
+    return cipher.open(nonce, none, bytes)!;
+  });
+  for (const [i, plain] of opened.entries()) expect(Buffer.alloc(size, i + 1).equals(plain)).toBe(true);
 });
 
 test("keys of every length encrypt and decrypt; changed data is refused without an exception", () => {
@@ -30,17 +39,15 @@ test("keys of every length encrypt and decrypt; changed data is refused without 
     const plain = Uint8Array.of(1, 2, 3);
     const sealed = new Uint8Array(19);
     cipher.seal(nonce, none, plain, sealed, 0);
-    const out = new Uint8Array(3);
-    expect(cipher.open(nonce, none, sealed, out, 0)).toBe(true);
-    expect(out).toEqual(plain);
+    expect(cipher.open(nonce, none, sealed)).toEqual(Buffer.from(plain));
     for (let i = 0; i < sealed.length; i++) {
       const changed = sealed.slice();
       changed[i]! ^= 1;
-      expect(cipher.open(nonce, none, changed, out, 0)).toBe(false);
+      expect(cipher.open(nonce, none, changed)).toBeUndefined();
     }
-    expect(cipher.open(nonce, Uint8Array.of(1), sealed, out, 0)).toBe(false);
+    expect(cipher.open(nonce, Uint8Array.of(1), sealed)).toBeUndefined();
     for (let length = 0; length < sealed.length; length++) {
-      expect(cipher.open(nonce, none, sealed.subarray(0, length), out, 0)).toBe(false);
+      expect(cipher.open(nonce, none, sealed.subarray(0, length))).toBeUndefined();
     }
   }
 });

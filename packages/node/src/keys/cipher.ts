@@ -5,6 +5,7 @@
 
 import { createCipheriv, createDecipheriv, createSecretKey, type KeyObject, randomFillSync } from "node:crypto";
 import type { Cipher, CipherFactory, NonceSource } from "@hearsay/wire";
+import { freeBuffer } from "../network/free-buffer.ts";
 
 const TAG_BYTES = 16;
 const NONCE_BYTES = 12;
@@ -25,14 +26,17 @@ class NodeCipher implements Cipher {
   seal(nonce: Uint8Array, aad: Uint8Array, plain: Uint8Array, target: Uint8Array, offset: number): void {
     const cipher = createCipheriv(this.#algorithm, this.#key, nonce);
     if (aad.length > 0) cipher.setAAD(aad);
-    target.set(cipher.update(plain), offset);
+    const sealed = cipher.update(plain);
+    target.set(sealed, offset);
+    // Node.js does not promise that the result has its buffer to itself.
+    if (sealed.length === sealed.buffer.byteLength) freeBuffer(sealed);
     cipher.final();
     target.set(cipher.getAuthTag(), offset + plain.length);
   }
 
-  open(nonce: Uint8Array, aad: Uint8Array, sealed: Uint8Array, target: Uint8Array, offset: number): boolean {
+  open(nonce: Uint8Array, aad: Uint8Array, sealed: Uint8Array): Uint8Array | undefined {
     const length = sealed.length - TAG_BYTES;
-    if (length < 0) return false;
+    if (length < 0) return undefined;
     try {
       const decipher = createDecipheriv(this.#algorithm, this.#key, nonce, { authTagLength: TAG_BYTES });
       if (aad.length > 0) decipher.setAAD(aad);
@@ -40,10 +44,9 @@ class NodeCipher implements Cipher {
       const plain = decipher.update(sealed.subarray(0, length));
       // Throws if the tag is wrong. The decrypted bytes are then not used.
       decipher.final();
-      target.set(plain, offset);
-      return true;
+      return plain;
     } catch {
-      return false;
+      return undefined;
     }
   }
 }

@@ -11,10 +11,10 @@ export interface Cipher {
    */
   seal(nonce: Uint8Array, aad: Uint8Array, plain: Uint8Array, target: Uint8Array, offset: number): void;
   /**
-   * Checks the tag at the end of `sealed`, and writes the plaintext, `sealed.length − 16` bytes, into `target` at `offset`.
-   * Returns false if the tag is wrong; `target` may have changed even then. Must not throw, whatever the bytes are.
+   * Checks the tag at the end of `sealed`, and returns the plaintext in new memory, which the caller may keep. Returns undefined if
+   * the tag is wrong. Must not throw, whatever the bytes are.
    */
-  open(nonce: Uint8Array, aad: Uint8Array, sealed: Uint8Array, target: Uint8Array, offset: number): boolean;
+  open(nonce: Uint8Array, aad: Uint8Array, sealed: Uint8Array): Uint8Array | undefined;
 }
 
 /** @param key 16, 24 or 32 bytes. The factory must copy the array to keep it. */

@@ -82,13 +82,14 @@ export class Envelope {
     if (start >= end || version! > 1 || (version === 0 && !this.options.acceptVersion0)) return "encryption-version";
     const length = end - start - envelopeHeadBytes - tagBytes;
     if (length < (version === 0 ? blockBytes : 0)) return "decrypt-failed";
-    const target = plain.ensure(length);
     this.nonce.set(viewOf(bytes, start + 1, start + envelopeHeadBytes));
     const sealed = viewOf(bytes, start + envelopeHeadBytes, end);
     for (const cipher of this.current()) {
-      if (!cipher.open(this.nonce, aad, sealed, target, 0)) continue;
-      const kept = version === 0 ? unpadded(target, length) : length;
+      const opened = cipher.open(this.nonce, aad, sealed);
+      if (!opened) continue;
+      const kept = version === 0 ? unpadded(opened, length) : length;
       if (kept < 0) return "decrypt-failed";
+      plain.ensure(length).set(opened);
       plain.length = kept;
       this.openedWith = this.keys[this.ciphers.indexOf(cipher)];
       return undefined;
