@@ -17,7 +17,19 @@ test("only a suspension counts: no running time, no step of the wall clock, and 
   vi.setSystemTime(Date.now() + 3_600_000);
   expect(suspendedMs()).toBe(0);
   sleptMs = 30_000;
+  vi.setSystemTime(Date.now() + sleptMs);
   expect(Math.abs(suspendedMs() - sleptMs)).toBeLessThan(1000);
+});
+
+test("the uptime is read once a second, also after the wall clock was set back", () => {
+  vi.useFakeTimers();
+  const suspendedMs = measureSuspensions();
+  const uptime = vi.spyOn(os, "uptime");
+  for (let ms = 0; ms < 4000; ms += 10) {
+    vi.setSystemTime(Date.now() + (ms === 2000 ? -3_600_000 : 10));
+    suspendedMs();
+  }
+  expect(uptime).toHaveBeenCalledTimes(4);
 });
 
 test("a test that installs fake timers, whose monotonic clock begins at 0, causes no suspension", () => {
