@@ -81,6 +81,8 @@ test("JSON that is nested too deep is read as bytes", () => {
   const nested = (depth: number, inside = "") => "[".repeat(depth) + inside + "]".repeat(depth);
   // Parsed values would exhaust the stack of a program that converts them to JSON.
   for (const depth of [201, 30_000]) expect(decodeValue(stored(nested(depth)))).toEqual(stored(nested(depth)));
+  const objects = stored(`${'{"a":'.repeat(201)}1${"}".repeat(201)}`);
+  expect(decodeValue(objects)).toEqual(objects);
   const text = JSON.stringify("[".repeat(500));
   expect(decodeValue(stored(nested(199, text)))).toEqual(JSON.parse(nested(199, text)));
   expect(decodeValue(stored(nested(200)))).toEqual(JSON.parse(nested(200)));
@@ -94,6 +96,7 @@ test("the JSON form of bytes and maps counts towards the depth, so that no accep
     expect(decodeValue(encodeValue(nested(198, inner)))).toEqual(nested(198, inner));
     expect(refusal(nested(199, inner))).toMatch(/is nested more than 200 levels deep$/);
   }
+  expect(decodeValue(encodeValue(nested(200, new Date(1))))).toEqual(nested(200, new Date(1)));
 });
 
 test("properties that are undefined are left out, as in JSON", () => {

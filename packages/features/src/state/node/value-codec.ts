@@ -47,10 +47,10 @@ export function decodeValue(stored: Uint8Array): StateValue {
   if (stored[0] === Type.bytes) return copyOf(stored.subarray(1));
   if (stored[0] !== Type.json) return copyOf(stored);
   try {
-    const text = decoder.decode(stored.subarray(1));
+    const value = decodeText(decoder.decode(stored.subarray(1)), MAX_DEPTH);
     // A value that is nested too deep can be parsed, but exhausts the stack when a program converts it to JSON, compares or
-    // copies it.
-    if (!isTooDeep(text)) return decodeText(text, MAX_DEPTH) as StateValue;
+    // copies it. Each level needs two brackets.
+    if (stored.length <= 2 * MAX_DEPTH || !isTooDeep(value)) return value as StateValue;
   } catch {
     // The first byte matched, but the rest is malformed.
   }
@@ -64,19 +64,12 @@ function copyOf(bytes: Uint8Array): Buffer {
   return copy;
 }
 
-/** Whether the JSON is nested deeper than `encodeValue` allows. */
-function isTooDeep(text: string): boolean {
-  // Each level needs two brackets.
-  if (text.length <= 2 * MAX_DEPTH) return false;
-  let depth = 0;
-  let quoted = false;
-  for (let i = 0; i < text.length; i++) {
-    const letter = text[i];
-    if (letter === '"') quoted = !quoted;
-    else if (quoted) i += letter === "\\" ? 1 : 0;
-    else if (letter === "[" || letter === "{") depth++;
-    else if (letter === "]" || letter === "}") depth--;
-    if (depth > MAX_DEPTH) return true;
-  }
+/** Whether a value is nested deeper than `encodeValue` allows. `decodeText` checks the values that contain more than JSON. */
+function isTooDeep(value: unknown, depth = 0): boolean {
+  if (typeof value !== "object" || value === null) return false;
+  const isArray = Array.isArray(value);
+  if (!isArray && Object.getPrototypeOf(value) !== Object.prototype) return false;
+  if (depth >= MAX_DEPTH) return true;
+  for (const part of isArray ? value : Object.values(value)) if (isTooDeep(part, depth + 1)) return true;
   return false;
 }
