@@ -13,6 +13,7 @@ import { Sealer } from "@hearsay/mesh/model/envelope";
 import { nodeCipher, randomNonces } from "@hearsay/node/keys/cipher";
 import { Driver } from "@hearsay/node/network/driver";
 import { openSockets } from "@hearsay/node/network/sockets";
+import { sharedScheduler } from "@hearsay/node/time/scheduler";
 import { createCodec, Keyring, type MemberlistCodecOptions } from "@hearsay/wire";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { Recorder, sendFrame, setLimit } from "./connection-pool.ts";
@@ -39,7 +40,7 @@ async function member(name: string, settings: MemberlistCodecOptions) {
   const send = (to: string, id: number, length?: number) =>
     driver.run((now) => machine.run(now, () => sendFrame(machine.scope, to, id, length)));
   const ids = () => recorder.frames.map(({ id }) => id);
-  return { machine, driver, recorder, send, ids, at: { address: "127.0.0.1", port: sockets.port } };
+  return { machine, codec, driver, recorder, send, ids, at: { address: "127.0.0.1", port: sockets.port } };
 }
 
 async function pair(settings: MemberlistCodecOptions = {}) {
@@ -48,6 +49,18 @@ async function pair(settings: MemberlistCodecOptions = {}) {
   await expect.poll(() => a.machine.scope.peers.find("b") && b.machine.scope.peers.find("a")).toBeDefined();
   return { a, b };
 }
+
+test("a batch of requests shares the write of the frames before it in its turn", async () => {
+  const { a, b } = await pair();
+  a.send("b", 0);
+  await expect.poll(b.ids).toEqual([0]);
+  const sealBatch = vi.spyOn(a.codec, "sealBatch");
+  a.send("b", 1);
+  sharedScheduler().addBatch(() => queueMicrotask(() => a.send("b", 2)));
+  await expect.poll(b.ids).toEqual([0, 1, 2]);
+  // A batch without frames only shows that the connection lives.
+  expect(sealBatch.mock.calls.filter(([, start, end]) => end > start)).toHaveLength(1);
+});
 
 test.each([
   ["plain", {}],

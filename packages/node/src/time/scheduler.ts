@@ -124,6 +124,8 @@ export class Scheduler {
   lateMs = 0;
   /** How much later than planned the timer fired. */
   readonly loopDelay = new Histogram(histogramLimits.loopDelay);
+  /** The functions of `addBatch` that have not run yet. */
+  readonly #batches = new Set<() => void>();
   readonly #timers: TimerHandle[] = [];
   /** Deadline of each timer: monotonic ms; Infinity if none is set. */
   #at = new Float64Array(16);
@@ -154,6 +156,22 @@ export class Scheduler {
   get isSharing(): boolean {
     return this.#timers.length >= SHARING_FROM;
   }
+
+  /**
+   * Calls `send` at the end of this turn of the event loop, and before the drivers write their frames. A batch of requests then shares
+   * its write and its encryption with the replies of the turn.
+   */
+  addBatch(send: () => void): void {
+    this.#batches.add(send);
+    this.time.afterInput(() => this.#batches.delete(send) && send());
+  }
+
+  readonly sendBatches = (): void => {
+    for (const send of this.#batches) {
+      this.#batches.delete(send);
+      send();
+    }
+  };
 
   /** See `TimerHandle.latest`. */
   latestOf(row: number): number {

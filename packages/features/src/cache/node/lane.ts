@@ -5,7 +5,7 @@
 
 import type { NodeError } from "@hearsay/node/api/errors";
 import { Alarm } from "@hearsay/node/time/alarm";
-import type { TimeSource } from "@hearsay/node/time/scheduler";
+import type { Scheduler } from "@hearsay/node/time/scheduler";
 import {
   BATCH_BYTES,
   BATCH_ITEMS,
@@ -30,7 +30,7 @@ interface Waiting {
 }
 
 export class Lane {
-  readonly #time: TimeSource;
+  readonly #scheduler: Scheduler;
   readonly #send: Send;
   readonly #owner: string;
   readonly #isQuick: boolean;
@@ -41,12 +41,12 @@ export class Lane {
   #open = 0;
   #isSilent = false;
 
-  constructor(time: TimeSource, send: Send, owner: string, isQuick: boolean) {
-    this.#time = time;
+  constructor(scheduler: Scheduler, send: Send, owner: string, isQuick: boolean) {
+    this.#scheduler = scheduler;
     this.#send = send;
     this.#owner = owner;
     this.#isQuick = isQuick;
-    this.#expiry = new Alarm(time);
+    this.#expiry = new Alarm(scheduler.time);
   }
 
   /** Never rejects. */
@@ -54,7 +54,7 @@ export class Lane {
     if (this.#isSilent) return { outcome: "silent" };
     if (!this.#isQuick) this.#expireBy(deadline);
     return new Promise((resolve) => {
-      if (this.#queue.push({ operation, deadline, resolve }) === 1) this.#time.afterInput(this.#flush);
+      if (this.#queue.push({ operation, deadline, resolve }) === 1) this.#scheduler.addBatch(this.#flush);
     });
   }
 
@@ -64,14 +64,18 @@ export class Lane {
     this.#expiry.clear();
   }
 
+  #now(): number {
+    return this.#scheduler.time.now();
+  }
+
   #expireBy(deadline: number): void {
     if (this.#expiry.isSet && this.#expiresAt <= deadline) return;
     this.#expiresAt = deadline;
-    this.#expiry.set(Math.ceil(deadline - this.#time.now()), this.#endOverdue);
+    this.#expiry.set(Math.ceil(deadline - this.#now()), this.#endOverdue);
   }
 
   readonly #endOverdue = (): void => {
-    const now = this.#time.now();
+    const now = this.#now();
     const waiting = this.#queue;
     this.#queue = waiting.filter(({ deadline }) => deadline > now);
     for (const { deadline, resolve } of waiting) {
@@ -93,7 +97,7 @@ export class Lane {
   };
 
   async #request(batch: readonly Waiting[]): Promise<void> {
-    const timeoutMs = this.#isQuick ? READ_MS : Math.min(...batch.map((one) => one.deadline)) - this.#time.now();
+    const timeoutMs = this.#isQuick ? READ_MS : Math.min(...batch.map((one) => one.deadline)) - this.#now();
     this.#open++;
     try {
       const operations = batch.map((one) => one.operation);

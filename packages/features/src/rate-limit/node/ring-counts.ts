@@ -166,7 +166,7 @@ export class RingCounts {
     if (open && open.length < MAX_BATCH) return void open.push(call);
     const batch = [call];
     batches.set(name, batch);
-    this.owners.time.afterInput(() => {
+    this.owners.host.node.scheduler.addBatch(() => {
       if (batches.get(name) === batch) batches.delete(name);
       void send(batch);
     });
