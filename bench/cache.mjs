@@ -3,7 +3,7 @@
  * `hearsay/cache` in three processes, beside `@keyv/redis` on a Redis of this run: both through Keyv, with values of 1 kB and nine reads
  * to one write. Then the entries that survive a rolling deploy, and the memory of a full cache. Needs `redis-server` and `npm run build`.
  *
- *   node bench/cache.mjs [--entries 50000] [--runs 15] [--ms 400] [--encrypt] [--only speed|deploy|memory]
+ *   node bench/cache.mjs [--entries 50000] [--runs 15] [--ms 400] [--insecure] [--only speed|deploy|memory]
  */
 import { fork } from "node:child_process";
 import { once } from "node:events";
@@ -23,11 +23,12 @@ const { values } = parseArgs({
     runs: { type: "string", default: "15" },
     ms: { type: "string", default: "400" },
     only: { type: "string" },
-    encrypt: { type: "boolean", default: false },
+    insecure: { type: "boolean", default: false },
     serve: { type: "string" },
   },
 });
-const keys = values.encrypt ? [Buffer.alloc(32, 1)] : [];
+const { insecure } = values;
+const keys = insecure ? [] : [Buffer.alloc(32, 1)];
 const entries = Number(values.entries);
 
 /** @typedef {{ name: string, seeds: string[], maxBytes: number, redisUrl: string }} Settings */
@@ -43,7 +44,7 @@ async function forKeys(count, call) {
 }
 
 async function serve(/** @type {Settings} */ { name, seeds, maxBytes, redisUrl }) {
-  const node = await createNode({ name, bind: "127.0.0.1:0", seeds, keys, insecure: true });
+  const node = await createNode({ name, bind: "127.0.0.1:0", seeds, keys, insecure });
   const stores = {
     hearsay: new Keyv({ store: keyvStore(createCache(node, { name: "bench", maxBytes })), throwOnErrors: true }),
     redis: new Keyv({ store: new KeyvRedis(redisUrl), throwOnErrors: true }),

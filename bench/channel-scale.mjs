@@ -30,7 +30,7 @@ if (values.index) {
   const node = await createNode({
     name: `m${index}`,
     bind: "127.0.0.1:0",
-    insecure: true,
+    keys: [Buffer.alloc(32, 1)],
     seeds: values.seed ? [values.seed] : [],
   });
   await step({ port: node.port });

@@ -3,9 +3,9 @@
  * Channels beside the publish/subscribe of Redis: one publisher, and a process for each subscriber. The runs of the systems
  * alternate. Needs `redis-server` and `npm run build`.
  *
- *   node bench/channels.mjs [--subscribers 2] [--encrypt] [--runs 5] [--ms 800] [--only TEXT]
+ *   node bench/channels.mjs [--subscribers 2] [--insecure] [--runs 5] [--ms 800] [--only TEXT]
  *
- * A publish to Redis awaits the server's answer. `--encrypt` applies only to channels.
+ * A publish to Redis awaits the server's answer. Only the channels encrypt.
  * A rate counts the time until the last subscriber has the last message.
  */
 import { fork } from "node:child_process";
@@ -19,7 +19,7 @@ import { redisClient, startRedis } from "./redis.mjs";
 const { values } = parseArgs({
   options: {
     subscribers: { type: "string", default: "2" },
-    encrypt: { type: "boolean", default: false },
+    insecure: { type: "boolean", default: false },
     runs: { type: "string", default: "5" },
     ms: { type: "string", default: "800" },
     only: { type: "string", default: "" },
@@ -28,7 +28,7 @@ const { values } = parseArgs({
 });
 const { createNode } = await import("hearsay");
 const host = "127.0.0.1";
-const options = { bind: `${host}:0`, keys: values.encrypt ? [Buffer.alloc(32, 1)] : [], insecure: true };
+const options = { bind: `${host}:0`, keys: values.insecure ? [] : [Buffer.alloc(32, 1)], insecure: values.insecure };
 /** A clock that all processes share: ms. */
 const clock = () => Number(process.hrtime.bigint()) / 1e6;
 

@@ -3,7 +3,7 @@
  * Writes with `wait` and reads of shared keys among five processes, beside requests to one and to all of them, and beside one Redis. Each value has
  * about 100 bytes. The runs alternate. Needs `npm run build`, and `redis-server` on the PATH.
  *
- *   node bench/confirmed-writes.mjs [--runs 5] [--ms 700] [--members 5] [--isolate] [--encrypt]
+ *   node bench/confirmed-writes.mjs [--runs 5] [--ms 700] [--members 5] [--isolate] [--insecure]
  */
 import { fork } from "node:child_process";
 import { once } from "node:events";
@@ -19,13 +19,13 @@ const { values } = parseArgs({
     ms: { type: "string", default: "700" },
     members: { type: "string", default: "5" },
     isolate: { type: "boolean", default: false },
-    encrypt: { type: "boolean", default: false },
+    insecure: { type: "boolean", default: false },
     seed: { type: "string" },
   },
 });
 const { createNode } = await import("hearsay");
-const { isolate, encrypt, seed } = values;
-const options = { bind: "127.0.0.1:0", isolate, keys: encrypt ? [Buffer.alloc(32, 1)] : [], insecure: true };
+const { isolate, insecure, seed } = values;
+const options = { bind: "127.0.0.1:0", isolate, keys: insecure ? [] : [Buffer.alloc(32, 1)], insecure };
 const value = { user: 4711, action: "read", tags: ["a", "b"], text: "x".repeat(40) };
 const keyCount = 1000;
 const keyOf = (/** @type {number} */ i) => `session/${i % keyCount}`;

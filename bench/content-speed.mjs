@@ -4,7 +4,7 @@
  * Time and CPU time for a file from one agent to one and to four others without limits of rate, compared with `python3 -m http.server`,
  * `curl` and `sha256sum`. Then the bytes that a second version moves, which differs in 1 % of its chunks. Linux.
  *
- *   node bench/content-speed.mjs [--megabytes 200] [--runs 3] [--receivers 1,4] [--copy] [--encrypt]
+ *   node bench/content-speed.mjs [--megabytes 200] [--runs 3] [--receivers 1,4] [--copy] [--insecure]
  *
  * `--copy` adds `hearsay fetch -o`, which writes a second copy. Options of Node.js, such
  * as `--cpu-prof`, are passed to the agents.
@@ -26,7 +26,7 @@ const { values } = parseArgs({
     runs: { type: "string", default: "3" },
     receivers: { type: "string", default: "1,4" },
     copy: { type: "boolean", default: false },
-    encrypt: { type: "boolean", default: false },
+    insecure: { type: "boolean", default: false },
   },
 });
 const size = 1e6 * Number(values.megabytes);
@@ -96,7 +96,7 @@ try {
   await exec("sync", [source]);
   const digest = await digestOf(source);
   const http = await serve("python3", ["-u", "-m", "http.server", "0", "-b", host, "-d", folder], /port (\d+) /);
-  const flags = values.encrypt ? [`-encrypt=${randomBytes(32).toString("base64")}`] : ["-insecure"];
+  const flags = values.insecure ? ["-insecure"] : [`-encrypt=${randomBytes(32).toString("base64")}`];
   const publisher = await startAgent("publisher", flags);
   const names = Array.from({ length: Math.max(...counts) }, (_, i) => `receiver-${i}`);
   const agents = await Promise.all(names.map((name) => startAgent(name, [...flags, `-join=${publisher.address}`])));

@@ -66,7 +66,7 @@ async function member(name, onRequest) {
     name,
     bind: `${host}:0`,
     seeds: seed ? [seed] : [],
-    insecure: true,
+    keys: [Buffer.alloc(32, 1)],
     tags: { name },
     isolate,
     logger,

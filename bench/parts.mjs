@@ -19,11 +19,11 @@ export const parts = {
   "crowd-1000": "bench/crowd.mjs --sizes 1000",
   "pool-costs": "bench/pool-costs.mjs",
 
-  "channels-encrypted": "bench/channels.mjs --encrypt",
+  "channels-encrypted": "bench/channels.mjs",
   connections: "bench/connections.mjs",
-  "socket-io": "bench/socket-io.mjs --encrypt --runs 9",
-  "rate-limit": "bench/rate-limit.mjs --encrypt",
-  cache: "bench/cache.mjs --encrypt",
+  "socket-io": "bench/socket-io.mjs --runs 9",
+  "rate-limit": "bench/rate-limit.mjs",
+  cache: "bench/cache.mjs",
   "one-sick-server": "bench/one-sick-server.mjs",
 
   requests: "bench/requests.mjs",

@@ -3,7 +3,7 @@
  * HTTP requests a second through express-rate-limit on three server processes: with `hearsay/rate-limit`, and with `rate-limit-redis` on
  * a Redis of this run. Needs `redis-server` and `npm run build`.
  *
- *   node bench/rate-limit.mjs [--runs 20] [--ms 300] [--encrypt]
+ *   node bench/rate-limit.mjs [--runs 20] [--ms 300] [--insecure]
  */
 import { fork } from "node:child_process";
 import { once } from "node:events";
@@ -20,11 +20,12 @@ const { values } = parseArgs({
   options: {
     runs: { type: "string", default: "20" },
     ms: { type: "string", default: "300" },
-    encrypt: { type: "boolean", default: false },
+    insecure: { type: "boolean", default: false },
     serve: { type: "string" },
   },
 });
-const keys = values.encrypt ? [Buffer.alloc(32, 1)] : [];
+const { insecure } = values;
+const keys = insecure ? [] : [Buffer.alloc(32, 1)];
 const tags = { role: "web" };
 const portOf = (/** @type {import("node:net").Server} */ server) =>
   /** @type {import("node:net").AddressInfo} */ (server.address()).port;
@@ -36,7 +37,7 @@ async function serve(/** @type {{ name: string, seed: string, redisUrl: string }
   const { rateLimit } = await import("express-rate-limit");
   const { RedisStore } = await import("rate-limit-redis");
   const redis = await redisClient(redisUrl);
-  const node = await createNode({ name, bind: "127.0.0.1:0", seeds: [seed], tags, keys, insecure: true });
+  const node = await createNode({ name, bind: "127.0.0.1:0", seeds: [seed], tags, keys, insecure });
   const stores = {
     redis: new RedisStore({ sendCommand: (...args) => redis.sendCommand(args) }),
     hearsay: expressStore(node, { tags }),
@@ -58,7 +59,7 @@ async function serve(/** @type {{ name: string, seed: string, redisUrl: string }
 
 async function speed() {
   const redisUrl = await startRedis();
-  const seed = await createNode({ name: "seed", bind: "127.0.0.1:0", keys, insecure: true });
+  const seed = await createNode({ name: "seed", bind: "127.0.0.1:0", keys, insecure });
   const servers = ["a", "b", "c"].map((name) =>
     fork(fileURLToPath(import.meta.url), [
       ...process.argv.slice(2),

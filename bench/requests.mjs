@@ -3,7 +3,7 @@
  * Requests between two processes beside `node:http` with keep-alive. Both echo a JSON object of about 100 bytes. The runs of the two
  * alternate. Needs `npm run build`.
  *
- *   node bench/requests.mjs [--runs 5] [--ms 700] [--isolate] [--encrypt]
+ *   node bench/requests.mjs [--runs 5] [--ms 700] [--isolate] [--insecure]
  */
 import { fork } from "node:child_process";
 import { once } from "node:events";
@@ -17,13 +17,13 @@ const { values } = parseArgs({
     runs: { type: "string", default: "5" },
     ms: { type: "string", default: "700" },
     isolate: { type: "boolean", default: false },
-    encrypt: { type: "boolean", default: false },
+    insecure: { type: "boolean", default: false },
     seed: { type: "string" },
   },
 });
 const { createNode } = await import("hearsay");
-const { isolate, encrypt, seed } = values;
-const options = { bind: "127.0.0.1:0", isolate, keys: encrypt ? [Buffer.alloc(32, 1)] : [], insecure: true };
+const { isolate, insecure, seed } = values;
+const options = { bind: "127.0.0.1:0", isolate, keys: insecure ? [] : [Buffer.alloc(32, 1)], insecure };
 const value = { user: 4711, action: "read", tags: ["a", "b"], text: "x".repeat(40) };
 
 /** @param {import("node:http").IncomingMessage} message

@@ -45,7 +45,7 @@ async function until(condition, ms) {
 async function runServer() {
   const { serve, peer } = values;
   const { server, port } = await listening();
-  const options = { name: `s${port}`, bind: "127.0.0.1:0", seeds: peer ? [peer] : [], insecure: true };
+  const options = { name: `s${port}`, bind: "127.0.0.1:0", seeds: peer ? [peer] : [], keys: [Buffer.alloc(32, 1)] };
   const node = serve === "hearsay" ? await (await import("hearsay")).createNode(options) : undefined;
   const redis = node ? undefined : await redisClient(peer);
   const adapter = node

@@ -38,7 +38,12 @@ async function runServer() {
   let gossip;
   if (serve === "hearsay") {
     const [{ createAdapter }, { createNode }] = [await import("hearsay/socket.io"), await import("hearsay")];
-    const node = await createNode({ name: `s${port}`, bind: "127.0.0.1:0", seeds: peer ? [peer] : [], insecure: true });
+    const node = await createNode({
+      name: `s${port}`,
+      bind: "127.0.0.1:0",
+      seeds: peer ? [peer] : [],
+      keys: [Buffer.alloc(32, 1)],
+    });
     io.adapter(createAdapter(node, { routing: "rooms" }));
     gossip = `127.0.0.1:${node.port}`;
   } else {

@@ -3,7 +3,7 @@
  * `hearsay/socket.io` beside `@socket.io/redis-adapter`. Each has three server processes with WebSocket clients, and their runs alternate.
  * A client makes its server broadcast about 100 bytes to all clients. Needs `redis-server` and `npm run build`.
  *
- *   node bench/socket-io.mjs [--runs 5] [--ms 400] [--clients 2] [--isolate] [--encrypt]
+ *   node bench/socket-io.mjs [--runs 5] [--ms 400] [--clients 2] [--isolate] [--insecure]
  */
 import { fork } from "node:child_process";
 import { once } from "node:events";
@@ -20,12 +20,12 @@ const { values } = parseArgs({
     ms: { type: "string", default: "400" },
     clients: { type: "string", default: "2" },
     isolate: { type: "boolean", default: false },
-    encrypt: { type: "boolean", default: false },
+    insecure: { type: "boolean", default: false },
     serve: { type: "string" },
     peer: { type: "string", default: "" },
   },
 });
-const { isolate, encrypt, serve, peer } = values;
+const { isolate, insecure, serve, peer } = values;
 const value = { user: 4711, action: "read", tags: ["a", "b"], text: "x".repeat(40) };
 const BURST = 50;
 
@@ -38,14 +38,14 @@ async function runServer() {
     io.adapter(createAdapter(await redisClient(peer), await redisClient(peer)));
   } else {
     const [{ createAdapter }, { createNode }] = [await import("hearsay/socket.io"), await import("hearsay")];
-    const keys = encrypt ? [Buffer.alloc(32, 1)] : [];
+    const keys = insecure ? [] : [Buffer.alloc(32, 1)];
     const node = await createNode({
       name: `s${port}`,
       bind: "127.0.0.1:0",
       seeds: peer ? [peer] : [],
       isolate,
       keys,
-      insecure: true,
+      insecure,
     });
     io.adapter(createAdapter(node));
     gossip = `127.0.0.1:${node.port}`;
