@@ -54,7 +54,9 @@ test("each call lists a bounded number of members, and the join ends after the l
 });
 
 test("the node has the pool's clocks from the first slice on, so that peers accept its events", () => {
-  const { serf } = joiner();
+  const solo = joiner();
+  const { serf } = solo;
+  solo.advance(1);
   expect(serf.swim.isMergingFirstList).toBe(true);
   expect(serf.stats()).toMatchObject({ memberTime: 50, eventTime: 60, queryTime: 70 });
 });
@@ -92,6 +94,7 @@ test("a list without changes needs no slices", () => {
 
 test("all views of a member share its tags, until they change", () => {
   const solo = joiner();
+  solo.advance(100);
   const { tags } = solo.serf.member("n2")!;
   expect(solo.serf.member("n2")!.tags).toBe(tags);
   solo.meet(3, { node: "other", meta: encodeTags({ role: "web" }) });

@@ -139,8 +139,15 @@ export class Merger {
       countDrop(s.counters.drops, refused.reason);
       s.events.push({ type: "merge-refused", peer: origin.from, reason: refused.text });
       done({ refused, learned: 0, disagreed: false });
-    } else if (this.#lists.push({ remote, origin, done }) === 1) this.mergeSlice();
-    return refused;
+      return refused;
+    }
+    const list = { remote, origin, done };
+    if (this.#lists.push(list) > 1) return undefined;
+    this.#run = this.#begin(list);
+    // Decoding and checking a list of many new members has used up this turn.
+    if (remote.nodes.length - s.members.length > sliceEntries) this.#continueSoon();
+    else this.mergeSlice();
+    return undefined;
   }
 
   mergeSlice(): void {
@@ -155,7 +162,7 @@ export class Merger {
     const { initiator, join } = list.origin;
     if (run.next === run.nodes.length) this.#end(list, run);
     else if (isFirstSlice && payload.length > 0) s.events.push({ type: "merge-begun", payload, initiator, join });
-    if (this.#lists.length > 0) s.timers.set(TimerKind.merge, 0, s.now + slicePauseMs);
+    if (this.#lists.length > 0) this.#continueSoon();
   }
 
   /** Merges all waiting lists now. Returns whether there were any. */
@@ -170,6 +177,10 @@ export class Merger {
     const run = this.#run;
     const i = run?.nodes.findLastIndex((node) => node.name === name) ?? -1;
     if (run && i >= run.next) this.#mergeEntry(i, run);
+  }
+
+  #continueSoon(): void {
+    this.#s.timers.set(TimerKind.merge, 0, this.#s.now + slicePauseMs);
   }
 
   #begin({ remote, origin }: AcceptedList): MergeRun {

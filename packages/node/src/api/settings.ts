@@ -11,6 +11,8 @@ export interface PoolSettings {
   readonly takenPort?: number | undefined;
   /** Whether this is the node of `hearsay shell`. */
   readonly isShell?: boolean | undefined;
+  /** Whether the node's owner logs the member events, as the agent does. */
+  readonly logsMembersItself?: boolean | undefined;
   /** Whether the node joins without the entry `start`, as agents, shells and the founders of a test pool do. */
   readonly servesAtOnce?: boolean | undefined;
   /** Whether `createNode` resolves as soon as the seeds were tried. For tests of the first fetch, and for the shell's own wait. */

@@ -117,7 +117,7 @@ export function makeEngine(parts: Parts, machine: PoolMachine, hooks: PoolHooks)
     leave: (now) => machine.leave(now),
     setAddress: (addr, now) => machine.setAddress(addr, now),
     onEvent: (event) => {
-      logEvent(logger, event);
+      if (!settings.logsMembersItself || !event.type.startsWith("member-")) logEvent(logger, event);
       conditions.onEvent(event);
       hooks.onEvent(event);
     },

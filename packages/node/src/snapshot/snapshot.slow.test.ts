@@ -12,11 +12,13 @@ import {
   truncateSync,
   writeFileSync,
 } from "node:fs";
+import { readFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, describe, expect, test, vi } from "vitest";
 import type { NodeError } from "../api/errors.ts";
 import { type Disk, realDisk } from "../disk/disk.ts";
+import { FakeTime } from "../testing/fake-time.ts";
 import { windowsDisk } from "../testing/windows-files.ts";
 import { openSnapshot, type SnapshotOptions } from "./snapshot.ts";
 
@@ -36,6 +38,25 @@ async function open(path: string, options: Partial<SnapshotOptions> = {}) {
 const times = (memberTime: number, eventTime = 0, queryTime = 0) => ({ memberTime, eventTime, queryTime });
 
 describe("writing", () => {
+  test("the first members are written at once, and the changes of a large pool share a write", async () => {
+    const path = newPath();
+    const time = new FakeTime();
+    const { snapshot } = await open(path, { time });
+    const lineCount = () => read(path).split("\n").length - 1;
+    for (let i = 0; i < 64; i++) snapshot.alive(`m${i}`, "10.0.0.1", 1 + i);
+    await expect.poll(lineCount).toBe(64);
+    for (let i = 64; i < 70; i++) {
+      snapshot.alive(`m${i}`, "10.0.0.1", 1 + i);
+      await readFile(path);
+    }
+    expect(lineCount()).toBe(64);
+    time.advance(500);
+    await expect.poll(lineCount).toBe(70);
+    snapshot.notAlive("m0");
+    await snapshot.close();
+    expect(lineCount()).toBe(71);
+  });
+
   test("each recorded event is in Serf's line too, even if the file is closed right after it", async () => {
     const path = newPath();
     const { snapshot } = await open(path);
