@@ -3,6 +3,7 @@ import { Swim } from "@hearsay/core";
 import { WorkerPort } from "@hearsay/node/isolate/worker-port";
 import { LivingMembers } from "@hearsay/node/members/living-members";
 import { createMirroredNode } from "@hearsay/node/testing/mirrored-node";
+import { WallClock } from "@hearsay/node/time/wall-clock";
 import { createNode } from "hearsay";
 import { schedule } from "hearsay/app";
 import { createCache } from "hearsay/cache";
@@ -40,7 +41,39 @@ function countReads(): () => number {
   };
 }
 
+/** A list of this length is merged in several slices. */
+const LONG = 1000;
+
+test("a node is ready only with its whole list, and builds no member for that", needsLoopbackAddresses, async () => {
+  const crowd = new Crowd();
+  await crowd.open(LONG);
+  // Each public member has a date.
+  const dates = vi.spyOn(WallClock.prototype, "date");
+  onTestFinished(() => void vi.restoreAllMocks());
+  const options = { name: GUEST, bind: "127.0.0.1:0", seeds: [crowd.seed], lazySeeds: true, insecure: true };
+  const node = await createNode(options);
+  onTestFinished(() => node.close().then(() => crowd.close()));
+  const [listed] = await Promise.all([node.ready().then(() => node.stats().alive), node.join([crowd.seed])]);
+  expect(listed).toBe(LONG + 1);
+  expect(dates.mock.calls.length).toBeLessThan(LONG / 2);
+});
+
 for (const [kind, create] of Object.entries({ plain: createNode, isolate: createMirroredNode })) {
+  test(`listeners and rings get each member of a long list once: ${kind}`, needsLoopbackAddresses, async () => {
+    const crowd = new Crowd();
+    await crowd.open(LONG);
+    const node = await create({ name: GUEST, bind: "127.0.0.1:0", insecure: true });
+    onTestFinished(() => node.close().then(() => crowd.close()));
+    const [joined, added]: [string[], string[]] = [[], []];
+    node.on("member-join", ({ name }) => joined.push(name));
+    node.ring().on("change", (change) => added.push(...change.added));
+    await node.join([crowd.seed]);
+    const others = node.alive().map(({ name }) => name);
+    expect(others).toHaveLength(LONG);
+    expect(joined.filter((name) => name !== GUEST).sort()).toEqual(others);
+    expect(added.sort()).toEqual(others);
+  });
+
   test(`a change of one member reads no other members: ${kind}`, needsLoopbackAddresses, async () => {
     const crowd = new Crowd();
     await crowd.open(SIZE);

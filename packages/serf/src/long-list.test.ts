@@ -50,6 +50,8 @@ test("each call lists a bounded number of members, and the join ends after the l
     joins.push(countOf(solo, "member-join"));
   }
   expect(Math.max(...joins.map((count, i) => count - (joins[i - 1] ?? 0)))).toBe(256);
+  // A long merge is no sign of a busy seed.
+  expect(solo.serf.swim.latestJoinMs).toBe(0);
   expect(solo.serf.members().filter(({ statusLTime }) => statusLTime === 40)).toHaveLength(2 * size);
 });
 

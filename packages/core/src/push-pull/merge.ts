@@ -44,6 +44,8 @@ export interface MergeResult {
   readonly learned: number;
   /** A member is alive for one side and dead for the other. It will refute, so another exchange is worthwhile. */
   readonly disagreed: boolean;
+  /** When the list arrived: ms. Its last slice can be much later. */
+  readonly arrivedAt: number;
   /** The peer's entry about this node, if it has one. */
   readonly own?: PushPullNode | undefined;
 }
@@ -60,6 +62,7 @@ export interface ListOrigin {
 interface AcceptedList {
   readonly remote: PushPull;
   readonly origin: ListOrigin;
+  readonly arrivedAt: number;
   readonly done: (result: MergeResult) => void;
 }
 
@@ -138,10 +141,10 @@ export class Merger {
     if (refused !== undefined) {
       countDrop(s.counters.drops, refused.reason);
       s.events.push({ type: "merge-refused", peer: origin.from, reason: refused.text });
-      done({ refused, learned: 0, disagreed: false });
+      done({ refused, learned: 0, disagreed: false, arrivedAt: s.now });
       return refused;
     }
-    const list = { remote, origin, done };
+    const list = { remote, origin, arrivedAt: s.now, done };
     if (this.#lists.push(list) > 1) return undefined;
     this.#run = this.#begin(list);
     // Decoding and checking a list of many new members has used up this turn.
@@ -196,7 +199,7 @@ export class Merger {
     return { origin, nodes, wasAlone: s.members.aliveCount <= 1, next: 0, news, learned: 0, disagreed: false };
   }
 
-  #end({ remote, origin, done }: AcceptedList, { nodes, learned, disagreed }: MergeRun): void {
+  #end({ remote, origin, arrivedAt, done }: AcceptedList, { nodes, learned, disagreed }: MergeRun): void {
     const s = this.#s;
     const { join, initiator, joinId } = origin;
     this.#lists.shift();
@@ -205,7 +208,7 @@ export class Merger {
     if (remote.userState.length > 0) {
       s.events.push({ type: "remote-state", payload: remote.userState, join, initiator, joinId });
     }
-    done({ refused: undefined, learned, disagreed, own: nodes.find(({ name }) => name === s.name) });
+    done({ refused: undefined, learned, disagreed, arrivedAt, own: nodes.find(({ name }) => name === s.name) });
   }
 
   /**

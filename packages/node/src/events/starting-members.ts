@@ -20,6 +20,10 @@ export class StartingMembers {
     this.#report = report;
   }
 
+  get hasAny(): boolean {
+    return this.#newcomers.size + this.#restarting.size > 0;
+  }
+
   /** Reports an event of another member now, later or never. */
   onEvent(type: MemberEventType, member: SerfMember): void {
     const { name } = member;

@@ -41,6 +41,8 @@ export class CommonStart {
 
   /** Notes the members that are starting. To be called after changes of the member list, until this node has the pool's data. */
   observe(): void {
+    // Most nodes start alone, and need not read the members of a large pool.
+    if (this.#port.hasStartingPeer === false && this.#newcomers.size === 0) return;
     for (const { name } of this.#starting?.update() ?? []) this.#newcomers.add(name);
   }
 
