@@ -174,7 +174,7 @@ test("an inherited copy yields only to the file of a roll-out, with a warning", 
   await pool.until(operator.rollouts.start("app", "2", { stages: [1], requireFiles: false }));
   await pool.until(() => part.version === "2", "1m");
   expect(await filesAt(pool, 1)).toEqual(["app"]);
-  expect(lines.map(({ message }) => message).join()).toContain("model 1 was evicted for a roll-out");
+  expect(lines.map(({ message }) => message).join()).toContain("model 1 was evicted");
 });
 
 test("sixty small files move within a second", async () => {

@@ -74,7 +74,7 @@ export class FileService {
     this.publications = new Publications(network, settings.publishers, signer);
     store.listed = () => this.publications.list();
     store.onInheritedEvicted = ({ name, version }) => {
-      const text = `${name} ${version} was evicted for a roll-out, and may have been the pool's only copy; if fetches fail, publish again`;
+      const text = `${name} ${version} was evicted for a version that must be installed, and may have been the pool's only copy; if fetches fail, publish again`;
       network.logger?.warn({ file: name }, text);
     };
     this.#onProgress = onProgress;

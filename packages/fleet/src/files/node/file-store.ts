@@ -240,7 +240,7 @@ export class FileStore {
   /** The files that may be deleted for this one, in that order: by their worth, and then the least recently used first. */
   #evictableFor(wanted: Manifest | undefined): { file: StoredFile; worth: number }[] {
     const isNeeded = ({ name, version }: Manifest) => this.#isNeeded(name, version);
-    const isForRollout = wanted !== undefined && isNeeded(wanted);
+    const mayTakeAll = wanted !== undefined && isNeeded(wanted);
     const inherited = new Set(this.#inherited());
     const worthOf = (file: StoredFile) => {
       if (isNeeded(file.manifest)) return Worth.needed;
@@ -249,7 +249,7 @@ export class FileStore {
     return this.files()
       .filter((file) => isEvictable(file) && !(wanted && file === this.find(wanted)))
       .map((file) => ({ file, worth: worthOf(file) }))
-      .filter(({ worth }) => worth === Worth.cached || isForRollout)
+      .filter(({ worth }) => worth === Worth.cached || mayTakeAll)
       .sort((a, b) => a.worth - b.worth || a.file.usedAt - b.file.usedAt);
   }
 
