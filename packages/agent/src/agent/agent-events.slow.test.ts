@@ -5,10 +5,12 @@ import { join } from "node:path";
 import { type HearsayNode, NodeError } from "hearsay";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { type AgentConfig, DEFAULT_CONFIG, program } from "../../test/composed.ts";
+import { emitMember, memberRecord } from "../../test/members.ts";
 import { AgentPool, type MemberOptions } from "../../test/pool.ts";
 import { parseHandlerSpec } from "../config/handler-spec.ts";
 import { bindAddress } from "../config/node-options.ts";
 import { AgentLog } from "../log/agent-log.ts";
+import { RpcClient } from "../rpc/client/client.ts";
 import { Agent } from "./agent.ts";
 
 let directory: string;
@@ -188,6 +190,22 @@ test("the log of its commands", async () => {
       "["leave"]",
     ]
   `);
+});
+
+test("the handler of a reload gets member events, also those of the open window", async () => {
+  const agent = await start();
+  emitMember(node, "member-failed", memberRecord("b", { status: "failed" }));
+  await agent.reload(config(handlers(`member-failed=cut -f1 > ${path("seen")}`)));
+  await expect.poll(() => content("seen")).toBe("b\n");
+});
+
+test("the first stream of a client gets member events", async () => {
+  const agent = await start({ rpcAuth: "token" });
+  const port = Number(agent.rpcAddress.split(":")[1]);
+  await using client = await RpcClient.connect({ host: "127.0.0.1", port, token: "token" });
+  const records = (await client.stream("member-failed"))[Symbol.asyncIterator]();
+  emitMember(node, "member-failed", memberRecord("b", { status: "failed" }));
+  expect((await records.next()).value).toMatchObject({ members: [{ name: "b" }] });
 });
 
 test("a reload replaces handlers and tags", async () => {
