@@ -6,6 +6,7 @@
  *
  *   node bench/crowd.mjs [--sizes 1000,10000] [--guests floor,serf,agent,node,ring,isolate,isolate-ring] [--seconds 10] [--warm]
  *
+ * The further guest `signed` signs its own claims; the played members do not.
  * `--seconds` is the duration of the churn. `--warm` measures the churn again, after V8 has optimised its code.
  */
 import { once } from "node:events";
@@ -57,6 +58,7 @@ const kinds = [
     title: "`isolate`, ring",
     start: (folder) => startProgram(library, folder, { isolate: true, hasRing: true }),
   },
+  { id: "signed", title: "node, signed claims", start: (folder) => startProgram(library, folder, { isSigned: true }) },
 ];
 
 await runMain(async () => {

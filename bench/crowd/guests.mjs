@@ -70,8 +70,9 @@ export async function startAgent(command, args, folder) {
 /** @param {string} library URL of the package's entry point
  *  @param {string} folder for the snapshot
  *  @returns {Promise<Guest>} */
-export async function startProgram(library, folder, { hasRing = false, isolate = false } = {}) {
-  const options = { name: GUEST, bind: `${HOST}:0`, snapshotPath: join(folder, "snapshot"), isolate };
+export async function startProgram(library, folder, { hasRing = false, isolate = false, isSigned = false } = {}) {
+  const signedClaims = isSigned ? "observe" : undefined;
+  const options = { name: GUEST, bind: `${HOST}:0`, snapshotPath: join(folder, "snapshot"), isolate, signedClaims };
   const { child, ask } = await forkGuest("program.mjs", [JSON.stringify({ library, options, hasRing })]);
   return { child, join: (seed) => ask("join", seed), aliveCount: () => ask("aliveCount"), time: ask };
 }
