@@ -99,15 +99,22 @@ export class Ring {
     let hasChanged = false;
     const zone = this.#zoneOf(name);
     for (let ring = 0; ring < seeds.length; ring++) {
-      const after = (angleOf(name, zone, seeds[ring]) - this.#own[ring]! + circumference) % circumference;
+      const ahead = angleOf(name, zone, seeds[ring]) - this.#own[ring]!;
+      const after = ahead < 0 ? ahead + circumference : ahead;
       const distance = sides < 0 ? circumference - after : after;
-      if (this.#offer(Math.abs(sides) * ring, { name, distance })) hasChanged = true;
-      if (sides === 2 && this.#offer(2 * ring + 1, { name, distance: circumference - after })) hasChanged = true;
+      if (this.#offer(Math.abs(sides) * ring, name, distance)) hasChanged = true;
+      if (sides === 2 && this.#offer(2 * ring + 1, name, circumference - after)) hasChanged = true;
     }
     return hasChanged;
   }
 
-  #offer(side: number, place: Place): boolean {
+  /** Nearly all members of a large pool are too distant. */
+  #offer(side: number, name: string, distance: number): boolean {
+    const farthest = this.#nearest[side]?.[this.#shape.count - 1];
+    return distance <= (farthest?.distance ?? distance) && this.#place(side, { name, distance });
+  }
+
+  #place(side: number, place: Place): boolean {
     const { count, groupOf } = this.#shape;
     const nearest = this.#nearest[side] ?? [];
     if (nearest.length === count && comparePlaces(place, nearest[count - 1]!) > 0) return false;
