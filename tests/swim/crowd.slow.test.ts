@@ -1,4 +1,5 @@
 /** The short form of `bench/crowd.mjs`, whose played members use the build in `dist`. It counts the members that a node reads, not time. */
+import { once } from "node:events";
 import { Swim } from "@hearsay/core";
 import { WorkerPort } from "@hearsay/node/isolate/worker-port";
 import { LivingMembers } from "@hearsay/node/members/living-members";
@@ -43,6 +44,18 @@ function countReads(): () => number {
 
 /** A list of this length is merged in several slices. */
 const LONG = 1000;
+
+test("a node without data to fetch is not ready while it merges its first list", needsLoopbackAddresses, async () => {
+  const crowd = new Crowd();
+  await crowd.open(LONG);
+  const options = { name: GUEST, bind: "127.0.0.1:0", seeds: [crowd.seed], lazySeeds: true, insecure: true };
+  const node = await createNode({ ...options, state: false });
+  onTestFinished(() => node.close().then(() => crowd.close()));
+  const atFirstJoin = once(node as never, "member-join").then(() => [node.stats().alive < LONG, node.health().ready]);
+  await node.join([crowd.seed]);
+  expect(await atFirstJoin).toEqual([true, false]);
+  expect(node.health().ready).toBe(true);
+});
 
 test("a node is ready only with its whole list, and builds no member for that", needsLoopbackAddresses, async () => {
   const crowd = new Crowd();
