@@ -1,5 +1,5 @@
 /**
- * Later versions must read a gateway's sample of canaries. `canaries.state` of each archive is from a roll-out to five devices.
+ * Later versions must read a gateway's record of its canaries. `canaries.state` of each archive is from a roll-out to five devices.
  * Both canaries are healthy with version 2, and have not woken again: see `write-samples.mjs`.
  */
 import { createTestPool } from "hearsay/testing";
@@ -26,7 +26,7 @@ describe.each(versionsSince("0.8.0"))("%s", (version) => {
       const firmware = { version: canaries.includes(name) ? "2" : "1", apply: () => void installed.push(name) };
       await pool.addDevice({ name, periodMs: 60_000, awakeMs: 5000, power: "battery", rollouts: { firmware } });
     }
-    await pool.advance("10m");
+    await pool.advance("12m");
     expect(await pool.nodes[0]!.rollouts.status("firmware")).toMatchObject({ phase });
     expect(installed).toHaveLength(installations);
   });

@@ -20,6 +20,6 @@ test.each([
     const firmware = { version: canaries.includes(name) ? "2" : "1", apply() {} };
     await pool.addDevice({ name, periodMs: 10_000, awakeMs: 3000, power: "battery", rollouts: { firmware } });
   }
-  await pool.advance("90s");
+  await pool.advance("3m");
   expect(await pool.nodes[0]!.rollouts.status("firmware")).toMatchObject(outcome);
 });

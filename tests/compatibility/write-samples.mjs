@@ -182,7 +182,7 @@ await fleet.until(gateway.saveState());
 writeFileSync("canaries.state", /** @type {Uint8Array} */ (fleet.disk(0).read("/state")));
 writeFileSync("canaries.json", JSON.stringify(canaries));
 await fleet.close();
-if (!readFileSync("canaries.state").includes("/canaries/")) throw new Error("the gateway has no sample of canaries");
+if (!readFileSync("canaries.state").includes("/roster/")) throw new Error("the gateway has no roster");
 
 // Eight servers with clocks up to 2 s apart take 100 orders, each with a counter that is deleted soon.
 // One key and one counter expire after an hour.

@@ -46,13 +46,12 @@ test.each([
     if (++installations === 2) pool.crash(0, { powerCut: true });
     return installations === 2;
   });
-  await start(pool, 0, { stages: [0.3, 1] });
+  await start(pool, 0, { stages: [0.001, 1], atLeast: 2 });
   await pool.until(() => installations === 2);
   await pool.restart(0);
   await pool.advance("50s");
   expect(await statusAt(pool, 0)).toMatchObject({
     devices: { healthy: 1, pending: 1 },
-    warnings: ["devices unaccounted for since they started installing 3: 1"],
   });
   await pool.advance("110s");
   expect(await statusAt(pool, 0)).toMatchObject({ phase: "back", reason: "1 of 2 devices in stage 1 are unhealthy" });
@@ -145,7 +144,7 @@ test("images stay within maxBytes, evict no other image, and give way to no othe
   expect((await statusAt(pool, 1)).warnings).toEqual([expect.stringContaining("holds the file firmware 1,")]);
 });
 
-test("devices without a period pass their stage with their first healthy report", async () => {
+test("devices without a period pass their stage with a healthy check-in after the whole gate", async () => {
   await using pool = await createTestPool({ nodes: [{ devices: true }] });
   const device = await pool.addDevice({
     periodMs: 0,
@@ -155,6 +154,9 @@ test("devices without a period pass their stage with their first healthy report"
   await pool.until(device.wake());
   await start(pool, 0, { forMs: 1000 });
   await pool.advance("10s");
+  await pool.until(device.wake());
+  await pool.advance("1m");
+  expect(await statusAt(pool, 0)).toMatchObject({ phase: "running", findings: { count: 1 } });
   await pool.until(device.wake());
   await pool.advance("5s");
   expect(await statusAt(pool, 0)).toMatchObject({ phase: "complete" });
@@ -183,7 +185,9 @@ test("a stage waits for a canary without a period that sleeps through a gateway'
   await pool.restart(1);
   for (let round = 0; round < 8; round++) await wakeOutdated();
   expect(outdated.size).toBe(2);
-  for (const device of devices) await pool.until(device.wake());
-  for (let round = 0; round < 12; round++) await wakeOutdated();
+  for (let round = 0; round < 12; round++) {
+    for (const device of devices) await pool.until(device.wake());
+    await pool.advance("15s");
+  }
   expect(await statusAt(pool, 0)).toMatchObject({ phase: "complete" });
 });

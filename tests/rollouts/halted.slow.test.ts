@@ -45,6 +45,31 @@ test.each(["gateways", "members"])("the loss of one of two %s halts a roll-out u
   await expectCompletion(pool);
 });
 
+test("a full map halts a roll-out before any device installs, and the roster shows in no read", async () => {
+  await using pool = await createTestPool({ nodes: [{ ...gateway, state: { maxSharedKeys: 20 } }] });
+  const { shared, rollouts } = pool.nodes[0]!;
+  await addDevices(pool);
+  await pool.advance("15s");
+  await pool.until(rollouts.start("app", "2", { stages: [1], forMs: 40_000 }));
+  const keys: string[] = [];
+  while (
+    await pool.until(
+      shared.set(`key-${keys.length}`, 1).then(
+        () => true,
+        () => false,
+      ),
+    )
+  )
+    keys.push(`key-${keys.length}`);
+  await pool.advance("1m");
+  await expectHalt(pool, "the shared map has no room");
+  expect((await statusOf(pool)).devices?.versions).toMatchObject([{ version: "1", devices: 4 }]);
+  for (const key of keys) await pool.until(shared.delete(key));
+  await pool.advance("30s");
+  await expectCompletion(pool);
+  expect([...shared.entries()]).toEqual([]);
+});
+
 test("the loss of one of three gateways halts nothing", async () => {
   await using pool = await createTestPool({ nodes: [gateway, gateway, gateway] });
   await addDevices(pool);

@@ -52,15 +52,28 @@ test.each([{ successor: undefined, most: 2 }, ...fullOnly({ successor: "1", most
   },
 );
 
-test.each([...fullOnly({ leaving: 1, phase: "complete" }), { leaving: 2, phase: "back" }])(
-  "$leaving of six members leave in the last stage: $phase",
-  async ({ leaving, phase }) => {
-    await using site = await rollOut({ stages: [1] });
-    await site.pool.advance("20s");
-    for (const node of site.first.slice(0, leaving)) await site.leave(node);
-    expect((await site.end()).phase).toBe(phase);
-  },
-);
+test.each([
+  ...fullOnly({ leaving: 1, phase: "complete" }),
+  { leaving: 2, phase: "complete" },
+  { leaving: 3, phase: "back" },
+])("$leaving of six members leave in the last stage: $phase", async ({ leaving, phase }) => {
+  await using site = await rollOut({ stages: [1] });
+  await site.pool.advance("20s");
+  for (const node of site.first.slice(0, leaving)) await site.leave(node);
+  expect((await site.end()).phase).toBe(phase);
+});
+
+test("a second deploy in the last stage causes no rollback", async () => {
+  await using site = await rollOut({ stages: [1], forMs: 120_000 });
+  const nodes = [...site.first];
+  for (let replaced = 0; replaced < 2 * size; replaced++) {
+    await site.pool.advance("7s");
+    await site.leave(nodes.shift()!);
+    nodes.push(await site.pool.add());
+    await site.takePart(nodes.at(-1)!, "1");
+  }
+  expect(await site.end()).toMatchObject({ phase: "complete", versions: [{ version: "2", members: size }] });
+});
 
 test("an apply that replaces its member under a new name completes", async () => {
   const replaced: HearsayNode[] = [];

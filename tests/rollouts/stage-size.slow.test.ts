@@ -1,4 +1,4 @@
-/** A stage keeps the size of its plan when a gateway ends just as the stage begins or widens. The roll-outs have default settings. */
+/** A stage stays within its share and its places when a gateway ends just as the stage begins. The roll-outs have default settings. */
 import { homeGateway } from "@hearsay/fleet/devices/node/home-gateway";
 import type { Device } from "hearsay";
 import { createTestPool } from "hearsay/testing";
@@ -46,6 +46,13 @@ async function startFleet(
     pool,
     devices,
     installed,
+    /** The devices have their three places, whether or not the stage has members. */
+    expectFirstStage() {
+      const canaries = [...installed].filter((name) => devices.has(name)).length;
+      expect(canaries).toBeGreaterThanOrEqual(3);
+      // The devices within the share of 1 % need no place, and chance decides their number.
+      expect(canaries).toBeLessThanOrEqual(3 + Math.ceil(size / 20));
+    },
     rollouts,
     status,
     start: () => pool.until(rollouts.start("firmware", "2")),
@@ -79,8 +86,8 @@ test.each(stories({ devices: 10, ending: "kill", returns: true }))(
     await fleet.endGateway(story);
     await fleet.start();
     await fleet.until(({ stage }) => stage === 1);
-    await fleet.pool.advance(3 * periodMs);
-    expect(fleet.installed.size).toBe(3);
+    await fleet.pool.advance(4.5 * periodMs);
+    fleet.expectFirstStage();
   },
 );
 
@@ -91,13 +98,13 @@ test.each(stories({ devices: 10, ending: "close", returns: true }))(
     await fleet.start();
     await fleet.endGateway(story);
     await fleet.until(({ stage }) => stage === 1);
-    await fleet.pool.advance(3 * periodMs);
-    expect(fleet.installed.size).toBe(3);
+    await fleet.pool.advance(4.5 * periodMs);
+    fleet.expectFirstStage();
   },
 );
 
 test.each(stories({ devices: 10, ending: "power cut", returns: true }))(
-  "a stage widens only by its silent canaries if a gateway ends just before that: %j",
+  "other devices take the places of canaries that never begin, also if a gateway ends just before that: %j",
   async (story) => {
     await using fleet = await startFleet(story);
     await fleet.start();
@@ -106,91 +113,35 @@ test.each(stories({ devices: 10, ending: "power cut", returns: true }))(
     const canaries = first.filter(({ name }) => fleet.devices.has(name) && !fleet.installed.has(name));
     for (const { name } of canaries) fleet.pool.crash(fleet.devices.get(name)!, { powerCut: true });
     await fleet.until(({ devices }) => devices!.away > 0);
-    // A stage widens when it has been too small for 30 s.
-    await fleet.pool.advance("20s");
     await fleet.endGateway(story);
-    await fleet.pool.advance(5 * periodMs);
-    expect([(await fleet.status()).stage, fleet.installed.size]).toEqual([1, 3]);
+    await fleet.pool.advance(3.5 * periodMs);
+    fleet.expectFirstStage();
   },
 );
 
-test.each(stories())("the second stage has its share if a gateway ends just before its start: %j", async (story) => {
-  await using fleet = await startFleet(story);
-  await fleet.start();
-  await fleet.until(({ devices, members }) => devices!.healthy + members.healthy === 3);
-  await fleet.pool.advance(6 * periodMs - 10_000);
-  await fleet.endGateway(story);
-  await fleet.until(({ stage }) => stage === 2);
-  await fleet.pool.advance(3 * periodMs);
-  expect(fleet.installed.size).toBe(Math.max(3, story.devices / 10));
-});
-
-test("members wait for the devices if the only gateway with devices restarts just after the start", async () => {
+test("the devices get their places beside members if their only gateway restarts just after the start", async () => {
   const story = { devices: 10, members: 2, ending: "kill", returns: true } as const;
   await using fleet = await startFleet(story, 0);
   await fleet.start();
   await fleet.pool.advance(50);
   await fleet.endGateway(story);
   await fleet.until(({ stage }) => stage === 1);
-  await fleet.pool.advance(3 * periodMs);
-  expect(fleet.installed.size).toBe(3);
+  await fleet.pool.advance(4.5 * periodMs);
+  fleet.expectFirstStage();
 });
 
 test.each(stories({ devices: 10, ending: "kill", returns: true }).filter(({ devices }) => devices === 10))(
-  "the first stage waits for the longer period of the devices whose gateway has ended: %j",
+  "the default gate has the longer period of the devices whose gateway has ended: %j",
   async (story) => {
-    await using fleet = await startFleet(story, 3, 10 * periodMs);
+    await using fleet = await startFleet(story, 3, 3 * periodMs);
     // An early check-in would tell the restarted gateway the period.
     for (const device of [...fleet.devices.values()].slice(3)) fleet.pool.pause(device, 2 * periodMs);
     await fleet.endGateway(story);
+    await fleet.pool.advance("10s");
     await fleet.start();
-    await fleet.until(({ stage }) => stage === 1, 25);
-    await fleet.pool.advance(15 * periodMs);
-    expect(fleet.installed.size).toBe(3);
+    expect((await fleet.status()).forMs).toBe(18 * periodMs);
   },
 );
-
-test("members wait for the devices if the only gateway with devices restarts during a pause", async () => {
-  const story = { devices: 10, members: 2, ending: "kill", returns: true } as const;
-  await using fleet = await startFleet(story, 0);
-  await fleet.start();
-  await fleet.pool.until(fleet.rollouts.pause("firmware"));
-  await fleet.pool.advance(2 * periodMs);
-  await fleet.endGateway(story);
-  await fleet.pool.until(fleet.rollouts.resume("firmware"));
-  await fleet.until(({ stage }) => stage === 1);
-  await fleet.pool.advance(3 * periodMs);
-  expect(fleet.installed.size).toBe(3);
-});
-
-test("a slow device that takes no part does not delay the first stage after a restart of its gateway", async () => {
-  const story = { devices: 10, ending: "kill", returns: true } as const;
-  await using fleet = await startFleet(story);
-  const names = Array.from({ length: 20 }, (_, i) => `sensor-${i}`);
-  const name = names.find((one) => homeGateway(one, ["stays", "ends"]) === "ends")!;
-  const sensor = await fleet.pool.addDevice({ name, periodMs: 10 * periodMs, awakeMs: 10_000, power: "battery" });
-  await fleet.pool.advance(11 * periodMs);
-  // An early check-in would tell the restarted gateway the period.
-  fleet.pool.pause(sensor, 5 * periodMs);
-  await fleet.endGateway(story);
-  await fleet.start();
-  await fleet.until(({ stage }) => stage === 1, 3);
-});
-
-test("a gateway that has left early in a long pause does not delay the first stage", async () => {
-  await using fleet = await startFleet({ devices: 10 });
-  // During the wait after a restart, the gateways judge the roll-out, but begin no stage.
-  await fleet.endGateway({ devices: 10, ending: "kill", returns: true });
-  await fleet.start();
-  await fleet.pool.advance(0.75 * periodMs);
-  await fleet.pool.until(fleet.rollouts.pause("firmware"));
-  await fleet.pool.advance(periodMs);
-  await fleet.endGateway({ devices: 10, ending: "leave", returns: false });
-  await fleet.pool.advance(5 * periodMs);
-  expect((await fleet.status()).stage).toBe(0);
-  await fleet.pool.until(fleet.rollouts.resume("firmware"));
-  await fleet.until(({ stage }) => stage === 1, 0.25);
-});
 
 test("a gateway without devices does not delay the first stage", async () => {
   await using fleet = await startFleet({ devices: 2 });

@@ -83,8 +83,8 @@ export class FirmwareChecker implements Checker {
   async #start(process: Process, version: string): Promise<void> {
     const run = this.#run;
     for (const one of [OLD, version]) await publish(run, process, NAME, one, imageOf(one), "zone");
-    const stages = [CANARIES / run.history.devices.length, 1];
-    const options = { stages, healthy: this.#firmware.healthy, forMs: 32_000 };
+    // The share is so small that the places alone make up the first stage.
+    const options = { stages: [1e-6, 1], atLeast: CANARIES, healthy: this.#firmware.healthy, forMs: 32_000 };
     const starting = process.api.rollouts.start(NAME, version, options);
     this.#hasStarted = (await run.call(process, "rollouts.start", starting)) !== undefined;
   }

@@ -100,7 +100,7 @@ function Details({ rollout }: { readonly rollout: Rollout }): JSX.Element {
       </div>
       {[
         ...warnings,
-        ...(isLearning ? ["The next stage waits until all devices have reported to their new gateways."] : []),
+        ...(isLearning ? ["The gateways have changed, so the table of versions may lack devices."] : []),
       ].map((text) => (
         <p key={text} class="note">
           {text}

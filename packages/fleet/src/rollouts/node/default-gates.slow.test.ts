@@ -113,7 +113,7 @@ test.each([3.5, ...fullOnly(never, 1.5, 6, 8)])(
 test.each([
   { devices: 30, dead: 3, phase: "complete" },
   { devices: 30, dead: 4, phase: "back" },
-  // None of the dead devices is in the sample of canaries.
+  // The roster has all devices of a stage of this size.
   { devices: 130, dead: 20, phase: "back" },
   ...fullOnly({ devices: 400, dead: 40, phase: "complete" }, { devices: 400, dead: 50, phase: "back" }),
 ])("the last $dead of $devices devices die in the last stage, and the gateway restarts: $phase", async (story) => {
@@ -142,7 +142,7 @@ test.each([3, ...fullOnly(2, 5)])(
 test("a last stage that has lost most of its devices stays halted beyond the time of forgetting", async () => {
   const site = await startFleet(6, ["a"], (n) => (n > 2 ? "at wake-up 2" : undefined));
   await site.rollOut({ stages: [1] });
-  const warnings = [expect.stringContaining("repair the unresponsive devices (4)")];
+  const warnings = [expect.stringContaining("repair the unresponsive devices")];
   expect(await site.end(25)).toMatchObject({ phase: "running", warnings });
 });
 

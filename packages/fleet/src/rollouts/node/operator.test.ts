@@ -4,7 +4,6 @@ import { expect, test } from "vitest";
 import { errorText, plainText } from "../../../../node/src/testing/plain-text.ts";
 import type { DeviceCount, GatewayCount } from "../protocol/device-count.ts";
 import type { Report } from "../protocol/member.ts";
-import { emptyRecords } from "../protocol/testing/empty-records.ts";
 import type { RolloutStartOptions } from "./model/rollout-api.ts";
 import { changeRollout, startRollout } from "./operator.ts";
 import { deviceOverview, statusOf } from "./progress/status.ts";
@@ -201,7 +200,7 @@ test("each phase allows some changes", async () => {
 });
 
 const stage = { healthy: 3, unhealthy: 1, pending: 2, lost: 0, away: 4, others: 5, othersAway: 0 };
-const deviceCount = (id: string, cutoff: number): DeviceCount => ({
+const deviceCount = (id: string): DeviceCount => ({
   devices: 11,
   away: 4,
   periodMs: 1000,
@@ -210,7 +209,7 @@ const deviceCount = (id: string, cutoff: number): DeviceCount => ({
     { version: "2", devices: 3, healthy: 2 },
   ],
   problems: [{ device: "d", problem: "no space" }],
-  rollout: { id, cutoff, stage, silent: 0, ...emptyRecords },
+  rollout: { id, stage, remaining: 0 },
   positions: [],
 });
 const gatewayCount = (count: DeviceCount): GatewayCount => ({
@@ -257,8 +256,8 @@ test("the status of members and devices", async () => {
   expect(status).not.toHaveProperty("devices");
   expect(deviceOverview(records)).toEqual({ gateways: 0, devices: 0, away: 0, rollouts: [] });
 
-  const old = gatewayCount(deviceCount("other", 1));
-  for (const [name, count] of Object.entries({ g: gatewayCount(deviceCount(plan.id, 1)), h: old, gone: old })) {
+  const old = gatewayCount(deviceCount("other"));
+  for (const [name, count] of Object.entries({ g: gatewayCount(deviceCount(plan.id)), h: old, gone: old })) {
     await pool.join(name).reportDevices(count);
   }
   pool.join("gone", "failed");
@@ -280,9 +279,9 @@ test("the status of members and devices", async () => {
       },
     ],
   });
-  // One gateway has not counted this stage yet.
-  expect(statusOf(records, "app")!.devices).toMatchObject({ healthy: 0, pending: 0, away: 8, isLearning: false });
-  await pool.join("h").reportDevices({ ...gatewayCount(deviceCount(plan.id, 1)), isLearning: true });
+  // One gateway has not counted this roll-out yet.
+  expect(statusOf(records, "app")!.devices).toMatchObject({ healthy: 3, pending: 2, away: 8, isLearning: false });
+  await pool.join("h").reportDevices({ ...gatewayCount(deviceCount(plan.id)), isLearning: true });
   expect(statusOf(records, "app")!.devices).toMatchObject({
     healthy: 6,
     unhealthy: 2,

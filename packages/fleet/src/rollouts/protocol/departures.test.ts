@@ -7,7 +7,7 @@ const plan: Plan = { id: "a", version: "2", stages: [1], gate: { healthy: 0.99, 
 const marks = { stage: 0, cutoff: 1, isComplete: false, isPaused: false };
 const report = { version: "2", health: "healthy", rollout: plan.id } as const;
 
-test.each([100, 1000, 4000])("the last stage of %i members tolerates the departure of about a tenth", (members) => {
+test.each([100, 1000, 4000])("the last stage of %i members tolerates the departure of less than half", (members) => {
   const names = Array.from({ length: members }, (_, i) => `member-${i}`);
   const hasLost = (share: number) => {
     const departed = names.slice(0, share * members).filter((name) => remembersAttempts(plan, name, members));
@@ -15,5 +15,5 @@ test.each([100, 1000, 4000])("the last stage of %i members tolerates the departu
     const turnover = { stage: 0, members, departed: 0, othersLeft: 0 };
     return countMembers(plan, marks, staying, departed.length, turnover).left > 0;
   };
-  expect([0.05, 0.2].map(hasLost)).toEqual([false, true]);
+  expect([0.45, 0.5].map(hasLost)).toEqual([false, true]);
 });

@@ -4,7 +4,7 @@
  */
 
 import { maxRemembered } from "./attempt.ts";
-import { byChance, type StageCount, withoutComparison } from "./gate.ts";
+import type { StageCount } from "./gate.ts";
 import { fieldsOf, isCount } from "./json-fields.ts";
 import { countStage, type Participant, targetOf } from "./member.ts";
 import type { Marks, Plan } from "./plan.ts";
@@ -29,7 +29,7 @@ export interface MemberStage extends StageCount {
 /** @param allDeparted the members that have begun to apply the version in any stage, and no longer take part */
 export function countMembers(
   plan: Plan,
-  { cutoff }: Marks,
+  { stage, cutoff }: Marks,
   participants: readonly Participant[],
   allDeparted: number,
   turnover: Turnover | undefined,
@@ -48,10 +48,14 @@ export function countMembers(
   const joined = Math.max(participants.length - members + departed + othersLeft, 0);
   const replaced = Math.min(joined, count.healthy + count.pending);
   // In a large stage, only the members with a recorded attempt can be seen to depart.
-  const size = Math.min(cutoff < 1 ? Math.max(canaries.length, plan.gate.atLeast) : members, maxRemembered);
-  const usual = cutoff < 1 ? byChance((size * othersLeft) / Math.max(outside.length, 1)) : withoutComparison(size);
+  const size = Math.min(Math.max(canaries.length, plan.gate.atLeast), maxRemembered);
+  const expected = (size * othersLeft) / Math.max(outside.length, 1);
+  // Chance explains three standard deviations more, by the Poisson distribution.
+  const usual = Math.round(expected + 3 * Math.sqrt(expected));
+  // No member is left for a comparison with a stage of 100 %, so only the loss of half of the members counts against the version.
+  const isScaleIn = plan.stages[stage] === 1 && 2 * participants.length > members;
   // A single departure proves nothing: pools shrink for many reasons.
-  const isExplained = departed <= replaced + usual + 1;
+  const isExplained = isScaleIn || departed <= replaced + usual + 1;
   return { ...count, left: isExplained ? 0 : departed - replaced };
 }
 

@@ -1,6 +1,6 @@
 /** What gateways know about their devices, and the stages that follow from it. */
 import { expect, test } from "vitest";
-import { type DeviceCount, maxPositions, type RolloutCount, readGatewayCount } from "./device-count.ts";
+import { type DeviceCount, maxPositions, readGatewayCount } from "./device-count.ts";
 import {
   decodeDeviceReport,
   encodeDeviceReport,
@@ -9,16 +9,14 @@ import {
   maxDeviceVersionBytes,
 } from "./device-messages.ts";
 import { DeviceReports } from "./device-reports.ts";
-import { countDevices } from "./device-stage.ts";
 import type { Report } from "./member.ts";
 import { shareOf } from "./share.ts";
 import { cutoffOver } from "./stage.ts";
-import { emptyLog, emptyRecords } from "./testing/empty-records.ts";
 
 const gate = { healthy: 0.99, forMs: 60_000, atLeast: 1 };
 const plan = { id: "x", version: "2", stages: [0.1, 1], gate };
 const marks = { stage: 0, cutoff: 0.5, isComplete: false, isPaused: false };
-const rollouts = new Map([["app", { plan, marks, ...emptyLog }]]);
+const rollouts = new Map([["app", { plan, marks, isRecorded: () => false, isMapFull: false }]]);
 const old: Report = { version: "1", health: "healthy" };
 const hour = 3_600_000;
 
@@ -69,24 +67,6 @@ test("the table is bounded, and forgets the device that was silent longest", () 
   const reports = new DeviceReports(0, 2);
   for (const name of ["a", "b", "a", "c"]) reports.note(name, { name: "app", periodMs: hour, report: old }, 0);
   expect([...reports.onGatewaysChanged(0)]).toEqual(["a", "c"]);
-});
-
-test("devices that fall silent after the new version count as lost, if others do not", () => {
-  const count = (silent: number, othersAway: number) => {
-    const stage = {
-      healthy: 20,
-      unhealthy: 0,
-      pending: 0,
-      lost: 0,
-      away: silent,
-      others: 100 - othersAway,
-      othersAway,
-    };
-    const rollout: RolloutCount = { id: "x", cutoff: 0.5, stage, silent, ...emptyRecords };
-    const one = { devices: 0, away: 0, versions: [], problems: [], positions: [], rollout };
-    return countDevices(plan, marks, [one])!.lost;
-  };
-  expect([count(0, 0), count(1, 0), count(3, 5), count(10, 5)]).toEqual([0, 1, 0, 10]);
 });
 
 test("the longest report fits its packet", () => {

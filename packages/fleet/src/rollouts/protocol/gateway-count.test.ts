@@ -1,11 +1,9 @@
 /** What a gateway counts about its devices and publishes, and what others read of it. */
 import { expect, test } from "vitest";
-import { addCounts, type DeviceCount, readGatewayCount } from "./device-count.ts";
+import { addCounts, readGatewayCount } from "./device-count.ts";
 import { DeviceReports, type KnownRollout } from "./device-reports.ts";
-import { countDevices } from "./device-stage.ts";
 import type { Report } from "./member.ts";
 import { shareOf } from "./share.ts";
-import { emptyLog, emptyRecords } from "./testing/empty-records.ts";
 
 const second = 1000;
 const minute = 60 * second;
@@ -14,7 +12,7 @@ const day = 24 * hour;
 const plan = { id: "x", version: "2", stages: [0.1, 1], gate: { healthy: 1, forMs: 0, atLeast: 1 } };
 const marks = { stage: 0, cutoff: 0.5, isComplete: false, isPaused: false };
 const known = (changes: Partial<KnownRollout["marks"]> = {}) =>
-  new Map([["app", { plan, marks: { ...marks, ...changes }, ...emptyLog }]]);
+  new Map([["app", { plan, marks: { ...marks, ...changes }, isRecorded: () => false, isMapFull: false }]]);
 const old: Report = { version: "1", health: "healthy" };
 const has = (version: string, health: Report["health"] = "healthy"): Report => ({ version, health, rollout: "x" });
 /** Devices of the stage, and others. */
@@ -61,21 +59,13 @@ test("versions, problems, positions and the stage of one roll-out", () => {
           { device: e, problem: "2: unhealthy" },
         ],
         findings: {
-          count: 5,
+          count: 4,
           moving: 2,
           first: expect.arrayContaining([{ name: b, state: "unhealthy", text: "2: no network" }]),
         },
         rollout: {
           id: "x",
-          cutoff: 0.5,
-          silent: 0,
-          overdue: 0,
-          othersOverdue: 0,
-          othersAbsent: 0,
-          othersUnheard: 0,
           remaining: 3,
-          unaccounted: emptyRecords.unaccounted,
-          unwoken: { ...emptyRecords.unwoken, awaited: 1 },
           stage: { healthy: 1, unhealthy: 2, pending: 2, lost: 0, away: 0, others: 1, othersAway: 0 },
         },
       },
@@ -83,27 +73,11 @@ test("versions, problems, positions and the stage of one roll-out", () => {
   });
 });
 
-test("devices that fell silent: healthy ones are no loss yet, and those that installed the version are remembered", () => {
-  const [healthy, installing, late] = inStage as [string, string, string];
-  const reports = reported({
-    [healthy]: has("2"),
-    [installing]: has("2", "applying"),
-    [late]: old,
-    [outside[0]!]: old,
-  });
-  const stageAt = (ms: number, changes = {}) => {
-    const { devices, away, rollouts } = reports.count(known(changes), 0, ms);
-    const { silent, stage } = rollouts.app?.rollout ?? {};
-    return [devices, away, silent, stage?.lost, stage?.away];
-  };
-  expect(stageAt(3 * minute)).toEqual([4, 0, 0, 0, 0]);
-  expect(stageAt(3 * minute + 1)).toEqual([0, 4, 1, 1, 2]);
-  expect(stageAt(10 * minute)).toEqual([0, 4, 1, 1, 2]);
-  expect(stageAt(10 * minute + 1)).toEqual([0, 1, 0, 1, 0]);
-  expect(stageAt(day, { isPaused: true })).toEqual([0, 1, 0, 1, 0]);
-  expect(stageAt(day, { takenBack: "" })).toEqual([0, 1, 0, 1, 0]);
-  expect(stageAt(day, { stopped: "" })).toEqual([0, 0, undefined, undefined, undefined]);
-  expect(reports.size).toBe(0);
+test("a silent device is forgotten after ten periods, unless it owes a rollback", () => {
+  const reports = reported({ a: has("2"), b: has("2", "applying"), c: old });
+  const remembered = (ms: number, changes = {}) => reports.count(known(changes), 0, ms).away;
+  expect([3 * minute, 10 * minute].map((ms) => remembered(ms))).toEqual([0, 3]);
+  expect([remembered(day, { takenBack: "" }), remembered(day)]).toEqual([2, 0]);
 });
 
 test("positions are published only while the roll-out runs, the lowest 32 of them", () => {
@@ -181,48 +155,6 @@ test("of many names, 32 are known and the eight with the most devices are publis
   expect(Object.keys(rollouts)).toEqual([31, 30, 29, 28, 27, 26, 25, 24].map((name) => `r${name}`));
 });
 
-test("the devices of a stage are those of all gateways, once all have counted it", () => {
-  const stage = { healthy: 1, unhealthy: 2, pending: 3, lost: 4, away: 5, others: 6, othersAway: 7 };
-  const count = (cutoff = 0.5, id = "x"): DeviceCount => ({
-    devices: 0,
-    away: 0,
-    periodMs: 0,
-    versions: [],
-    problems: [],
-    positions: [],
-    rollout: { id, cutoff, stage, silent: 0, ...emptyRecords },
-  });
-  const sum = { healthy: 2, unhealthy: 4, pending: 6, lost: 8, away: 10, others: 12, othersAway: 14 };
-  expect([addCounts([stage, stage]), countDevices(plan, marks, [count(), count()])]).toMatchObject([sum, sum]);
-  for (const other of [count(0.4), count(0.5, "y")])
-    expect(countDevices(plan, marks, [count(), other])).toBeUndefined();
-  expect(countDevices(plan, marks, [])).toMatchObject(addCounts([]));
-});
-
-test("more devices must fall silent in the stage than outside it until the version is the cause", () => {
-  const lostOf = (silent: number, counts: object) => {
-    const stage = { ...addCounts([]), ...counts, away: silent + 4 };
-    const one = { devices: 0, away: 0, versions: [], problems: [], positions: [] };
-    const sum = countDevices(plan, marks, [
-      { ...one, rollout: { id: "x", cutoff: 0.5, stage, silent, ...emptyRecords } },
-    ])!;
-    expect(sum.away + sum.lost).toBe(silent + 4 + (stage.lost ?? 0));
-    return sum.lost - stage.lost;
-  };
-  // Of 200 devices in the stage and 100 others, of which 5 are away: of the 160 with the version, 8 are expected to be silent, and 16 may be.
-  const counts = (silent: number) => ({
-    healthy: 100 - silent,
-    unhealthy: 50,
-    pending: 36,
-    lost: 10,
-    others: 95,
-    othersAway: 5,
-  });
-  expect([lostOf(16, counts(16)), lostOf(17, counts(17))]).toEqual([0, 17]);
-  // Without others there is nothing to compare with, and a tenth may be silent.
-  expect([lostOf(5, { healthy: 45 }), lostOf(6, { healthy: 44 })]).toEqual([0, 6]);
-});
-
 test("the lists of another gateway are shortened, and their wrong entries left out", () => {
   const many = <T>(one: T) => Array.from({ length: 50 }, () => one);
   const stage = addCounts([]);
@@ -233,7 +165,7 @@ test("the lists of another gateway are shortened, and their wrong entries left o
     versions: many({ version: "1", devices: 1, healthy: 1 }),
     problems: many({ device: "a", problem: "p" }),
     positions: many(0.5),
-    rollout: { id: "x", cutoff: 1, stage, silent: 0, ...emptyRecords },
+    rollout: { id: "x", stage, remaining: 0 },
   };
   const gateway = { devices: 1, away: 0, longestPeriodMs: 0, isLearning: true };
   const read = (one: object) => readGatewayCount({ ...gateway, rollouts: { app: { ...app, ...one } } })!.rollouts.app;
@@ -251,10 +183,8 @@ test("the lists of another gateway are shortened, and their wrong entries left o
     { version: "1", devices: 1 },
   ];
   expect(read({ versions: counts })!.versions).toEqual([]);
-  for (const wrong of [{ id: 1 }, { cutoff: "1" }, { silent: -1 }, { stage: { ...stage, lost: 0.5 } }])
+  for (const wrong of [{ id: 1 }, { remaining: -1 }, { stage: { ...stage, lost: 0.5 } }])
     expect(read({ rollout: { ...app.rollout, ...wrong } })).not.toHaveProperty("rollout");
-  for (const missing of [{ unaccounted: undefined }, { unwoken: undefined }, { overdue: undefined }])
-    expect(read({ rollout: { ...app.rollout, ...missing } })).not.toHaveProperty("rollout");
   for (const wrong of [{ devices: -1 }, { away: "1" }, { periodMs: undefined }]) expect(read(wrong)).toBeUndefined();
   const some = readGatewayCount({ ...gateway, rollouts: { a: null, b: 5, app } })!.rollouts;
   expect([Object.keys(some), some.app]).toEqual([["app"], read({})]);
@@ -263,14 +193,4 @@ test("the lists of another gateway are shortened, and their wrong entries left o
   expect(readGatewayCount({ ...gateway, rollouts: null })).toEqual({ ...gateway, rollouts: {} });
   for (const wrong of [{ away: -1 }, { longestPeriodMs: 0.5 }])
     expect(readGatewayCount({ ...gateway, rollouts, ...wrong })).toBeUndefined();
-});
-
-test("silent devices that did not install the version of the roll-out are forgotten, ill ones, too", () => {
-  const [installing, ill, other] = inStage as [string, string, string];
-  const reports = reported({
-    [installing]: has("2", "applying"),
-    [ill]: has("1", "unhealthy"),
-    [other]: { ...has("2", "applying"), rollout: "y" },
-  });
-  expect([10, 11].map((minutes) => reports.count(known(), 0, minutes * minute).away)).toEqual([3, 1]);
 });

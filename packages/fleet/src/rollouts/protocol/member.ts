@@ -36,8 +36,6 @@ export interface Participant {
   readonly name: string;
   readonly isReachable: boolean;
   readonly report: Report;
-  /** For a device of an open stage that is healthy with the new version, and has not woken again with it: its field of `Unwoken`. */
-  readonly unwoken?: "awaited" | "latecomers" | "missed" | undefined;
 }
 
 /** Reads what a peer reports. Undefined: it is invalid. */

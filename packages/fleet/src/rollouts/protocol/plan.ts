@@ -77,6 +77,9 @@ export function isOpen(marks: Marks): boolean {
   return phase === "running" || phase === "paused";
 }
 
+/** Whether the gateways keep the roster up to date. After a complete roll-out, the roster is too old for a rollback. */
+export const usesRoster = (marks: Marks): boolean => isOpen(marks) || (phaseOf(marks) === "back" && !marks.isComplete);
+
 /** Limits of a plan. They bound what one write of a peer can cost. */
 const maxStages = 20;
 export const maxRevoked = 16;

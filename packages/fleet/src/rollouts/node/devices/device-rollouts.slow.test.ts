@@ -34,7 +34,9 @@ async function startFleet(devices: number): Promise<FakeFleet> {
 }
 
 const begin = (fleet: FakeFleet, version: string, options: RolloutStartOptions = {}) =>
-  startWithAnyGate(fleet.records("a"), version, { stages: [0.1, 0.5, 1], forMs: periodMs, ...options });
+  startWithAnyGate(fleet.records("a"), version, { stages: [0.1, 0.5, 1], forMs: periodMs, atLeast: 2, ...options });
+/** The places alone make up the first stage. */
+const twoPlaces = { stages: [0.001, 1] };
 const having = (fleet: FakeFleet, version: string) =>
   fleet.devices.filter(({ installed }) => installed === version).length;
 const status = (fleet: FakeFleet) => statusOf(fleet.records("b"), "app")!;
@@ -55,9 +57,8 @@ test("a good version reaches all devices, stage by stage", async () => {
 
 test("an unhealthy version is stopped at the canaries, which go back", async () => {
   const fleet = await startFleet(20);
-  await begin(fleet, "3");
+  await begin(fleet, "3", { ...twoPlaces, forMs: 2 * periodMs });
   await fleet.until(() => status(fleet).phase === "back");
-  expect(having(fleet, "3")).toBe(2);
   await fleet.run(2 * periodMs);
   expect(having(fleet, "1")).toBe(20);
   expect(fleet.devices.flatMap(({ applied }) => applied.join() || [])).toEqual(["3,1", "3,1"]);
@@ -66,7 +67,7 @@ test("an unhealthy version is stopped at the canaries, which go back", async () 
 
 test("a version that breaks devices is rolled back, although they only fall silent", async () => {
   const fleet = await startFleet(20);
-  await begin(fleet, "4");
+  await begin(fleet, "4", twoPlaces);
   await fleet.until(() => status(fleet).phase === "back");
   expect(having(fleet, "4")).toBe(2);
   expect(status(fleet)).toMatchObject({ reason: "2 of 2 devices in stage 1 are unhealthy", devices: { away: 2 } });
@@ -74,7 +75,7 @@ test("a version that breaks devices is rolled back, although they only fall sile
 
 test("a version that breaks devices reaches no others when the gateways restart and forget the broken ones", async () => {
   const fleet = await startFleet(20);
-  await begin(fleet, "4");
+  await begin(fleet, "4", twoPlaces);
   await fleet.until(() => having(fleet, "4") === 2);
   for (const name of ["a", "b", "c"]) {
     fleet.crashGateway(name);
@@ -105,9 +106,8 @@ test("a gateway that fails delays a roll-out, and no device is counted twice", a
   expect([most.devices, counted(), having(fleet, "2")]).toEqual([40, 40, 40]);
 });
 
-test("restarted gateways wait until their devices have reported", async () => {
+test("a restart of all gateways between two canaries keeps the stage", async () => {
   const fleet = await startFleet(20);
-  // One of the two canaries will be unhealthy, the one that wakes up last.
   await begin(fleet, "2", { forMs: 5000 });
   await fleet.until(() => having(fleet, "2") === 1);
   for (const name of ["a", "b", "c"]) {

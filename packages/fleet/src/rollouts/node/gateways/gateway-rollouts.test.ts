@@ -1,17 +1,19 @@
 /** Tests the orders of a gateway to its devices, and when it counts them, in virtual time. */
 
 import { filePrefix } from "@hearsay/features/state/protocol/config/reserved-keys";
+import { Capability } from "@hearsay/mesh/peers/capabilities";
 import { Scheduler } from "@hearsay/node/time/scheduler";
 import { expect, test } from "vitest";
 import { turns } from "../../../../../node/src/testing/fake-machine.ts";
 import { recordingLogger } from "../../../../../node/src/testing/recording-logger.ts";
-import type { GatewayCount } from "../../protocol/device-count.ts";
+import { addCounts, type GatewayCount } from "../../protocol/device-count.ts";
 import { decodeDeviceOrder, encodeDeviceReport } from "../../protocol/device-messages.ts";
-import { compacted } from "../../protocol/installations.ts";
 import type { Report } from "../../protocol/member.ts";
+import { hasBegun } from "../../protocol/roster.ts";
 import type { Records } from "../model/records.ts";
 import type { RolloutStartOptions } from "../model/rollout-api.ts";
 import { changeRollout } from "../operator.ts";
+import { statusOf } from "../progress/status.ts";
 import { FakeRecords, operatorOf } from "../testing/fake-records.ts";
 import { startWithAnyGate } from "../testing/fleet-rollout.ts";
 import { GatewayRollouts } from "./gateway-rollouts.ts";
@@ -171,6 +173,22 @@ test("a count is published when it changes, again after an error, and removed wi
   gateway.close();
 });
 
+test("beside a gateway of 0.14.0, the cutoff is at most the share, and its canaries fill places", async () => {
+  const { orderFor, own, pool, start, time } = stand();
+  const old = pool.join("old");
+  pool.members.set("old", { name: "old", status: "alive", reservedTags: { hs: `10${Capability.devices}` } });
+  orderFor("d0");
+  await start("2", { stages: [1e-6, 1], atLeast: 3, forMs: 0 });
+  const stage = { ...addCounts([]), healthy: 2 };
+  const count = { devices: 2, away: 0, periodMs: 60_000, versions: [], problems: [], positions: [] };
+  const app = { ...count, rollout: { id: own.rollout("app")!.plan.id, stage, remaining: 2 } };
+  await old.reportDevices({ devices: 2, away: 0, longestPeriodMs: 0, isLearning: false, rollouts: { app } });
+  time.advance(100_000);
+  expect(own.rollout("app")!.marks).toMatchObject({ stage: 0, cutoff: 1e-6 });
+  expect(["d0", "d1", "d2"].map((device) => orderFor(device).version)).toEqual(["2", undefined, undefined]);
+  expect(statusOf(own, "app")!.warnings).toEqual([expect.stringContaining("upgrade old")]);
+});
+
 /** A gateway in a first stage that has nearly all devices. `announce` resolves to the version that a device may install. */
 async function inFirstStage() {
   const made = stand();
@@ -189,44 +207,32 @@ async function inFirstStage() {
     }
     return decodeDeviceOrder((await answer)!)!.version;
   };
-  /** The number of open installations in the pool's records, after some counts. */
+  /** The number of installations in the roster, after some counts. */
   const openLater = async () => {
     for (let i = 0; i < 4; i++) {
       time.advance(5000);
       await turns();
     }
-    return compacted(own.installations("app", plan)).flatMap(({ open }) => open).length;
+    return [...own.roster("app", plan).values()].filter(hasBegun).length;
   };
   return { ...made, announce, openLater, plan };
 }
 
-test("a canary waits while its installation cannot be recorded, with one warning", async () => {
-  const { announce, lines, pool } = await inFirstStage();
+test("a canary waits while its installation cannot be recorded, and the status says so", async () => {
+  const { announce, own, pool, time } = await inFirstStage();
   pool.failure = new Error("full");
   expect([await announce("d1"), await announce("d1")]).toEqual([undefined, undefined]);
-  expect(lines.map(({ message }) => message)).toEqual([expect.stringContaining("failed to record installations")]);
   pool.failure = undefined;
+  time.advance(5000);
+  expect(statusOf(own, "app")!.warnings).toEqual([expect.stringContaining("the shared map has no room")]);
   expect(await announce("d1")).toBe("2");
+  time.advance(5000);
+  expect(statusOf(own, "app")!.warnings).toEqual([]);
 });
 
 test("a roll-out that stops while an announcement waits gives the device no version", async () => {
   const { announce, own } = await inFirstStage();
   expect(await announce("d1", () => changeRollout(operatorOf(own), "app", "stop", undefined))).toBeUndefined();
-});
-
-test("a record of the gateway's earlier process still counts if it arrives after the first write", async () => {
-  const { announce, counts, own, plan, pool, time } = await inFirstStage();
-  await own.writeInstallations("app", plan, { gateway: "gw", open: [7], closed: [], periodMs: 60_000, successes: 0 });
-  const late = [...pool.shared.values()].at(-1)!;
-  pool.shared.delete(late.key);
-  await announce("d1");
-  // The later write of a key wins.
-  if (!pool.shared.has(late.key)) pool.shared.set(late.key, late);
-  time.advance(5000);
-  expect(counts.at(-1)!.count!.rollouts.app!.rollout).toMatchObject({
-    stage: { pending: 2 },
-    unaccounted: { pending: 1 },
-  });
 });
 
 test("a refusal after a failed write leaves no open installation", async () => {
@@ -245,19 +251,9 @@ test("a pause during the wait leaves only the installation of a device that has 
   expect(await openLater()).toBe(1);
 });
 
-test.each(["1", "2"])(
-  "a device that has reported version %s here and succeeds elsewhere is not lost",
-  async (version) => {
-    const { announce, counts, openLater, own, plan, report, time } = await inFirstStage();
-    await announce("d1");
-    void report("d1", { version, target: "2", health: "applying", rollout: plan.id });
-    expect(await openLater()).toBe(1);
-    const closed = own.installations("app", plan)[0]!.open;
-    await own.writeInstallations("app", plan, { gateway: "other", open: [], closed, periodMs: 0, successes: 1 });
-    for (let wakeUps = 0; wakeUps < 5; wakeUps++) {
-      void report("d2", { version: "1", health: "healthy" });
-      time.advance(60_000);
-    }
-    expect(counts.at(-1)!.count!.rollouts.app!.rollout!.stage).toMatchObject({ pending: 1, lost: 0 });
-  },
-);
+test("a late report without the installation does not erase its record", async () => {
+  const { announce, openLater, report } = await inFirstStage();
+  await announce("d1");
+  void report("d1");
+  expect(await openLater()).toBe(1);
+});

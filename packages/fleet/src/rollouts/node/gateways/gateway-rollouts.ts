@@ -4,7 +4,7 @@
  */
 
 import type { TimerHandle } from "@hearsay/node/time/scheduler";
-import { addCounts, type GatewayCount, type Unaccounted } from "../../protocol/device-count.ts";
+import type { GatewayCount } from "../../protocol/device-count.ts";
 import {
   type DeviceOrder,
   type DeviceReport,
@@ -13,20 +13,24 @@ import {
   isDeviceVersion,
   maxDeviceVersionBytes,
 } from "../../protocol/device-messages.ts";
-import { DeviceReports, hasTried, type KnownRollout, type LoggedRollout } from "../../protocol/device-reports.ts";
-import { judge as judgeStage } from "../../protocol/gate.ts";
-import { countStage, fallbackOf, keyPrefix, originOf, type Report, wantedVersion } from "../../protocol/member.ts";
-import { applyTimeoutOf, isOpen, type Plan, phaseOf, versionProblem } from "../../protocol/plan.ts";
-import { shareOf } from "../../protocol/share.ts";
+import {
+  type CountedRollout,
+  DeviceReports,
+  expectedPeriod,
+  forgottenAfter,
+  type KnownRollout,
+} from "../../protocol/device-reports.ts";
+import { fallbackOf, keyPrefix, originOf, wantedVersion } from "../../protocol/member.ts";
+import { applyTimeoutOf, phaseOf, usesRoster, versionProblem } from "../../protocol/plan.ts";
 import type { SignedRollout } from "../../protocol/signed.ts";
 import { isRolloutName } from "../model/option-checks.ts";
-import { CountWatch } from "../progress/count-watch.ts";
-import { deviceStageOf } from "../progress/gateway-counts.ts";
+import { hasDevices } from "../progress/gateway-counts.ts";
 import { type JudgeContext, StageJudge } from "../progress/stage-judge.ts";
 import { GatewayImages, type GatewayImagesContext } from "./gateway-images.ts";
-import { InstallationLog } from "./installation-log.ts";
-import { SETTLE_MS } from "./ledger-store.ts";
+import { isAnnouncement, type PartReport, RosterKeeper } from "./roster-keeper.ts";
 
+/** Time in which the other keys of a roll-out follow its plan: ms. */
+const SETTLE_MS = 2000;
 /** Shortest and longest time between two looks at the roll-outs: ms. */
 const SHORTEST_PAUSE_MS = 500;
 const LONGEST_PAUSE_MS = 5000;
@@ -36,8 +40,6 @@ const IDLE_COUNT_MS = 10_000;
 const DEVICES_PER_MS = 5;
 /** Homes that are computed in one look. */
 const HOMES_AT_ONCE = 1000;
-
-const noDevices: Unaccounted = { pending: 0, lost: 0, gateways: [] };
 
 interface GatewayRolloutsContext extends JudgeContext, GatewayImagesContext {
   /** Names of the living gateways, this one included. */
@@ -52,15 +54,11 @@ export class GatewayRollouts {
   readonly #reports: DeviceReports;
   readonly #timer: TimerHandle;
   readonly #images: GatewayImages;
-  /** Of the roll-outs that run, are paused or were rolled back. */
-  readonly #logs = new Map<string, InstallationLog>();
+  readonly #keepers = new Map<string, RosterKeeper>();
   readonly #judges = new Map<string, StageJudge>();
   /** Each roll-out as this node has known it since `at`. */
   readonly #settling = new Map<string, { readonly text: string; readonly at: number }>();
-  /** The roll-outs whose stage was bad at the last count. */
-  #bad = new Map<string, KnownRollout>();
   #gateways = "";
-  readonly #counts = new CountWatch();
   #published = "";
   #countAt = 0;
   /** Devices whose home has to be checked. */
@@ -68,7 +66,7 @@ export class GatewayRollouts {
   #hasHadDevices = false;
   /** Earliest time of a look that a change of a roll-out causes. */
   #restsUntil = 0;
-  #isClosed = false;
+  readonly #lifetime = new AbortController();
 
   constructor(context: GatewayRolloutsContext) {
     this.#context = context;
@@ -78,31 +76,34 @@ export class GatewayRollouts {
     this.#timer.set(this.#now);
   }
 
-  /** Notes what a device reports. Returns its orders; undefined for a malformed report. The answer to an announcement waits for the log. */
+  /** Notes what a device reports. Returns its orders; undefined for a malformed report. The answer to an announcement waits for the roster. */
   onReport(device: string, bytes: Uint8Array): Uint8Array | Promise<Uint8Array> | undefined {
     const message = decodeDeviceReport(bytes);
     if (!message || (message.report && !isRolloutName(message.name))) return undefined;
-    const { name, report, periodMs } = message;
+    const { name, report } = message;
     const known = report && this.#context.hasJoined() ? this.#rollout(name) : undefined;
-    const order = this.#orderFor(device, name, report, known);
-    const log = known && this.#logs.get(name);
-    if (report && log && isAnnouncement(log.plan, report)) {
-      if (order.isNew) return this.#begin(device, message, log);
+    const keeper = known && this.#keepers.get(name);
+    if (!report || !known || !keeper) {
+      this.#note(device, message);
+      return encodeAnswer(message, withoutVersion(undefined), undefined);
+    }
+    const part = { ...message, report };
+    const isInStage = keeper.admits(device, part, known.marks);
+    const mustWait = isInStage && this.#context.gateways().length > 1 && keeper.isContested(device, known.marks);
+    const order = this.#orderFor(part, known, isInStage && !mustWait);
+    if (usesRoster(known.marks) && isAnnouncement(known.plan, report)) {
+      if (order.isNew) return this.#begin(device, part, known, keeper);
       // Without the order the device does not begin, and its earlier report stays true.
-      if (!log.store.has(device)) return encodeAnswer(message, order, known);
+      if (!keeper.hasBegun(device)) return encodeAnswer(message, order, known);
     }
-    this.#note(device, message, known?.plan, report && log?.healthyAt(device, report));
-    if (report && log && !isOpen(known.marks)) log.noteReturn(device, report);
-    else if (report && log) {
-      log.note(device, report, periodMs);
-      if (this.#reports.hasWoken(device, name, log.plan.version)) this.#noteWakeUp(device, name, known);
-    }
+    this.#note(device, message);
+    if (usesRoster(known.marks)) void keeper.note(device, part, known.marks, isInStage);
     return encodeAnswer(message, order, known);
   }
 
   /** Looks at the roll-outs as soon as possible. */
   onChange(): void {
-    if (this.#isClosed) return;
+    if (this.#lifetime.signal.aborted) return;
     this.#countAt = 0;
     this.#timer.set(Math.max(this.#now, this.#restsUntil));
   }
@@ -113,44 +114,40 @@ export class GatewayRollouts {
 
   /** Ends the timers. The counts that this gateway has published end with its membership. */
   close(): void {
-    this.#isClosed = true;
+    this.#lifetime.abort();
     this.#timer.close();
     this.#images.close();
-    for (const log of this.#logs.values()) log.close();
   }
 
   get #now(): number {
     return this.#context.scheduler.time.now();
   }
 
-  /** Answers an announcement when the installation is recorded. */
-  async #begin(device: string, message: DeviceReport, log: InstallationLog): Promise<Uint8Array> {
-    const isRecorded = await log.begin(device, message.periodMs);
-    // The roll-out may have changed meanwhile.
-    const known = this.#isClosed ? undefined : this.#rollout(message.name);
-    const order = this.#orderFor(device, message.name, message.report, known);
-    const mustWait = known !== undefined && !isRecorded && protectsOthers(known);
-    log.answer(device, order.isNew && !mustWait);
-    if (!known || !order.isNew) return encodeAnswer(message, order, known);
-    if (mustWait) return encodeAnswer(message, withoutVersion(known), known);
-    this.#note(device, message, known.plan);
-    return encodeAnswer(message, order, known);
+  /** Answers an announcement when the installation is recorded. The roll-out may change meanwhile. */
+  async #begin(device: string, part: PartReport, known: SignedRollout, keeper: RosterKeeper): Promise<Uint8Array> {
+    const { signal } = this.#lifetime;
+    const isWanted = () => {
+      const latest = signal.aborted ? undefined : this.#rollout(part.name);
+      return latest?.plan.id === known.plan.id && this.#orderFor(part, latest, true).isNew;
+    };
+    if (!(await keeper.begin(device, part, known.marks, isWanted, signal)))
+      return encodeAnswer(part, withoutVersion(known), known);
+    this.#note(device, part);
+    return encodeAnswer(part, this.#orderFor(part, known, true), known);
   }
 
-  #note(device: string, message: DeviceReport, plan: Plan | undefined, knownHealthyAt?: number): void {
+  #note(device: string, message: DeviceReport): void {
     // The time of learning begins when devices can reach this gateway.
     if (!this.#hasHadDevices) this.#reports.onGatewaysChanged(this.#now);
     this.#hasHadDevices = true;
     if (this.#reports.size === 0) this.onChange();
-    this.#reports.note(device, message, this.#now, knownHealthyAt);
-    if (plan && message.report) this.#noteBegin(message.name, plan, message.report);
+    this.#reports.note(device, message, this.#now);
   }
 
-  #orderFor(device: string, name: string, report: Report | undefined, known: KnownRollout | undefined): DeviceOrder {
+  #orderFor({ name, report }: PartReport, known: KnownRollout, mayInstall: boolean): DeviceOrder {
     const order = withoutVersion(known);
-    if (!known || !report) return order;
     const { plan, marks } = known;
-    const version = wantedVersion(plan, marks, shareOf(plan.id, device), report);
+    const version = wantedVersion(plan, { ...marks, cutoff: 1 }, mayInstall ? 0 : 1, report);
     // Devices before 0.3.0 would apply any version.
     if (version === undefined || !isDeviceVersion(version) || versionProblem(version)) return order;
     const isNew = version === plan.version;
@@ -168,28 +165,15 @@ export class GatewayRollouts {
     return { ...order, version, isNew, isFile, requiresFile, timeoutMs: applyTimeoutOf(plan) };
   }
 
-  /** Tells the pool that a device has begun to install the version. */
-  #noteBegin(name: string, plan: Plan, report: Report): void {
-    const { records } = this.#context;
-    if (report.rollout !== plan.id || report.target !== plan.version || records.hasBegun(name, plan)) return;
-    // After an error, such as a full map, the next report tries again.
-    records.mark(name, plan, "begun", true).catch(() => {});
-  }
-
-  /** Tells the pool of the first device of a stage that has woken again with the version. */
-  #noteWakeUp(device: string, name: string, { plan, marks }: KnownRollout): void {
-    const { records } = this.#context;
-    if (records.hasWoken(name, plan) || shareOf(plan.id, device) >= marks.cutoff) return;
-    // After an error, such as a full map, the next report tries again.
-    records.mark(name, plan, "woken", true).catch(() => {});
-  }
-
   #rollout(name: string): SignedRollout | undefined {
     const rollout = this.#context.records.rollout(name);
-    const needsLog = rollout && (isOpen(rollout.marks) || phaseOf(rollout.marks) === "back");
-    this.#renewLog(name, needsLog ? rollout.plan : undefined);
     if (!rollout) return undefined;
     const { plan, marks } = rollout;
+    if (this.#keepers.get(name)?.plan.id !== plan.id) {
+      const keeper = new RosterKeeper(name, plan, this.#context.records, this.#context.scheduler.time);
+      this.#keepers.set(name, keeper);
+      keeper.look(marks);
+    }
     const text = JSON.stringify([plan.id, marks]);
     const known = this.#settling.get(name);
     if (known?.text !== text) this.#settling.set(name, { text, at: this.#now });
@@ -200,28 +184,15 @@ export class GatewayRollouts {
     return rollout;
   }
 
-  /** @param plan undefined: the name needs no log */
-  #renewLog(name: string, plan: Plan | undefined): void {
-    const log = this.#logs.get(name);
-    if (log?.plan.id === plan?.id) return;
-    log?.close();
-    const context = { ...this.#context, reports: this.#reports, time: this.#context.scheduler.time };
-    if (plan) this.#logs.set(name, new InstallationLog(name, plan, context));
-    else this.#logs.delete(name);
-  }
-
   /** The names of the roll-outs that devices take part in, or have taken part in, at any gateway. */
   #names(): readonly string[] {
     const { records } = this.#context;
-    const counted = records.gateways().flatMap(({ count }) => Object.keys(count.rollouts));
-    const hasDevices = (name: string) => {
+    const isForDevices = (name: string) => {
       const rollout = records.rollout(name);
       if (!rollout) return false;
-      const { plan, marks } = rollout;
-      if (counted.includes(name) || records.hasBegun(name, plan)) return true;
-      return records.images(name, plan, marks).length + records.installations(name, plan).length > 0;
+      return hasDevices(records, name, rollout.plan) || records.images(name, rollout.plan, rollout.marks).length > 0;
     };
-    return [...new Set([...this.#reports.names, ...records.names().filter(hasDevices)])];
+    return [...new Set([...this.#reports.names, ...records.names().filter(isForDevices)])];
   }
 
   /** Looks at the roll-outs, and counts the devices if that is due. */
@@ -230,9 +201,8 @@ export class GatewayRollouts {
     this.#followGateways(now);
     this.#moveSome();
     const names = this.#names();
-    for (const name of this.#logs.keys()) if (!names.includes(name)) this.#renewLog(name, undefined);
-    for (const name of this.#settling.keys()) if (!names.includes(name)) this.#settling.delete(name);
-    for (const name of this.#judges.keys()) if (!names.includes(name)) this.#judges.delete(name);
+    for (const table of [this.#keepers, this.#settling, this.#judges])
+      for (const name of table.keys()) if (!names.includes(name)) table.delete(name);
     const rollouts = new Map<string, KnownRollout>();
     let pause = Number.POSITIVE_INFINITY;
     for (const name of names) {
@@ -272,61 +242,47 @@ export class GatewayRollouts {
   }
 
   #count(rollouts: ReadonlyMap<string, KnownRollout>, now: number): void {
-    const others = this.#context.records.gateways().filter(({ name }) => name !== this.#context.self);
-    const longest = Math.max(0, ...others.map(({ count }) => count.longestPeriodMs));
-    const operators = this.#context.records.operators()?.map(keyPrefix);
-    const logged = new Map<string, LoggedRollout>();
-    for (const [name, known] of rollouts) {
-      const log = this.#logs.get(name);
-      const unaccounted = log?.store.count() ?? noDevices;
-      const isStageBad = this.#wasBad(name, known.plan);
-      const sampled = log?.sample.count(known.marks.stage, isStageBad || !isOpen(known.marks)) ?? noDevices;
-      const markedAt = this.#settling.get(name)!.at;
-      const isFull = log?.store.ledger.isFull === true && isOpen(known.marks) && protectsOthers(known);
-      logged.set(name, {
-        ...known,
-        plannedAt: log?.openedAt ?? markedAt,
-        markedAt,
-        unaccounted,
-        sampled,
-        isFull,
-        isBlocked: isFull && log?.store.ledger.isBlocked(this.#now) === true,
-        isStageBad,
+    const { records, self, hasJoined } = this.#context;
+    const others = records.gateways().filter(({ name }) => name !== self);
+    const stored = [...rollouts.keys()].map((name) => records.period(name)?.periodMs ?? 0);
+    const longest = Math.max(0, ...stored, ...others.map(({ count }) => count.longestPeriodMs));
+    const operators = records.operators()?.map(keyPrefix);
+    const counted = new Map<string, CountedRollout>();
+    for (const [name, { plan, marks }] of rollouts) {
+      const keeper = this.#keepers.get(name)!;
+      if (usesRoster(marks)) keeper.look(marks);
+      counted.set(name, {
+        plan,
+        marks: { ...marks, cutoff: keeper.cutoff(marks) },
+        isRecorded: (device) => usesRoster(marks) && keeper.hasBegun(device),
+        isMapFull: keeper.isRefused || this.#judges.get(name)?.isRefused === true,
       });
     }
-    const count = this.#reports.count(logged, longest, now);
-    const isLearning = count.isLearning || this.#counts.lacksDevices(now);
-    this.#publish({ ...count, isLearning, ...(operators && { operators }) });
-    this.#bad = new Map([...rollouts].filter(([name, known]) => this.#isBad(name, known, isLearning)));
+    const count = this.#reports.count(counted, longest, now);
+    this.#publish({ ...count, ...(operators && { operators }) });
+    // Before its join, the gateway may lack the pool's records.
+    if (!hasJoined()) return;
+    for (const [name, { devices, periodMs }] of Object.entries(count.rollouts))
+      if (devices > 0) this.#storePeriod(name, periodMs);
     for (const [name, { plan, marks }] of rollouts) {
       const judge = this.#judges.get(name) ?? new StageJudge(name, this.#context);
       this.#judges.set(name, judge);
-      // Before its join, the gateway records no reports, so its devices would seem lost.
-      const mayJudge = count.rollouts[name] !== undefined && this.#context.hasJoined();
-      if (mayJudge && phaseOf(marks) === "running") judge.look(plan, marks, now);
+      if (phaseOf(marks) === "running") judge.look(plan, marks, now);
       else judge.reset();
-      if (mayJudge && phaseOf(marks) === "paused") judge.followCounts(plan, now);
     }
   }
 
-  #wasBad(name: string, plan: Plan): boolean {
-    return this.#bad.get(name)?.plan.id === plan.id;
-  }
-
-  /** Whether the stage is bad or too silent, also during a pause. A bad stage stays bad while this gateway may lack the counts of other gateways. */
-  #isBad(name: string, { plan, marks }: KnownRollout, isLearning: boolean): boolean {
-    if (!isOpen(marks)) return false;
+  /** Keeps the longest period of any gateway, so that a roll-out just after a deploy of the gateways gets the right default gate. */
+  #storePeriod(name: string, periodMs: number): void {
     const { records } = this.#context;
-    const devices = deviceStageOf(records, name, plan, marks);
-    if (devices?.hasUnusualSilence) return true;
-    const members = countStage(plan, marks.cutoff, records.participants(name));
-    if (devices && judgeStage(plan.gate, addCounts([members, devices])) === "bad") return true;
-    return this.#wasBad(name, plan) && (!devices || isLearning || !records.reachesMost());
+    const ttlMs = forgottenAfter * expectedPeriod(periodMs);
+    const stored = records.period(name);
+    const isAging = stored?.periodMs === periodMs && records.now() - stored.writtenAt > ttlMs / 3;
+    // After an error, such as a full map, the next count tries again.
+    if (!stored || periodMs > stored.periodMs || isAging) records.writePeriod(name, periodMs, ttlMs).catch(() => {});
   }
 
   #followGateways(now: number): void {
-    const counting = this.#context.records.gateways().filter((one) => one.isReachable);
-    this.#counts.follow(counting, now);
     const text = this.#context.gateways().toSorted().join("\n");
     if (text === this.#gateways) return;
     if (this.#gateways !== "") this.#moving = this.#reports.onGatewaysChanged(now);
@@ -355,14 +311,6 @@ export class GatewayRollouts {
     });
   }
 }
-
-/** Whether the device asks if it may begin to install the plan's version, or is installing it. */
-function isAnnouncement(plan: Plan, report: Report): boolean {
-  return hasTried(plan, report) && report.health === "applying" && report.version !== plan.version;
-}
-
-/** Whether devices remain outside the stage. Only then do installations wait for a place in the record. */
-const protectsOthers = ({ marks }: KnownRollout): boolean => marks.cutoff < 1;
 
 function withoutVersion(known: KnownRollout | undefined): DeviceOrder {
   const isRunning = known !== undefined && phaseOf(known.marks) === "running";

@@ -90,7 +90,7 @@ export interface RolloutFindings {
     readonly name: string;
     /**
      * `unhealthy`: fetching, `apply` or the check has failed. `stuck`: it has exceeded the time limit without a report, or cannot roll
-     * back. `failed`: it does not answer. `pending`: it does not have its version yet, or is a device that has not woken again with it.
+     * back. `failed`: it does not answer. `pending`: it does not have its version yet, or is a device that has not checked in with it for the whole gate.
      * `warning`: it has rolled back without a file.
      */
     readonly state: "unhealthy" | "stuck" | "failed" | "pending" | "warning";
@@ -162,7 +162,7 @@ export interface RolloutStatus {
   readonly devices?: RolloutDevices;
 }
 
-/** The devices of a roll-out, as their gateways have counted them last. */
+/** The devices of a roll-out, from its roster and from the gateways' last counts. */
 export interface RolloutDevices {
   /** Devices of the present stage: healthy on the new version. */
   readonly healthy: number;
@@ -170,7 +170,7 @@ export interface RolloutDevices {
   readonly unhealthy: number;
   /** Number of participants that do not have the new version yet. */
   readonly pending: number;
-  /** Devices that fell silent during their installation, or after it if the stage has more silent devices than it tolerates. */
+  /** Followed devices that fell silent during their installation, or after it if the stage has more silent devices than it tolerates. */
   readonly failed: number;
   /** All devices, also outside the stage, that have missed three wake-ups. */
   readonly away: number;
@@ -178,7 +178,7 @@ export interface RolloutDevices {
   readonly versions: readonly { readonly version: string; readonly devices: number; readonly healthy: number }[];
   /** Some unhealthy devices with their reasons. */
   readonly problems: readonly { readonly device: string; readonly problem: string }[];
-  /** The gateways have changed. The next stage waits until all devices had the time to report to their new gateway. */
+  /** The gateways have changed. `versions` and `away` may lack devices until all had the time to report to their new gateway. */
   readonly isLearning: boolean;
   /** After a rollback: devices that still have the new version as far as the gateways know, including silent devices. */
   readonly remaining?: number;

@@ -1,8 +1,8 @@
-/** Reads the gateways' counts of the devices that take part in the roll-outs of a name. */
+/** Reads the gateways' counts and the roster of the devices that take part in the roll-outs of a name. */
 
 import type { DeviceCount } from "../../protocol/device-count.ts";
-import { countDevices, type DeviceStage } from "../../protocol/device-stage.ts";
-import type { Marks, Plan } from "../../protocol/plan.ts";
+import { type Marks, type Plan, usesRoster } from "../../protocol/plan.ts";
+import type { StageRoster } from "../../protocol/roster-verdict.ts";
 import type { Records } from "../model/records.ts";
 
 /** The counts of the living gateways. */
@@ -15,23 +15,24 @@ export function areLearning(records: Records): boolean {
   return records.gateways().some(({ isReachable, count }) => isReachable && count.isLearning);
 }
 
-/** The period of the devices at each gateway, also at a failed one: ms. 0: these devices have no period. */
-export function periodsOf(records: Records, name: string): readonly number[] {
-  return records.gateways().flatMap(({ count: { rollouts } }) => {
-    const count = rollouts[name];
-    return count && count.devices + count.away > 0 ? [count.periodMs] : [];
-  });
+/**
+ * The longest of the stored period and of the devices' period at each gateway, also at a failed one: ms. 0: the devices have no period.
+ * Undefined: no devices are known.
+ */
+export function periodOf(records: Records, name: string): number | undefined {
+  const counts = records.gateways().flatMap(({ count }) => count.rollouts[name] ?? []);
+  const known = [...counts.filter(({ devices, away }) => devices + away > 0), records.period(name) ?? []].flat();
+  return known.length > 0 ? Math.max(...known.map(({ periodMs }) => periodMs)) : undefined;
 }
 
-/** The devices of the present stage. Undefined: a gateway has not counted that stage yet. */
-export function deviceStageOf(
-  records: Records,
-  name: string,
-  plan: Plan,
-  marks: Marks,
-  counts: readonly Pick<DeviceCount, "rollout">[] = countsOf(records, name),
-): DeviceStage | undefined {
-  // A device is missing only if it has had the time to check in.
-  const isDue = counts.length > 0 && !areLearning(records) && periodsOf(records, name).some((ms) => ms > 0);
-  return countDevices(plan, marks, counts, isDue ? records.checkpoint(name, plan, marks) : undefined);
+/** The roster is empty for a roll-out that no longer keeps it. */
+export function stageRosterOf(records: Records, name: string, plan: Plan, marks: Marks): StageRoster {
+  const roster = usesRoster(marks) ? records.roster(name, plan) : new Map();
+  return { plan, stage: marks.stage, beganAt: records.stageBeganAt(name, plan, marks), roster };
+}
+
+/** Whether devices take part, also if no gateway has heard any since its start. */
+export function hasDevices(records: Records, name: string, plan: Plan): boolean {
+  if (periodOf(records, name) !== undefined) return true;
+  return records.roster(name, plan).size + records.ledgers(name, plan).length > 0;
 }

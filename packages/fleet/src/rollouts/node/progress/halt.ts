@@ -1,14 +1,14 @@
 /** Detects a running roll-out that no member may decide, for its status and for the node's health. */
 
 import type { HealthReason } from "@hearsay/node/api/api";
-import { addCounts } from "../../protocol/device-count.ts";
-import { reachesMajority } from "../../protocol/gate.ts";
-import { compacted } from "../../protocol/installations.ts";
+import { isAway } from "../../protocol/device-reports.ts";
+import { isNetworkFault, reachesMajority } from "../../protocol/gate.ts";
 import { countStage } from "../../protocol/member.ts";
 import { type Marks, type Plan, phaseOf } from "../../protocol/plan.ts";
+import { tallyOf } from "../../protocol/roster-verdict.ts";
 import { listed } from "../model/listed.ts";
-import { deviceLists, type Records } from "../model/records.ts";
-import { deviceStageOf } from "./gateway-counts.ts";
+import type { Records } from "../model/records.ts";
+import { countsOf, hasDevices, periodOf, stageRosterOf } from "./gateway-counts.ts";
 
 export function haltReasons(records: Records): HealthReason[] {
   return records.names().flatMap((name): HealthReason[] => {
@@ -21,7 +21,9 @@ export function haltReasons(records: Records): HealthReason[] {
 /** One sentence with the cause and the remedy, if the roll-out is halted. */
 export function haltWarnings(records: Records, name: string, plan: Plan, marks: Marks): readonly string[] {
   if (phaseOf(marks) !== "running") return [];
-  const cause = gatewayCause(records, name, plan) ?? majorityCause(records, name, plan, marks);
+  const cause = hasDevices(records, name, plan)
+    ? (gatewayCause(records, name) ?? silenceCause(records, name, plan, marks))
+    : majorityCause(records, name, plan, marks);
   if (cause === undefined) return [];
   const where = records.operators() === undefined ? "" : " on an operator's agent";
   return [
@@ -29,33 +31,39 @@ export function haltWarnings(records: Records, name: string, plan: Plan, marks: 
   ];
 }
 
-function gatewayCause(records: Records, name: string, plan: Plan): string | undefined {
-  const gateways = records.gateways().filter(({ count }) => count.rollouts[name]);
-  if (gateways.length === 0 && !records.hasBegun(name, plan)) return undefined;
-  if (gateways.some(({ isReachable }) => isReachable) || records.hasLivingGateway()) {
-    if (records.reachesMost()) return undefined;
+function gatewayCause(records: Records, name: string): string | undefined {
+  const counts = countsOf(records, name);
+  if (counts.length === 0 && !records.hasLivingGateway())
+    return "no gateway is alive: start a gateway that the devices can reach";
+  if (!records.reachesMost())
     return `at least half of the pool's members have failed: ${remedyFor(records, records.failedMembers())}`;
-  }
-  const recorded = deviceLists.flatMap((list) => compacted(records.installations(name, plan, list)));
-  const needsGateway = recorded.some(({ open }) => open.length > 0) || records.participants(name).length === 0;
-  return needsGateway ? "no gateway is alive: start a gateway that the devices can reach" : undefined;
+  if (counts.some(({ rollout }) => rollout?.isMapFull))
+    return "the shared map has no room for its records: delete shared keys, or raise state.maxSharedKeys and state.maxSharedBytes on all members";
+  const earlier = records.earlierGateways();
+  if (earlier.length === 0 || earlier.length >= counts.length) return undefined;
+  return `no stage can pass beside a gateway of an earlier release: upgrade ${listed(earlier.toSorted())}`;
+}
+
+/** Silence counts against a version only while other devices are heard. */
+function silenceCause(records: Records, name: string, plan: Plan, marks: Marks): string | undefined {
+  const stage = stageRosterOf(records, name, plan, marks);
+  const tally = tallyOf(stage, records.now());
+  const { heard, lost, others, othersAway } = tally;
+  const periodMs = periodOf(records, name);
+  const isOverdue = periodMs === undefined || isAway(records.now() - stage.beganAt, periodMs);
+  const isUnheard = heard.length + others === 0 && isOverdue && records.earlierGateways().length === 0;
+  const lacksWitnesses = others + othersAway > 0 ? isNetworkFault(tally) : lost.length > heard.length;
+  if (!isUnheard && (lost.length === 0 || !lacksWitnesses)) return undefined;
+  return "too few devices are checking in to tell a bad version from a network fault: repair the unresponsive devices or their network";
 }
 
 function majorityCause(records: Records, name: string, plan: Plan, marks: Marks): string | undefined {
-  const devices = deviceStageOf(records, name, plan, marks);
-  if (!devices) return undefined;
-  const silent = devices.lost + devices.away + devices.othersAway;
   // The health check of a calm pool does not decode the reports of all members.
-  if (silent + records.failedMembers().length === 0) return undefined;
+  if (records.failedMembers().length === 0) return undefined;
   const participants = records.participants(name);
   const failed = participants.filter(({ isReachable }) => !isReachable).map((one) => one.name);
-  if (reachesMajority(addCounts([countStage(plan, marks.cutoff, participants), devices]))) return undefined;
-  const remedies = [
-    ...(failed.length > 0 ? [remedyFor(records, failed)] : []),
-    ...(silent > 0 ? [`repair the unresponsive devices (${silent}) or their network`] : []),
-  ];
-  if (remedies.length === 0) return undefined;
-  return `at least half of the participating members and devices are not responding: ${remedies.join("; ")}`;
+  if (failed.length === 0 || reachesMajority(countStage(plan, marks.cutoff, participants))) return undefined;
+  return `at least half of the participating members are not responding: ${remedyFor(records, failed)}`;
 }
 
 function remedyFor({ isForceLeaveLocal }: Records, failed: readonly string[]): string {

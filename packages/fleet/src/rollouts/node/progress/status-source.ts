@@ -4,6 +4,7 @@ import { keyOfCopies } from "@hearsay/node/api/version";
 import type { Records } from "../model/records.ts";
 import type { RolloutStatus } from "../model/rollout-api.ts";
 import type { StatusSource } from "./follow.ts";
+import { hasDevices } from "./gateway-counts.ts";
 import { statusOf } from "./status.ts";
 
 export const statusSourceMethod = keyOfCopies("roll-out status");
@@ -21,7 +22,8 @@ export function cautiousStatusOf(records: Records, name: string): RolloutStatus 
   const { versions = [], away = 0, isLearning = false } = status.devices ?? {};
   // After a change of the gateways, a device is missing from the counts until its next check-in.
   const areDevicesCounted = (versions.length > 0 || away > 0) && !isLearning;
-  const hasDevices = records.hasBegun(name, records.rollout(name)!.plan);
-  const isKnown = records.reachesMost() && (areDevicesCounted || !hasDevices);
+  const { plan, marks } = records.rollout(name)!;
+  const hasBegun = marks.stage >= 0 && hasDevices(records, name, plan);
+  const isKnown = records.reachesMost() && (areDevicesCounted || !hasBegun);
   return isKnown ? status : { ...status, returning: 1 };
 }

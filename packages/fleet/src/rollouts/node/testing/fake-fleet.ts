@@ -80,7 +80,8 @@ export class FakeFleet {
       maxValueBytes: 10_000,
       date: () => new Date(this.time.wallNow()),
       getShared: (key) => this.#shared.get(key),
-      setShared: async (key, value) => void this.#shared.set(key, { key, value, writer: name, ms: 0 }),
+      setShared: async (key, value) =>
+        void this.#shared.set(key, { key, value, writer: name, ms: this.time.wallNow() }),
       deleteShared: async (key) => this.#shared.delete(key),
       saveState: async () => {},
       reservedEntries: () => this.#shared.values(),

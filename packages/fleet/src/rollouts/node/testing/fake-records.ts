@@ -11,7 +11,7 @@ import type { OperatorContext } from "../operator.ts";
 export class FakeRecords {
   readonly time = new FakeTime();
   readonly shared = new Map<string, StoredShared>();
-  readonly members = new Map<string, { name: string; status: Member["status"] }>();
+  readonly members = new Map<string, Pick<Member, "name" | "status"> & Partial<Member>>();
   /** Called for each written shared key. */
   onChange: (key: string) => void = () => {};
   /** The error of each write. */

@@ -1,9 +1,9 @@
-/** Open installations in large fleets, while gateways restart and devices are replaced, in virtual time. */
+/** The roster of large fleets, while gateways restart and devices are replaced, in virtual time. */
 
 import { Rng } from "@hearsay/core";
 import { expect, test } from "vitest";
-import { capacityOf } from "../protocol/installations.ts";
-import { changeRollout } from "./operator.ts";
+import { hasBegun } from "../protocol/roster.ts";
+import { changeRollout, startRollout } from "./operator.ts";
 import type { FakeDevice } from "./testing/fake-fleet.ts";
 import { operatorOf } from "./testing/fake-records.ts";
 import { minute, rollOut } from "./testing/fleet-rollout.ts";
@@ -19,7 +19,7 @@ test("a good version completes through retries, changing gateways, and 1 % of th
   const gateways = ["a", "b", "c"];
   const rebooting: FakeDevice[] = [];
   const size = { gateways, devices: 300, periodMs: 10 * minute };
-  const { fleet, status, stored } = await rollOut(size, { stages: [0.3, 1], forMs: 20 * minute }, (device) => {
+  const { fleet, status } = await rollOut(size, { stages: [0.3, 1], forMs: 20 * minute }, (device) => {
     if (device.applied.length === 1 && rng.float() < 0.05) throw new Error("the flash memory is busy");
     rebooting.push(device);
     return powerOff(device);
@@ -42,9 +42,6 @@ test("a good version completes through retries, changing gateways, and 1 % of th
   }
   expect(status()).toMatchObject({ phase: "complete" });
   expect(fleet.devices.some(({ applied }) => applied.length > 1)).toBe(true);
-  expect(stored().length).toBeGreaterThan(4);
-  // Only the latest replacement can still be installing.
-  expect(stored().flatMap(({ open, closed }) => [...open, ...closed]).length).toBeLessThanOrEqual(2);
 });
 
 test.each([1, 3])("all %i canaries fall silent after their success, and the gateway restarts", async (atLeast) => {
@@ -59,36 +56,37 @@ test.each([1, 3])("all %i canaries fall silent after their success, and the gate
 });
 
 test("healthy members pass no stage while the gateway of a bricked device is away", async () => {
-  const { fleet, reached, status, untilEnd } = await rollOut({}, { stages: [0.2, 1] }, powerOff);
+  const { fleet, reached, status, untilEnd } = await rollOut({}, { stages: [0.001, 1], atLeast: 2 }, powerOff);
   await fleet.until(() => reached().length === 2);
   fleet.crashGateway("a", "left");
   const judge = await fleet.addHealthyMembers(30, "2");
   for (let i = 0; i < 30; i++) await fleet.run(10_000, 10_000).then(judge);
   expect(status()).toMatchObject({
     stage: 1,
-    warnings: [
-      expect.stringContaining("no gateway is alive"),
-      "devices unaccounted for since they started installing 2: 2",
-    ],
+    warnings: [expect.stringContaining("no gateway is alive")],
+    devices: { failed: 2 },
   });
   fleet.startGateway("b");
   await untilEnd();
   expect([status().phase, reached().length]).toEqual(["back", 2]);
 });
 
-test.each([0.5, 1])("a stage of %d with more installations at once than the record holds", async (share) => {
-  const { fleet, reached, records, status, stored } = await rollOut({ devices: 600 }, { stages: [share] }, powerOff);
-  const capacity = capacityOf(records.maxValueBytes);
-  await fleet.run(1.5 * minute);
-  expect(stored().map(({ open }) => open.length)).toEqual([capacity]);
-  expect([reached().length, status().warnings]).toEqual(
-    share < 1 ? [capacity, [expect.stringMatching(/limit of concurrent installations: a$/)]] : [600, []],
-  );
-  for (let minutes = 0; minutes < 10 && status().phase === "running"; minutes++) {
-    for (const device of reached()) if (device.isBroken) await fleet.start(Object.assign(device, { isBroken: false }));
-    await fleet.run(minute, 5000);
-  }
-  expect([status().phase, stored()[0]!.open]).toEqual(["complete", []]);
+test("the roster follows a sample of a large stage, keeps no device waiting, and goes with its plan", async () => {
+  const { fleet, reached, records, roster, status } = await rollOut({ devices: 1500 }, { stages: [0.6, 1] }, powerOff);
+  await fleet.run(1.5 * minute, 5000);
+  const followed = roster().filter(hasBegun).length;
+  expect([reached().length > 800, followed > 350 && followed <= 500, roster().length <= 900]).toEqual([
+    true,
+    true,
+    true,
+  ]);
+  fleet.crashGateway("a");
+  fleet.startGateway("a");
+  await fleet.run(6 * minute, 5000);
+  expect(status()).toMatchObject({ phase: "back", stage: 1 });
+  const { plan } = records.rollout("app")!;
+  await startRollout(operatorOf(records), "app", "3", {});
+  expect(records.roster("app", plan).size).toBe(0);
 });
 
 test("losses that the plan allows roll nothing back while a new gateway learns its devices", async () => {
@@ -109,24 +107,10 @@ test("losses that the plan allows roll nothing back while a new gateway learns i
 });
 
 test.each([
-  ["lost", powerOff],
-  ["unhealthy", () => Promise.reject(new Error("the image is too large"))],
-])("%s devices that fill the record end a stage that would tolerate more of them", async (_, install) => {
-  const { fleet, reached, records, status } = await rollOut(
-    { devices: 600 },
-    { stages: [0.9, 1], healthy: 0.5 },
-    install,
-  );
-  await fleet.until(() => status().phase !== "running", 15 * minute);
-  expect(status()).toMatchObject({ phase: "back", stage: 1, reason: expect.stringContaining("cannot start") });
-  expect(reached().length).toBe(capacityOf(records.maxValueBytes));
-});
-
-test.each([
   ["bricked", "back", powerOff],
   ["healthy", "running", () => {}],
 ])("%s canaries, while the gate's aggregate has no reading: %s", async (_, phase, install) => {
-  const options = { stages: [0.2, 1], aggregate: { name: "errors", most: 1 } };
+  const options = { stages: [0.001, 1], atLeast: 2, aggregate: { name: "errors", most: 1 } };
   const { fleet, reached, status } = await rollOut({}, options, install);
   await fleet.run(10 * minute);
   expect([status().phase, reached().length]).toEqual([phase, 2]);
