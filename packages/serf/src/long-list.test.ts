@@ -2,6 +2,7 @@
 import { MemberState, MessageType, type PushPull } from "@hearsay/core";
 import { expect, test } from "vitest";
 import { encodeState } from "./model/encode.ts";
+import { SerfType } from "./model/messages.ts";
 import { encodeTags } from "./model/tags.ts";
 import { Solo } from "./testing/solo.ts";
 
@@ -75,6 +76,22 @@ test("a peer's push/pull gets the whole list", () => {
   const state = new TextDecoder().decode(solo.exchange(new Uint8Array(0), true));
   expect(state).toContain(`n${size + 1}`);
   expect(solo.serf.swim.isMergingFirstList).toBe(false);
+});
+
+test("a leave before the first slice is announced, because the seed lists this node", () => {
+  const solo = joiner();
+  solo.act((serf, now) => serf.leave(now));
+  solo.advance(10_000);
+  expect(solo.distinct(SerfType.leave)).toHaveLength(1);
+});
+
+test("a leave outranks this node's earlier process, which a later slice lists", () => {
+  const list = listOf("n");
+  const earlier = { ...list.nodes[0]!, name: "n1", addr: Uint8Array.of(10, 0, 0, 1), incarnation: 7 };
+  const solo = joiner([{ ...list, nodes: [...list.nodes, earlier] }]);
+  solo.advance(1);
+  solo.act((serf, now) => serf.leave(now));
+  expect(solo.serf.local().incarnation).toBeGreaterThan(7);
 });
 
 test("no exchange begins during the merge, or at the early time of a small pool", () => {
