@@ -144,3 +144,25 @@ test("a late reader gets the same member events as an early one", () => {
   expect(told).toEqual(["member-failed b", "member-join b,c", "member-update a,b"]);
   expect(lateTold).toEqual(told);
 });
+
+test("a late reader gets the join of a member that was starting, and the departures of the open window", () => {
+  const late = new EventPipeline(node);
+  const lateTold: string[] = [];
+  late.follow((event) => lateTold.push(text(event)));
+  const [a, b, c] = ["a", "b", "c"].map((name, i) => memberRecord(name, { port: i + 1 })) as [Member, Member, Member];
+  emitMember(node, "member-join", a);
+  vi.advanceTimersByTime(1001);
+  told.length = 0;
+
+  emitMember(node, "member-leave", { ...a, status: "left" });
+  emitMember(node, "member-reap", { ...a, status: "left" });
+  for (const type of ["member-join", "member-failed", "member-join"] as const) emitMember(node, type, b);
+  // The node lists a starting member before it reports the join.
+  showMembers(node, [b, c, node.local()]);
+  late.wantMembers();
+  emitMember(node, "member-join", c);
+  vi.advanceTimersByTime(1001);
+  late.close();
+  expect(told).toEqual(["member-leave a", "member-join b,c", "member-reap a"]);
+  expect(lateTold).toEqual(told);
+});
