@@ -130,7 +130,7 @@ test.for([
   const { start } = await openSite({ tags: { zone: "eu" } });
   const wan = await closedAddress();
   const variables = { HTTP_HOST: loopback, HTTP_PORT: await freePort(), ZONE: "eu", WAN_SEEDS: wan, WAN_BIND: wan };
-  const server = start(read(`examples/${path}`), variables);
+  const server = start(read(`examples/${path}`), { ...variables, OPERATOR_KEYS: "A".repeat(43) });
   await expect.poll(server.output).toContain(readyText);
   await server.leavesOn("SIGHUP", 0);
 });
