@@ -94,11 +94,14 @@ describe("a crash of 36 among 80 members", () => {
   );
 
   it.each([{ walled: 2 }, { walled: 36, crashed: 0 }])(
-    "is told apart from $walled members whose firewall rejects connections, and drops the packets of some peers",
+    "is told apart from $walled members whose firewall rejects connections, if the pings of some peers are lost",
     (counts) => {
       const { world, isInside, expectRightVerdicts } = crash(3, counts);
       world.network.filter = (from, to) => !isInside(to) || from.index < 75;
-      world.run(1500);
+      // The watchers' next dials begin single cases, in which each judge needs an answer of its own.
+      world.run(700);
+      world.network.filter = undefined;
+      world.run(1000);
       expectRightVerdicts();
     },
   );
