@@ -95,8 +95,10 @@ export const samplesOf = (text: string) => Array.from(text.matchAll(/^```[jt]s\n
 
 /** The names that a sample imports or declares at its top level. */
 function namesOf(sample: string): string[] {
-  const declarations = sample.matchAll(/^(?:import (.*) from|const (.*?) =|(?:async )?function (\w+))/gm);
-  return [...declarations].flatMap(([, ...lists]) => lists.join(" ").match(/\b\w+\b(?! as )(?<!\bas)/g) ?? []);
+  const declarations = sample.matchAll(
+    /^(?:import (.*) from|const (.*?) =|(?:async function|function|interface) (\w+))/gm,
+  );
+  return [...declarations].flatMap(([, ...lists]) => lists.join(" ").match(/\b\w+\b(?! as )(?<!\bas|\btype)/g) ?? []);
 }
 
 /** The modules of a guide, by file name. Each later sample imports the names of the first program, because it continues that program. */
