@@ -19,7 +19,7 @@ function devices(count: number, state: Entry["state"], times: readonly number[],
 
 function verdictOf(...groups: Entry[][]) {
   const roster = new Map(groups.flat().map((entry, i) => [0.5 + i / 1e6, entry]));
-  return judgeRoster({ plan, stage: 0, beganAt: 0, roster }).verdict;
+  return judgeRoster({ plan, stage: 0, beganAt: 0, mixedAt: 0, roster }).verdict;
 }
 
 test("a stage passes after healthy check-ins through its gate, and through four periods of a slower device", () => {
@@ -58,6 +58,12 @@ test("a sample gets a margin above the plan's share of failures, and a small sta
   const of = (size: number, bad: number) =>
     verdictOf(devices(size - bad, "healthy", all), devices(bad, "unhealthy", all));
   expect([of(300, 3), of(300, 4), of(500, 7), of(500, 8)]).toEqual(["pass", "fail", "pass", "fail"]);
+});
+
+test("a stage does not wait for a new device, but waits for a canary from the records of an earlier release", () => {
+  const [late] = devices(1, "applying", [12]) as [Entry];
+  const beside = (name: string) => verdictOf(devices(3, "healthy", minutes(0, 12)), [{ ...late, name }]);
+  expect([beside("new"), beside("")]).toEqual(["pass", "wait"]);
 });
 
 test("an invalid entry is ignored", () => {

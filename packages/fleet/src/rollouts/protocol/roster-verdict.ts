@@ -26,6 +26,8 @@ export interface StageRoster {
   readonly stage: number;
   /** Wall-clock ms. */
   readonly beganAt: number;
+  /** When a gateway that writes no entries last ran: wall-clock ms, or 0. Silence before that time proves nothing. */
+  readonly mixedAt: number;
   readonly roster: Roster;
 }
 
@@ -78,7 +80,7 @@ function usualSilence(inside: number, outside: number, silentOutside: number): n
 }
 
 export function judgeRoster(given: StageRoster): Tally & { readonly verdict: "wait" | "pass" | "fail" } {
-  const { plan, stage, roster } = given;
+  const { plan, stage, mixedAt, roster } = given;
   const { forMs, healthy } = plan.gate;
   const current = [...roster.values()].filter((one) => one.stage === stage);
   const outside = current.filter(({ state }) => state === "outside");
@@ -93,7 +95,7 @@ export function judgeRoster(given: StageRoster): Tally & { readonly verdict: "wa
 
   // Silence counts only for the time in which the other devices were heard.
   const witnesses = current.filter((one) => !isSilent(one, now));
-  const steadyAt = medianOf(witnesses, "steadyAt");
+  const steadyAt = Math.max(medianOf(witnesses, "steadyAt"), mixedAt);
   const isDead = ({ heardAt, periodMs }: Entry) => isAway(now - Math.max(heardAt, steadyAt) - forMs, periodMs);
   const isBad = ({ state, badMs, periodMs }: Entry) =>
     state === "unhealthy" && badMs > 0 && badMs + periodMs / 2 >= forMs;
@@ -103,7 +105,9 @@ export function judgeRoster(given: StageRoster): Tally & { readonly verdict: "wa
   // A fleet can always have new devices, so the stage does not wait for those that came long after the others.
   const listed = heard.filter((one) => one.stage === stage);
   const listedAt = medianOf(listed, "listedAt");
-  const isLate = (one: Entry) => one.state !== "unhealthy" && one.listedAt > listedAt + (2 * one.periodMs || forMs);
+  // An entry without a name was copied from an earlier release's records, so its device is not new.
+  const isLate = (one: Entry) =>
+    one.name !== "" && one.state !== "unhealthy" && one.listedAt > listedAt + (2 * one.periodMs || forMs);
   const proven = listed.filter((one) => isProven(one, plan)).length;
   const late = listed.filter((one) => !isProven(one, plan) && isLate(one)).length;
   const fewest = Math.max(Math.min(placesOf(plan) - tolerated, size + tally.others) - allowed, 1);

@@ -61,7 +61,10 @@ export class RosterKeeper {
 
   /** Reads the roster and the counts again. */
   look(marks: Marks): void {
-    if (isOpen(marks) && this.#records.earlierGateways().length === 0) this.#adoptLedgers(marks);
+    if (isOpen(marks)) {
+      if (this.#records.earlierGateways().length > 0) this.#noteMixedPool();
+      else this.#adoptLedgers(marks);
+    }
     this.#fleetSize = countsOf(this.#records, this.#name).reduce((sum, { devices }) => sum + devices, 0);
     this.#latestAt = Math.max(0, ...Array.from(this.#roster().values(), ({ heardAt }) => heardAt));
     this.#hasFreePlace = this.#isPlaceFree((entry) => holdsPlace(entry, this.#now));
@@ -177,6 +180,14 @@ export class RosterKeeper {
     return (
       isSampled(plan, marks, device, isInStage, this.#fleetSize) && hasRoom(plan, marks, this.#roster(), isInStage)
     );
+  }
+
+  /** A device of the roster can move to a gateway of an earlier release, and then looks silent. */
+  #noteMixedPool(): void {
+    const { plan } = this;
+    if (this.#now - this.#records.mixedAt(this.#name, plan) <= plan.gate.forMs / 4) return;
+    // After an error, such as a full map, the next look tries again.
+    this.#records.writeMixedAt(this.#name, plan, this.#now).catch(() => {});
   }
 
   /** Continues a roll-out that an earlier release began. */

@@ -28,7 +28,8 @@ export function periodOf(records: Records, name: string): number | undefined {
 /** The roster is empty for a roll-out that no longer keeps it. */
 export function stageRosterOf(records: Records, name: string, plan: Plan, marks: Marks): StageRoster {
   const roster = usesRoster(marks) ? records.roster(name, plan) : new Map();
-  return { plan, stage: marks.stage, beganAt: records.stageBeganAt(name, plan, marks), roster };
+  const beganAt = records.stageBeganAt(name, plan, marks);
+  return { plan, stage: marks.stage, beganAt, mixedAt: records.mixedAt(name, plan), roster };
 }
 
 /** Whether devices take part, also if no gateway has heard any since its start. */
