@@ -3,7 +3,7 @@
 import { filePrefix } from "@hearsay/features/state/protocol/config/reserved-keys";
 import { Capability } from "@hearsay/mesh/peers/capabilities";
 import { Scheduler } from "@hearsay/node/time/scheduler";
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
 import { turns } from "../../../../../node/src/testing/fake-machine.ts";
 import { recordingLogger } from "../../../../../node/src/testing/recording-logger.ts";
 import { addCounts, type GatewayCount } from "../../protocol/device-count.ts";
@@ -256,4 +256,15 @@ test("a late report without the installation does not erase its record", async (
   await announce("d1");
   void report("d1");
   expect(await openLater()).toBe(1);
+});
+
+test("a check-in does not read the roster when its sample is full", async () => {
+  const { own, records, report } = await inFirstStage();
+  // The gateway has counted one device, so the hash draws all of these.
+  for (let i = 0; i < 600; i++) report(`early-${i}`);
+  expect(own.roster("app", own.rollout("app")!.plan).size).toBeGreaterThanOrEqual(500);
+  using reads = vi.spyOn(records as { roster: Records["roster"] }, "roster");
+  for (let i = 0; i < 100; i++) report(`late-${i}`);
+  // A few devices lie outside the stage, where the sample has room.
+  expect(reads.mock.calls.length).toBeLessThan(10);
 });

@@ -45,6 +45,8 @@ export class RosterKeeper {
   #fleetSize = 0;
   #latestAt = 0;
   #hasFreePlace = true;
+  /** The samples that were found full since the last look, by stage and side. */
+  readonly #fullSamples = new Set<string>();
   #refusedUntil = Number.NEGATIVE_INFINITY;
 
   constructor(name: string, plan: Plan, records: Records, time: TimeSource) {
@@ -65,6 +67,7 @@ export class RosterKeeper {
       if (this.#records.earlierGateways().length > 0) this.#noteMixedPool();
       else this.#adoptLedgers(marks);
     }
+    this.#fullSamples.clear();
     this.#fleetSize = countsOf(this.#records, this.#name).reduce((sum, { devices }) => sum + devices, 0);
     this.#latestAt = Math.max(0, ...Array.from(this.#roster().values(), ({ heardAt }) => heardAt));
     this.#hasFreePlace = this.#isPlaceFree((entry) => holdsPlace(entry, this.#now));
@@ -177,9 +180,12 @@ export class RosterKeeper {
   #follows(device: string, marks: Marks, isInStage: boolean): boolean {
     const { plan } = this;
     if (isInStage && shareOf(plan.id, device) >= shareLimitOf(plan, marks) && this.#hasFreePlace) return true;
-    return (
-      isSampled(plan, marks, device, isInStage, this.#fleetSize) && hasRoom(plan, marks, this.#roster(), isInStage)
-    );
+    // After a deploy, the counts are too low, and the hash draws far more devices than the sample holds.
+    const sample = `${marks.stage}/${isInStage}`;
+    if (this.#fullSamples.has(sample) || !isSampled(plan, marks, device, isInStage, this.#fleetSize)) return false;
+    if (hasRoom(plan, marks, this.#roster(), isInStage)) return true;
+    this.#fullSamples.add(sample);
+    return false;
   }
 
   /** A device of the roster can move to a gateway of an earlier release, and then looks silent. */
