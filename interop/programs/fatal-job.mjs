@@ -17,4 +17,6 @@ const due = new Date(Number(input));
 schedule(node, "report", { next: (after) => (after < due ? due : null) }, () => {
   say("run");
   void Promise.reject(new Error("unhandled"));
+  // An exit would send the record of a finished run.
+  return new Promise(() => {});
 });

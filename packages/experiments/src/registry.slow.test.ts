@@ -88,7 +88,7 @@ const recorded: Readonly<Record<string, string>> = {
   regions: "peers",
   restart: "stop batch falseDeaths wronglyDead disagreed",
   overload: "variant atS",
-  state: "nodes keys fullEveryS map log mode rumours incomplete",
+  state: "nodes keys fullEveryS map log mode gossip incomplete",
   "state-partition": "splitS runs unequal wrong missing resurrected",
   aggregate: "condition round epoch",
   counter: "trouble exact",
