@@ -126,10 +126,13 @@ async function play({ devices: count, periods, seed }: Story, life: number, most
 const kinds = ["all", "none", "half"] as const;
 const storiesOf = (devices: number, seeds: number): Story[] =>
   Array.from({ length: seeds }, (_, i) => ({ devices, periods: kinds[i % kinds.length]!, seed: i + 1 }));
-/** In seed 20, all devices ask for a place at once, before the gateways have noticed a partition. */
+/**
+ * In seed 20, all devices ask for a place at once, before the gateways have noticed a partition.
+ * In seed 48, the waiting devices return from an outage of more than three periods.
+ */
 const stories = isFullTier
   ? [...[3, 20, 400].flatMap((devices) => storiesOf(devices, 100)), ...storiesOf(100_000, 2)]
-  : [...storiesOf(3, 1), ...storiesOf(20, 3), storiesOf(20, 20).at(-1)!];
+  : [...storiesOf(3, 1), ...storiesOf(20, 3), ...[20, 48].map((seed) => storiesOf(20, seed).at(-1)!)];
 const limit = { timeout: 900_000 };
 
 test.for(stories)("a deadly image: $devices devices, $periods with a period, seed $seed", limit, async (story) => {

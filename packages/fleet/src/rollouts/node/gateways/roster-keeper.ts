@@ -16,6 +16,7 @@ import {
   holdsPlace,
   isNews,
   isSampled,
+  isSilent,
   placesOf,
   shareLimitOf,
   stateOf,
@@ -106,8 +107,12 @@ export class RosterKeeper {
     const position = shareOf(this.plan.id, device);
     const entry = this.#entry(position);
     if (position < shareLimitOf(this.plan, marks) || hasBegun(entry)) return false;
-    const waitMs = Math.min(CONTEST_MS, gateMsOf(this.plan, entry?.periodMs ?? 0) / 12);
-    return entry?.state !== "waiting" || this.#now - entry.listedAt < waitMs;
+    if (entry?.state !== "waiting") return true;
+    const waitMs = Math.min(CONTEST_MS, gateMsOf(this.plan, entry.periodMs) / 12);
+    // A device without a period may be silent before each of its check-ins, and would wait for ever.
+    if (entry.periodMs === 0) return this.#now - entry.listedAt < waitMs;
+    // A silent device has lost its place. After an outage, all waiting devices compete again.
+    return isSilent(entry, this.#now) || this.#now - Math.max(entry.listedAt, entry.steadyAt) < waitMs;
   }
 
   /** Records a check-in. Resolves to false if the roster should follow the device, and cannot. */
