@@ -110,11 +110,14 @@ export function isSampled(
   return shareOf(device, plan.id) * candidates <= filling * sampleSizeOf(plan, stage, isInStage);
 }
 
-/** Whether the roster has room for a further device inside or outside the stage. */
-export function hasRoom(plan: Plan, { stage }: Marks, roster: Roster, isInStage: boolean): boolean {
+/**
+ * Whether the roster has room for a further device inside or outside the stage.
+ * @param unseen the entries that other gateways may have added, and that this copy of the roster lacks
+ */
+export function hasRoom(plan: Plan, { stage }: Marks, roster: Roster, isInStage: boolean, unseen: number): boolean {
   let alike = 0;
   for (const { state } of roster.values()) if ((state !== "outside") === isInStage) alike++;
-  return alike < sampleSizeOf(plan, stage, isInStage) && roster.size < lastSampleSize + outsideSampleSize;
+  return alike < sampleSizeOf(plan, stage, isInStage) && roster.size + unseen < lastSampleSize + outsideSampleSize;
 }
 
 function sampleSizeOf({ stages }: Plan, stage: number, isInStage: boolean): number {

@@ -170,7 +170,8 @@ export class GatewayRollouts {
     if (!rollout) return undefined;
     const { plan, marks } = rollout;
     if (this.#keepers.get(name)?.plan.id !== plan.id) {
-      const keeper = new RosterKeeper(name, plan, this.#context.records, this.#context.scheduler.time);
+      const { records, scheduler, gateways } = this.#context;
+      const keeper = new RosterKeeper(name, plan, records, scheduler.time, () => gateways().length);
       this.#keepers.set(name, keeper);
       keeper.look(marks);
     }

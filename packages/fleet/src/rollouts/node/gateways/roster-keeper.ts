@@ -42,6 +42,7 @@ export class RosterKeeper {
   readonly #name: string;
   readonly #records: Records;
   readonly #time: TimeSource;
+  readonly #livingGateways: () => number;
   /** The following fields are read at each look, so that most check-ins of a large fleet need not read the whole roster. */
   #fleetSize = 0;
   #latestAt = 0;
@@ -49,12 +50,16 @@ export class RosterKeeper {
   /** The samples that were found full since the last look, by stage and side. */
   readonly #fullSamples = new Set<string>();
   #refusedUntil = Number.NEGATIVE_INFINITY;
+  /** The times at which this gateway has added entries, and the most entries that it has added within `CONTEST_MS`. */
+  #addedAt: number[] = [];
+  #mostAdded = 0;
 
-  constructor(name: string, plan: Plan, records: Records, time: TimeSource) {
+  constructor(name: string, plan: Plan, records: Records, time: TimeSource, livingGateways: () => number) {
     this.plan = plan;
     this.#name = name;
     this.#records = records;
     this.#time = time;
+    this.#livingGateways = livingGateways;
   }
 
   /** Whether the shared map has refused an entry lately. */
@@ -128,6 +133,7 @@ export class RosterKeeper {
     const state = (isOpen(marks) ? isInStage : mayRun(plan, report)) ? stateOf(plan, report, last) : "outside";
     const entry = afterCheckIn(last, { name: device, state, periodMs, stage: marks.stage, heardAt: this.#now }, plan);
     if (last && !isNews(last, entry, plan)) return true;
+    if (!last) this.#addedAt.push(this.#time.now());
     const isWritten = await this.#write(position, entry);
     if (!last) this.#refusedUntil = isWritten ? 0 : this.#time.now() + 2 * expectedPeriod(periodMs);
     return isWritten;
@@ -188,9 +194,23 @@ export class RosterKeeper {
     // After a deploy, the counts are too low, and the hash draws far more devices than the sample holds.
     const sample = `${marks.stage}/${isInStage}`;
     if (this.#fullSamples.has(sample) || !isSampled(plan, marks, device, isInStage, this.#fleetSize)) return false;
-    if (hasRoom(plan, marks, this.#roster(), isInStage)) return true;
+    if (hasRoom(plan, marks, this.#roster(), isInStage, this.#unseenEntries())) return true;
     this.#fullSamples.add(sample);
     return false;
+  }
+
+  /**
+   * Estimates the entries of other gateways that have not arrived here. A hash spreads the devices evenly, so each gateway adds about as
+   * many entries as this one. A failed gateway may be cut off, with the entries that it added before it noticed the partition.
+   */
+  #unseenEntries(): number {
+    const since = this.#time.now() - CONTEST_MS;
+    this.#addedAt = this.#addedAt.filter((at) => at > since);
+    this.#mostAdded = Math.max(this.#mostAdded, this.#addedAt.length);
+    const living = Math.max(this.#livingGateways(), 1);
+    const failed = this.#records.gateways().filter(({ isReachable }) => !isReachable).length;
+    // Gateways that have crashed and were replaced stay listed as failed, and must not use up the room.
+    return (living - 1) * this.#addedAt.length + Math.min(failed, living) * this.#mostAdded;
   }
 
   /** A device of the roster can move to a gateway of an earlier release, and then looks silent. */
@@ -206,7 +226,8 @@ export class RosterKeeper {
     const ledgers = this.#records.ledgers(this.#name, this.plan);
     for (const [position, entry] of entriesOfLedgers(ledgers, Math.max(marks.stage, 0), this.#now)) {
       if (hasBegun(this.#entry(position))) continue;
-      if (!hasRoom(this.plan, marks, this.#roster(), true)) return;
+      // All gateways copy the same entries.
+      if (!hasRoom(this.plan, marks, this.#roster(), true, 0)) return;
       void this.#write(position, entry);
     }
   }
