@@ -157,8 +157,9 @@ export class StageJudge {
     const members = records.participants(this.#name).filter((one) => one.isReachable);
     const positions = members.map(({ name }) => shareOf(plan.id, name));
     const cutoff = cutoffOver(positions, countsOf(records, this.#name), share, plan.gate, marks.cutoff);
-    // A gateway of an earlier release admits all devices below the cutoff.
-    const most = records.earlierGateways().length > 0 ? Math.max(share, marks.cutoff) : 1;
+    // A gateway of an earlier release admits all devices below the cutoff, also if it is down now and returns later.
+    const isMixed = records.listsEarlierGateway() && hasDevices(records, this.#name, plan);
+    const most = isMixed ? Math.max(share, marks.cutoff) : 1;
     return records.mark(this.#name, plan, `stage-${stage}`, Math.min(cutoff, most));
   }
 }
