@@ -1,4 +1,5 @@
 /** Roll-outs to devices while two gateways of the last release are upgraded. The first stage has three of the twelve devices. */
+import { homeGateway } from "@hearsay/fleet/devices/node/home-gateway";
 import { createTestPool } from "hearsay/testing";
 import { expect, test } from "vitest";
 import { fullOnly } from "../../tests/tiers.ts";
@@ -6,13 +7,14 @@ import { withLastRelease } from "./old-members.ts";
 
 const periodMs = 60_000;
 const fleetSize = 12;
+const meters = Array.from({ length: fleetSize }, (_, i) => `meter-${i}`);
 /** The wake-up with the image at which a device dies. 0: during the installation. */
 const never = Number.POSITIVE_INFINITY;
 
-async function startFleet(old: Set<string>, diesAt: number) {
+async function startFleet(old: Set<string>, diesAt: number, names: readonly string[]) {
   const pool = await createTestPool({ disk: "memory", nodes: Array(2).fill({ devices: true, stateFile: "/state" }) });
   let installations = 0;
-  for (let i = 0; i < fleetSize; i++) {
+  for (const name of names) {
     let left = never;
     const kill = () => pool.crash(device, { powerCut: true });
     const apply = (version: string) => {
@@ -22,7 +24,7 @@ async function startFleet(old: Set<string>, diesAt: number) {
       if (left === 0) kill();
     };
     const rollouts = { firmware: { version: "1", apply } };
-    const device = await pool.addDevice({ name: `meter-${i}`, periodMs, awakeMs: 10_000, power: "battery", rollouts });
+    const device = await pool.addDevice({ name, periodMs, awakeMs: 10_000, power: "battery", rollouts });
     device.on("awake", () => {
       if (--left === 0) queueMicrotask(kill);
     });
@@ -56,12 +58,12 @@ async function startFleet(old: Set<string>, diesAt: number) {
 
 type Fleet = Awaited<ReturnType<typeof startFleet>>;
 
-function play(oldGateways: readonly number[], diesAt: number, story: (fleet: Fleet) => Promise<void>) {
+function play(oldGateways: readonly number[], diesAt: number, story: (fleet: Fleet) => Promise<void>, names = meters) {
   const old = new Set(oldGateways.map((place) => `node-${place}`));
   return withLastRelease(
     (name) => old.has(name),
     async () => {
-      await using fleet = await startFleet(old, diesAt);
+      await using fleet = await startFleet(old, diesAt, names);
       await story(fleet);
     },
   );
@@ -79,7 +81,7 @@ test.each([0, ...fullOnly(1)])("beside the old gateway %i, a deadly image reache
   }),
 );
 
-test("a good image waits for the upgrade of an old gateway, also if its canaries have visited the new one", () =>
+test("an old gateway that was down at the start of the stage adds no canary", () =>
   play([0], never, async (fleet) => {
     // The places are given out while the new gateway serves all devices.
     await fleet.restart(0, 4);
@@ -88,6 +90,20 @@ test("a good image waits for the upgrade of an old gateway, also if its canaries
     await fleet.upgrade();
     expect(await fleet.end()).toEqual(complete);
   }));
+
+test("a good image waits for the upgrade of an old gateway, also if its canaries have visited the new one", () => {
+  const servedBy = (gateway: string) => meters.filter((name) => homeGateway(name, ["node-0", "node-1"]) === gateway);
+  // All devices are canaries. Silent devices outside the stage would look like a network fault, which prevents a rollback by itself.
+  const canaries = [servedBy("node-0")[0]!, ...servedBy("node-1").slice(0, 2)];
+  const story = async (fleet: Fleet) => {
+    await fleet.restart(0, 4);
+    await fleet.run(14);
+    expect(await fleet.state()).toEqual({ phase: "running", stage: 1, installations: 3 });
+    await fleet.upgrade();
+    expect(await fleet.end()).toEqual({ ...complete, installations: 3 });
+  };
+  return play([0], never, story, canaries);
+});
 
 test.each([9, ...fullOnly(2, 16)])("a good image completes if both gateways are upgraded after %i periods", (periods) =>
   play([0, 1], never, async (fleet) => {
