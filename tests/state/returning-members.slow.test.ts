@@ -85,7 +85,7 @@ function forgetfulNet(nodes: number, spares: number[], seed?: number): SavingNet
 }
 
 describe("a deleted key does not return", () => {
-  test.each([1, 2])("with two spare servers that meet each other first: seed %i", (seed) => {
+  test.each([1, 2, 8])("with two spare servers that meet each other first: seed %i", (seed) => {
     const net = forgetfulNet(4, [2, 3], seed);
     net.split((i) => i >> 1);
     for (const i of [2, 3]) net.start(i);

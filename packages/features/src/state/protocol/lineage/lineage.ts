@@ -7,7 +7,7 @@
  */
 import type { Endpoint, Zone } from "@hearsay/core";
 import type { HashTree } from "../codec/hash-tree.ts";
-import { type LineageLine, type SharedWrite, type StateMessage, Tree } from "../codec/messages.ts";
+import { type ExchangeStep, type LineageLine, type SharedWrite, type StateMessage, Tree } from "../codec/messages.ts";
 import type { SavedLineage } from "../codec/snapshot.ts";
 import type { SharedEntry, SharedMap } from "../maps/shared-map.ts";
 import type { Peers } from "../model/peers.ts";
@@ -57,7 +57,8 @@ export class Lineage {
    */
   get line(): LineageLine | undefined {
     if (!this.isNeeded || this.restored.isWithholding) return undefined;
-    const horizonMs = this.restored.gapFromMs === undefined ? this.#parts.shared.record.horizonMs : 0;
+    const { gapFromMs, peerHorizonMs } = this.restored;
+    const horizonMs = gapFromMs === undefined ? Math.max(this.#parts.shared.record.horizonMs, peerHorizonMs) : 0;
     return { originMs: this.#originMs, horizonMs };
   }
 
@@ -129,6 +130,14 @@ export class Lineage {
     }
     if (this.#unconfirmed.size > 0) this.#confirm(new PeerView(message, keys));
     if (lineage && message.roots?.[Tree.keys] === keys.root) this.#merge(lineage);
+  }
+
+  /**
+   * Whether to apply the deletions of a message. A peer that withholds keys names no horizon, so its record would close this node's gap
+   * unnoticed.
+   */
+  takesDeletions({ lineage }: ExchangeStep): boolean {
+    return lineage !== undefined || this.restored.isWithholding || !this.restored.hasUnchanged;
   }
 
   /** To be called when this node has fetched all keys of a peer. */

@@ -17,6 +17,8 @@ export class RestoredKeys {
    * time is kept, also in the state file. Undefined: there is no gap.
    */
   gapFromMs: number | undefined;
+  /** The latest horizon that has made this node withhold keys: wall-clock ms. The keys are settled before the record has arrived. */
+  peerHorizonMs = 0;
   readonly #shared: SharedMap;
   readonly #keys: HashTree;
   readonly #onDiscarded: (count: number) => void;
@@ -41,6 +43,11 @@ export class RestoredKeys {
 
   get isWithholding(): boolean {
     return this.#givesUpAt !== Number.POSITIVE_INFINITY;
+  }
+
+  /** Whether a gap would make this node withhold keys. */
+  get hasUnchanged(): boolean {
+    return this.#unchanged.size > 0;
   }
 
   add(key: string): void {
@@ -72,6 +79,7 @@ export class RestoredKeys {
         this.#keys.delete(key);
       }
     }
+    this.peerHorizonMs = Math.max(this.peerHorizonMs, horizonMs);
     this.gapFromMs ??= this.#shared.record.latest.ms;
     this.#givesUpAt = now + patienceMs;
     for (const line of [...message.writes, ...linesIn(message)]) if ("key" in line) this.#release(line.key);
