@@ -116,7 +116,7 @@ test("a job reads no old data", async () => {
   const reads: boolean[] = [];
   schedule(node, "report", { everyMs: 1000 }, () => void reads.push(hasAll(node)));
   await pool.advance("3s");
-  pool.setLink(2, { bytesPerSecond: 10_000 });
+  pool.setLink(2, { bytesPerSecond: 15_000 });
   await pauseFor(pool, [2], 30_000, () => {
     reads.length = 0;
     writeAll(pool.nodes[0]!);

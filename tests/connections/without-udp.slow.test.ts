@@ -76,7 +76,7 @@ test("copies do not count as UDP, in the health or in the figures", async () => 
   for (const node of pool.nodes) {
     const message = expect.stringContaining("runs over TCP");
     expect(node.health()).toMatchObject({ ready: true, reasons: [{ code: "udp-unreachable", message }] });
-    expect(node.stats()).toMatchObject({ packetsReceived: 0, statePacketsReceived: 0 });
+    expect(node.stats()).toMatchObject({ packetsReceived: 0, bytesReceived: 0 });
   }
 });
 

@@ -1,5 +1,6 @@
 /** Pools of Hearsay nodes and plain Serf nodes: the extensions work, and do not disturb Serf. */
 
+import { createHash } from "node:crypto";
 import type { SerfOptions } from "@hearsay/serf";
 import { createCodec } from "@hearsay/wire";
 import { expect, test } from "vitest";
@@ -219,6 +220,18 @@ test("no packet is larger than the limit, whatever the settings of the extension
       machine.addTo(`counter ${i}`, 1, now);
       machine.publish("news", new Uint8Array(100), now);
     }
+  });
+  ms(pool, 100_000);
+  // Without connections, the first of these values that fits fills a packet. They cannot be compressed.
+  pool.world.act(nodes[2]!, (machine, now) => {
+    for (let i = 0; i < 12; i++)
+      machine.setShared(
+        `key ${i}`,
+        createHash("shake256", { outputLength: 1150 - 10 * i })
+          .update(`${i}`)
+          .digest(),
+        now,
+      );
   });
   pool.world.act(nodes[1]!, (machine, now) => machine.subscribe("news", new Map(), 0, now));
   ms(pool, 20_000);

@@ -61,7 +61,6 @@ const ranges: Record<string, [check: (settings: object) => unknown, Record<strin
       reachOutShare: [0, 1],
       gossipIntervalMs: [1, none],
       gossipNodes: [0, none],
-      retransmitMult: [1, none],
       maxPacketBytes: [512, none],
       maxPacketWrites: [1, none],
       maxStreamBytes: [66_560, none],

@@ -45,6 +45,8 @@ test.each(fullOnly(1, 3))(
 test("a gateway that has not joined gives no orders, and so rolls no good image back", async () => {
   await using fleet = await DefaultFleet.start({ devices: 10 });
   await fleet.rollOut();
+  // The canaries take their places.
+  await fleet.run(2);
   await fleet.replaceGateways();
   await fleet.restartGateways();
   expect(fleet.pool.nodes[1]!.health().reasons).toMatchObject([{ code: "joining" }]);

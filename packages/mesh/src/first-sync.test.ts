@@ -14,6 +14,7 @@ function endOfWait(before: JoinProgress, awaitsProof: (now: number) => boolean) 
   let now = 0;
   const sync = new FirstSync({
     isRunning: true,
+    serf: { swim: { isMergingFirstList: false } },
     lateness: new Lateness(),
     noteStall() {},
     rng: new Rng(1),
