@@ -60,6 +60,7 @@ export const limitedTables: ReadonlyMap<string, number> = new Map([
   ["StreamPace.#fastestMs", 32], // maxPeers
   ["StreamPace.#roundTripMs", 32],
   ["StreamPace.#chunks", 32],
+  ["StreamPace.#observedAt", 5], // one for each `Observation`
 ]);
 
 /**
