@@ -1,4 +1,4 @@
-/** The rule of `core/src/suspicion/patience.ts`, as a user meets it: busy members stay listed, and they hide no lost machine. */
+/** The rule of `core/src/suspicion/adaptive-timeout.ts`, as a user meets it: busy members stay listed, and they hide no lost machine. */
 import { createTestPool, type TestNodeOptions } from "hearsay/testing";
 import { expect, onTestFinished, test } from "vitest";
 import { fullOnly } from "../tiers.ts";

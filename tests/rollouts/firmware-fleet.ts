@@ -4,7 +4,7 @@
  */
 import { Rng } from "@hearsay/core";
 import { DeviceRollout, type DeviceRolloutOptions } from "@hearsay/experiments/firmware/device-rollout";
-import type { Place } from "@hearsay/sim/world/sim-node";
+import type { NetworkNode } from "@hearsay/sim/world/sim-node";
 import { Streams } from "@hearsay/sim/world/streams";
 import type { Device } from "hearsay";
 import { Inode } from "../../packages/hearsay/src/test-pool/memory-disk.ts";
@@ -111,7 +111,7 @@ function shapeLinks({ world }: MemoryPool, gateway: string, options: DeviceRollo
   const { loss, linkBytes, publisherBytes } = options;
   const links = new Map<string, Link>();
   const linkAt = (address: string) => links.get(address) ?? links.set(address, new Link()).get(address)!;
-  const speedAt = ({ endpoint }: Place) => (endpoint.address === gateway ? publisherBytes : linkBytes);
+  const speedAt = ({ endpoint }: NetworkNode) => (endpoint.address === gateway ? publisherBytes : linkBytes);
   // Mathis, Semke, Mahdavi, Ott 1997, equation 3.
   const tcpBytes = (1000 * segmentBytes * Math.sqrt(1.5 / loss)) / (2 * oneWayMs);
   let lastDelayMs = 0;

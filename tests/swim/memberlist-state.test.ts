@@ -9,8 +9,8 @@ import { lanConfig, type PushPullNode, Rng, type SwimEvent } from "../../package
 import { localOrigin } from "../../packages/core/src/model/claim.ts";
 import { Absence } from "../../packages/core/src/push-pull/absence.ts";
 import { Merger } from "../../packages/core/src/push-pull/merge.ts";
+import { AdaptiveTimeout } from "../../packages/core/src/suspicion/adaptive-timeout.ts";
 import { Checks } from "../../packages/core/src/suspicion/checks.ts";
-import { Patience } from "../../packages/core/src/suspicion/patience.ts";
 import { fromHex, memberlistVectors, toHex } from "../../packages/core/src/testing/vectors.ts";
 import { createCodec } from "../../packages/wire/src/index.ts";
 
@@ -85,9 +85,9 @@ class Harness {
       },
       { address: "127.0.0.1", port: 7946 },
     );
-    const patience = new Patience(this.shared, () => {});
-    const checks = new Checks(this.shared, patience);
-    this.claims = new Claims(this.shared, checks, patience, {
+    const timeout = new AdaptiveTimeout(this.shared, () => {});
+    const checks = new Checks(this.shared, timeout);
+    this.claims = new Claims(this.shared, checks, timeout, {
       onNameConflict: () => this.conflicts.push("conflict:me"),
       onAddressClash: () => {},
       onJoined: () => {},

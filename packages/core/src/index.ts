@@ -53,7 +53,7 @@ export * from "./model/messages.ts";
 export { isOtherProcess, namedVersionBytes, processIdIn, versionBytes, withProcessId } from "./model/process-id.ts";
 export { settingWord, swimSettings } from "./model/settings.ts";
 export { replyTimeoutMs, StreamProgress, streamStepBytes } from "./model/stream-progress.ts";
-export { lagsPerStep } from "./suspicion/patience.ts";
+export { lagsPerStep } from "./suspicion/adaptive-timeout.ts";
 export { Swim } from "./swim.ts";
 export { evictOldest, setNewest } from "./util/bounded.ts";
 export { emptyBytes, equalBytes } from "./util/bytes.ts";

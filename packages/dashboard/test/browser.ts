@@ -159,7 +159,7 @@ export class Browser {
       devicePixelRatio: 2,
       addEventListener: (type: string, listener: () => void) => listeners(this.#windowListeners, type).add(listener),
       removeEventListener: (type: string, listener: () => void) => this.#windowListeners.get(type)?.delete(listener),
-      // Ten frames a second: a display for patient visitors, which costs a test little.
+      // Ten frames a second: a slow display, which costs a test little.
       requestAnimationFrame: (draw: (now: number) => void) => {
         const frame = setTimeout(() => {
           this.#frames.delete(frame);

@@ -67,7 +67,7 @@ test.for(variants)("a node $where", async (variant) => {
   const b = await nodes.start("b", { config, keys: [KEY], seeds: [`${a.address}:${a.port}`] });
   await Promise.all([a.ready(), b.ready(), until(() => a.alive().length === 1)]);
   const arrived: Record<string, unknown> = {};
-  const patient = { timeoutMs: 60_000 };
+  const longTimeout = { timeoutMs: 60_000 };
 
   b.on("user-event", ({ payload }) => (arrived.userEvent = payload));
   await withBuffer((buffer) => a.userEvent("event", buffer));
@@ -77,7 +77,7 @@ test.for(variants)("a node $where", async (variant) => {
     arrived.query = query.payload;
     void withBuffer((buffer) => query.respond(buffer));
   });
-  for await (const { payload } of withBuffer((buffer) => a.query("query", buffer, patient))) {
+  for await (const { payload } of withBuffer((buffer) => a.query("query", buffer, longTimeout))) {
     arrived.respond = payload;
     break;
   }
@@ -93,8 +93,8 @@ test.for(variants)("a node $where", async (variant) => {
   arrived.publish = (await messages.next()).value?.value;
 
   for (const node of [a, b]) node.handle("echo", (value) => value);
-  arrived.request = await withBuffer((buffer) => a.request("b", "echo", buffer, patient));
-  arrived.ownRequest = await withBuffer((buffer) => a.request("a", "echo", buffer, patient));
+  arrived.request = await withBuffer((buffer) => a.request("b", "echo", buffer, longTimeout));
+  arrived.ownRequest = await withBuffer((buffer) => a.request("a", "echo", buffer, longTimeout));
 
   for (const [call, bytes] of Object.entries(arrived)) expect(text(bytes as Uint8Array), call).toBe(CONTENT);
 });

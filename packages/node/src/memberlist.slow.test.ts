@@ -10,13 +10,13 @@ afterEach(async () => {
 });
 
 /** No member is declared failed, however busy the machine is. */
-const patient = { probeIntervalMs: 60_000, probeTimeoutMs: 30_000, gossipIntervalMs: 20, settleIntervalMs: 100 };
+const longTimeouts = { probeIntervalMs: 60_000, probeTimeoutMs: 30_000, gossipIntervalMs: 20, settleIntervalMs: 100 };
 
 async function start(name: string, options: MemberlistOptions = {}): Promise<Memberlist> {
   const node = await createMemberlist({
     bind: "127.0.0.1:0",
     profile: "local",
-    config: patient,
+    config: longTimeouts,
     name,
     ...options,
   });
@@ -99,7 +99,7 @@ test.each([
 
 test("the events of a member, and their levels in the log", async () => {
   const { logger, lines } = recordingLogger();
-  const config = { ...patient, probeIntervalMs: 500, probeTimeoutMs: 400 };
+  const config = { ...longTimeouts, probeIntervalMs: 500, probeTimeoutMs: 400 };
   const a = await start("a", { logger, config });
   const events: string[] = [];
   for (const type of ["member-join", "member-update", "member-leave"] as const)
@@ -247,7 +247,7 @@ test.each([
   ["missing", () => {}, []],
 ])("a local state that is %s is reported, and joins still work", async (_what, localState, keys) => {
   const { logger, lines } = recordingLogger();
-  const options = { keys, compression: false, config: { ...patient, streamTimeoutMs: 60_000 } };
+  const options = { keys, compression: false, config: { ...longTimeouts, streamTimeoutMs: 60_000 } };
   const a = await start("a", { ...options, logger, delegate: { localState: localState as () => Uint8Array } });
   const reasons: string[] = [];
   a.on("dropped", ({ reason }) => reasons.push(reason));

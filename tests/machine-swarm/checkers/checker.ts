@@ -4,7 +4,7 @@
  * own reports only where it cannot observe the fact itself.
  */
 import type { Endpoint, MemberStateName, MemberView, PacketMessage, Swim, SwimConfig, SwimEvent } from "@hearsay/core";
-import type { Place } from "@hearsay/sim/world/sim-node";
+import type { NetworkNode } from "@hearsay/sim/world/sim-node";
 import type { Bounds } from "./bounds.ts";
 
 export interface Violation {
@@ -24,7 +24,7 @@ export interface Violation {
 
 /** One process of a node. A restart creates a new process. */
 export interface Watched {
-  readonly place: Place;
+  readonly place: NetworkNode;
   readonly name: string;
   readonly swim: Swim;
   /** Status of each member in the layer above the detector, "alive" or otherwise; undefined without such a layer. */

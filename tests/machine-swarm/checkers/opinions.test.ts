@@ -1,5 +1,5 @@
 import { lanConfig, type MemberStateName, type MemberView, type SwimEvent } from "@hearsay/core";
-import { Clocks, Place } from "@hearsay/sim/world/sim-node";
+import { Clocks, NetworkNode } from "@hearsay/sim/world/sim-node";
 import { describe, expect, it } from "vitest";
 import type { Step, Watched } from "./checker.ts";
 import { Opinions } from "./opinions.ts";
@@ -11,7 +11,7 @@ function watch(config = lanConfig) {
   const steps: Step[] = [];
   const opinions = new Opinions(config, (step) => steps.push(step));
   const clocks = new Clocks();
-  const place = new Place(0, { address: "10.0.0.1", port: 7946 }, 0, clocks);
+  const place = new NetworkNode(0, { address: "10.0.0.1", port: 7946 }, 0, clocks);
   const node = { place, name: "n", statuses: undefined, startedAt: 0 } as Partial<Watched> as Watched;
   const view = (state: MemberStateName, incarnation: number, since: number, host = 2): MemberView => ({
     name: "m",

@@ -36,8 +36,8 @@ import type { Endpoint } from "../model/endpoint.ts";
 import { deadOf, isDeadOrLeft, type Member, viewOf } from "../model/member.ts";
 import { type Alive, MemberState, MessageType } from "../model/messages.ts";
 import { isOtherProcess, processIdIn } from "../model/process-id.ts";
+import type { AdaptiveTimeout } from "../suspicion/adaptive-timeout.ts";
 import type { Checks } from "../suspicion/checks.ts";
-import type { Patience } from "../suspicion/patience.ts";
 import type { Suspicion } from "../suspicion/suspicion.ts";
 import { Suspicions } from "../suspicion/suspicions.ts";
 import { emptyBytes, equalBytes } from "../util/bytes.ts";
@@ -76,18 +76,18 @@ export class Claims {
   readonly suspicions: Suspicions;
   readonly tombstones: Tombstones;
   readonly #s: Shared;
-  readonly #patience: Patience;
+  readonly #timeout: AdaptiveTimeout;
   readonly #listener: ClaimListener;
   #isolated = false;
 
-  constructor(shared: Shared, checks: Checks, patience: Patience, listener: ClaimListener) {
+  constructor(shared: Shared, checks: Checks, timeout: AdaptiveTimeout, listener: ClaimListener) {
     this.#s = shared;
-    this.#patience = patience;
+    this.#timeout = timeout;
     this.#listener = listener;
     this.validator = new ClaimValidator(shared);
     this.tombstones = new Tombstones(shared);
     this.moves = new Moves(shared, checks);
-    this.suspicions = new Suspicions(shared, checks, patience, listener.askToRefute);
+    this.suspicions = new Suspicions(shared, checks, timeout, listener.askToRefute);
   }
 
   // The three claims
@@ -252,7 +252,7 @@ export class Claims {
   #reportRefutation(suspect: Member, member: Member): void {
     const s = this.#s;
     const isRestart = isOtherProcess(suspect.vsn, processIdIn(member.vsn));
-    if (!isRestart) this.#patience.note(member.name, s.now - suspect.since);
+    if (!isRestart) this.#timeout.note(member.name, s.now - suspect.since);
     s.evidence(member.name, { type: "refuted", at: s.now, incarnation: member.incarnation, from: "" });
     s.events.push({ type: "member-refuted", member: viewOf(member) });
   }

@@ -193,7 +193,7 @@ export class Shared {
   userQueues: readonly BroadcastQueue[] = [];
   /** User queue 2, which is sent last and keeps its order. */
   readonly messageQueue = new MessageQueue((id) => this.events.push({ type: "broadcast-done", id }));
-  /** Whether `backlog.ts` is emptying the message queue. Gossip rounds then skip that queue. */
+  /** Whether `backlog-sender.ts` is emptying the message queue. Gossip rounds then skip that queue. */
   hasBacklog = false;
   readonly events = new Fifo<SwimEvent>();
   /** Packets to be built. */

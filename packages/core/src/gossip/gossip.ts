@@ -60,7 +60,7 @@ export class Gossip {
   /**
    * Appends to `parts` the broadcasts that fit into `byteBudget` bytes: membership changes first, then user messages. A share
    * of the budget (`userShare`) is kept for user messages if any wait. A backlog of user messages has packets of its own
-   * (`backlog.ts`).
+   * (`backlog-sender.ts`).
    * @param isRound whether the packet belongs to a gossip round. In small pools, the copies in other packets leave one
    *   transmission for each member, because they can all go to the same one.
    * @returns the bytes appended, without framing

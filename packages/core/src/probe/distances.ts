@@ -3,7 +3,7 @@
 import type { Endpoint } from "../model/endpoint.ts";
 import type { Member } from "../model/member.ts";
 
-type Place = Pick<Member, "name" | "endpoint">;
+type MemberAddress = Pick<Member, "name" | "endpoint">;
 
 /** The share of `recentMs` that remains after a quicker ack. */
 const decay = 0.75;
@@ -17,13 +17,13 @@ export class Distances {
   readonly #quickest = new Map<string, { readonly endpoint: Endpoint; readonly ms: number }>();
 
   /** Undefined before the first measurement at the member's present address. */
-  ms({ name, endpoint }: Place): number | undefined {
+  ms({ name, endpoint }: MemberAddress): number | undefined {
     const known = this.#quickest.get(name);
     return known?.endpoint.address === endpoint.address ? known.ms : undefined;
   }
 
-  add(place: Place, ms: number): void {
-    if (ms < (this.ms(place) ?? Infinity)) this.#quickest.set(place.name, { endpoint: place.endpoint, ms });
+  add(member: MemberAddress, ms: number): void {
+    if (ms < (this.ms(member) ?? Infinity)) this.#quickest.set(member.name, { endpoint: member.endpoint, ms });
   }
 
   /** Takes any ack of a member, also one after the end of its probe. */

@@ -8,14 +8,14 @@ import { TimerKind } from "../context/timers.ts";
 import { suspicionMinMs } from "../model/formulas.ts";
 import { minStallMs } from "../model/lateness.ts";
 import type { PushPuller } from "../push-pull/push-pull.ts";
-import type { Patience } from "../suspicion/patience.ts";
+import type { AdaptiveTimeout } from "../suspicion/adaptive-timeout.ts";
 import type { TimerKey } from "../util/timer-heap.ts";
 
 /** A call that is later than its deadline by more than this share of the probe timeout may have left acks unread. */
 const toleranceShare = 0.5;
 /** Time between two push/pulls of a node with unread packets, as a share of the shortest suspicion timeout. */
 const syncShare = 0.6;
-/** The timers that take a missing packet as evidence against an address. Probes and suspicions follow `patience.ts`. */
+/** The timers that take a missing packet as evidence against an address. Probes and suspicions follow `adaptive-timeout.ts`. */
 const verdicts: readonly TimerKind[] = [TimerKind.move, TimerKind.reclaim];
 /** Short waits for an ack, which do not run during a stall. */
 const shortWaits = [TimerKind.relay, TimerKind.move, TimerKind.reclaim];
@@ -23,7 +23,7 @@ const routines = [TimerKind.gossip, TimerKind.pushPull, TimerKind.earlySync, Tim
 
 export class Stalls {
   readonly #s: Shared;
-  readonly #patience: Patience;
+  readonly #timeout: AdaptiveTimeout;
   readonly #pushPuller: PushPuller;
   /** The time up to which stalls are handled: ms. */
   #handledUntil = Number.NEGATIVE_INFINITY;
@@ -33,9 +33,9 @@ export class Stalls {
   #isSpread = false;
   #syncAt = 0;
 
-  constructor(shared: Shared, patience: Patience, pushPuller: PushPuller) {
+  constructor(shared: Shared, timeout: AdaptiveTimeout, pushPuller: PushPuller) {
     this.#s = shared;
-    this.#patience = patience;
+    this.#timeout = timeout;
     this.#pushPuller = pushPuller;
   }
 
@@ -76,7 +76,7 @@ export class Stalls {
     s.lateness.noteWakeUp(s.now - beganAt, s.now);
     s.counters.stalls++;
     s.awareness.apply(Math.floor(lateMs / Math.max(1, s.config.probeIntervalMs)));
-    this.#patience.noteStall(s.now - beganAt);
+    this.#timeout.noteStall(s.now - beganAt);
     for (const kind of shortWaits) s.timers.postpone(kind, lateMs);
     if (isPause && !this.#isSpread) this.#spreadTimers();
     s.evidence(s.name, { type: "stalled", at: s.now, incarnation: s.incarnation, lateMs });

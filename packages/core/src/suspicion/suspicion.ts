@@ -5,7 +5,7 @@
  */
 
 import { suspicionTotalMs } from "../model/formulas.ts";
-import { Silence } from "./patience.ts";
+import { Silence } from "./adaptive-timeout.ts";
 
 /** Further pings of this node before a member is declared dead. See `ClaimGuard.isProtected` and `SwimOptions.hasLossyLinks`. */
 export const checksBeforeDeath = 3;

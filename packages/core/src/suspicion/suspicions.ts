@@ -5,7 +5,7 @@
  *     ▲                                                    │
  *     └────────────── an ack, but no refutation ───────────┘
  *
- * A refutation ends a suspicion at any point. `suspicion.ts` computes the timeout, and `patience.ts` extends it under load.
+ * A refutation ends a suspicion at any point. `suspicion.ts` computes the timeout, and `adaptive-timeout.ts` extends it under load.
  */
 
 import { type Shared, Urgency } from "../context/shared.ts";
@@ -14,24 +14,24 @@ import type { Accusation, ClaimOrigin } from "../model/claim.ts";
 import { confirmationsWanted, suspicionMinMs } from "../model/formulas.ts";
 import type { Member } from "../model/member.ts";
 import { MessageType } from "../model/messages.ts";
+import type { AdaptiveTimeout } from "./adaptive-timeout.ts";
 import type { Checks } from "./checks.ts";
-import type { Patience } from "./patience.ts";
 import { checksBeforeDeath, Suspicion } from "./suspicion.ts";
 
 export class Suspicions {
   readonly #s: Shared;
   readonly #checks: Checks;
-  readonly #patience: Patience;
+  readonly #timeout: AdaptiveTimeout;
   /** See `Exchanges.askToRefute`. */
   readonly #askToRefute: (suspect: Member) => void;
   /** Key: name of the suspect. */
   readonly #running = new Map<string, Suspicion>();
 
-  constructor(shared: Shared, checks: Checks, patience: Patience, askToRefute: (suspect: Member) => void) {
+  constructor(shared: Shared, checks: Checks, timeout: AdaptiveTimeout, askToRefute: (suspect: Member) => void) {
     this.#askToRefute = askToRefute;
     this.#s = shared;
     this.#checks = checks;
-    this.#patience = patience;
+    this.#timeout = timeout;
   }
 
   get size(): number {
@@ -54,7 +54,7 @@ export class Suspicions {
     if (s.options.hasLossyLinks || s.isProtected(claim.node)) suspicion.checksLeft += checksBeforeDeath;
     if (origin.kind === "local") this.#witness(suspicion, origin.hostAccepts);
     s.counters.suspicions++;
-    this.#patience.noteSuspect(claim.node);
+    this.#timeout.noteSuspect(claim.node);
     this.#running.set(claim.node, suspicion);
     this.#setTimer(claim.node, suspicion);
     this.#announce("suspected", claim, suspicion);
@@ -87,7 +87,7 @@ export class Suspicions {
   onTimeout(name: string): "suspect" | "dead" {
     const suspicion = this.#running.get(name)!;
     if (this.#hasAnswered(name, suspicion)) this.#renew(name, suspicion);
-    else if (this.#patience.waits(suspicion.silence, TimerKind.suspicion, name)) this.#testHost(name, suspicion);
+    else if (this.#timeout.waits(suspicion.silence, TimerKind.suspicion, name)) this.#testHost(name, suspicion);
     else if (this.#owesPing(suspicion)) this.#sendLastPing(name, suspicion);
     else return "dead";
     return "suspect";
@@ -128,7 +128,7 @@ export class Suspicions {
   #dependsOnLateMember({ wanted, silence }: Suspicion): boolean {
     const { config, members } = this.#s;
     const needsAll = members.aliveCount - 2 <= wanted;
-    return needsAll && silence.accepts === false && this.#patience.lagMs > config.probeTimeoutMs;
+    return needsAll && silence.accepts === false && this.#timeout.lagMs > config.probeTimeoutMs;
   }
 
   #hasAnswered(name: string, { silence, isChecked, isOwn }: Suspicion): boolean {
@@ -150,12 +150,12 @@ export class Suspicions {
   /** Finds out whether the suspect's host accepts connections. A node that can get the verdict from a witness opens none. */
   #testHost(name: string, { silence, isOwn }: Suspicion): void {
     const decidesItself = isOwn || this.#s.isProtected(name);
-    if (decidesItself && silence.accepts === undefined) this.#patience.dial(silence, this.#s.config.probeIntervalMs);
+    if (decidesItself && silence.accepts === undefined) this.#timeout.dial(silence, this.#s.config.probeIntervalMs);
   }
 
   /** A ping from before a pause of this process does not count, because its ack may have been dropped. */
   #owesPing({ checksLeft, silence }: Suspicion): boolean {
-    return checksLeft > 0 || this.#patience.pausedUntil > silence.askedAt;
+    return checksLeft > 0 || this.#timeout.pausedUntil > silence.askedAt;
   }
 
   #sendLastPing(name: string, suspicion: Suspicion): void {
@@ -176,7 +176,7 @@ export class Suspicions {
   #pingOverStream(name: string, { silence }: Suspicion): void {
     const { blockedPackets, config } = this.#s;
     if (!silence.accepts && !blockedPackets.has(name)) return;
-    this.#patience.dial(silence, config.probeTimeoutMs, (failure, hasUnread) => {
+    this.#timeout.dial(silence, config.probeTimeoutMs, (failure, hasUnread) => {
       // A member with unread packets starts a push/pull itself (`stalls.ts`).
       if (failure === undefined && !hasUnread) this.tellOverStream(name);
     });
@@ -185,7 +185,7 @@ export class Suspicions {
   /** The last ping is part of the suspicion timeout, so the timer fires before the deadline. */
   #setTimer(name: string, { deadline, isChecked, minMs, silence }: Suspicion): void {
     const { config, timers, now } = this.#s;
-    const stepMs = silence.accepts === false ? 0 : Math.min(this.#patience.stepMs, minMs / 2);
+    const stepMs = silence.accepts === false ? 0 : Math.min(this.#timeout.stepMs, minMs / 2);
     const leadMs = isChecked ? 0 : Math.max(config.probeTimeoutMs, stepMs);
     timers.set(TimerKind.suspicion, name, Math.max(now, deadline - leadMs));
   }

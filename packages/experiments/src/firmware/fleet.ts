@@ -42,7 +42,7 @@ const maxAsked = 7;
 /** Time until a device that has found no chunk asks its peers again: ms. */
 const retryMs = 3000;
 /** Longest time without a chunk from another device until the gateway sends any chunk: ms. */
-const longestPatienceMs = 10_000;
+const longestStarvationTimeoutMs = 10_000;
 const roundTripMs = 100;
 /** Data in a packet, and the headers of IP and TCP. */
 const segmentBytes = 1460;
@@ -256,7 +256,7 @@ export class Fleet {
     const isPowered = this.isPowered(device);
     // This device may be the last one that woke up.
     const isAlone = now - this.#poweredWakeUps[isPowered ? 0 : 1]! > awakeMs;
-    const isStarving = isAlone || now - this.#fedAt[device]! > Math.min(longestPatienceMs, awakeMs / 4);
+    const isStarving = isAlone || now - this.#fedAt[device]! > Math.min(longestStarvationTimeoutMs, awakeMs / 4);
     const known = this.#known;
     let chunk = -1;
     if (isStarving) chunk = chooseChunk(known, known, this.#all, this.#copies, this.#rng);

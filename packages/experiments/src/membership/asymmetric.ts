@@ -11,7 +11,7 @@ import type { ExtendedEvent } from "@hearsay/sim/pools/hearsay-machine";
 import { advance, advanceUntil, type Progress, type Steps } from "@hearsay/sim/report/experiment";
 import type { Report, Table } from "@hearsay/sim/report/report";
 import type { Network } from "@hearsay/sim/world/network";
-import type { Place, SimNode } from "@hearsay/sim/world/sim-node";
+import type { NetworkNode, SimNode } from "@hearsay/sim/world/sim-node";
 import type { World } from "@hearsay/sim/world/world";
 import { hearsayPool, machinesSetting, memberlistPool } from "../tools/machines.ts";
 import { duration, groups, shortfall, total } from "../tools/phrases.ts";
@@ -26,7 +26,7 @@ import { type Detector, detectorTitles } from "./detector-pool.ts";
 interface Fault {
   readonly title: string;
   begin<M extends Machine<E>, E>(world: World<M, E>, faulty: readonly SimNode<M, E>[], lossShare: number): void;
-  tick?(faulty: readonly Place[], elapsedMs: number, flipMs: number): void;
+  tick?(faulty: readonly NetworkNode[], elapsedMs: number, flipMs: number): void;
   /** The fault is permanent: the others should agree that these members are dead. */
   readonly final?: boolean;
   /** `named`: it runs only if it is chosen by its name. `compared`: it also runs when detectors are compared. */
@@ -262,7 +262,7 @@ function summary(
 }
 
 /** Loss of all incoming packets acts like a cut link, also for streams. */
-function setLoss(world: { readonly network: Network }, nodes: readonly Place[], ingress: number, egress: number) {
+function setLoss(world: { readonly network: Network }, nodes: readonly NetworkNode[], ingress: number, egress: number) {
   for (const node of nodes) {
     node.ingressLoss = ingress;
     node.egressLoss = egress;

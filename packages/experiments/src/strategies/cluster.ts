@@ -8,7 +8,7 @@ import { type Endpoint, lanConfig, type Machine, Rng, type Swim, type SwimEvent 
 import { endpointOf } from "@hearsay/sim/pools/pool";
 import type { SwimPool } from "@hearsay/sim/pools/swim-pool";
 import type { Network, NetworkConditions } from "@hearsay/sim/world/network";
-import type { Place } from "@hearsay/sim/world/sim-node";
+import type { NetworkNode } from "@hearsay/sim/world/sim-node";
 import { type RouteListener, World } from "@hearsay/sim/world/world";
 import { memberlistPool } from "../tools/machines.ts";
 import { AllToAll } from "./all-to-all.ts";
@@ -65,7 +65,7 @@ abstract class WorldCluster<M extends Machine<E>, E> {
     return this.world.network;
   }
 
-  get nodes(): readonly Place[] {
+  get nodes(): readonly NetworkNode[] {
     return this.world.nodes;
   }
 

@@ -88,13 +88,13 @@ describe("the experiment", () => {
 
   it("counts false alarms: many with a short timeout, few with a long one", () => {
     const hasty = row(run({ strategy: "all-to-all", missed: 1 }), "false-alarms", { strategy: "all-to-all" });
-    const patient = row(run({ strategy: "all-to-all", missed: 20 }), "false-alarms", { strategy: "all-to-all" });
+    const longTimeout = row(run({ strategy: "all-to-all", missed: 20 }), "false-alarms", { strategy: "all-to-all" });
     // 380 pairs, 30 s, one heartbeat in five lost: each loss after an arrival is a verdict.
     expect(Number(hasty.verdicts)).toBeGreaterThan(380 * 30 * 0.16 * 0.8);
     expect(Number(hasty.verdicts)).toBeLessThan(380 * 30 * 0.16 * 1.2);
     expect(hasty.accused).toBe(20);
-    expect(patient.verdicts).toBe(0);
-    expect(patient.longestMs).toBe(0);
+    expect(longTimeout.verdicts).toBe(0);
+    expect(longTimeout.longestMs).toBe(0);
   });
 
   it("confirms the textbooks on faults", () => {

@@ -4,13 +4,13 @@
  */
 import type { Evidence, Machine, Swim, SwimEvent } from "@hearsay/core";
 import type { ExtendedEvent } from "@hearsay/sim/pools/hearsay-machine";
-import type { Place, SimNode } from "@hearsay/sim/world/sim-node";
+import type { NetworkNode, SimNode } from "@hearsay/sim/world/sim-node";
 import type { World } from "@hearsay/sim/world/world";
 
 /**
  * Callbacks for changes in member lists. `subject` is the number of the node concerned; `now` is the world time in ms.
  */
-interface ViewListener<N extends Place = Place> {
+interface ViewListener<N extends NetworkNode = NetworkNode> {
   suspected?(observer: N, subject: number, now: number): void;
   refuted?(observer: N, subject: number, now: number): void;
   /** `declared`: the observer's own suspicion timer expired, so the death did not come from another node's message. */
@@ -109,7 +109,7 @@ export interface Load {
 }
 
 /** Total traffic that the nodes have sent. */
-export function sent(nodes: readonly Place[]): Load {
+export function sent(nodes: readonly NetworkNode[]): Load {
   let packets = 0;
   let bytes = 0;
   for (const { traffic } of nodes) {

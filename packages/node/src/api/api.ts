@@ -222,7 +222,7 @@ export interface NodeStats {
   readonly failed: number;
   /** Members that have left. */
   readonly left: number;
-  /** Lifeguard's local health score: 0 is healthy; above it this node itself may be slow, and probes more patiently. */
+  /** Lifeguard's local health score: 0 is healthy; above it this node itself may be slow, and lengthens the timeouts of its probes. */
   readonly healthScore: number;
   /** Serf's Lamport time for membership. */
   readonly memberTime: number;

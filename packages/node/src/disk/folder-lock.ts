@@ -23,12 +23,12 @@ const attempts = 5;
 const maxSocketPathBytes = 103;
 
 export class FolderLock {
-  readonly #place: Place;
+  readonly #openFolder: OpenFolder;
   /** Undefined where the file system has no sockets or no hard links: then nothing is locked. */
   readonly #server: Server | undefined;
 
-  private constructor(place: Place, server: Server | undefined) {
-    this.#place = place;
+  private constructor(openFolder: OpenFolder, server: Server | undefined) {
+    this.#openFolder = openFolder;
     this.#server = server;
   }
 
@@ -37,12 +37,12 @@ export class FolderLock {
    * @throws the system's error if the folder cannot be opened
    */
   static async take(folder: string, platform: string = process.platform): Promise<FolderLock | undefined> {
-    const place = await Place.open(folder, platform);
-    const path = place.path(lockName);
-    const own = place.path(newName());
+    const openFolder = await OpenFolder.open(folder, platform);
+    const path = openFolder.path(lockName);
+    const own = openFolder.path(newName());
     let server: Server | undefined;
     try {
-      if (platform === "win32") return new FolderLock(place, await listen(await pipeOf(folder)));
+      if (platform === "win32") return new FolderLock(openFolder, await listen(await pipeOf(folder)));
       server = await withShortPath(own, listen);
       for (let attempt = 0; attempt < attempts; attempt++) {
         const isTaken = await link(own, path).then(
@@ -52,35 +52,35 @@ export class FolderLock {
             throw error;
           },
         );
-        if (!isTaken) return new FolderLock(place, server);
-        if (!(await removeStale(place, path))) break;
+        if (!isTaken) return new FolderLock(openFolder, server);
+        if (!(await removeStale(openFolder, path))) break;
       }
     } catch (error) {
       if (platform === "win32" && systemCode(error) === "EADDRINUSE") return undefined;
       await end(server);
       const text = `${folder} cannot be locked (${fileCode(error)}); make sure that no other node uses this folder`;
       warnOnce("HEARSAY_FOLDER_NOT_LOCKED", text);
-      return new FolderLock(place, undefined);
+      return new FolderLock(openFolder, undefined);
     } finally {
       await rm(own, { force: true }).catch(() => {});
     }
     await end(server);
-    await place.close();
+    await openFolder.close();
     return undefined;
   }
 
   /** Whether a node had this folder and its process has ended. False if the folder was never locked, and on Windows. */
   static async isAbandoned(folder: string): Promise<boolean> {
-    const place = await Place.open(folder, process.platform).catch(() => undefined);
-    const state = place && (await stateOf(place.path(lockName)));
-    await place?.close();
+    const openFolder = await OpenFolder.open(folder, process.platform).catch(() => undefined);
+    const state = openFolder && (await stateOf(openFolder.path(lockName)));
+    await openFolder?.close();
     return state === "ended";
   }
 
   async release(): Promise<void> {
-    if (this.#server) await rm(this.#place.path(lockName), { force: true }).catch(() => {});
+    if (this.#server) await rm(this.#openFolder.path(lockName), { force: true }).catch(() => {});
     await end(this.#server);
-    await this.#place.close();
+    await this.#openFolder.close();
   }
 }
 
@@ -88,7 +88,7 @@ export class FolderLock {
 const openHandles = new Set<FileHandle>();
 
 /** Names files in a folder. The path of a socket may have only about a hundred bytes, which the system's name of an open folder keeps. */
-class Place {
+class OpenFolder {
   readonly #folder: string;
   readonly #handle: FileHandle | undefined;
 
@@ -98,8 +98,8 @@ class Place {
     if (handle) openHandles.add(handle);
   }
 
-  static async open(folder: string, platform: string): Promise<Place> {
-    return new Place(folder, platform === "linux" ? await open(folder, "r") : undefined);
+  static async open(folder: string, platform: string): Promise<OpenFolder> {
+    return new OpenFolder(folder, platform === "linux" ? await open(folder, "r") : undefined);
   }
 
   path(name: string): string {
@@ -113,9 +113,9 @@ class Place {
 }
 
 /** Removes the lock of a process that has ended. Returns false if its owner lives. */
-async function removeStale(place: Place, path: string): Promise<boolean> {
+async function removeStale(openFolder: OpenFolder, path: string): Promise<boolean> {
   if ((await stateOf(path)) === "lives") return false;
-  const old = place.path(newName());
+  const old = openFolder.path(newName());
   try {
     await rename(path, old);
   } catch {

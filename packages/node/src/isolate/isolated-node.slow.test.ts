@@ -85,10 +85,10 @@ describe.skipIf(!existsSync(built))("isolated (built package)", () => {
   test("a node with a blocked main thread is not suspected and suspects no member", async () => {
     const result = await inProcess(`
       // Workers of a busy machine answer late, too. A node in the blocked thread would answer no ping at all.
-      const patient = { config: { ...fast, probeIntervalMs: 1000, probeTimeoutMs: 900 } };
-      const a = await start("a", [], patient);
-      const b = await start("b", [a], patient);
-      const c = await start("c", [a], patient);
+      const longTimeouts = { config: { ...fast, probeIntervalMs: 1000, probeTimeoutMs: 900 } };
+      const a = await start("a", [], longTimeouts);
+      const b = await start("b", [a], longTimeouts);
+      const c = await start("c", [a], longTimeouts);
       await until(() => [a, b, c].every((node) => node.members().length === 3));
       await sleep(200);
       const events = [];

@@ -38,7 +38,7 @@ class FakePort extends EventEmitter {
   postMessage(reports: readonly Report[]): void {
     if (this.isClosed) return;
     this.received.push(...structuredClone(reports));
-    if (this.#isReading && reports.some((report) => report.type === "batch" && report.needsReceipt))
+    if (this.#isReading && reports.some((report) => report.type === "batch" && report.needsAck))
       queueMicrotask(() => this.emit("message", { type: "taken" }));
   }
   close(): void {
@@ -82,7 +82,7 @@ test("a call's changes come before its answer, and others when the main thread h
   expect([namesIn(first!), first!.coordinates.map(([name]) => name)]).toEqual([["me"], ["me"]]);
   host.onChanged("me");
   await until(() => batches().length === 2);
-  expect(received.flatMap((one) => (one.type === "batch" ? one.needsReceipt : []))).toEqual([false, true]);
+  expect(received.flatMap((one) => (one.type === "batch" ? one.needsAck : []))).toEqual([false, true]);
   const seed = `${first!.members[0]!.address}:${(started as { value: number }).value}`;
   const other = await createNode({
     name: "other",

@@ -75,7 +75,7 @@ async function setUp(options: NodeOptions = {}) {
   const batch = (parts: Partial<Batch>) =>
     receive({
       type: "batch",
-      needsReceipt: true,
+      needsAck: true,
       batch: {
         members: [],
         forgotten: [],

@@ -18,7 +18,7 @@ import type { NodePort } from "./node-port.ts";
 import { defaultTimeoutMs } from "./stop-timeout.ts";
 
 /** Longest wait without `timeoutMs` for queued deliveries, open calls, and the first reply of a receiver: ms. */
-export const PATIENCE_MS = 500;
+export const STEP_TIMEOUT_MS = 500;
 /** Longest wait without `timeoutMs` for a receiver that answers, but confirms no data: ms. */
 export const STALLED_MS: number = stalledMs;
 /** Running work leaves a quarter of `timeoutMs` to the later steps, or this time if that is more, but at most half: ms. */
@@ -71,9 +71,9 @@ export class Phase {
     return this.signal.aborted ? 0 : Math.max(0, this.#endsAt - this.#time.now());
   }
 
-  /** As `poll`, but for at most `PATIENCE_MS` in a leave without a deadline. For work that steady traffic or a silent member prolongs. */
+  /** As `poll`, but for at most `STEP_TIMEOUT_MS` in a leave without a deadline. For work that steady traffic or a silent member prolongs. */
   waitWhile(isBusy: () => boolean): Promise<void> | undefined {
-    const end = this.#time.now() + PATIENCE_MS;
+    const end = this.#time.now() + STEP_TIMEOUT_MS;
     return this.poll(() => isBusy() && (this.hasDeadline || this.#time.now() < end));
   }
 
@@ -105,7 +105,7 @@ export class Stop {
   /** True between `finish` and the leave. The node then serves its own requests, for the program's last hooks. */
   awaitsLeave = false;
   /** A member that owes an answer for this time is silent: ms. */
-  patienceMs = stopPatienceMs;
+  replyTimeoutMs = stopPatienceMs;
   readonly #port: NodePort;
   readonly #ended: AbortSignal;
   readonly #parts = new Set<StopPart>();
@@ -179,7 +179,7 @@ export class Stop {
     if (timeoutMs >= this.leftMs || this.#ended.aborted) return;
     this.#endsAt = this.#port.scheduler.time.now() + timeoutMs;
     const reserveMs = reserveOf(timeoutMs);
-    this.patienceMs = Math.min(this.patienceMs, timeoutMs / 4);
+    this.replyTimeoutMs = Math.min(this.replyTimeoutMs, timeoutMs / 4);
     for (const phase of Object.values(this.phases)) phase.hasDeadline = true;
     this.phases.finish.limit(timeoutMs - reserveMs);
     this.phases.handOver.limit(timeoutMs - reserveMs * AFTER_HAND_OVER);
@@ -233,7 +233,7 @@ export class Stop {
     if (now < this.#rollCalledAt + ROLL_CALL_MS) return;
     if (now > this.#rollCalledAt + stopPatienceMs) this.#silent = [];
     this.#rollCalledAt = now;
-    this.#port.callRoll(this.patienceMs).then(
+    this.#port.callRoll(this.replyTimeoutMs).then(
       (silent) => (this.#silent = silent),
       () => {},
     );

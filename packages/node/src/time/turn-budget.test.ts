@@ -2,7 +2,7 @@
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { FakeTime } from "../testing/fake-time.ts";
-import { Backlog, MAX_BACKLOG_BYTES } from "./backlog.ts";
+import { MAX_BACKLOG_BYTES, ReceiverQueue } from "./receiver-queue.ts";
 import { Scheduler } from "./scheduler.ts";
 import { TurnBudget } from "./turn-budget.ts";
 
@@ -12,7 +12,7 @@ function setUp() {
   const done: string[] = [];
   /** A receiver with one item of 5 ms for each letter. */
   const receive = (letters: string, bytes = 0) => {
-    const backlog = new Backlog(budget);
+    const backlog = new ReceiverQueue(budget);
     for (const letter of letters) backlog.add({ bytes, run: () => done.push(letter) && (time.time += 5) });
   };
   const turn = () => {
@@ -64,7 +64,7 @@ test("in virtual time, even a paused node is admitted, and nothing is scheduled"
 test("fake timers that never run stop no backlog", async () => {
   vi.useFakeTimers({ toFake: ["setImmediate"] });
   onTestFinished(() => void vi.useRealTimers());
-  const backlog = new Backlog(new Scheduler().budget);
+  const backlog = new ReceiverQueue(new Scheduler().budget);
   const run = () => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 6);
   for (let i = 0; i < 3; i++) backlog.add({ bytes: 0, run });
   expect(backlog.items.length).toBe(2);

@@ -9,7 +9,7 @@
  * past a score equals the flow downwards. This gives the share of each score from those below it.
  *
  * The probes that a suspicion causes at once (`Prober.onSuspected`) are left out: they are few unless most packets are lost.
- * The wait for the pool's lag (`core/src/suspicion/patience.ts`) is left out, too: it makes more probes overlap.
+ * The wait for the pool's lag (`core/src/suspicion/adaptive-timeout.ts`) is left out, too: it makes more probes overlap.
  * At 30 % loss without pings over TCP, the model therefore gives about a tenth too few suspicions.
  */
 import { chanceWithin, type ProbeChances, probeChances } from "./chance.ts";

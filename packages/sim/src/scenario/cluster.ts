@@ -14,7 +14,7 @@ import {
   type Start,
 } from "../pools/pool.ts";
 import type { Network } from "../world/network.ts";
-import type { Place, SimNode } from "../world/sim-node.ts";
+import type { NetworkNode, SimNode } from "../world/sim-node.ts";
 import type { RouteListener, World } from "../world/world.ts";
 import type { MemberLine, UpdateKind, UpdateListener } from "./pool.ts";
 import type { PoolSettings, SeenState } from "./scenario.ts";
@@ -94,7 +94,7 @@ export abstract class Cluster<
   }
 
   /** Undefined until the node has joined. */
-  place(node: number): Place | undefined {
+  place(node: number): NetworkNode | undefined {
     return this.nodes[node];
   }
 

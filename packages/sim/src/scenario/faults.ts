@@ -1,4 +1,5 @@
 /** Carries out the actions of a scenario that take effect at once or continue by themselves while time passes. */
+import type { NetworkNode } from "../world/sim-node.ts";
 import type { Pool } from "./layers.ts";
 import type { Outcome } from "./result.ts";
 import type { Action, Link, NodeSet, Repeat } from "./scenario.ts";
@@ -138,9 +139,7 @@ function again(pool: Pool, repeat: Repeat | undefined, run: () => void): Outcome
   return nothing;
 }
 
-type Place = NonNullable<ReturnType<Pool["place"]>>;
-
-function eachLink(pool: Pool, link: Link, run: (from: Place, to: Place) => void): void {
+function eachLink(pool: Pool, link: Link, run: (from: NetworkNode, to: NetworkNode) => void): void {
   for (const one of link.from) {
     for (const other of link.to) {
       const from = pool.place(one);

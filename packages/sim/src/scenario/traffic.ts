@@ -1,5 +1,5 @@
 /** Measures the traffic that nodes send between two `traffic` commands. */
-import type { Place } from "../world/sim-node.ts";
+import type { NetworkNode } from "../world/sim-node.ts";
 import type { Pool } from "./layers.ts";
 
 interface Reading {
@@ -49,7 +49,7 @@ export class TrafficMeter {
   #readings(): Map<number, Reading> {
     const found = new Map<number, Reading>();
     for (let node = 0; node < this.#pool.size; node++) {
-      const place: Place | undefined = this.#pool.place(node);
+      const place: NetworkNode | undefined = this.#pool.place(node);
       if (place === undefined) continue;
       const { packetsSent, bytesSent, streamBytesSent } = place.traffic;
       found.set(node, { packets: packetsSent, bytes: bytesSent, streamBytes: streamBytesSent });

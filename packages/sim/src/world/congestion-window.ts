@@ -3,7 +3,7 @@
  * round trip. The window doubles in slow start, halves after a loss, and then grows by one segment a round.
  */
 import { type Network, type Segment, segmentBytes } from "./network.ts";
-import type { Place } from "./sim-node.ts";
+import type { NetworkNode } from "./sim-node.ts";
 
 /** RFC 6928. */
 const initialBytes = 10 * segmentBytes;
@@ -14,8 +14,8 @@ const timeoutMarginMs = 200;
 
 export class CongestionWindow {
   readonly #network: Network;
-  readonly #from: Place;
-  readonly #to: Place;
+  readonly #from: NetworkNode;
+  readonly #to: NetworkNode;
   #windowBytes = initialBytes;
   /** Slow start ends at this window (`ssthresh`). */
   #thresholdBytes = Number.POSITIVE_INFINITY;
@@ -25,7 +25,7 @@ export class CongestionWindow {
   #roundEndsAt = 0;
   #lastSentAt = 0;
 
-  constructor(network: Network, from: Place, to: Place) {
+  constructor(network: Network, from: NetworkNode, to: NetworkNode) {
     this.#network = network;
     this.#from = from;
     this.#to = to;

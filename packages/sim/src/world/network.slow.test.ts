@@ -1,26 +1,26 @@
 import { Rng } from "@hearsay/core";
 import { describe, expect, it } from "vitest";
 import { Network, type NetworkConditions } from "./network.ts";
-import { Place } from "./sim-node.ts";
+import { NetworkNode } from "./sim-node.ts";
 
 const packets = 20_000;
 
 interface Rig {
   readonly network: Network;
-  readonly a: Place;
-  readonly b: Place;
-  readonly c: Place;
+  readonly a: NetworkNode;
+  readonly b: NetworkNode;
+  readonly c: NetworkNode;
 }
 
 function rig(conditions: NetworkConditions = {}, seed = 1): Rig {
-  const place = (index: number) => new Place(index, { address: `10.0.0.${index + 1}`, port: 7946 }, 0);
+  const place = (index: number) => new NetworkNode(index, { address: `10.0.0.${index + 1}`, port: 7946 }, 0);
   const constant = { latency: { kind: "constant", ms: 5 } } as const;
   const network = new Network(new Rng(seed), { ...constant, ...conditions });
   return { network, a: place(0), b: place(1), c: place(2) };
 }
 
 /** The share of packets that do not arrive. */
-function lostShare(network: Network, from: Place, to: Place): number {
+function lostShare(network: Network, from: NetworkNode, to: NetworkNode): number {
   let lost = 0;
   for (let i = 0; i < packets; i++) if (network.route(from, to, 100, i) === 0) lost++;
   return lost / packets;
@@ -299,7 +299,7 @@ describe("conditions", () => {
   });
 });
 
-it.each<[string, (a: Place, network: Network, b: Place) => void]>([
+it.each<[string, (a: NetworkNode, network: Network, b: NetworkNode) => void]>([
   ["incoming loss", (a) => (a.ingressLoss = 1)],
   ["outgoing loss", (a) => (a.egressLoss = 1)],
   ["a partition", (a) => (a.partition = 1)],

@@ -5,7 +5,7 @@
  */
 import type { Rng } from "@hearsay/core";
 import { type Latency, LatencySampler, lanLatency } from "./latency.ts";
-import type { Place } from "./sim-node.ts";
+import type { NetworkNode } from "./sim-node.ts";
 
 /** The delays and faults of a simulated network. */
 export interface NetworkConditions {
@@ -76,7 +76,7 @@ export class Network {
   /** Arrival times of the packet that was last passed to `route`: world ms. */
   readonly arrivals: [number, number] = [0, 0];
   /** A firewall for packets. Streams pass. */
-  filter: ((from: Place, to: Place, bytes: number) => boolean) | undefined;
+  filter: ((from: NetworkNode, to: NetworkNode, bytes: number) => boolean) | undefined;
   readonly #rng: Rng;
   #conditions: NetworkConditions = {};
   #sampler = new LatencySampler(lanLatency);
@@ -84,8 +84,8 @@ export class Network {
   /** Links cut in one direction, and links with their own loss rate, by `from * linkFactor + to`. */
   readonly #cutLinks = new Set<number>();
   readonly #linkLoss = new Map<number, number>();
-  readonly #slowLinks = new Map<Place, { readonly up: Lane; readonly down: Lane }>();
-  readonly #distances = new Map<Place, Distance>();
+  readonly #slowLinks = new Map<NetworkNode, { readonly up: Lane; readonly down: Lane }>();
+  readonly #distances = new Map<NetworkNode, Distance>();
   /** True while no node or link has a partition, cut or loss of its own: `route` then skips these checks. */
   #isUniform = true;
 
@@ -115,30 +115,30 @@ export class Network {
   }
 
   /** Cuts the link in one direction. */
-  cut(from: Place, to: Place): void {
+  cut(from: NetworkNode, to: NetworkNode): void {
     this.#cutLinks.add(from.index * linkFactor + to.index);
     this.#isUniform = false;
   }
 
-  mend(from: Place, to: Place): void {
+  mend(from: NetworkNode, to: NetworkNode): void {
     this.#cutLinks.delete(from.index * linkFactor + to.index);
   }
 
   /** Sets the loss rate of a link in one direction; 0 removes it. */
-  setLinkLoss(from: Place, to: Place, loss: number): void {
+  setLinkLoss(from: NetworkNode, to: NetworkNode, loss: number): void {
     if (loss > 0) this.#linkLoss.set(from.index * linkFactor + to.index, loss);
     else this.#linkLoss.delete(from.index * linkFactor + to.index);
     this.#isUniform = false;
   }
 
   /** Limits each direction of a host's link, for packets and streams together. Undefined removes the limit. */
-  setBandwidth(host: Place, bytesPerSecond: number | undefined): void {
+  setBandwidth(host: NetworkNode, bytesPerSecond: number | undefined): void {
     if (bytesPerSecond === undefined) this.#slowLinks.delete(host);
     else this.#slowLinks.set(host, { up: { bytesPerSecond, freeAt: 0 }, down: { bytesPerSecond, freeAt: 0 } });
   }
 
   /** Puts a host at a distance. Undefined removes the distance. */
-  setDistance(host: Place, distance: Distance | undefined): void {
+  setDistance(host: NetworkNode, distance: Distance | undefined): void {
     if (distance === undefined) this.#distances.delete(host);
     else this.#distances.set(host, distance);
   }
@@ -147,7 +147,7 @@ export class Network {
    * Queues the next segment of a stream's `bytes` on the slow links of its path; undefined if there are none. A stream queues one
    * segment at a time, so streams and packets share a link fairly.
    */
-  queueSegment(from: Place, to: Place, bytes: number, now: number): Segment | undefined {
+  queueSegment(from: NetworkNode, to: NetworkNode, bytes: number, now: number): Segment | undefined {
     const lanes = this.#lanes(from, to);
     if (lanes.length === 0) return undefined;
     const bytesPerSecond = Math.min(...lanes.map((lane) => lane.bytesPerSecond));
@@ -155,14 +155,14 @@ export class Network {
     return { length, at: occupy(lanes, length, now) };
   }
 
-  #lanes(from: Place, to: Place): Lane[] {
+  #lanes(from: NetworkNode, to: NetworkNode): Lane[] {
     return [this.#slowLinks.get(from.host)?.up, this.#slowLinks.get(to.host)?.down].filter(
       (lane) => lane !== undefined,
     );
   }
 
   /** Removes all cuts, partitions, firewalls, bandwidths, distances and loss rates of single links and nodes; global conditions stay. */
-  heal(nodes: readonly Place[]): void {
+  heal(nodes: readonly NetworkNode[]): void {
     this.#cutLinks.clear();
     this.#linkLoss.clear();
     this.#slowLinks.clear();
@@ -178,14 +178,14 @@ export class Network {
   }
 
   /** Whether packets can pass in this direction at all. */
-  open(from: Place, to: Place): boolean {
+  open(from: NetworkNode, to: NetworkNode): boolean {
     if (this.#isUniform) return true;
     if (from.partition !== to.partition) return false;
     return this.#cutLinks.size === 0 || !this.#cutLinks.has(from.host.index * linkFactor + to.host.index);
   }
 
   /** Decides how many copies of a packet arrive (0, 1 or 2), and sets their times in `arrivals`. */
-  route(from: Place, to: Place, bytes: number, now: number): 0 | 1 | 2 {
+  route(from: NetworkNode, to: NetworkNode, bytes: number, now: number): 0 | 1 | 2 {
     const { bandwidth, duplicates, reorder } = this.#conditions;
     let leaves = now;
     if (bandwidth !== undefined) {
@@ -224,7 +224,7 @@ export class Network {
    * Time that `bytes` bytes take in one direction of a stream: ms. Lost data is sent again after a timeout that doubles,
    * as in TCP. Infinity when the link is cut.
    */
-  streamDelay(from: Place, to: Place, bytes: number, now: number): number {
+  streamDelay(from: NetworkNode, to: NetworkNode, bytes: number, now: number): number {
     if (!this.open(from, to)) return Number.POSITIVE_INFINITY;
     const delay = this.#delay(from, to) + this.sendingMs(bytes);
     let waited = 0;
@@ -233,21 +233,21 @@ export class Network {
   }
 
   /** Time that one segment of a TCP handshake takes: ms. Infinity if it is lost. */
-  segmentDelay(from: Place, to: Place, now: number): number {
+  segmentDelay(from: NetworkNode, to: NetworkNode, now: number): number {
     if (!this.open(from, to)) return Number.POSITIVE_INFINITY;
     const delay = this.#delay(from, to);
     return this.#isSegmentLost(from, to, now) ? Number.POSITIVE_INFINITY : delay;
   }
 
   /** Draws whether any of the full segments in `bytes` bytes of a stream is lost. */
-  losesSegment(from: Place, to: Place, bytes: number, now: number): boolean {
+  losesSegment(from: NetworkNode, to: NetworkNode, bytes: number, now: number): boolean {
     for (let rest = bytes; rest >= segmentBytes; rest -= segmentBytes)
       if (this.#isSegmentLost(from, to, now)) return true;
     return false;
   }
 
   /** The typical round trip of a path with empty queues: ms. */
-  roundTripMs(from: Place, to: Place): number {
+  roundTripMs(from: NetworkNode, to: NetworkNode): number {
     const sampler = this.#sampler;
     return sampler.medianMs(from.zone, to.zone) + sampler.medianMs(to.zone, from.zone) + 2 * this.#distanceMs(from, to);
   }
@@ -258,7 +258,7 @@ export class Network {
     return bandwidth === undefined ? 0 : (bytes * 1000) / bandwidth.bytesPerSecond;
   }
 
-  #delay(from: Place, to: Place): number {
+  #delay(from: NetworkNode, to: NetworkNode): number {
     // Without zones the receiver's object is not read: in a large pool that would be a cache miss for every packet.
     const latencyMs = this.#sampler.zoned
       ? this.#sampler.sample(this.#rng, from.zone, to.zone)
@@ -266,16 +266,16 @@ export class Network {
     return latencyMs + this.#distanceMs(from, to);
   }
 
-  #distanceMs(from: Place, to: Place): number {
+  #distanceMs(from: NetworkNode, to: NetworkNode): number {
     if (this.#distances.size === 0 || from.host === to.host) return 0;
     return (this.#distances.get(from.host)?.delayMs ?? 0) + (this.#distances.get(to.host)?.delayMs ?? 0);
   }
 
-  #isSegmentLost(from: Place, to: Place, now: number, aheadMs = 0): boolean {
+  #isSegmentLost(from: NetworkNode, to: NetworkNode, now: number, aheadMs = 0): boolean {
     return this.#isLost(from, to, now, aheadMs) || this.#isLostOnLinkOf(from) || this.#isLostOnLinkOf(to);
   }
 
-  #isLostOnLinkOf({ host }: Place): boolean {
+  #isLostOnLinkOf({ host }: NetworkNode): boolean {
     const loss = this.#distances.get(host)?.streamLoss ?? 0;
     return loss > 0 && this.#rng.float() < loss;
   }
@@ -284,7 +284,7 @@ export class Network {
    * Draws whether a packet is lost. A retransmission is sent `aheadMs` after `now`: of the loss bursts, only the current
    * one is considered for it.
    */
-  #isLost(from: Place, to: Place, now: number, aheadMs = 0): boolean {
+  #isLost(from: NetworkNode, to: NetworkNode, now: number, aheadMs = 0): boolean {
     if (this.#loss > 0 && this.#rng.float() < this.#loss) return true;
     if (!this.#isUniform) {
       if (from.egressLoss > 0 && this.#rng.float() < from.egressLoss) return true;
@@ -304,7 +304,7 @@ export class Network {
    * Whether a node is in a loss burst. Pauses and lengths are exponentially distributed, and are drawn only as far as
    * `now` requires.
    */
-  #inBurst(node: Place, now: number, aheadMs: number): boolean {
+  #inBurst(node: NetworkNode, now: number, aheadMs: number): boolean {
     const { everyMs, lengthMs } = this.#conditions.bursts!;
     if (node.burstBeginsAt === Number.NEGATIVE_INFINITY) node.burstBeginsAt = now + this.#exponential(everyMs);
     while (node.burstBeginsAt <= now) {

@@ -87,14 +87,14 @@ export class Ledger {
 const listenQueueLength = 1025;
 
 /** A node as the network sees it, independent of its machine. */
-export class Place {
+export class NetworkNode {
   /** Dense, from 0, in the order in which nodes were added. Restarts keep it. */
   readonly index: number;
   // Set through `World` and `Network`.
 
   endpoint: Endpoint;
   /** The first node on the same host. Its cut links and its bandwidth apply to this node, too. */
-  host: Place = this;
+  host: NetworkNode = this;
   /** Whether the process runs. */
   alive = true;
   /**
@@ -176,7 +176,7 @@ export class Place {
   }
 }
 
-export class SimNode<M extends Machine<E>, E> extends Place {
+export class SimNode<M extends Machine<E>, E> extends NetworkNode {
   /** A restart replaces the machine. */
   machine: M;
   /** Called after the machine's events, if the node has an own `onEvent`. The listener may call the machine. */

@@ -17,7 +17,7 @@ import { DeliveryQueue } from "./delivery-queue.ts";
 import { Digest, type TrafficListener } from "./digest.ts";
 import { type Fidelity, type FidelityName, fidelity, type Packet } from "./fidelity.ts";
 import { Network, type NetworkConditions } from "./network.ts";
-import { Clocks, Ledger, type Place, SimNode } from "./sim-node.ts";
+import { Clocks, Ledger, type NetworkNode, SimNode } from "./sim-node.ts";
 import { type StopNotice, Streams } from "./streams.ts";
 import { WakeQueue } from "./wake-queue.ts";
 
@@ -388,7 +388,7 @@ export class World<M extends Machine<E>, E> {
     }
   }
 
-  #arrive(from: Place, to: SimNode<M, E>, packet: Packet, bytes: number, waited: boolean): void {
+  #arrive(from: NetworkNode, to: SimNode<M, E>, packet: Packet, bytes: number, waited: boolean): void {
     if (waited) to.inboxBytes -= bytes + packetOverheadBytes;
     if (!to.alive) return;
     if (to.held) {
@@ -423,7 +423,7 @@ export class World<M extends Machine<E>, E> {
     this.#updateIsPlain(node);
   }
 
-  #buffer(from: Place, to: SimNode<M, E>, packet: Packet, bytes: number, until: number): void {
+  #buffer(from: NetworkNode, to: SimNode<M, E>, packet: Packet, bytes: number, until: number): void {
     const cost = bytes + packetOverheadBytes;
     if (to.inboxBytes + cost > this.#inboxLimit) {
       this.network.drops.inbox++;

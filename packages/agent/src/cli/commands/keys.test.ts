@@ -117,8 +117,8 @@ test("a Serf agent reports no primary keys", async () => {
 });
 
 test("silent members are named, and the keys of the others are listed", async () => {
-  const patient = { keys: [OLD], config: { suspicionMult: 200 } };
-  await using stand = await CliStand.open(["n1", "n2"].map((name) => ({ ...patient, name })));
+  const longTimeouts = { keys: [OLD], config: { suspicionMult: 200 } };
+  await using stand = await CliStand.open(["n1", "n2"].map((name) => ({ ...longTimeouts, name })));
   stand.pool.silence("n2");
   expect(await stand.fails("keys", "-install", NEW)).toBe(
     "1 silent:  n2  no answer\nError installing key: 1/2 nodes reported success\n",

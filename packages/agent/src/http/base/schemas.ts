@@ -7,33 +7,33 @@ import { described, switchParameter, whole } from "./describe.ts";
 export const NAMED_SCHEMAS: Record<string, v.GenericSchema> = {};
 
 /** In a query string, all values are texts. */
-type Place = "json" | "query";
+type ValueSource = "json" | "query";
 
-export function schemaOf(shape: Shape, place: Place = "json"): v.GenericSchema {
+export function schemaOf(shape: Shape, source: ValueSource = "json"): v.GenericSchema {
   const { name, description, isOptional } = shape;
-  const plain = name === undefined ? plainSchema(shape, place) : (NAMED_SCHEMAS[name] ??= plainSchema(shape, place));
+  const plain = name === undefined ? plainSchema(shape, source) : (NAMED_SCHEMAS[name] ??= plainSchema(shape, source));
   const about = (schema: v.GenericSchema) => (description === undefined ? schema : described(description, schema));
   if (!isOptional) return about(plain);
   const fallback = shape.missing();
   // The document describes the text of a parameter, and ignores everything after its conversion.
-  if (place === "query") return about(v.optional(plain, fallback === undefined ? undefined : String(fallback)));
+  if (source === "query") return about(v.optional(plain, fallback === undefined ? undefined : String(fallback)));
   return v.optional(about(plain), fallback);
 }
 
-export function entriesOf(parts: ReturnType<typeof partsOf>, place: Place = "json"): v.ObjectEntries {
-  return Object.fromEntries(parts.map(([key, shape]) => [key, schemaOf(shape, place)]));
+export function entriesOf(parts: ReturnType<typeof partsOf>, source: ValueSource = "json"): v.ObjectEntries {
+  return Object.fromEntries(parts.map(([key, shape]) => [key, schemaOf(shape, source)]));
 }
 
-function plainSchema({ type }: Shape, place: Place): v.GenericSchema {
+function plainSchema({ type }: Shape, source: ValueSource): v.GenericSchema {
   const numeric = (schema: v.GenericSchema<number>) =>
-    place === "query" ? v.pipe(v.string(), v.nonEmpty(), v.transform(Number), schema) : schema;
+    source === "query" ? v.pipe(v.string(), v.nonEmpty(), v.transform(Number), schema) : schema;
   switch (type.kind) {
     case "text":
       return v.string();
     case "base64":
       return v.pipe(v.string(), v.base64());
     case "flag":
-      return place === "query" ? switchParameter : v.boolean();
+      return source === "query" ? switchParameter : v.boolean();
     case "true":
       return v.literal(true);
     case "number":
@@ -47,7 +47,7 @@ function plainSchema({ type }: Shape, place: Place): v.GenericSchema {
     case "choice":
       return v.picklist(type.words);
     case "list":
-      return v.array(schemaOf(type.of, place));
+      return v.array(schemaOf(type.of, source));
     case "nullable":
       return v.nullable(schemaOf(type.of));
     case "struct":

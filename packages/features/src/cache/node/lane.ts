@@ -1,6 +1,6 @@
 /**
  * A queue of operations for one owner. The operations of a turn of the event loop share a request. A quick lane gives up on a silent
- * owner after `READ_MS`, and a patient lane at the operations' deadline. All times are ms.
+ * owner after `READ_MS`, and a waiting lane at the operations' deadline. All times are ms.
  */
 
 import type { NodeError } from "@hearsay/node/api/errors";
@@ -35,7 +35,7 @@ export class Lane {
   readonly #owner: string;
   readonly #isQuick: boolean;
   #queue: Waiting[] = [];
-  /** Set for the earliest deadline in the queue of a patient lane, because the open requests can have later deadlines. */
+  /** Set for the earliest deadline in the queue of a waiting lane, because the open requests can have later deadlines. */
   readonly #expiry: Alarm;
   #expiresAt = 0;
   #open = 0;

@@ -19,7 +19,7 @@ const FIRST_WAIT_MS = 20;
 const LONGEST_WAIT_MS = 1000;
 
 /** The start of the latest rejected write of each key. */
-type Backlog = Map<string, number>;
+type PendingDeletes = Map<string, number>;
 
 const longer = (waitMs: number) => Math.min(Math.max(FIRST_WAIT_MS, 2 * waitMs), LONGEST_WAIT_MS);
 const bytesOf = (key: string) => sizeOf({ key, content: "" });
@@ -28,7 +28,7 @@ export class LateDeletes {
   readonly #time: TimeSource;
   readonly #owners: Owners;
   /** By owner, so that a silent owner delays no other. Undefined: the ring was empty. */
-  readonly #backlogs = new Map<string | undefined, Backlog>();
+  readonly #backlogs = new Map<string | undefined, PendingDeletes>();
   /** By prefix. */
   readonly #clears = new Map<string, { clearing: Clearing; beganAt: number }>();
   #bytes = 0;
@@ -61,7 +61,7 @@ export class LateDeletes {
 
   add(key: string, beganAt: number): void {
     const owner = this.#owners.ring.ownerOf(key);
-    const backlog: Backlog = this.#backlogs.get(owner) ?? new Map();
+    const backlog: PendingDeletes = this.#backlogs.get(owner) ?? new Map();
     if (!backlog.has(key)) this.#bytes += bytesOf(key);
     backlog.set(key, Math.max(beganAt, backlog.get(key) ?? beganAt));
     if (!this.#backlogs.has(owner)) {
@@ -96,7 +96,7 @@ export class LateDeletes {
     this.addClear(new Clearing(this.#owners, "", [...ofKeys, ...ofClears]), this.#time.now());
   }
 
-  async #deliver(owner: string | undefined, backlog: Backlog): Promise<void> {
+  async #deliver(owner: string | undefined, backlog: PendingDeletes): Promise<void> {
     const { leaving, ring } = this.#owners;
     for (let waitMs = 1, { signal } = this.#round; backlog.size > 0; ) {
       await pause(this.#time, waitMs, signal);
@@ -149,7 +149,7 @@ export class LateDeletes {
   }
 }
 
-function firstBatch(backlog: Backlog): [string, number][] {
+function firstBatch(backlog: PendingDeletes): [string, number][] {
   const batch: [string, number][] = [];
   let bytes = 0;
   for (const [key, beganAt] of backlog) {

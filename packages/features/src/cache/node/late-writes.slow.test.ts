@@ -85,9 +85,9 @@ test("after an unanswered read, Keyv's set of that key rejects soon and deletes 
   await write(0, "old");
   pool.pause(2, "2s");
   await pool.until(store.get(key));
-  const patient = store.set(unread, "new");
+  const waiting = store.set(unread, "new");
   expect(await pool.until(codeOf(store.set(key, "new")), 500)).toBe("TIMED_OUT");
-  await all([patient, pool.advance("4s")]);
+  await all([waiting, pool.advance("4s")]);
   expect(await read(1, [key, unread])).toEqual([undefined, "new"]);
 });
 

@@ -37,8 +37,8 @@ const BACKPRESSURE_SHARE = 1 / 8;
 /** From this share on, a reader passes the budget. The windows of many senders together exceed the limits. */
 const EXEMPT_SHARE = 1 / 2;
 
-/** A place among the messages of one sender. It is updated in place, and holds no reference to a message and its value. */
-interface Place {
+/** A position among the messages of one sender. It is updated in place, and holds no reference to a message and its value. */
+interface SenderPosition {
   generation: number;
   index: number;
   /** See `ReceivedMessage.ordinal`. Undefined for a saved position, whose numbers belong to another run. */
@@ -46,9 +46,14 @@ interface Place {
   seq: number;
 }
 
-type Numbered = Pick<Place, "generation" | "seq">;
+type Numbered = Pick<SenderPosition, "generation" | "seq">;
 
-function moveTo(places: Map<string, Place>, from: string, place: Place | undefined, to: Readonly<Place>): void {
+function moveTo(
+  places: Map<string, SenderPosition>,
+  from: string,
+  place: SenderPosition | undefined,
+  to: Readonly<SenderPosition>,
+): void {
   if (!place) places.set(from, { generation: to.generation, index: to.index, ordinal: to.ordinal, seq: to.seq });
   else {
     place.generation = to.generation;
@@ -96,9 +101,9 @@ export class ChannelLog {
   #readUpTo = 0;
   #hasBackpressure = false;
   /** By sender: the latest message. */
-  readonly #latest = new Map<string, Place>();
+  readonly #latest = new Map<string, SenderPosition>();
   /** By sender: the last message before the node's subscription. */
-  #starts: Map<string, Omit<Place, "ordinal">> | undefined;
+  #starts: Map<string, Omit<SenderPosition, "ordinal">> | undefined;
   readonly #readers = new Set<LogReader>();
   readonly #onUnused: () => void;
 
@@ -133,7 +138,7 @@ export class ChannelLog {
     return this.#offset + this.#messages.length;
   }
 
-  get latest(): ReadonlyMap<string, Place> {
+  get latest(): ReadonlyMap<string, SenderPosition> {
     return this.#latest;
   }
 
@@ -256,7 +261,7 @@ class LogReader implements ChannelSubscription {
   readonly #stopAbortListener: StopListening;
   readonly #onEnd: () => void;
   readonly #position: Map<string, readonly [generation: number, index: number, seq: number]>;
-  readonly #places: Map<string, Place>;
+  readonly #places: Map<string, SenderPosition>;
   /** By sender: messages that were reported as lost, and that the next `missed` includes. */
   #reported: Map<string, number> | undefined;
   /** By sender with a presumed loss: the place in the log from which its next message reports that loss. */
@@ -297,7 +302,7 @@ class LogReader implements ChannelSubscription {
     const places = Object.entries(saved ?? {}).map(([from, [generation, index, seq]]) => {
       return [from, { generation, index, ordinal: undefined, seq }] as const;
     });
-    this.#places = new Map<string, Place>(
+    this.#places = new Map<string, SenderPosition>(
       saved ? places : [...log.latest].map(([from, place]) => [from, { ...place }]),
     );
     this.#onEnd = onEnd;
@@ -360,7 +365,7 @@ class LogReader implements ChannelSubscription {
   }
 
   #addBacklog(entries: BacklogEntry[]): void {
-    const firstInLog = new Map<string, Place>();
+    const firstInLog = new Map<string, SenderPosition>();
     for (let place = this.#log.end - 1; entries.length > 0 && place >= this.#log.start; place--) {
       const entry = this.#log.at(place)!;
       if (entry.type === "channel-message") firstInLog.set(entry.from, entry);
@@ -549,7 +554,7 @@ class LogReader implements ChannelSubscription {
     return undefined;
   }
 
-  #deliver(message: ReceivedMessage, missed: number, last: Place | undefined): ChannelMessage {
+  #deliver(message: ReceivedMessage, missed: number, last: SenderPosition | undefined): ChannelMessage {
     const { from, generation, index, seq, value } = message;
     const restarted = last === undefined ? message.restarted : !isSameProcess(last.generation, generation);
     this.#position.set(from, [generation, index, seq]);

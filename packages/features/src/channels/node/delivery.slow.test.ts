@@ -4,7 +4,7 @@ import { createTestPool, type TestPool } from "hearsay/testing";
 import { expect, test } from "vitest";
 
 /** Members that stay alive through the pauses and partitions of these tests. */
-const patient = { config: { suspicionMult: 200 } };
+const longTimeouts = { config: { suspicionMult: 200 } };
 const named = (...names: string[]) => names.map((name) => ({ name }));
 const upTo = (count: number) => Array.from({ length: count }, (_, i) => i + 1);
 
@@ -22,7 +22,7 @@ async function listen(pool: TestPool, node: HearsayNode, options?: SubscribeOpti
 const burst = (node: HearsayNode, count: number) => Promise.all(upTo(count).map((i) => node.channel("x").publish(i)));
 
 test("a burst waits for the slowest subscriber, but for at most five seconds in a minute", async () => {
-  const pool = await createTestPool({ nodes: [patient, patient, patient] });
+  const pool = await createTestPool({ nodes: [longTimeouts, longTimeouts, longTimeouts] });
   const [fast, slow] = [await listen(pool, pool.nodes[1]!), await listen(pool, pool.nodes[2]!)];
   pool.pause(2, "2s");
   await pool.until(burst(pool.nodes[0]!, 3000));
@@ -37,7 +37,7 @@ test("a burst waits for the slowest subscriber, but for at most five seconds in 
 });
 
 test("publish waits for a silent member that might subscribe, and rejects after 30 s", async () => {
-  const pool = await createTestPool({ nodes: [patient, patient] });
+  const pool = await createTestPool({ nodes: [longTimeouts, longTimeouts] });
   const reader = await listen(pool, pool.nodes[1]!);
   pool.pause(1, "40s");
   const began = pool.now();
@@ -200,7 +200,7 @@ test.each([
   ["maxBytes", {}, 420],
   ["maxTotalBytes", { maxTotalBytes: 1024 * 1024 }, 115],
 ])("the first burst of a channel stops at %s while a subscriber is paused", async (_, channels, most) => {
-  const pool = await createTestPool({ nodes: [{ ...patient, channels }, patient, patient] });
+  const pool = await createTestPool({ nodes: [{ ...longTimeouts, channels }, longTimeouts, longTimeouts] });
   const [own, fast, slow] = [
     await listen(pool, pool.nodes[0]!),
     await listen(pool, pool.nodes[1]!),

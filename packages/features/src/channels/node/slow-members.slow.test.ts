@@ -3,7 +3,7 @@ import type { HearsayNode } from "hearsay";
 import { createTestPool, type TestPool } from "hearsay/testing";
 import { expect, test } from "vitest";
 
-const patient = { config: { suspicionMult: 200 } };
+const longTimeouts = { config: { suspicionMult: 200 } };
 
 function listen(node: HearsayNode, name: string) {
   const subscription = node.channel(name).subscribe();
@@ -23,7 +23,7 @@ const faults: Record<string, (pool: TestPool, round: number) => unknown> = {
 };
 
 test.each(Object.keys(faults))("a member that %s costs subscriptions a second, and no message", async (fault) => {
-  await using pool = await createTestPool({ nodes: [patient, patient, patient, patient] });
+  await using pool = await createTestPool({ nodes: [longTimeouts, longTimeouts, longTimeouts, longTimeouts] });
   const [reader, , , slow] = pool.nodes;
   const all: unknown[][] = [];
   const subscribe = async () => {
@@ -60,7 +60,7 @@ test.each(Object.keys(faults))("a member that %s costs subscriptions a second, a
 });
 
 test("a paused member costs subscriptions of several zones a second, and no message", async () => {
-  const nodes = ["eu", "eu", "eu", "eu", "us"].map((zone) => ({ ...patient, tags: { zone }, levels: {} }));
+  const nodes = ["eu", "eu", "eu", "eu", "us"].map((zone) => ({ ...longTimeouts, tags: { zone }, levels: {} }));
   await using pool = await createTestPool({ nodes });
   await pool.advance("20s");
   pool.pause(3, "10s");

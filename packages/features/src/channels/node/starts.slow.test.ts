@@ -106,8 +106,8 @@ describe("a subscriber that first hears of a process from a later subscriber", (
 });
 
 test("a paused subscriber dates messages by their publication, and gives a later subscription none of them", async () => {
-  const patient = { config: { suspicionMult: 200 } };
-  await using pool = await createTestPool({ nodes: [patient, patient, patient] });
+  const longTimeouts = { config: { suspicionMult: 200 } };
+  await using pool = await createTestPool({ nodes: [longTimeouts, longTimeouts, longTimeouts] });
   const kept = await listen(pool, pool.nodes[1]!);
   await publish(pool, "first");
   // A packet can bring that message before the connection is open.

@@ -17,7 +17,7 @@ import { keys } from "./testing/stores.ts";
 const nodes = new Nodes(variants[0]!);
 afterEach(() => nodes.close());
 /** A busy machine must not cause local counts. */
-const patient = { timeoutMs: 30_000 };
+const longTimeout = { timeoutMs: 30_000 };
 const page = readFileSync(new URL("../../../../../docs/guides/rate-limit.md", import.meta.url), "utf8");
 const samples = [...page.matchAll(/^```js\n(.*?)^```/gms)].map(([, code]) => code!.replaceAll(/^import .*/gm, ""));
 
@@ -31,7 +31,7 @@ function runSample<App>(index: number, names: Record<string, unknown>): Promise<
 type Client = (method: "GET" | "POST", path: string) => Promise<number>;
 
 async function withExpress(node: HearsayNode): Promise<Client> {
-  const store = (_: HearsayNode, options?: object) => expressStore(node, { ...options, ...patient });
+  const store = (_: HearsayNode, options?: object) => expressStore(node, { ...options, ...longTimeout });
   const app = express();
   await runSample(1, { app, node, rateLimit: expressLimit, expressStore: store });
   const server = app.use((_, response) => response.end()).listen(0, "127.0.0.1");
@@ -43,7 +43,12 @@ async function withExpress(node: HearsayNode): Promise<Client> {
 }
 
 async function withFastify(node: HearsayNode): Promise<Client> {
-  const names = { Fastify: fastify, node, rateLimit: fastifyLimit, fastifyStore: () => fastifyStore(node, patient) };
+  const names = {
+    Fastify: fastify,
+    node,
+    rateLimit: fastifyLimit,
+    fastifyStore: () => fastifyStore(node, longTimeout),
+  };
   const app = await runSample<FastifyInstance>(2, names);
   return async (method, url) => (await app.inject({ method, url })).statusCode;
 }
@@ -70,7 +75,7 @@ test("Fastify's routes count separately, and its penalties, reads and refunds wo
   const [a] = await nodes.pool(["a", "b"]);
   expressLimit({ store: expressStore(nodes.open[1]!) });
   const app = fastify();
-  await app.register(fastifyLimit, { max: 1, timeWindow: 100_000, store: fastifyStore(a, patient) });
+  await app.register(fastifyLimit, { max: 1, timeWindow: 100_000, store: fastifyStore(a, longTimeout) });
   const limit = app.createRateLimit({ max: 5 });
   app.get("/one", { config: { rateLimit: { exponentialBackoff: true } } }, async () => "");
   app.get("/two", { config: { rateLimit: { continueExceeding: true } } }, async () => "");
@@ -97,7 +102,7 @@ test.for(variants)("a leave moves the counts, $where", async (variant, { skip })
   const { expressStore: open } = variant.isolate
     ? createRequire(import.meta.url)("../../../../../dist/rate-limit.cjs")
     : { expressStore };
-  const [leaving, staying]: ExpressStore[] = [open(a, patient), open(b, patient)];
+  const [leaving, staying]: ExpressStore[] = [open(a, longTimeout), open(b, longTimeout)];
   await Promise.all(keys.map(leaving!.increment));
   await a.leave();
   const counts = await Promise.all(keys.map(staying!.increment));

@@ -3,7 +3,7 @@
  * takes them, and passes them on later. Copies merge by their maximum, so a count may reach both.
  */
 
-import { PATIENCE_MS } from "@hearsay/node/port/stop";
+import { STEP_TIMEOUT_MS } from "@hearsay/node/port/stop";
 import { Candidates } from "@hearsay/node/selection/rendezvous";
 import type { KeyCount } from "./messages.ts";
 import type { Owners } from "./owners.ts";
@@ -41,7 +41,7 @@ export class Heirs {
 
   /** With `isolate`, a member whose main thread is frozen answers pings, so a missing first reply counts as silence, too. */
   get areSilent(): boolean {
-    const isFrozen = (name: string) => !this.#heir(name).hasConfirmed && this.#owedMs(name) >= PATIENCE_MS;
+    const isFrozen = (name: string) => !this.#heir(name).hasConfirmed && this.#owedMs(name) >= STEP_TIMEOUT_MS;
     const names = this.#names;
     return names.length > 0 && names.every((name) => this.#owners.host.stop.isSilent(name) || isFrozen(name));
   }
@@ -73,7 +73,7 @@ export class Heirs {
   bypassLate(): boolean {
     const { stop } = this.#owners.host;
     const names = this.#names;
-    const late = names.filter((name) => stop.isSilent(name) || this.#owedMs(name) >= stop.patienceMs);
+    const late = names.filter((name) => stop.isSilent(name) || this.#owedMs(name) >= stop.replyTimeoutMs);
     const isIdle = (name: string) => this.#owedMs(name) < 0 && !late.includes(name);
     if (!names.some(isIdle)) return false;
     for (const name of late) this.#heir(name).isBypassed = true;

@@ -55,16 +55,16 @@ test.each([100, 270, 400])("owners wait for a silent new member, while a hit com
 test.each([100, 2500, 3200])(
   "a new owner with a long `timeoutMs` asks a paused former owner after %i ms",
   async (ms) => {
-    const patient = { timeoutMs: 30_000 };
+    const longTimeout = { timeoutMs: 30_000 };
     const pool = await createTestPool(2);
     onTestFinished(() => pool.close());
-    const [first] = pool.nodes.map((node) => storeOf(node, 900_000, patient));
+    const [first] = pool.nodes.map((node) => storeOf(node, 900_000, longTimeout));
     await pool.advance("40s");
     await pool.until(Promise.all(keys.map((key) => first!.increment(key))));
 
     const newcomer = await pool.add({}, { wait: false });
     await pool.until(newcomer.ready());
-    const store = storeOf(newcomer, 900_000, patient);
+    const store = storeOf(newcomer, 900_000, longTimeout);
     pool.pause(0, 3500);
     await pool.advance(ms);
     const counts = await pool.until(Promise.all(keys.map((key) => store.increment(key))));

@@ -211,7 +211,7 @@ export class RingCounts {
       for (const name of owners.holdersOf(key)) if (!byHolder.get(name)?.push(key)) byHolder.set(name, [key]);
     const sentAt = owners.time.now();
     const ask = async ([name, asked]: [string, string[]]) => {
-      const counts = await owners.send(name, ["read", asked], owners.patienceFor(name, timeoutMs, beganAt));
+      const counts = await owners.send(name, ["read", asked], owners.timeoutFor(name, timeoutMs, beganAt));
       if (typeof counts === "string") return counts !== "unknown";
       const now = owners.time.now();
       for (const [i, key] of asked.entries()) {
@@ -227,7 +227,7 @@ export class RingCounts {
   async #send(owner: string, kind: "hits" | "forwarded", batch: readonly Call[]): Promise<void> {
     const { owners } = this;
     const { time, host } = owners;
-    const timeoutMs = owners.patienceFor(owner, timeoutOf(batch), waitingSince(batch));
+    const timeoutMs = owners.timeoutFor(owner, timeoutOf(batch), waitingSince(batch));
     const sentAt = time.now();
     const weight = this.#waiting < MAX_WAITING && batch.some(isCorrection) ? BATCH_WEIGHT + batch.length : 0;
     const answerAll = (now: number) => {

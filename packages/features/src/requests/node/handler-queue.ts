@@ -58,7 +58,7 @@ export class HandlerQueue<T extends Queued> {
   #workMs = 0;
   /** The latest request's wait, divided by the handlers' part of it. Above 1 in a process that has other work. */
   #slowdown = 1;
-  /** Concerns only time limits up to `timeoutMs`, so that an impatient caller causes no refusals for the others. */
+  /** Concerns only time limits up to `timeoutMs`, so that a caller with a short time limit causes no refusals for the others. */
   #overload: { readonly timeoutMs: number; readonly missedAt: number; refusedAt: number } | undefined;
   #beganAt = 0;
   #reviewAt = 0;

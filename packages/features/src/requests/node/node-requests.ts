@@ -7,7 +7,7 @@ import { onAbort, type StopListening } from "@hearsay/node/api/on-abort";
 import { callOptions } from "@hearsay/node/options/call-options";
 import { checkSetting } from "@hearsay/node/options/option-checks";
 import type { NodePort } from "@hearsay/node/port/node-port";
-import { PATIENCE_MS, type Phase, type Stop } from "@hearsay/node/port/stop";
+import { type Phase, STEP_TIMEOUT_MS, type Stop } from "@hearsay/node/port/stop";
 import { MAX_DELAY_MS } from "@hearsay/node/time/scheduler";
 import type { Command, Notice } from "../protocol/requests.ts";
 import { HandlerQueue, isOver, type Queued, type Refusal } from "./handler-queue.ts";
@@ -226,7 +226,9 @@ export class NodeRequests {
   /** Open calls have been under way during the first phase, so that time counts. */
   awaitCalls(phase: Phase, stop: Stop): Promise<void> | undefined {
     const isCalling = () => [...this.#calls.values()].some(({ to }) => !stop.isSilent(to));
-    return phase.poll(() => this.#now() < this.#leaveCalledAt! + PATIENCE_MS && (this.#jobs.size > 0 || isCalling()));
+    return phase.poll(
+      () => this.#now() < this.#leaveCalledAt! + STEP_TIMEOUT_MS && (this.#jobs.size > 0 || isCalling()),
+    );
   }
 
   leftBehind(): string | undefined {

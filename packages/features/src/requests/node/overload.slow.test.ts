@@ -129,7 +129,7 @@ test("a burst that is too large loses only its excess", async () => {
   expect(having("OVERLOADED").filter(({ ms }) => ms < 100).length).toBeGreaterThan(750);
 });
 
-test("a long queue that meets its time limits refuses only an impatient caller", async () => {
+test("a long queue that meets its time limits refuses only a caller with a short time limit", async () => {
   const { pool, call } = await setUp();
   const caller = async () => {
     for (let i = 0; i < 4; i++) expect((await call(10)).code).toBe("served");

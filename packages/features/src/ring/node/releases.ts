@@ -6,7 +6,7 @@
 import { withoutContext } from "@hearsay/node/api/async-context";
 import { closedError, NodeError, show } from "@hearsay/node/api/errors";
 import { onAbort } from "@hearsay/node/api/on-abort";
-import { PATIENCE_MS } from "@hearsay/node/port/stop";
+import { STEP_TIMEOUT_MS } from "@hearsay/node/port/stop";
 import { pause } from "@hearsay/node/time/pause";
 import { isThenable } from "../../requests/node/node-requests.ts";
 import { describeThrown } from "../../requests/node/request-errors.ts";
@@ -61,12 +61,12 @@ export class Releases {
     const { leftMs } = stop.phases.finish;
     this.#isLeaving ||= cause === "leave";
     // Without a deadline, the end of the phase does not cut the listener, so a short phase is not halved.
-    const leastMs = stop.hasDeadline ? 0 : PATIENCE_MS;
-    const patienceMs =
+    const leastMs = stop.hasDeadline ? 0 : STEP_TIMEOUT_MS;
+    const workTimeoutMs =
       cause === "leave" && Number.isFinite(leftMs) && !this.#holder.movesData
         ? Math.max(leastMs, leftMs - Math.min(RESERVE_MS, leftMs / 2))
-        : (this.#holder.patienceMs?.[cause] ?? RUNNING_WORK_MS);
-    this.#dueAt = Math.min(this.#dueAt, node.scheduler.time.now() + patienceMs);
+        : (this.#holder.workTimeoutMs?.[cause] ?? RUNNING_WORK_MS);
+    this.#dueAt = Math.min(this.#dueAt, node.scheduler.time.now() + workTimeoutMs);
     if (!this.#isReleasing) this.ended = withoutContext(() => Promise.resolve().then(() => this.#releaseAll()));
     this.#isReleasing = true;
   }
@@ -88,7 +88,7 @@ export class Releases {
       if (ended.aborted) return closedError();
       const overdue = [...this.#running].filter(isAwaited);
       for (const work of overdue) this.#running.delete(work);
-      if (overdue.length > 0 && !this.#holder.patienceMs) fail("TIMED_OUT", "a handler did not finish in time");
+      if (overdue.length > 0 && !this.#holder.workTimeoutMs) fail("TIMED_OUT", "a handler did not finish in time");
       this.#dueAt = Number.POSITIVE_INFINITY;
       const batch = this.#queue.begin();
       const endsAt = time.now() + LISTENER_MS;

@@ -4,7 +4,7 @@
  */
 
 import { Fifo } from "@hearsay/core";
-import { Backlog, type BacklogItem } from "@hearsay/node/time/backlog";
+import { type QueuedDelivery, ReceiverQueue } from "@hearsay/node/time/receiver-queue";
 import { CallLog, KEEP_MS } from "./call-log.ts";
 import { type Control, type Hello, MiB } from "./messages.ts";
 import type { Peer } from "./peer.ts";
@@ -36,7 +36,7 @@ export class Origin {
   /** Undefined if the origin routes by rooms: no other server then has all of its calls. */
   readonly kept: CallLog | undefined;
   /** The received calls that wait for the time budget. They outlast the link. All runs on a member share it, and so stay in order. */
-  readonly backlog: Backlog;
+  readonly backlog: ReceiverQueue;
   /** For each item of this run in the backlog: `seq` as it was before. */
   readonly #seqsBefore = new Fifo<number>();
   /** This server has received all calls up to this one that it needs. */
@@ -61,7 +61,7 @@ export class Origin {
   hasClosed = false;
   hasLeft = false;
 
-  constructor(name: string, { id, routesByRooms }: Hello, backlog: Backlog) {
+  constructor(name: string, { id, routesByRooms }: Hello, backlog: ReceiverQueue) {
     this.id = id;
     this.name = name;
     this.kept = routesByRooms ? undefined : new CallLog(ORIGIN_BYTES);
@@ -113,7 +113,7 @@ export class Origin {
     this.backlog.follow(this.#track(run, bytes, this.seq));
   }
 
-  #track(step: () => void, bytes: number, seqBefore: number): BacklogItem {
+  #track(step: () => void, bytes: number, seqBefore: number): QueuedDelivery {
     this.#seqsBefore.push(seqBefore);
     const run = () => {
       this.#seqsBefore.shift();
@@ -220,9 +220,9 @@ export class Origins {
     return missed;
   }
 
-  #backlogOf(name: string): Backlog {
+  #backlogOf(name: string): ReceiverQueue {
     for (const origin of this.all.values()) if (origin.name === name) return origin.backlog;
-    return new Backlog(this.#peers.budget, () => {
+    return new ReceiverQueue(this.#peers.budget, () => {
       this.#peers.all.get(name)?.link.confirm();
       this.#peers.checkWaits();
     });

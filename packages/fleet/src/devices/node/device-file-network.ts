@@ -12,7 +12,7 @@ import { decodeReply, decodeRequest } from "../../files/protocol/messages.ts";
 import type { DeviceContext } from "./device-context.ts";
 
 /** Time without a chunk from another device after which gateways are asked for all missing ones: ms. Less if `awakeMs` is short. */
-const longestPatienceMs = 10_000;
+const longestStarvationTimeoutMs = 10_000;
 /** Longest time until the device asks a peer again for its chunks: ms. Thousands of devices may ask one gateway. */
 const gatewayMapMs = 16_000;
 const deviceMapMs = 3000;
@@ -21,13 +21,13 @@ export function deviceFileNetwork(
   { name, settings, platform, time, logger, rng, schedule, book, network }: DeviceContext,
   { published, isNeeded }: Pick<FileNetwork, "published" | "isNeeded">,
 ): FileNetwork {
-  const patienceMs = Math.min(longestPatienceMs, settings.awakeMs / 4);
+  const starvationTimeoutMs = Math.min(longestStarvationTimeoutMs, settings.awakeMs / 4);
   /** When another device has sent a chunk last. */
   let fedAt = Number.NEGATIVE_INFINITY;
   /** Whether other devices send no chunks, so that a gateway has to. */
   const isStarving = () => {
     const now = time.now();
-    return now - Math.max(fedAt, schedule.wokeAt) > patienceMs || book.awake(now).length === 0;
+    return now - Math.max(fedAt, schedule.wokeAt) > starvationTimeoutMs || book.awake(now).length === 0;
   };
   const refuse = () => Promise.reject(new NodeError("UNSUPPORTED", "a device cannot publish files"));
   return {
@@ -44,7 +44,7 @@ export function deviceFileNetwork(
     },
     isNear: (peer) => !book.isGateway(peer),
     mayHaveNat: true,
-    headStartMs: patienceMs / 10,
+    headStartMs: starvationTimeoutMs / 10,
     request: async (peer, body, timeoutMs) => {
       const target = parseTarget(peer);
       if ("problem" in target || target.kind !== "address" || target.port === undefined) return undefined;

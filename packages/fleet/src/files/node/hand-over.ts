@@ -6,7 +6,7 @@
  * A leaving member refuses, also if it has a copy. So two holders that leave together do not rely on each other.
  */
 
-import { PATIENCE_MS, STALLED_MS } from "@hearsay/node/port/stop";
+import { STALLED_MS, STEP_TIMEOUT_MS } from "@hearsay/node/port/stop";
 import { within } from "@hearsay/node/time/pause";
 import { CHECK_MS, nextCheck } from "../../levels/node/handover.ts";
 import { decodeHeirReply, encodeHeirRequest, type HeirRequest, type HeirStatus } from "../protocol/heir-messages.ts";
@@ -98,7 +98,7 @@ export class FileHandOver {
     for (const member of members) open.set(member, ask(member));
     const has = (status: HeirStatus) => [...statuses.values()].includes(status);
     const since = this.#now;
-    const waitMs = () => (has("absent") ? PATIENCE_MS : STALLED_MS);
+    const waitMs = () => (has("absent") ? STEP_TIMEOUT_MS : STALLED_MS);
     const endsAt = () => since + (has("evictable") ? CHECK_MS : waitMs());
     while (open.size > 0 && !has("kept") && this.#now < endsAt() && !this.#isOver)
       await within(this.#network.time, CHECK_MS, Promise.race(open.values()), () => {});

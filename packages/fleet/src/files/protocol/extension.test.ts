@@ -4,7 +4,7 @@ import { expect, test } from "vitest";
 import { type FileStreamEvent, FileStreams } from "./extension.ts";
 import { encodeRequest } from "./messages.ts";
 
-const [request, reply, receipt] = [0, 1, 2];
+const [request, reply, ack] = [0, 1, 2];
 const bodyOf = (wants: "chunk" | "hashes", haveBytes = 1) =>
   encodeRequest({ root: new Uint8Array(32), wants, chunk: 0, have: new Uint8Array(haveBytes) });
 const chunk = new Uint8Array(1024 * 1024);
@@ -18,7 +18,7 @@ function stand(serves = true) {
     queuedBytes: () => sent.reduce((sum, one) => sum + (one.isSent ? 0 : one.length), 0),
     send(to: string, [head, ...parts]: Uint8Array[]) {
       const length = parts.reduce((sum, part) => sum + part.length, 0);
-      const text = `${to} ${["request", "reply", "receipt"][head![1]!]} ${head![5]}: ${length}`;
+      const text = `${to} ${["request", "reply", "ack"][head![1]!]} ${head![5]}: ${length}`;
       const frame = { text, length, isSent: false, isCancelled: false, cancel: () => void (frame.isCancelled = true) };
       sent.push(frame);
       return frame;
@@ -56,7 +56,7 @@ test("a request ends once: by the reply of its peer, a refusal, a lost connectio
   // A late reply is confirmed too, so that its upload ends.
   receive("a", reply, 4, [9]);
   expect([notes.slice(3), files.nextDeadline()]).toEqual([["reply 4: undefined"], Number.POSITIVE_INFINITY]);
-  expect(texts().at(-1)).toBe("a receipt 4: 0");
+  expect(texts().at(-1)).toBe("a ack 4: 0");
 });
 
 test("a peer's bytes extend the wait for its replies to at most ten time limits, and no other wait", () => {
@@ -79,17 +79,17 @@ test("a peer's bytes extend the wait for its replies to at most ten time limits,
   ]);
 });
 
-test("an upload ends with its receipt, and frees its buffer only if the reply was written", () => {
+test("an upload ends with its acknowledgement, and frees its buffer only if the reply was written", () => {
   const { answer, ask, notes, receive, sent } = stand();
   for (const number of [1, 2, 3, 3]) {
     ask("a", number);
     answer();
   }
   sent[0]!.isSent = true;
-  receive("b", receipt, 1);
+  receive("b", ack, 1);
   expect(notes).toEqual(["end -3: false"]);
-  receive("a", receipt, 1);
-  receive("a", receipt, 2);
+  receive("a", ack, 1);
+  receive("a", ack, 2);
   expect(notes.slice(1)).toEqual(["end -1: true", "end -2: false"]);
 });
 

@@ -11,12 +11,12 @@ const maxWaiting = 65_536;
 /** Shortest and longest time without a reply before calls are repeated: ms. */
 const firstRetryMs = 200;
 const lastRetryMs = 5000;
-/** Longest wait of a call with `patienceMs` for a member that sends other bytes, but no reply: ms. */
+/** Longest wait of a call with `silenceTimeoutMs` for a member that sends other bytes, but no reply: ms. */
 const limitMs = 30_000;
 
 interface Task {
   /** The call fails when the member has been silent for this time: ms. Default: only when the member fails. */
-  readonly patienceMs?: number | undefined;
+  readonly silenceTimeoutMs?: number | undefined;
   make(now: number): Call;
   /** @param reply undefined if the call has failed */
   done?(reply: Reply | undefined, now: number): void;
@@ -92,8 +92,8 @@ export class Calls {
     const silentMs = waitedMs >= limitMs ? waitedMs : this.#silences.silentMs(name, now);
     line.retryAt = now + Math.min(lastRetryMs, firstRetryMs + waitedMs);
     for (const tasks of [line.waiting, line.open])
-      for (const [id, { patienceMs, done }] of [...tasks])
-        if (patienceMs !== undefined && silentMs >= patienceMs && tasks.delete(id)) done?.(undefined, now);
+      for (const [id, { silenceTimeoutMs, done }] of [...tasks])
+        if (silenceTimeoutMs !== undefined && silentMs >= silenceTimeoutMs && tasks.delete(id)) done?.(undefined, now);
     for (const [id, task] of [...line.open].slice(0, packetWindow)) this.#send(name, id, task, false, now);
   }
 
@@ -113,7 +113,7 @@ export class Calls {
     const call = task.make(now);
     // A failed connection causes comparisons, so these open none.
     const connects = isFirst && call.type !== "compare" && this.#transport.reaches(to);
-    if (task.patienceMs !== undefined) this.#silences.expect(to, now);
+    if (task.silenceTimeoutMs !== undefined) this.#silences.expect(to, now);
     this.#transport.send(to, { head: [id, this.#generation, Math.max(0, Math.ceil(now))], ...call }, connects);
   }
 }

@@ -66,7 +66,7 @@ export class Comparisons {
       this.#probed.delete(peer);
       work(at);
     };
-    if (this.#host.takesCalls(peer)) this.#calls.add(peer, { make, done, patienceMs: probeMs }, now);
+    if (this.#host.takesCalls(peer)) this.#calls.add(peer, { make, done, silenceTimeoutMs: probeMs }, now);
     else done(undefined, now);
   }
 

@@ -35,7 +35,7 @@ type Steps<T = void> = Generator<readonly [holder: string, after: Cursor], T, Re
 
 const noPlace = { generation: 0, index: 0, seq: 0 };
 
-export class Backlog {
+export class BacklogCollector {
   readonly #source: BacklogSource;
   readonly #entries: BacklogEntry[] = [];
   readonly #silent = new Set<string>();

@@ -130,7 +130,7 @@ export class MessageTransfer implements Transfer {
         if (reply) this.progressAt = at;
       };
       heir.openCalls++;
-      calls.add(heir.name, { make, done, patienceMs: Number.POSITIVE_INFINITY }, now);
+      calls.add(heir.name, { make, done, silenceTimeoutMs: Number.POSITIVE_INFINITY }, now);
     }
   }
 }

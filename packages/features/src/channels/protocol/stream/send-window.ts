@@ -14,8 +14,8 @@ export const publishLimitMs = 30_000;
 const checkMs = 100;
 /** A subscriber holds up the window if it lacks a message of this age, and another subscriber has all: ms. */
 const slowMs = 250;
-/** A subscriber that has done so for `patienceMs` within `periodMs` is left behind, until that period is over and it has caught up: ms. */
-const patienceMs = 5000;
+/** A subscriber that has done so for `holdUpLimitMs` within `periodMs` is left behind, until that period is over and it has caught up: ms. */
+const holdUpLimitMs = 5000;
 const periodMs = 60_000;
 
 export interface Wait {
@@ -224,7 +224,7 @@ export class SendWindow {
     this.#slowest = Number.POSITIVE_INFINITY;
     for (const name of subscribers) {
       const receiver = this.#receivers?.get(name);
-      if (receiver && receiver.heldUpMs >= patienceMs) {
+      if (receiver && receiver.heldUpMs >= holdUpLimitMs) {
         if (now < receiver.heldUpSince + periodMs || this.#fills(receiver.held, 0)) continue;
         receiver.heldUpMs = 0;
       }
@@ -267,7 +267,7 @@ export class SendWindow {
     }
     if (now < this.#checkAt) return;
     // After a pause of this process, the confirmations that have arrived meanwhile are read before a subscriber is left behind.
-    const elapsedMs = Math.min(now - this.#checkedAt, patienceMs / 3);
+    const elapsedMs = Math.min(now - this.#checkedAt, holdUpLimitMs / 3);
     [this.#checkedAt, this.#checkAt] = [now, now + checkMs];
     this.#reviewed = undefined;
     if (this.#pending.length > 0) return;
@@ -275,7 +275,7 @@ export class SendWindow {
       const receiver = this.receiver(name);
       const oldest = this.#log.head(Math.max(receiver.held + 1, this.#log.first));
       if (!oldest || now - oldest.at < slowMs || !this.#fills(receiver.held, this.#refusedBytes)) continue;
-      if (now >= receiver.heldUpSince + periodMs && receiver.heldUpMs < patienceMs)
+      if (now >= receiver.heldUpSince + periodMs && receiver.heldUpMs < holdUpLimitMs)
         [receiver.heldUpSince, receiver.heldUpMs] = [now, 0];
       receiver.heldUpMs += elapsedMs;
     }

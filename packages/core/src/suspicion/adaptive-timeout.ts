@@ -51,7 +51,7 @@ export class Silence {
   }
 }
 
-export class Patience {
+export class AdaptiveTimeout {
   /** End of this process's latest stall that was longer than a step. The answer to an earlier ping may have been dropped. */
   pausedUntil = Number.NEGATIVE_INFINITY;
   startedAt = 0;

@@ -19,7 +19,7 @@ const packetsPerNode = 4;
 /** Most missed sends that a late one makes up for, so that a busy process keeps its rate. */
 const maxMissedSends = 4;
 
-export class Backlog {
+export class BacklogSender {
   readonly #s: Shared;
   readonly #gossip: Gossip;
   /** Called when a backlog has been sent. Gossip rounds do not repeat its packets, and some may be lost. */

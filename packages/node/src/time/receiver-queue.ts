@@ -19,13 +19,13 @@ export function drainBacklog({ budget, time }: Scheduler, hasBacklog: () => bool
   return budget.waitWhile(() => hasBacklog() && time.now() < end);
 }
 
-export interface BacklogItem {
+export interface QueuedDelivery {
   readonly bytes: number;
   /** Must not throw. */
   run(): void;
 }
 
-export class Backlog<Item extends BacklogItem = BacklogItem> {
+export class ReceiverQueue<Item extends QueuedDelivery = QueuedDelivery> {
   readonly items = new Fifo<Item>();
   bytes = 0;
   readonly #budget: TurnBudget;
