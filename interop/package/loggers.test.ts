@@ -42,6 +42,14 @@ const variants = {
     winstonLine("warn"),
   ],
   "NestJS's ConsoleLogger": ['new (require("@nestjs/common").ConsoleLogger)()', new RegExp(`WARN ${SEED_TEXT}`)],
+  "a LoggerService that takes a context": [
+    'new (class { log() {} error() {} warn(message, context) { console.log("WARN", message); } })()',
+    new RegExp(`WARN ${SEED_TEXT}`),
+  ],
+  "a subclass of NestJS's ConsoleLogger": [
+    'new (class extends require("@nestjs/common").ConsoleLogger { error(message, stack) { super.error(message, stack); } })()',
+    new RegExp(`WARN ${SEED_TEXT}`),
+  ],
   "a logger that rejects": [
     '{ async warn() { throw new Error("closed"); } }',
     new RegExp(String.raw`\[HEARSAY_LOGGER\].*\(closed\)${SEED_TEXT}`),

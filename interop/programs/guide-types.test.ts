@@ -16,19 +16,41 @@ const [nestjs, loggers] = [findFramework("nestjs"), findFramework("loggers")];
 
 /** The names that the table of common errors uses. */
 const GIVEN = `
-  import type { Logger } from "@nestjs/common";
   import { createNode, type HearsayNode, NodeError } from "hearsay";
   import { createCache } from "hearsay/cache";
-  import type winston from "winston";
+
   interface Order { id: number }
   interface Tags { role: string }
   interface User { born: Date }
-  declare const node: HearsayNode, order: Order, tags: Tags, error: unknown, winstonLogger: winston.Logger, nestLogger: Logger;
+  declare const node: HearsayNode, order: Order, tags: Tags, error: unknown;
 `;
 
 const DATES_IN_CACHES = `
   const options = { name: "users", maxBytes: 0 };
   const born: Date | undefined = (await createCache<User>(node, options).get("1"))?.born;
+`;
+
+/** The loggers of docs/reference/options.md. */
+const LOGGERS = `
+  import { ConsoleLogger, Logger, type LoggerService } from "@nestjs/common";
+  import { createDevice, createMemberlist, createNode } from "hearsay";
+  import pino from "pino";
+  import winston from "winston";
+  declare const service: LoggerService;
+  const ignore = () => {};
+  await createNode({ logger: console });
+  await createNode({ logger: pino() });
+  await createNode({ logger: winston });
+  await createNode({ logger: winston.createLogger() });
+  await createNode({ logger: new Logger("Hearsay") });
+  await createNode({ logger: new ConsoleLogger() });
+  await createMemberlist({ logger: service });
+  await createDevice({ seeds: [], logger: service });
+  await createNode({ logger: { trace: ignore, debug: ignore, info: ignore, error: ignore, warn: (_, message) => message.length } });
+  // @ts-expect-error A function is no logger.
+  await createNode({ logger: console.log });
+  // @ts-expect-error With info, the logger would receive the fields first.
+  await createNode({ logger: { ...service, info(message: string) {} } });
 `;
 
 const rows = read("docs/guides/typescript.md").matchAll(/^\| `(.*?)` \| (.*?) \| `(.*?)` \|$/gm);
@@ -52,7 +74,7 @@ function createProject(folder: string): void {
   linkFrom(root, "@types", "@fastify", "fastify", "express-rate-limit", "cache-manager", "keyv");
   linkFrom(root, "socket.io", "socket.io-client");
   linkFrom(nestjs!, "@nestjs");
-  linkFrom(loggers!, "winston");
+  linkFrom(loggers!, "winston", "pino");
 
   const compilerOptions = { module: "nodenext", types: ["node"], strict: true, skipLibCheck: true, noEmit: true };
   const files = [
@@ -61,6 +83,7 @@ function createProject(folder: string): void {
     ["reader.d.ts", READERS_DECLARATIONS],
     ["readme.ts", samplesOf(read("README.md"))[0]!],
     ["dates-in-caches.ts", GIVEN + DATES_IN_CACHES],
+    ["loggers.ts", LOGGERS],
     ...Object.keys(guides).flatMap(modulesOf),
     ...commonErrors.map(({ wrong, index }) => [`wrong-${index}.ts`, GIVEN + wrong]),
     ...commonErrors.map(({ cure, index }) => [`cure-${index}.ts`, GIVEN + cure]),
@@ -89,8 +112,8 @@ describe("strict TypeScript", needs("NestJS and the loggers", nestjs !== undefin
   });
   afterAll(() => rmSync(folder, { recursive: true }));
 
-  test("the samples and the cures compile", () => {
-    expect(commonErrors.length).toBeGreaterThanOrEqual(7);
+  test("the samples, the cures and the loggers compile", () => {
+    expect(commonErrors.length).toBeGreaterThanOrEqual(5);
     expect(errors.filter((error) => !error.startsWith("wrong-"))).toEqual([]);
   });
 

@@ -12,7 +12,7 @@ test("the agent's log has the node's warnings about events, except those that th
   const lines: string[] = [];
   const log = (_fields: object, message: string) => void lines.push(message);
   const logger: Logger = { trace: log, debug: log, info: log, warn: log, error: log };
-  const { logger: filtered } = nodeOptions(DEFAULT_CONFIG, { keys: [], tags: {}, bind: "127.0.0.1:0" }, logger);
+  const filtered = nodeOptions(DEFAULT_CONFIG, { keys: [], tags: {}, bind: "127.0.0.1:0" }, logger).logger as Logger;
   const logged = (event: ExtendedEvent) => {
     lines.length = 0;
     logEvent(filtered, event as MeshEvent);

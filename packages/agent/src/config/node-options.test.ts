@@ -1,3 +1,4 @@
+import type { Logger } from "@hearsay/node/api/api";
 import { servesAtOnceKey } from "@hearsay/node/options/options";
 import { expect, test } from "vitest";
 import { type ConfigLayer, mergeConfig } from "../../test/composed.ts";
@@ -156,7 +157,7 @@ test("of the node's log lines for events, the agent keeps those that it does not
     info: write("info"),
     warn: write("warn"),
     error: write("error"),
-  }).logger!;
+  }).logger as Logger;
   for (const level of ["trace", "debug", "info", "warn", "error"] as const) {
     for (const event of [undefined, "dropped", "member-failed", "isolated", "name-vote", "full"]) {
       node[level](event === undefined ? {} : { event }, event ?? "no event");

@@ -1,6 +1,7 @@
 /** The machine of one node or device of a test pool: its clocks, its link, its disk and the process that runs on it. */
 
 import type { Logger } from "@hearsay/node/api/api";
+import type { PoolOptions } from "@hearsay/node/api/options-api";
 import { quietLogger } from "@hearsay/node/log/quiet-logger";
 import type { Platform } from "@hearsay/node/platform/platform";
 import { Scheduler, type TimeSource } from "@hearsay/node/time/scheduler";
@@ -34,7 +35,7 @@ export class SimulatedHost implements TimeSource {
   }
 
   /** The parts of a new process. `signal` fires when the process is killed. */
-  boot(platform: Omit<Platform, "bind" | "scheduler">, option: Logger | undefined) {
+  boot(platform: Omit<Platform, "bind" | "scheduler">, option: PoolOptions["logger"]) {
     // `silentAfter` would hide the kind of the logger from the node.
     const logger = quietLogger(option);
     this.#killed = new AbortController();

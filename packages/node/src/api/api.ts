@@ -449,8 +449,8 @@ export interface BaseNode<Events extends Record<keyof Events, unknown[]> = BaseE
 }
 
 /**
- * A logger with pino's methods, such as pino or bunyan. `console` works too, and so do winston and NestJS's `Logger`, which need a
- * cast. Without a logger the library logs nothing. Lines about an event of the node have the event's name in `event`.
+ * A logger with pino's methods, such as pino or bunyan. `console` works too. Without a logger the library logs nothing. Lines about
+ * an event of the node have the event's name in `event`.
  */
 export interface Logger {
   trace(fields: object, message: string): void;
@@ -458,4 +458,23 @@ export interface Logger {
   info(fields: object, message: string): void;
   warn(fields: object, message: string): void;
   error(fields: object, message: string): void;
+}
+
+// `warn` and `error` have no signatures in the next two types, so that an inline `Logger` still infers the types of its parameters.
+
+/** A logger of winston 3. It receives `(message, fields)`. */
+export interface WinstonLogger {
+  readonly transports: object;
+  readonly warn: CallableFunction;
+  readonly error: CallableFunction;
+}
+
+/** A `LoggerService` of NestJS, such as its `Logger`. It receives the message without the fields. */
+export interface NestLogger {
+  log(message: string): unknown;
+  readonly warn: CallableFunction;
+  readonly error: CallableFunction;
+  /** A logger with `info` or `trace` receives pino's arguments, so it must be a `Logger`. */
+  readonly info?: never;
+  readonly trace?: never;
 }

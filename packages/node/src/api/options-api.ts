@@ -1,7 +1,7 @@
 /** The public options of a node, without the options of its features. */
 
 import type { SwimConfig } from "@hearsay/core";
-import type { Logger } from "./api.ts";
+import type { Logger, NestLogger, WinstonLogger } from "./api.ts";
 
 /** Options that `createNode` and `createMemberlist` share. */
 export interface PoolOptions {
@@ -66,8 +66,8 @@ export interface PoolOptions {
   readonly cidrsAllowed?: readonly string[];
   /** Compress streams and large packets (LZW) where that makes them smaller. Costs CPU time. Default true. */
   readonly compression?: boolean;
-  /** Default: no logging. */
-  readonly logger?: Logger;
+  /** `console`, or a logger of pino, bunyan, winston or NestJS. Default: no logging. */
+  readonly logger?: Logger | WinstonLogger | NestLogger;
   /**
    * If it fires during the start, the start rejects with ABORTED. If it fires later, the node closes at once, without a graceful leave.
    */

@@ -19,9 +19,9 @@ export function shapeOf(logger: object): LoggerShape {
 
 function recognise(logger: object): LoggerShape {
   if ("groupEnd" in logger && "table" in logger) return consoleCall;
+  if (isNest(logger)) return nestCall;
   if (declaresTwoParameters(logger)) return pinoCall;
   if (isWinston(logger)) return (level, fields, message) => [winstonLevel(logger, level), message, fields];
-  if (isNest(logger)) return nestCall;
   return pinoCall;
 }
 
@@ -36,10 +36,10 @@ export function hasMethod(logger: object, name: string): boolean {
 
 const pinoCall: LoggerShape = (level, fields, message) => [level, fields, message];
 
-/** pino's levels without `trace`, which neither winston nor NestJS has. */
+/** pino's levels without `trace`, which winston lacks. */
 const COMMON_LEVELS = ["debug", "info", "warn", "error"];
 
-/** The methods of winston and NestJS declare at most one parameter. A method with two may be an adapter, which takes the fields first. */
+/** The methods of winston declare at most one parameter. A method with two may be an adapter, which takes the fields first. */
 function declaresTwoParameters(logger: object): boolean {
   return COMMON_LEVELS.some((level) => {
     const count: unknown = hasMethod(logger, level) && Reflect.get(logger, level).length;
@@ -52,13 +52,13 @@ function declaresTwoParameters(logger: object): boolean {
 const consoleCall: LoggerShape = (level, _, message) => [level === "trace" ? "debug" : level, `hearsay: ${message}`];
 
 /**
- * Whether the logging methods come from the object or prototype that defines a library's own method. A subclass or a proxy that
+ * Whether the methods `levels` come from the object or prototype that defines a library's own method. A subclass or a proxy that
  * replaces one of them may be an adapter, which takes the fields first.
  */
-function hasOriginalLevels(logger: object, libraryMethod: string): boolean {
+function hasOriginalLevels(logger: object, libraryMethod: string, levels: readonly string[]): boolean {
   let owner: object | null = logger;
   while (owner && !Object.hasOwn(owner, libraryMethod)) owner = Object.getPrototypeOf(owner);
-  return COMMON_LEVELS.every((level) => owner && Reflect.get(logger, level) === ownValue(owner, level));
+  return levels.every((level) => owner && Reflect.get(logger, level) === ownValue(owner, level));
 }
 
 const ownValue = (object: object, name: string): unknown => Object.getOwnPropertyDescriptor(object, name)?.value;
@@ -68,7 +68,7 @@ function isWinston(logger: object): boolean {
   if (!("transports" in logger)) return false;
   // The module has no `trace`. An added `trace` or a proxy indicates an adapter.
   if (hasMethod(logger, "createLogger")) return !hasMethod(logger, "trace") && !types.isProxy(logger);
-  return hasMethod(logger, "pipe") && hasOriginalLevels(logger, "isErrorEnabled");
+  return hasMethod(logger, "pipe") && hasOriginalLevels(logger, "isErrorEnabled", COMMON_LEVELS);
 }
 
 /** winston's default levels have `silly` for `trace`. Its syslog levels have `warning` for `warn`. */
@@ -77,13 +77,13 @@ function winstonLevel(logger: object, level: keyof Logger): string {
   return level === "warn" && !hasMethod(logger, level) ? "warning" : level;
 }
 
-/** NestJS's `LoggerService` has `log` and `verbose` in place of `info` and `trace`. */
+/**
+ * NestJS's `LoggerService` has `log` in place of `info`, and no `trace`. The number of parameters tells nothing, because many
+ * services declare `warn(message, context)`.
+ */
 function isNest(logger: object): boolean {
-  // NestJS's own loggers are classes. An object literal may be an adapter, which takes the fields first.
-  if (Object.getPrototypeOf(logger) === Object.prototype) return false;
   const has = (name: string) => hasMethod(logger, name);
-  const hasNestMethods = has("log") && has("verbose") && !has("info") && !has("trace");
-  return hasNestMethods && hasOriginalLevels(logger, "verbose");
+  return has("log") && !has("info") && !has("trace") && hasOriginalLevels(logger, "log", ["warn"]);
 }
 
 const NEST_METHODS = { trace: "verbose", debug: "debug", info: "log", warn: "warn", error: "error" } as const;

@@ -138,6 +138,12 @@ test.each<[string, MakeLogger, unknown[]]>([
   ["winston", (warn) => Object.create({ ...winston, warn }), ["text", { n: 1 }]],
   ["winston's module", (warn) => ({ ...winstonModule, warn }), ["text", { n: 1 }]],
   ["NestJS", (warn) => Object.create({ ...nest, warn }), ["text"]],
+  ["a LoggerService in an object literal", (warn) => ({ log: fail, error: fail, warn }), ["text"]],
+  [
+    "a LoggerService whose error takes a stack",
+    (warn) => Object.create({ ...nest, warn, error: (_message: string, _stack: string) => fail() }),
+    ["text"],
+  ],
 ])("%s gets the message first", (_, make, args) => {
   expect(callsOf(make)).toEqual([args]);
 });
@@ -145,7 +151,8 @@ test.each<[string, MakeLogger, unknown[]]>([
 test.each<[string, keyof Logger, MakeLogger]>([
   ["on top of winston", "info", (info) => Object.assign(Object.create(winston), { info })],
   ["in a copy of winston's module", "info", (info) => ({ ...winstonModule, info })],
-  ["in a class with NestJS's methods", "warn", (warn) => Object.create({ ...nest, warn })],
+  ["on top of NestJS", "warn", (warn) => heirOf(nest, warn)],
+  ["in a class with NestJS's methods", "info", (info) => Object.create({ ...nest, info })],
 ])("a method with two parameters %s gets the fields first", (_, level, make) => {
   const withTwoParameters: MakeLogger = (method) => make((fields, message) => method(fields, message));
   expect(callsOf(withTwoParameters, level)).toEqual([[{ n: 1 }, "text"]]);
@@ -153,9 +160,9 @@ test.each<[string, keyof Logger, MakeLogger]>([
 
 test.each<[string, keyof Logger, MakeLogger]>([
   ["on top of winston", "info", (info) => Object.assign(Object.create(winston), { info })],
-  ["on top of NestJS", "debug", (debug) => Object.assign(Object.create(nest), { debug })],
+  ["on top of NestJS", "info", (info) => Object.assign(Object.create(nest), { info })],
   ["in a proxy around winston's module", "warn", (warn) => proxyOf(winstonModule, warn)],
-  ["in an object literal with NestJS's methods", "warn", (warn) => ({ ...nest, warn })],
+  ["in an object literal with NestJS's methods", "info", (info) => ({ ...nest, info })],
 ])("a method with rest parameters %s gets the fields first", (_, level, make) => {
   expect(callsOf(make, level)).toEqual([[{ n: 1 }, "text"]]);
 });

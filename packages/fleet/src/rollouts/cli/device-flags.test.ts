@@ -1,5 +1,6 @@
 /** The options that `hearsay device` gives to the device. */
 
+import type { Logger } from "@hearsay/node/api/api";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { main } from "../../../../agent/test/composed.ts";
 
@@ -69,8 +70,8 @@ test.each([
   [["-log-format=json"], /^\{[^\n]*"hello"[^\n]*\}\n$/],
 ])("the log with %j", async (flags, expected) => {
   vi.spyOn(await import("../node/devices/create-device.ts"), "createDevice").mockImplementation(async ({ logger }) => {
-    logger!.debug({}, "details");
-    logger!.info({}, "hello");
+    (logger as Logger).debug({}, "details");
+    (logger as Logger).info({}, "hello");
     throw new Error("that is all");
   });
   let out = "";
