@@ -92,27 +92,26 @@ describe.skipIf(!hasSerf)("three Serf agents and three Hearsay agents", () => {
 
   it("queries with tag filters, node filters, relays, and without acks", async () => {
     const [theirs, ours] = [agents[0]!, agents[4]!];
-    const waiting: Promise<void>[] = [];
-    for (const { cli, agent } of [
+    const pair = [theirs, ours];
+    const ways = [
       { cli: "serf", agent: ours },
       { cli: "hearsay", agent: theirs },
       { cli: "hearsay", agent: ours },
+    ] as const;
+    const expected = (acks: readonly Agent[] | null, from: readonly Agent[]) => ({
+      Acks: acks && names(acks),
+      Responses: answers(from),
+    });
+    // One row at a time: a Serf agent can give two simultaneous queries one Lamport time, and then drops the answers to the first.
+    for (const [args, result] of [
+      [["-tag=role=w.b"], expected(web(), web())],
+      [pair.map(({ name }) => `-node=${name}`), expected(pair, pair)],
+      [["-relay-factor=3"], expected(agents, agents)],
+      [["-no-ack"], expected(null, agents)],
     ] as const) {
-      const expected = (acks: readonly Agent[] | null, from: readonly Agent[]) => ({
-        Acks: acks && names(acks),
-        Responses: answers(from),
-      });
-      const pair = [theirs, ours];
-      for (const [args, result] of [
-        [["-tag=role=w.b"], expected(web(), web())],
-        [pair.map(({ name }) => `-node=${name}`), expected(pair, pair)],
-        [["-relay-factor=3"], expected(agents, agents)],
-        [["-no-ack"], expected(null, agents)],
-      ] as const) {
-        waiting.push(query(cli, agent, ...args, "load").then((found) => expect(found).toEqual(result)));
-      }
+      const found = await Promise.all(ways.map(({ cli, agent }) => query(cli, agent, ...args, "load")));
+      expect(found, args.join(" ")).toEqual(ways.map(() => result));
     }
-    await Promise.all(waiting);
   });
 
   it("tags: a change by either command line reaches all members", async () => {

@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { afterAll, describe, expect, test } from "vitest";
 import { findHttpPeers } from "../../scripts/peers.mjs";
 import { released } from "../../scripts/released.mjs";
-import { type Agent, all, hasSerf, mendedMs, Pool, runCli, untilAllSee, waitFor } from "../harness.ts";
+import { type Agent, all, hasSerf, mendedMs, Pool, runCli, sleep, untilAllSee, waitFor } from "../harness.ts";
 
 const { nginx } = findHttpPeers();
 const folder = mkdtempSync(join(tmpdir(), "hearsay-restarts-"));
@@ -54,6 +54,8 @@ describe.skipIf(!hasSerf || !nginx)("with a Serf agent and an agent of the last 
     for (const agent of first) agent.mayEnd();
     await cli(serf, "event", "reboot");
     await waitFor(() => first.every(({ running }) => !running));
+    // The time of the reboot. An event's age omits its time in transit, which reaches a second on a busy machine.
+    await sleep(5000);
     const second = await Promise.all(first.map(boot));
     for (const [i, finder] of [serf, old, second[0]!].entries()) await cli(finder, "join", second[i]!.gossip);
     // Both other agents read states with ages, and send their history once more.

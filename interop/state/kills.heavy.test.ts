@@ -14,6 +14,8 @@ import { mendedMs, sleep, waitFor } from "../harness.ts";
 import { type Call, type Member, startMembers } from "./killed-pool.ts";
 
 const rounds = isFullTier ? 200 : 4;
+/** A round takes about 5 s, and up to a minute on a busy machine. The last check has its own limit, and explains its failure. */
+const timeout = (rounds + 1) * 60_000 + mendedMs;
 
 type Value = string | number | undefined;
 
@@ -45,7 +47,7 @@ function nextCall({ name, scope, isCounter, allowed }: Item, text: string, rng: 
   return [{ action: "set", name, scope, value: text }, text];
 }
 
-test(`no resolved call is lost in ${rounds} kills of all members`, { timeout: rounds * 60_000 }, async () => {
+test(`no resolved call is lost in ${rounds} kills of all members`, { timeout }, async () => {
   const folder = mkdtempSync(join(tmpdir(), "hearsay-kills-"));
   const subnet = reserveSubnet();
   const rng = new Rng(1 + seedShift);

@@ -1,4 +1,4 @@
-/** A burst of channel messages among five processes. */
+/** A burst of channel messages among five processes. Senders wait only 5 s a minute for a slow subscriber, so the machine must be idle. */
 import { execFile } from "node:child_process";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
