@@ -1,6 +1,7 @@
 /** A member that changes its address, as another member sees it through Serf's agents. */
 import { expect, it } from "vitest";
 import { MessageType } from "../../packages/core/src/index.ts";
+import { withProcessId } from "../../packages/core/src/model/process-id.ts";
 import { aliveOf, Solo } from "../solo.ts";
 
 const newAddr = Uint8Array.of(127, 0, 0, 33);
@@ -130,6 +131,26 @@ it("gossip of the address before a move is no conflict, but a second process tha
   solo.receive(aliveOf(2));
   expect(solo.eventsOf("conflict")).toHaveLength(1);
   expect(solo.swim.member("n2")).toMatchObject({ incarnation: 3, addr: newAddr });
+});
+
+it.each([
+  ["the new address after the old one", "same", false],
+  ["the old address after the new one", "same", false],
+  ["the new address after the old one", "other", true],
+  ["the old address after the new one", "other", true],
+])("a move with a change of meta: %s, from the %s process, is a conflict: %s", (order, process, isConflict) => {
+  const solo = new Solo({ probeIntervalMs: 0, pushPullIntervalMs: 0 });
+  const vsnOf = (id: number) => withProcessId(aliveOf(2).vsn!, id);
+  const claims = [{ incarnation: 1 }, { incarnation: 4, addr: newAddr, meta: Uint8Array.of(1) }];
+  const [first, second] = order.startsWith("the new") ? claims : claims.toReversed();
+  solo.meet(2, { ...first, vsn: vsnOf(7) });
+  const claim = aliveOf(2, { ...second, vsn: vsnOf(process === "same" ? 7 : 8) });
+  solo.receive(claim);
+  // A claim that is neither a move nor outdated waits for 10 s.
+  solo.advance(10_000);
+  solo.receive(claim);
+  expect(solo.eventsOf("conflict").length > 0).toBe(isConflict);
+  if (!isConflict) expect(solo.swim.member("n2")).toMatchObject({ incarnation: 4, addr: newAddr });
 });
 
 it("announces a new address above the leave of the old one", () => {

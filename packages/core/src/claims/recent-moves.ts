@@ -8,6 +8,7 @@ import type { Shared } from "../context/shared.ts";
 import { TimerKind } from "../context/timers.ts";
 import type { Member } from "../model/member.ts";
 import { type Alive, MemberState } from "../model/messages.ts";
+import { processIdIn } from "../model/process-id.ts";
 import type { Checks } from "../suspicion/checks.ts";
 import { emptyBytes, equalBytes } from "../util/bytes.ts";
 
@@ -27,11 +28,16 @@ export class RecentMoves {
     this.#checks = checks;
   }
 
-  /** Whether a claim with another address fits a move, which keeps port and meta and raises the incarnation by two (`Swim.setAddress`). */
-  fits(member: Member, { incarnation, meta, port }: Alive): boolean {
+  /**
+   * Whether a claim with another address fits a move, which keeps the port and raises the incarnation by two (`Swim.setAddress`).
+   * The claim must name the member's process, or have its meta. A member that is starting changes its meta, too.
+   */
+  fits(member: Member, { incarnation, meta, port, vsn }: Alive): boolean {
     const changedAt = Math.max(member.since, this.#movedAt.get(member.name) ?? member.since);
     if (member.state !== MemberState.alive || this.#s.now - changedAt >= recentMs) return false;
-    const isSame = port === member.port && equalBytes(meta ?? emptyBytes, member.meta);
+    const processId = processIdIn(vsn);
+    const isSameProcess = processId !== undefined && processId === processIdIn(member.vsn);
+    const isSame = port === member.port && (isSameProcess || equalBytes(meta ?? emptyBytes, member.meta));
     return isSame && Math.abs(incarnation - member.incarnation) >= 2;
   }
 
