@@ -464,17 +464,24 @@ export interface Logger {
 
 /** A logger of winston 3. It receives `(message, fields)`. */
 export interface WinstonLogger {
+  /** The node recognises winston by this property. */
   readonly transports: object;
+  /** Logs a warning. */
   readonly warn: CallableFunction;
+  /** Logs an error. */
   readonly error: CallableFunction;
 }
 
 /** A `LoggerService` of NestJS, such as its `Logger`. It receives the message without the fields. */
 export interface NestLogger {
+  /** Logs a line of the level `info`. */
   log(message: string): unknown;
+  /** Logs a warning. */
   readonly warn: CallableFunction;
+  /** Logs an error. The second argument is its stack, if the line has one. */
   readonly error: CallableFunction;
-  /** A logger with `info` or `trace` receives pino's arguments, so it must be a `Logger`. */
+  /** A logger with `info` receives pino's arguments, so it must be a `Logger`. */
   readonly info?: never;
+  /** As for `info`. */
   readonly trace?: never;
 }
