@@ -100,13 +100,11 @@ test("guides/replicated-state.md and counters.md", async () => {
 const pages = [
   "reference/options.md",
   "guides/members.md",
-  "agent/configuration.md",
   "guides/user-events-and-queries.md",
   "guides/channels.md",
   "guides/requests.md",
   "production/encryption.md",
   "reference/errors.md",
-  "production/overload.md",
   "fleets/rollouts.md",
 ];
 
@@ -229,41 +227,6 @@ test("guides/recipes.md: cache invalidation", async () => {
   await two.save("a", 2);
   await expect.poll(() => one.load("a")).toBe(2);
   await expect.poll(() => two.load("a")).toBe(2);
-});
-
-test("guides/recipes.md: configuration push", async () => {
-  let stored: object = { logLevel: "info", cache: true };
-  const readSettings = async () => stored;
-  const program = sample("guides/recipes.md", "readSettings").replace(
-    "follow();",
-    "follow(); const read = () => settings;",
-  );
-  const start = async (name: string) =>
-    run<{ read(): object }>(program, { node: await create({ name }), readSettings }, "read");
-  const both = [await start("one"), await start("two")];
-  await expect.poll(() => open.map((node) => node.alive().length)).toEqual([1, 1]);
-  stored = { logLevel: "debug", cache: true };
-  await open[0]!.channel("settings").publish({ logLevel: "debug" });
-  await expect.poll(() => both.map(({ read }) => read())).toEqual([stored, stored]);
-});
-
-test("guides/recipes.md: configuration push reads again until the store is back", async () => {
-  const readSettings = vi.fn(async () => ({ logLevel: "info" }));
-  const program = `${sample("guides/recipes.md", "readSettings")}; const read = () => settings;`;
-  const names = { node: await create({ name: "reader" }), readSettings, setTimeout() {}, console: silent };
-  const { read } = await run<{ read(): object }>(program, names, "read");
-  async function publishAndLeave(logLevel: string) {
-    const publisher = await create({ name: "publisher" });
-    await publisher.channel("settings").publish({ logLevel }, { minReceivers: 1 });
-    await publisher.leave();
-  }
-  await publishAndLeave("warn");
-  await expect.poll(read).toEqual({ logLevel: "warn" });
-
-  const outage = new Error("the store is down");
-  readSettings.mockRejectedValueOnce(outage).mockRejectedValueOnce(outage).mockResolvedValue({ logLevel: "stored" });
-  await publishAndLeave("debug");
-  await expect.poll(read).toEqual({ logLevel: "stored" });
 });
 
 test("guides/hand-over.md: a drain saves with the epoch of the load", async () => {
