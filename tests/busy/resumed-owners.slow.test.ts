@@ -110,18 +110,18 @@ test.each([false, true])("a request's handler reads no old data; with onRelease:
   expect(await pool.until(pool.nodes[0]!.ring(tags).request(key, "read"))).toBe(true);
 });
 
-test("a job reads no old data", async () => {
+test.each([10_000, 5000])("a job reads no old data at %i bytes a second", async (bytesPerSecond) => {
   await using pool = await workers(3);
   const node = pool.nodes[2]!;
   const reads: boolean[] = [];
   schedule(node, "report", { everyMs: 1000 }, () => void reads.push(hasAll(node)));
   await pool.advance("3s");
-  pool.setLink(2, { bytesPerSecond: 15_000 });
+  pool.setLink(2, { bytesPerSecond });
   await pauseFor(pool, [2], 30_000, () => {
     reads.length = 0;
     writeAll(pool.nodes[0]!);
   });
-  await pool.until(() => reads.length > 0);
+  await pool.until(() => reads.length > 0, "2m");
   expect(reads).toEqual([true]);
 });
 
