@@ -193,6 +193,25 @@ describe("the budget", () => {
     expect(waits[0.95 * waits.length]).toBeLessThan(1000);
   });
 
+  test("lasts as long as a near link is thin", async () => {
+    const stand = await poolOf(3, (pool) => pool.setLink(1, { bytesPerSecond: 125_000 }));
+    const waitsBesideBursts = async (count: number) => {
+      const waits: number[] = [];
+      for (let i = 0; i < count; i++) {
+        for (let key = 0; key < 8; key++) await stand.writer.shared.set(`tile/${key}`, String(i).padEnd(8000));
+        waits.push(...(await waitsBeside(stand, 1, 2000, 1)));
+      }
+      return waits;
+    };
+    const [first] = await waitsBesideBursts(1);
+    expect(first).toBeGreaterThan(400);
+    expect(Math.max(...(await waitsBesideBursts(75)))).toBeLessThan(250);
+
+    stand.pool.setLink(1, {});
+    await stand.pool.advance("2m");
+    expect(await stand.writeAndRead("map", 50_000)).toBe(50_000);
+  });
+
   test("keeps a large value from delaying the requests to a distant peer", async () => {
     const stand = await poolOf(3, (pool) => pool.setLink(1, { bytesPerSecond: 16_000, delayMs: 20 }));
     expect(await stand.writeAndRead("map", 50_000)).toBe(null);

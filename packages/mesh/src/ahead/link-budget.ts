@@ -75,6 +75,9 @@ export class LinkBudget {
     } else if (delayMs <= jitterMs + burstBytes / quickBytesPerMs) {
       this.#paidAt -= coveredBytes / bytesPerMs;
       this.#bucketBytes = Math.min(Math.max(this.#bucketBytes, growth * burstBytes), maxLeadingBytes);
+    } else if (hasTrickled && now < this.#thinUntil) {
+      // The budget keeps the bursts below `slowMs`, although the link is as thin as before.
+      this.#thinUntil = now + thinMs;
     }
   }
 
