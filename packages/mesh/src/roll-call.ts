@@ -6,8 +6,8 @@ const maxPings = 100;
 /** Each round uses the same sequence numbers, so that a late ack counts, and the table of pings is bounded. */
 const firstSeqNo = 2 ** 31;
 
-/** Pings the peers, and returns those that have been silent for `patienceMs`. To be repeated while the stop waits. */
-export function callRoll(scope: ZoneScope, patienceMs: number, now: number): string[] {
+/** Pings the peers, and returns those that have been silent for `timeoutMs`. To be repeated while the stop waits. */
+export function callRoll(scope: ZoneScope, timeoutMs: number, now: number): string[] {
   const { serf, peers, connections, silences } = scope;
   const all = [...peers.names()].filter((name) => peers.find(name)!.alive);
   const asked = all.length > maxPings ? all.filter((name) => connections.isOpen(name)).slice(0, maxPings) : all;
@@ -16,7 +16,7 @@ export function callRoll(scope: ZoneScope, patienceMs: number, now: number): str
     const path = { addr, seqNo: firstSeqNo + i, onAck: () => silences.end(name) };
     serf.swim.pingFrom(path, peers.find(name)!.endpoint, name, now);
     silences.expect(name, now);
-    if (silences.isSilent(name, now, patienceMs)) silences.givenUp.add(name);
+    if (silences.isSilent(name, now, timeoutMs)) silences.givenUp.add(name);
   }
   return [...silences.givenUp];
 }

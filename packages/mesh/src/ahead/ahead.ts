@@ -12,17 +12,17 @@ import type { CapablePeer, CapablePeers } from "../peers/capable-peers.ts";
 import { LinkBudget } from "./link-budget.ts";
 import {
   type AheadWrites,
-  askKind,
+  ackKind,
+  ackRequestKind,
   decodeAheadPacket,
   decodeAheadWrites,
   encodeAheadHead,
-  receiptKind,
 } from "./messages.ts";
 
 /** The first protocol revision that reads these messages. */
 const aheadRevision = 11;
 const types = [aheadType];
-const askFrame = Uint8Array.of(aheadType, askKind);
+const ackRequest = Uint8Array.of(aheadType, ackRequestKind);
 /** The bytes of a packet in addition to its writes and its message, and the bytes of the length of each block of writes. */
 const packetHeadBytes = 3;
 const lengthBytes = 2;
@@ -105,7 +105,7 @@ export class Ahead implements Extension, WritesAhead {
       burstBytes += sizeOf(block);
       room -= sizeOf(block);
     }
-    if (budget.spend(burstBytes, now) && !connections.sendLeading(to, [askFrame])) budget.onLoss();
+    if (budget.spend(burstBytes, now) && !connections.sendLeading(to, [ackRequest])) budget.onLoss();
   }
 
   #send(to: string, block: Block): boolean {
@@ -172,8 +172,8 @@ export class Ahead implements Extension, WritesAhead {
   }
 
   onFrame(from: CapablePeer, body: Uint8Array, now: number): boolean {
-    if (body[1] === askKind) this.#sendReceipt(from.name, now);
-    else if (body[1] === receiptKind) this.#budgets.get(from.name)?.onReceipt(body[2] === 1, now);
+    if (body[1] === ackRequestKind) this.#sendAck(from.name, now);
+    else if (body[1] === ackKind) this.#budgets.get(from.name)?.onAck(body[2] === 1, now);
     else {
       this.#host.traffic.packetsReceived++;
       this.#host.traffic.bytesReceived += body.length;
@@ -198,11 +198,11 @@ export class Ahead implements Extension, WritesAhead {
     return this.#data.find((data) => data.kind === kind)?.take(writer, from, message, now - ageMs, now) ?? true;
   }
 
-  #sendReceipt(to: string, now: number): void {
+  #sendAck(to: string, now: number): void {
     const { connections, lateness } = this.#host;
     this.#host.noteStall();
     const hasTrickled = connections.hasTrickled(to) && lateness.ms(now) < punctualMs;
-    connections.send(to, [Uint8Array.of(aheadType, receiptKind, Number(hasTrickled))]);
+    connections.send(to, [Uint8Array.of(aheadType, ackKind, Number(hasTrickled))]);
   }
 
   onDisconnect(name: string): void {

@@ -1,13 +1,13 @@
 /**
  * Limits the writes that precede the messages to one peer, so that they do not fill a thin link. A near peer has no budget until its link
- * proves thin. Any other peer has a token bucket. Receipts measure the link: bytes that have arrived quickly are refunded, and a large
+ * proves thin. Any other peer has a token bucket. Acknowledgements measure the link: bytes that have arrived quickly are refunded, and a large
  * burst that has arrived quickly enlarges the bucket.
  */
 import { maxLeadingBytes } from "../model/contract.ts";
 
 /** A peer with a longer round trip is distant: ms. */
 const nearMs = 10;
-/** The first size of the bucket, and the rate at which it fills without receipts. */
+/** The first size of the bucket, and the rate at which it fills without acknowledgements. */
 const firstBytes = 16 * 1024;
 const bytesPerMs = 4;
 /** A burst is quick if it takes no longer than a round trip, this jitter, and its transfer at this speed (10 Mbit/s). All peers share the sender's link. */
@@ -18,7 +18,7 @@ const growth = 8;
 /** A burst that trickles in for longer shows a thin link, and the link then counts as thin for `thinMs`. */
 const slowMs = 250;
 const thinMs = 120_000;
-/** A peer without a budget is asked for a receipt after this many bytes. */
+/** A peer without a budget is asked for an acknowledgement after this many bytes. */
 const measuredBytes = 8 * 1024;
 
 interface Measurement {
@@ -30,7 +30,7 @@ interface Measurement {
 
 /** Times are monotonic ms. */
 export class LinkBudget {
-  /** The quickest round trip of a probe or a receipt. 0 before the first probe. */
+  /** The quickest round trip of a probe or an acknowledgement. 0 before the first probe. */
   #roundTripMs = 0;
   #thinUntil = 0;
   #bucketBytes = firstBytes;
@@ -49,7 +49,7 @@ export class LinkBudget {
     return this.#bucketBytes - Math.max(0, this.#paidAt - now) * bytesPerMs;
   }
 
-  /** Charges a burst. Returns whether the peer has to be asked for a receipt. */
+  /** Charges a burst. Returns whether the peer has to be asked for an acknowledgement. */
   spend(bytes: number, now: number): boolean {
     const applies = this.#applies(now);
     if (applies) this.#paidAt = Math.max(this.#paidAt, now) + bytes / bytesPerMs;
@@ -60,8 +60,8 @@ export class LinkBudget {
     return true;
   }
 
-  /** @param hasTrickled whether the peer has seen the bytes arrive slowly. A pause or an outage also delays a receipt */
-  onReceipt(hasTrickled: boolean, now: number): void {
+  /** @param hasTrickled whether the peer has seen the bytes arrive slowly. A pause or an outage also delays an acknowledgement */
+  onAck(hasTrickled: boolean, now: number): void {
     if (this.#measurement === undefined) return;
     const { at, burstBytes, coveredBytes } = this.#measurement;
     this.#measurement = undefined;
@@ -81,7 +81,7 @@ export class LinkBudget {
     }
   }
 
-  /** The connection has ended, so no receipt will come. */
+  /** The connection has ended, so no acknowledgement will come. */
   onLoss(): void {
     this.#measurement = undefined;
   }

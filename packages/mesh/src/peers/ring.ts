@@ -1,6 +1,6 @@
 /**
  * Hash rings, as in consistent hashing, and the members nearest to this node on them. All members derive the same order from the
- * same member list, without a message, and a change of the membership moves few links. The places are in the order of the hashed
+ * same member list, without a message, and a change of the membership moves few links. The positions are in the order of the hashed
  * zones, then of the hashed names, so that few links connect different zones.
  */
 import { finish, hashText } from "./hash.ts";
@@ -19,7 +19,7 @@ export interface RingShape {
   readonly groupOf?: (name: string) => string | undefined;
 }
 
-export interface Place {
+export interface RingPosition {
   readonly name: string;
   /** Distance from the start of the ring, or from this node in one direction. */
   readonly distance: number;
@@ -30,7 +30,7 @@ export function angleOf(name: string, zone = "", seed?: number): number {
   return (finish(hashText(zone, seed)) % zoneCount) * 2 ** 32 + finish(hashText(name, seed));
 }
 
-export function comparePlaces(a: Place, b: Place): number {
+export function comparePositions(a: RingPosition, b: RingPosition): number {
   return a.distance - b.distance || (a.name < b.name ? -1 : a.name > b.name ? 1 : 0);
 }
 
@@ -42,7 +42,7 @@ export class Ring {
   #own: readonly number[];
   #ownZone: string | undefined;
   /** For each side of each ring, its nearest members in order. */
-  #nearest: (readonly Place[])[] = [];
+  #nearest: (readonly RingPosition[])[] = [];
   /** Cache of `nearest`, which is read for each new member. */
   #names: readonly string[] | undefined;
 
@@ -79,7 +79,7 @@ export class Ring {
 
   /** Removes a member. Returns whether it was one of the nearest. */
   remove(name: string): boolean {
-    if (!this.#nearest.some((side) => side.some((place) => place.name === name))) return false;
+    if (!this.#nearest.some((side) => side.some((position) => position.name === name))) return false;
     this.rebuild(name);
     return true;
   }
@@ -111,17 +111,17 @@ export class Ring {
   /** Nearly all members of a large pool are too distant. */
   #offer(side: number, name: string, distance: number): boolean {
     const farthest = this.#nearest[side]?.[this.#shape.count - 1];
-    return distance <= (farthest?.distance ?? distance) && this.#place(side, { name, distance });
+    return distance <= (farthest?.distance ?? distance) && this.#insertInto(side, { name, distance });
   }
 
-  #place(side: number, place: Place): boolean {
+  #insertInto(side: number, position: RingPosition): boolean {
     const { count, groupOf } = this.#shape;
     const nearest = this.#nearest[side] ?? [];
-    if (nearest.length === count && comparePlaces(place, nearest[count - 1]!) > 0) return false;
-    if (nearest.some(({ name }) => name === place.name)) return false;
-    const rival = groupOf && nearest.find(({ name }) => groupOf(name) === groupOf(place.name));
-    if (rival && comparePlaces(place, rival) > 0) return false;
-    this.#nearest[side] = [...nearest.filter((one) => one !== rival), place].sort(comparePlaces).slice(0, count);
+    if (nearest.length === count && comparePositions(position, nearest[count - 1]!) > 0) return false;
+    if (nearest.some(({ name }) => name === position.name)) return false;
+    const rival = groupOf && nearest.find(({ name }) => groupOf(name) === groupOf(position.name));
+    if (rival && comparePositions(position, rival) > 0) return false;
+    this.#nearest[side] = [...nearest.filter((one) => one !== rival), position].sort(comparePositions).slice(0, count);
     this.#names = undefined;
     return true;
   }

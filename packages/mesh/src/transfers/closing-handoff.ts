@@ -46,8 +46,8 @@ export class ClosingHandoff {
     if (!isOver && waitedMs >= dialAfterMs) this.#dialSilent();
     if (handoff.isDone) return isOver ? "done" : "running";
     if (!handoff.hasPeer) return this.#outcomeWithoutHeir(waitedMs);
-    const patienceMs = Math.max(...this.#asked().map(({ name }) => this.#patienceMs(name)));
-    return isOver || now >= handoff.progressAt(now) + patienceMs ? "unconfirmed" : "running";
+    const timeoutMs = Math.max(...this.#asked().map(({ name }) => this.#timeoutMs(name)));
+    return isOver || now >= handoff.progressAt(now) + timeoutMs ? "unconfirmed" : "running";
   }
 
   #outcomeWithoutHeir(waitedMs: number): CloseOutcome {
@@ -76,10 +76,10 @@ export class ClosingHandoff {
   }
 
   /** How long this member may take from one sign of progress to the next: ms. */
-  #patienceMs(name: string): number {
+  #timeoutMs(name: string): number {
     const roundTripMs = this.#heirs.roundTripMs(name);
-    const patienceMs = roundTripMs === undefined ? uncertainMs : silentMs + silentRoundTrips * roundTripMs;
-    if (this.handoff.hasAnswered(name)) return Math.max(stalledMs, patienceMs);
-    return this.#processes.get(name) === "running" ? Math.max(uncertainMs, patienceMs) : patienceMs;
+    const timeoutMs = roundTripMs === undefined ? uncertainMs : silentMs + silentRoundTrips * roundTripMs;
+    if (this.handoff.hasAnswered(name)) return Math.max(stalledMs, timeoutMs);
+    return this.#processes.get(name) === "running" ? Math.max(uncertainMs, timeoutMs) : timeoutMs;
   }
 }

@@ -10,7 +10,7 @@
  * Without one, it goes on while its data arrives. `leave-transfers.ts` of the mesh applies the rule to the protocol machines.
  */
 
-import { stopPatienceMs } from "@hearsay/mesh/peers/silences";
+import { stopSilenceTimeoutMs } from "@hearsay/mesh/peers/silences";
 import { stalledMs } from "@hearsay/mesh/transfers/transfer-progress";
 import { keyOfCopies } from "../api/version.ts";
 import { pause } from "../time/pause.ts";
@@ -105,7 +105,7 @@ export class Stop {
   /** True between `finish` and the leave. The node then serves its own requests, for the program's last hooks. */
   awaitsLeave = false;
   /** A member that owes an answer for this time is silent: ms. */
-  replyTimeoutMs = stopPatienceMs;
+  replyTimeoutMs = stopSilenceTimeoutMs;
   readonly #port: NodePort;
   readonly #ended: AbortSignal;
   readonly #parts = new Set<StopPart>();
@@ -231,7 +231,7 @@ export class Stop {
   #callRoll(): undefined {
     const now = this.#port.scheduler.time.now();
     if (now < this.#rollCalledAt + ROLL_CALL_MS) return;
-    if (now > this.#rollCalledAt + stopPatienceMs) this.#silent = [];
+    if (now > this.#rollCalledAt + stopSilenceTimeoutMs) this.#silent = [];
     this.#rollCalledAt = now;
     this.#port.callRoll(this.replyTimeoutMs).then(
       (silent) => (this.#silent = silent),

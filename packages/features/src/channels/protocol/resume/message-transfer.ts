@@ -3,7 +3,7 @@
  * so that the messages which do not arrive count as missed. If the heir refuses or is silent, a further heir gets everything, too.
  */
 import type { Transfer } from "@hearsay/mesh/model/extension";
-import { type Silences, stopPatienceMs } from "@hearsay/mesh/peers/silences";
+import { type Silences, stopSilenceTimeoutMs } from "@hearsay/mesh/peers/silences";
 import type { SenderLog } from "../model/sender-log.ts";
 import type { Reply } from "../peers/call-messages.ts";
 import type { Calls } from "../peers/calls.ts";
@@ -73,7 +73,7 @@ export class MessageTransfer implements Transfer {
     if (this.#spans.size === 0 || isSafe) return "over";
     const busy = this.#heirs.filter(({ name, openCalls }) => openCalls > 0 && stays(name));
     // A further heir costs only traffic, so it is chosen before the stop gives the first one up.
-    const isPrompt = (name: string) => silences.silentMs(name, now) < stopPatienceMs / 2;
+    const isPrompt = (name: string) => silences.silentMs(name, now) < stopSilenceTimeoutMs / 2;
     if (busy.some(({ name, hasFailed }) => !hasFailed && isPrompt(name))) return "moving";
     const untried = candidates().filter((name) => !this.#heirs.some((heir) => heir.name === name));
     // A node that is cut off must not queue its messages for every member.

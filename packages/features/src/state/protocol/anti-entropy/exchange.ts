@@ -45,7 +45,7 @@ import type { Heartbeats } from "../heartbeats/heartbeats.ts";
 import type { Lineage } from "../lineage/lineage.ts";
 import type { NodeMaps } from "../maps/node-maps.ts";
 import type { OwnerMap } from "../maps/owner-map.ts";
-import { OverflowedDeltas, type Place, packDeletions, packDeltas, packWrites, shuffle } from "../maps/packing.ts";
+import { OverflowedDeltas, packDeletions, packDeltas, packWrites, type Subtree, shuffle } from "../maps/packing.ts";
 import { compareLines, type SharedEntry, type SharedMap } from "../maps/shared-map.ts";
 import type { Peers } from "../model/peers.ts";
 
@@ -97,7 +97,7 @@ interface Plan {
   readonly deletions: Set<DeletionLine>;
   readonly ownerWants: Uint8Array[];
   readonly keyWants: Uint8Array[];
-  readonly places: Place[];
+  readonly subtrees: Subtree[];
 }
 
 export class Exchange {
@@ -123,9 +123,9 @@ export class Exchange {
   }
 
   /** Packs a complete digest of these tree nodes, of any size, for a stream. */
-  list(places: readonly Place[]): MessageBuilder {
+  list(subtrees: readonly Subtree[]): MessageBuilder {
     const builder = new MessageBuilder(this.#parts.config.maxStreamBytes);
-    for (const place of places) this.#digest(builder, place, 1);
+    for (const subtree of subtrees) this.#digest(builder, subtree, 1);
     return builder;
   }
 
@@ -138,8 +138,8 @@ export class Exchange {
    * Encodes the hashes of the shared map's 256 subtrees, if a digest of these tree nodes would be far larger than the peer's answer
    * to them. That answer has the hashes of the leaves in the subtrees that differ.
    */
-  askForLeaves(places: readonly Place[]): MessageBuilder | undefined {
-    const listed = this.countUnder(places.filter(({ tree }) => tree === Tree.keys));
+  askForLeaves(subtrees: readonly Subtree[]): MessageBuilder | undefined {
+    const listed = this.countUnder(subtrees.filter(({ tree }) => tree === Tree.keys));
     if (listed <= maxListedKeys || this.#parts.keys.size <= listedItems * fanOut ** 2) return undefined;
     const builder = new MessageBuilder(this.#parts.config.maxStreamBytes);
     for (let i = 0; i < fanOut; i++) this.#descend(builder, { tree: Tree.keys, node: firstChild(0) + i }, 0);
@@ -147,17 +147,17 @@ export class Exchange {
   }
 
   /** The tree nodes in which the answer to `askForLeaves` shows a difference. */
-  differingLeaves(answer: ExchangeStep): Place[] {
+  differingLeaves(answer: ExchangeStep): Subtree[] {
     const plan = newPlan(answer);
     // The roots in the answer are due to `wrongRoots`.
     this.#compareHashes({ ...answer, nodes: answer.nodes.filter(({ node }) => node > 0) }, plan);
-    const places = [...plan.places, ...answer.digests.map(({ tree, node }) => ({ tree, node }))];
-    return onePerNode(places.filter(({ tree, node }) => tree === Tree.keys && node > 0));
+    const subtrees = [...plan.subtrees, ...answer.digests.map(({ tree, node }) => ({ tree, node }))];
+    return onePerNode(subtrees.filter(({ tree, node }) => tree === Tree.keys && node > 0));
   }
 
   /** Number of items under these tree nodes. */
-  countUnder(places: readonly Place[]): number {
-    return places.reduce((sum, { tree, node }) => sum + this.#tree(tree).count(node), 0);
+  countUnder(subtrees: readonly Subtree[]): number {
+    return subtrees.reduce((sum, { tree, node }) => sum + this.#tree(tree).count(node), 0);
   }
 
   /** Whether this node holds any key, tombstone or recorded deletion, of any member. */
@@ -186,11 +186,11 @@ export class Exchange {
     if (plan.gives) this.#giveWanted(message, plan);
     const builder = new MessageBuilder(maxBytes, maxWrites);
     const remainingBytes = maxBytes - messageOverhead;
-    const places = onePerNode(plan.places);
-    shuffle(places, this.#rng);
-    for (const place of places) {
-      if (!this.#descend(builder, place, remainingBytes * (1 - descentShare)))
-        overflowed.addUnseen(place, this.#tree(place.tree).count(place.node));
+    const subtrees = onePerNode(plan.subtrees);
+    shuffle(subtrees, this.#rng);
+    for (const subtree of subtrees) {
+      if (!this.#descend(builder, subtree, remainingBytes * (1 - descentShare)))
+        overflowed.addUnseen(subtree, this.#tree(subtree.tree).count(subtree.node));
     }
     const rest = remainingBytes * (1 - wantShare);
     this.#addAll(builder, Section.ownerWants, plan.ownerWants, rest);
@@ -273,12 +273,12 @@ export class Exchange {
   #compareHashes(message: ExchangeStep, plan: Plan): void {
     const { roots } = message;
     for (const tree of treeIds) {
-      if (roots?.[tree] !== undefined && roots[tree] !== this.#tree(tree).root) plan.places.push({ tree, node: 0 });
+      if (roots?.[tree] !== undefined && roots[tree] !== this.#tree(tree).root) plan.subtrees.push({ tree, node: 0 });
     }
     for (const { tree, node, children } of message.nodes) {
       for (const [i, hash] of children.entries()) {
         const child = firstChild(node) + i;
-        if (this.#tree(tree).hash(child) !== hash) plan.places.push({ tree, node: child });
+        if (this.#tree(tree).hash(child) !== hash) plan.subtrees.push({ tree, node: child });
       }
     }
   }
@@ -352,15 +352,15 @@ export class Exchange {
    * Adds details of a tree node that differs: a digest if it has few items, else the hashes of its children. Returns
    * false if there is no space.
    */
-  #descend(builder: MessageBuilder, place: Place, keepFree: number): boolean {
+  #descend(builder: MessageBuilder, subtree: Subtree, keepFree: number): boolean {
     if (builder.remainingBytes <= keepFree) return false;
-    const tree = this.#tree(place.tree);
-    const isFew = isLeaf(place.node) || tree.count(place.node) <= listedItems;
-    if (isFew && this.#digest(builder, place, keepFree)) return true;
-    if (isLeaf(place.node)) return false;
-    const first = firstChild(place.node);
+    const tree = this.#tree(subtree.tree);
+    const isFew = isLeaf(subtree.node) || tree.count(subtree.node) <= listedItems;
+    if (isFew && this.#digest(builder, subtree, keepFree)) return true;
+    if (isLeaf(subtree.node)) return false;
+    const first = firstChild(subtree.node);
     const children = Array.from({ length: fanOut }, (_, i) => tree.hash(first + i));
-    const bytes = encodeTreeNode({ ...place, children });
+    const bytes = encodeTreeNode({ ...subtree, children });
     return builder.remainingBytes - bytes.length >= keepFree && builder.add(Section.nodes, bytes);
   }
 
@@ -368,7 +368,7 @@ export class Exchange {
    * Adds a digest of a tree node: all of its items, or a random part if the packet is otherwise empty. Returns false if
    * neither fits.
    */
-  #digest(builder: MessageBuilder, { tree, node }: Place, keepFree: number): boolean {
+  #digest(builder: MessageBuilder, { tree, node }: Subtree, keepFree: number): boolean {
     const lines = this.#tree(tree)
       .names(node)
       .map((name) => this.#line(tree, name));
@@ -398,9 +398,9 @@ export class Exchange {
 }
 
 /** Keeps the last entry for each tree node, so that repetitions in a message cause no extra work. */
-function onePerNode<T extends Place>(places: readonly T[]): T[] {
+function onePerNode<T extends Subtree>(subtrees: readonly T[]): T[] {
   const last = new Map<number, T>();
-  for (const place of places) last.set(place.tree * treeNodes + place.node, place);
+  for (const subtree of subtrees) last.set(subtree.tree * treeNodes + subtree.node, subtree);
   return [...last.values()];
 }
 
@@ -413,6 +413,6 @@ function newPlan({ mode, initiator }: ExchangeHead): Plan {
     deletions: new Set(),
     ownerWants: [],
     keyWants: [],
-    places: [],
+    subtrees: [],
   };
 }

@@ -225,7 +225,7 @@ export class Offers {
 
   #isDue(id: string, now: number): boolean {
     const pulledAt = this.#pulledAt.get(id);
-    const isOnItsWay = pulledAt !== undefined && now - pulledAt < this.pace.patienceMs(now);
+    const isOnItsWay = pulledAt !== undefined && now - pulledAt < this.pace.pullTimeoutMs(now);
     return !isOnItsWay && !this.#parts.slowRepair.brings(id, now) && !this.rewrites.mustWait(id, now);
   }
 

@@ -9,7 +9,7 @@ import type { SharedMap } from "../maps/shared-map.ts";
 import { linesIn } from "../model/updates.ts";
 
 /** Without a message from such a peer for this long, the keys return to the tree, because this node may have their last copy: ms. */
-const patienceMs = 60_000;
+const peerTimeoutMs = 60_000;
 
 export class RestoredKeys {
   /**
@@ -81,7 +81,7 @@ export class RestoredKeys {
     }
     this.peerHorizonMs = Math.max(this.peerHorizonMs, horizonMs);
     this.gapFromMs ??= this.#shared.record.latest.ms;
-    this.#givesUpAt = now + patienceMs;
+    this.#givesUpAt = now + peerTimeoutMs;
     for (const line of [...message.writes, ...linesIn(message)]) if ("key" in line) this.#release(line.key);
   }
 

@@ -47,7 +47,7 @@ export class StreamPace {
   }
 
   /** How long a pull may take before another peer is asked for the same items: ms. On a congested link that would add to the load. */
-  patienceMs(now: number): number {
+  pullTimeoutMs(now: number): number {
     return this.isRecent("slow", now) || this.isRecent("saturated", now) ? this.#memoryMs : chunkMs;
   }
 

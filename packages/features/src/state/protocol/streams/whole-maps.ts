@@ -7,7 +7,7 @@ import { addressOf, type Peers } from "../model/peers.ts";
 import type { OnReply, StreamRequests } from "./stream-requests.ts";
 
 /** Time for a stream to show its first progress, before another peer is asked: ms. */
-const patienceMs = 3000;
+const firstProgressTimeoutMs = 3000;
 /** After this time a second peer is asked, because the thin link may be the first peer's: ms. */
 const secondSourceMs = 10_000;
 
@@ -34,7 +34,7 @@ export class WholeMaps {
 
   /** Like `StreamRequests.send`, for a message that asks for the maps of these owners. */
   pull(to: Endpoint, bytes: Uint8Array, owners: Owners, now: number, onReply: OnReply, onProgress?: () => void): void {
-    const pull = { to, since: now, owners, until: now + patienceMs };
+    const pull = { to, since: now, owners, until: now + firstProgressTimeoutMs };
     if (this.#peers.takesProofs(to)) this.#pulls.add(pull);
     const onEnd: OnReply = (reply, hasConnected) => {
       this.#pulls.delete(pull);

@@ -1,7 +1,7 @@
 /** Bulk writes: a large difference reaches all members within seconds, even if the maps already hold many keys. */
 import { describe, expect, it } from "vitest";
 import { bytes, Net } from "../testing/net.ts";
-import { Backlog } from "./backlog.ts";
+import { LastingDifference } from "./lasting-difference.ts";
 
 const write = (net: Net, from: number, count: number, value = "v") => {
   for (let i = from; i < from + count; i++) net.nodes[0]!.setShared(`key/${i}`, bytes(value), net.now);
@@ -38,32 +38,32 @@ describe("bulk writes into a map that holds keys already", () => {
   });
 });
 
-describe("Backlog", () => {
+describe("LastingDifference", () => {
   it("waits for three rounds, and longer after an unproductive stream", () => {
-    const backlog = new Backlog(1000);
+    const difference = new LastingDifference(1000);
     const lastsAt = (from: number) => {
-      for (let now = from; ; now += 500) if (backlog.see(now, false)) return now - from;
+      for (let now = from; ; now += 500) if (difference.see(now, false)) return now - from;
     };
     expect(lastsAt(0)).toBe(3000);
-    backlog.onStream(false);
+    difference.onStream(false);
     expect(lastsAt(10_000)).toBe(6000);
-    expect(backlog.see(20_000, true)).toBe(false);
-    backlog.onStream(true);
+    expect(difference.see(20_000, true)).toBe(false);
+    difference.onStream(true);
     expect(lastsAt(30_000)).toBe(3000);
-    expect(backlog.see(40_000, true)).toBe(true);
+    expect(difference.see(40_000, true)).toBe(true);
   });
 
   it("waits anew after a stream, also if the difference goes on", () => {
-    const backlog = new Backlog(1000);
-    const differs = (...times: number[]) => times.map((now) => backlog.see(now, false));
+    const difference = new LastingDifference(1000);
+    const differs = (...times: number[]) => times.map((now) => difference.see(now, false));
     expect(differs(0, 1000, 2000, 3000)).toEqual([false, false, false, true]);
-    backlog.onStream(true);
+    difference.onStream(true);
     expect(differs(3500, 4500, 5500, 6500)).toEqual([false, false, false, true]);
   });
 
   it("treats a difference after a pause as new", () => {
-    const backlog = new Backlog(1000);
-    for (const now of [0, 1000, 2000, 5000, 6000, 7000]) expect(backlog.see(now, false)).toBe(false);
-    expect(backlog.see(8000, false)).toBe(true);
+    const difference = new LastingDifference(1000);
+    for (const now of [0, 1000, 2000, 5000, 6000, 7000]) expect(difference.see(now, false)).toBe(false);
+    expect(difference.see(8000, false)).toBe(true);
   });
 });

@@ -11,7 +11,7 @@ const longestBackoff = 64;
 /** Rounds without a large difference after which the next one counts as new. */
 const gapRounds = 2;
 
-export class Backlog {
+export class LastingDifference {
   readonly #roundMs: number;
   #backoff = firstBackoff;
   /** Monotonic ms. */
