@@ -62,7 +62,9 @@ class SavingNet extends Net {
   /** The keys of all running nodes, when they agree. */
   settledKeys(): string[] {
     this.run(1000);
-    this.until(() => new Set(Array.from(this.up, (i) => this.nodes[i]!.roots[1])).size === 1, 30_000);
+    // The root omits the keys that a returning server withholds, so it can agree some rounds before the keys do.
+    const viewOf = (i: number) => `${this.nodes[i]!.roots[1]} ${this.keys(i)}`;
+    this.until(() => new Set(Array.from(this.up, viewOf)).size === 1, 30_000);
     this.run(3000);
     const [first, ...others] = Array.from(this.up, (i) => this.keys(i));
     for (const keys of others) expect(keys).toEqual(first);
@@ -85,7 +87,7 @@ function forgetfulNet(nodes: number, spares: number[], seed?: number): SavingNet
 }
 
 describe("a deleted key does not return", () => {
-  test.each([1, 2, 8])("with two spare servers that meet each other first: seed %i", (seed) => {
+  test.each([1, 2, 8, 20, 21])("with two spare servers that meet each other first: seed %i", (seed) => {
     const net = forgetfulNet(4, [2, 3], seed);
     net.split((i) => i >> 1);
     for (const i of [2, 3]) net.start(i);
