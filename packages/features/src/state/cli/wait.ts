@@ -8,7 +8,7 @@ import type { Waiting } from "../operations.ts";
 
 /** The first protocol revision whose agents can wait. */
 const waitingRevision = 11;
-/** Below the time for which a client waits for an answer: ms. */
+/** 5 s below the time for which a client waits for an answer (`FETCH_LIMIT_MS`): ms. */
 const MAX_TIMEOUT_MS = 45_000;
 
 /** Throws UsageError. */

@@ -13,10 +13,8 @@ import {
   type SavedGeneration,
   type SavedTable,
 } from "./generation-lines.ts";
-import { readWhole, stateFileError } from "./state-file.ts";
+import { MAX_READ_BYTES, readWhole, stateFileError } from "./state-file.ts";
 
-/** The largest file that Node.js reads at once: bytes. */
-const MAX_FILE_BYTES = 2 ** 31 - 1;
 /** A table with fewer bytes, or fewer generations, stays in the state file. */
 const MIN_BYTES = 1_000_000;
 const MIN_GENERATIONS = 256;
@@ -57,7 +55,7 @@ export class HistoryFile {
       noFile: "this path is reserved for the counter history",
       tooLarge: "check that the path is correct",
     };
-    this.#bytes = await readWhole(this.path, this.#disk, MAX_FILE_BYTES, hints);
+    this.#bytes = await readWhole(this.path, this.#disk, MAX_READ_BYTES, hints);
     return this.#bytes !== undefined;
   }
 

@@ -13,11 +13,9 @@ import type { UnsavedKeys } from "../../protocol/maps/unsaved-keys.ts";
 import type { ReplicatedState } from "../../protocol/replicated-state.ts";
 import { checkedLine, contentOfLine } from "./generation-lines.ts";
 import { LogFile } from "./log-file.ts";
-import { readWhole } from "./state-file.ts";
+import { MAX_READ_BYTES, readWhole } from "./state-file.ts";
 import type { LogDamage } from "./table-log.ts";
 
-/** The largest file that Node.js reads at once: bytes. */
-const MAX_FILE_BYTES = 2 ** 31 - 1;
 /** A save is due when the log has this size and the size of the last snapshot: bytes. At twice that size, the log is full. */
 const SAVE_AT_BYTES = 4 * 1024 * 1024;
 const KEYS_PER_LINE = 16;
@@ -34,7 +32,7 @@ interface LoadedKeys extends LogDamage {
 /** @throws NodeError STATE_FILE */
 export async function readKeyLog(path: string, disk: Disk): Promise<LoadedKeys> {
   const hints = { noFile: "this path is reserved for the key log", tooLarge: "check that the file is a key log" };
-  const bytes = (await readWhole(path, disk, MAX_FILE_BYTES, hints)) ?? Buffer.alloc(0);
+  const bytes = (await readWhole(path, disk, MAX_READ_BYTES, hints)) ?? Buffer.alloc(0);
   const log = { path, snapshots: [] as Uint8Array[], savedMs: 0, lostBytes: 0, isDamaged: false };
   let at = 0;
   for (let end = bytes.indexOf(10); end >= 0; at = end + 1, end = bytes.indexOf(10, at)) {

@@ -17,6 +17,8 @@ import { replaceFile } from "@hearsay/node/disk/replace-file";
 import type { SavedGeneration } from "./generation-lines.ts";
 import { generationLine, parseGenerationLine } from "./generation-lines.ts";
 
+/** The largest file that Node.js reads at once: bytes. */
+export const MAX_READ_BYTES = 2 ** 31 - 1;
 /** Largest file: bytes. */
 const MAX_FILE_BYTES = 1024 * 1024 * 1024;
 /** Longest first line: bytes. */
