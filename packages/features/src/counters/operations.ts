@@ -10,7 +10,10 @@ import { FETCH_LIMIT_MS, firstFetch } from "../state/fetch-wait.ts";
 import { scope, stateErrors, ttlOption, type Waiting, waiting, waitOptions } from "../state/operations.ts";
 import type { Counter, CounterApi } from "./node/counter-api.ts";
 
-/** Longest time of work before other tasks get a turn: ms. */
+/**
+ * Longest time of work before other tasks get a turn: ms. Longer slices delay the program's own work, and shorter ones spend more time on
+ * yielding.
+ */
 const SLICE_MS = 2;
 
 const counterFields = {

@@ -26,7 +26,10 @@ const ackRequest = Uint8Array.of(aheadType, ackRequestKind);
 /** The bytes of a packet in addition to its writes and its message, and the bytes of the length of each block of writes. */
 const packetHeadBytes = 3;
 const lengthBytes = 2;
-/** A process that is later than this cannot tell a thin link from its own delay: ms. */
+/**
+ * A process that is later than this cannot tell a thin link from its own delay: ms. The value is the time from which a frame counts as
+ * trickling (`connection-table.ts`).
+ */
 const punctualMs = 20;
 
 export interface AheadHost {

@@ -5,20 +5,29 @@
  */
 import { maxLeadingBytes } from "../model/contract.ts";
 
-/** A peer with a longer round trip is distant: ms. */
+/** A peer with a longer round trip is distant: ms. Round trips within a data centre stay well below it. */
 const nearMs = 10;
-/** The first size of the bucket, and the rate at which it fills without acknowledgements. */
+/**
+ * The first size of the bucket, and the rate at which it fills without acknowledgements. At 128 kbit/s, a full bucket delays a request by a
+ * second, and the rate takes a quarter of the link.
+ */
 const firstBytes = 16 * 1024;
 const bytesPerMs = 4;
-/** A burst is quick if it takes no longer than a round trip, this jitter, and its transfer at this speed (10 Mbit/s). All peers share the sender's link. */
+/**
+ * A burst is quick if it takes no longer than a round trip, this jitter, and its transfer at this speed (10 Mbit/s). All peers share the
+ * sender's link: when 2 Mbit/s counted as quick, their budgets grew until requests waited for seconds.
+ */
 const jitterMs = 10;
 const quickBytesPerMs = 1250;
-/** Size of the bucket in relation to the largest quick burst. */
+/** Size of the bucket in relation to the largest quick burst. So one quick burst of a full first bucket raises it to `maxLeadingBytes`. */
 const growth = 8;
-/** A burst that trickles in for longer shows a thin link, and the link then counts as thin for `thinMs`. */
+/**
+ * A burst that trickles in for longer shows a thin link, and the link then counts as thin for `thinMs`. A shorter delay could be a stall of
+ * a healthy peer, whose messages must keep their order. `thinMs` is the longest recovery that docs/start/guarantees.md allows.
+ */
 const slowMs = 250;
 const thinMs = 120_000;
-/** A peer without a budget is asked for an acknowledgement after this many bytes. */
+/** A peer without a budget is asked for an acknowledgement after this many bytes. Smaller bursts delay a request by at most 33 ms at 2 Mbit/s. */
 const measuredBytes = 8 * 1024;
 
 interface Measurement {

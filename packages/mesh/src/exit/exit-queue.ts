@@ -5,7 +5,7 @@ import { Capability, revisionOf } from "../peers/capabilities.ts";
 import type { CapablePeer } from "../peers/capable-peers.ts";
 import { piecesOf, piecesRevision } from "./pieces.ts";
 
-/** The number of peers that get every packet. */
+/** The number of peers that get every packet. One would be enough, but packets can be lost. Each further peer takes time from the exit. */
 const fullReceivers = 3;
 /** The first packets of a queue go to more peers, because the chosen ones may be scripts that exit at the same time. */
 const firstPackets = 2;

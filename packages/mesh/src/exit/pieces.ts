@@ -14,7 +14,7 @@ export const maxPiecedBytes = 160 * 1024;
 const headBytes = 9;
 /** Packets have at least 512 bytes, of which a scope's envelopes take less than half. */
 const maxPieces = maxPiecedBytes / 256;
-/** Most incomplete messages that a receiver keeps. */
+/** Most incomplete messages that a receiver keeps. They hold at most 1.3 MB. */
 const maxIncomplete = 8;
 
 export function piecesOf(message: Uint8Array, packetBytes: number): Uint8Array[] {

@@ -5,9 +5,11 @@
  * anti-entropy. Only rounds with a message from a peer count: a partition or a blocked event loop settles nothing.
  */
 
+/** More rounds make an exit repeat more writes that peers have, and fewer rounds risk writes that are still spreading. */
 const settlingRounds = 3;
-/** Shortest round: ms. */
+/** Shortest round: ms. The value is the default interval of anti-entropy. */
 const roundMs = 1000;
+/** As many as get every packet of an exit (`exit-queue.ts`). */
 const maxPartners = 3;
 
 export class UnsettledWrites {

@@ -5,9 +5,12 @@
 import type { AheadKind } from "@hearsay/core";
 import type { CapablePeer } from "../peers/capable-peers.ts";
 
-/** Older writes are left to gossip: ms. */
+/**
+ * Older writes are left to gossip: ms. In a simulation with 2 s, a request after a short cut read the old value. A longer time sends more
+ * writes that the peer has.
+ */
 export const recentMs = 30_000;
-/** A message follows this many bytes of its sender's latest keys and values. */
+/** A message follows this many bytes of its sender's latest keys and values. That is one value of the largest default size. */
 export const promisedBytes = 64 * 1024;
 
 /** A place among the writes of one member. Each write makes a new object. */

@@ -2,6 +2,7 @@
 import type { SerfEvent, SerfMember, SerfMemberEventType, SerfOptions } from "@hearsay/serf";
 import type { SeenPeers } from "../peers/capable-peers.ts";
 
+/** Up to this size, work between all pairs of members takes under 1,000 messages. */
 export const defaultMaxSmallPool = 32;
 
 export interface MeshOptions extends Omit<SerfOptions, "extensions"> {

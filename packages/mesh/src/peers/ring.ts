@@ -5,6 +5,7 @@
  */
 import { finish, hashText } from "./hash.ts";
 
+/** The 20 bits of a zone and the 32 bits of a name are exact in a double. */
 const zoneCount = 2 ** 20;
 const circumference = zoneCount * 2 ** 32;
 

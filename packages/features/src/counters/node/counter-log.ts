@@ -14,14 +14,17 @@ import { readWhole, stateFileError } from "../../state/node/store/state-file.ts"
 import type { LoadedLog, LogFormat, LogOwner, TableLog } from "../../state/node/store/table-log.ts";
 import { ReceivedLines } from "./received-lines.ts";
 
-/** Largest file: bytes. */
+/** Largest file: bytes. A start reads the whole log into memory, so a higher limit would cost memory and time then. */
 const MAX_FILE_BYTES = 64 * 1024 * 1024;
 /**
- * The log is compacted, with one total for each counter, when it has this size and twice the size after the last compaction:
- * bytes.
+ * The log is compacted, with one total for each counter, when it has this size and twice the size after the last compaction: bytes. Lower
+ * values rewrite the file more often, and higher ones prolong the start.
  */
 const COMPACT_AT_BYTES = 1024 * 1024;
-/** Time between two checks whether the file was replaced or changed by another process: ms. */
+/**
+ * Time between two checks whether the file was replaced or changed by another process: ms. A check at each write would cost a further
+ * system call.
+ */
 const LOOK_EVERY_MS = 1000;
 
 export const counterLogFormat: LogFormat = {

@@ -17,7 +17,10 @@ import { counterLogFormat } from "./counter-log.ts";
 import { counterTables } from "./counter-tables.ts";
 import * as mirror from "./mirror.ts";
 
-/** Generations that can begin in the same millisecond and still differ. */
+/**
+ * Generations that can begin in the same millisecond and still differ. These 12 bits and the 41 of the time are the 53 bits that a double
+ * holds exactly.
+ */
 const GENERATIONS_PER_MS = 4096;
 /** Period after which generation numbers repeat, so that they remain exact in a double: ms, about 70 years. */
 const GENERATIONS_REPEAT_MS = 2 ** 41;

@@ -4,7 +4,10 @@
  */
 import { generationLine, type SavedTable } from "../../state/node/store/generation-lines.ts";
 
-/** Further changes wait for the next save, so that the fetch of a large table cannot fill the log: characters. */
+/**
+ * Further changes wait for the next save, so that the fetch of a large table cannot fill the log: characters. That is a sixteenth of the
+ * log's limit.
+ */
 const MAX_LENGTH = 4 * 1024 * 1024;
 
 export class ReceivedLines {

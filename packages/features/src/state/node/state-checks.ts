@@ -14,7 +14,7 @@ import { reservedPrefixOf } from "../protocol/config/reserved-keys.ts";
 import type { Wait } from "./confirmation/write-waits.ts";
 import type { ScopeOptions, SetOptions, WatchOptions, WriteOptions } from "./state-api.ts";
 
-/** The default of `WriteOptions.timeoutMs`. */
+/** The default of `WriteOptions.timeoutMs`. A longer wait outlasts more faults, but holds the caller's own client for longer. */
 const DEFAULT_WAIT_MS = 5000;
 
 export interface CheckedWrite extends Wait {

@@ -15,7 +15,10 @@ import { Inquiry } from "./inquiry.ts";
 import type { ConfirmationPort } from "./port.ts";
 import { confirmHandler, confirmingRevision, isQuestion, type Purpose, type WriteId } from "./question.ts";
 
-/** Interval at which a wait checks the member list and its limits: ms. */
+/**
+ * Interval at which a wait checks the member list and its limits: ms. A confirmation ends the wait at once, so this only bounds the delay
+ * after a departure, an abort or a timeout.
+ */
 const POLL_MS = 20;
 
 export const replicates = ({ capabilities }: Member): boolean => capabilities.includes(Capability.state);

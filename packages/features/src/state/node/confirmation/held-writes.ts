@@ -7,8 +7,12 @@ import type { KeyWriteId } from "../../protocol/transfers/write-ids.ts";
 import type { Subject } from "./port.ts";
 import type { CountsWriteId, WriteId } from "./question.ts";
 
-/** A hand-over confirms the writes of this time. A member that lacks older ones reports `keys-behind`: ms. */
+/**
+ * A hand-over confirms the writes of this time. A member that lacks older ones reports `keys-behind`: ms. The value is twice the `lateMs`
+ * of that report.
+ */
 const HAND_OVER_MS = 60_000;
+/** Most writes of earlier owners that a node remembers: four times the default limit of shared keys. */
 const MAX_INHERITED = 65_536;
 
 /** The part of the feature that keeps the counts. */

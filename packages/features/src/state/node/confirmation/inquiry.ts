@@ -7,10 +7,16 @@ import { Alarm } from "@hearsay/node/time/alarm";
 import type { TimeSource } from "@hearsay/node/time/scheduler";
 import { MAX_IDS, type WriteId } from "./question.ts";
 
-/** The wait before a question is repeated grows by half each time, within these bounds: ms. */
+/**
+ * The wait before a question is repeated grows by half each time, within these bounds: ms. The first is about one pull on a LAN, and the
+ * last limits a lagging member to four questions a second.
+ */
 const SHORTEST_RETRY_MS = 2;
 const LONGEST_RETRY_MS = 250;
-/** The time limit of a question doubles with each failure, within these bounds: ms. */
+/**
+ * The time limit of a question doubles with each failure, within these bounds: ms. The first leaves time for relays within the default wait
+ * of 5 s. The last suits a busy member.
+ */
 const FIRST_TIMEOUT_MS = 1000;
 const LONGEST_TIMEOUT_MS = 8000;
 

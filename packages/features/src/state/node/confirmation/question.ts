@@ -8,7 +8,7 @@ import type { KeyWriteId } from "../../protocol/transfers/write-ids.ts";
 export const confirmHandler = "hearsay:confirm";
 /** The first protocol revision whose members have that handler. */
 export const confirmingRevision = 11;
-/** Most writes in one question. */
+/** Most writes in one question. With the longest keys and names, a question then has about 140 kB. */
 export const MAX_IDS = 256;
 
 /** All additions and deletions of one process up to a version. */

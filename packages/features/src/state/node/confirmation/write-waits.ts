@@ -13,11 +13,14 @@ import { type Confirmations, canConfirm, replicates } from "./confirmations.ts";
 import type { ConfirmationPort, Subject } from "./port.ts";
 import type { WriteId } from "./question.ts";
 
-/** Most members, this node included, among which `wait` works. A writer keeps a connection to each. */
+/** Most members, this node included, among which `wait` works. A writer keeps a connection to each. That is half of a node's 512 connections. */
 const MAX_MEMBERS = 256;
-/** Most members that an error names. */
+/** Most members that an error names. More would not fit a line of a log. */
 const MAX_NAMED = 10;
-/** Interval at which a write checks whether the state file has another holder: ms. */
+/**
+ * Interval at which a write checks whether the state file has another holder: ms. Each check reads the disk, and a write makes ten within
+ * `HOLDER_SILENCE_MS`.
+ */
 const HOLDER_CHECK_MS = 500;
 
 export interface Wait {

@@ -3,9 +3,15 @@
 import type { FileLease, LeaseHolder } from "@hearsay/node/disk/file-lease";
 import type { TimeSource } from "@hearsay/node/time/scheduler";
 
-/** Longest wait for a holder to join the pool, or to confirm a change: ms. */
+/**
+ * Longest wait for a holder to join the pool, or to confirm a change: ms. A shorter wait fails writes beside a slow start, and a longer one
+ * delays the error if the holder never joins.
+ */
 export const HOLDER_SILENCE_MS = 5000;
-/** Two processes that share a file for longer than this are no reload, but a mistake of set-up: ms. */
+/**
+ * Two processes that share a file for longer than this are no reload, but a mistake of set-up: ms. A shorter time would warn of a reload
+ * whose old process drains slowly.
+ */
 const RELOAD_MS = 60_000;
 
 export class FileHolder {

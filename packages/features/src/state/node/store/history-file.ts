@@ -15,7 +15,10 @@ import {
 } from "./generation-lines.ts";
 import { MAX_READ_BYTES, readWhole, stateFileError } from "./state-file.ts";
 
-/** A table with fewer bytes, or fewer generations, stays in the state file. */
+/**
+ * A table with fewer bytes, or fewer generations, stays in the state file. Rewriting it with each save costs little, and users have one
+ * file less to back up.
+ */
 const MIN_BYTES = 1_000_000;
 const MIN_GENERATIONS = 256;
 /** Most generations in a state file beside a history file. Their lines are made without a pause. */

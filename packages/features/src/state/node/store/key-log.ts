@@ -16,8 +16,12 @@ import { LogFile } from "./log-file.ts";
 import { MAX_READ_BYTES, readWhole } from "./state-file.ts";
 import type { LogDamage } from "./table-log.ts";
 
-/** A save is due when the log has this size and the size of the last snapshot: bytes. At twice that size, the log is full. */
+/**
+ * A save is due when the log has this size and the size of the last snapshot: bytes. At twice that size, the log is full. Lower values
+ * rewrite a small state file more often, and higher ones prolong the start.
+ */
 const SAVE_AT_BYTES = 4 * 1024 * 1024;
+/** More keys in a line share its checksum and its time, but a damaged line loses them all. */
 const KEYS_PER_LINE = 16;
 /** One write takes further lines up to this size, which limits the time for encoding them: bytes. */
 const WRITE_BYTES = 256 * 1024;

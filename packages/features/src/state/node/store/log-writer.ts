@@ -11,7 +11,7 @@ import type { KeyLog } from "./key-log.ts";
 import type { StallLimit } from "./stall-limit.ts";
 import type { TableLog } from "./table-log.ts";
 
-/** Most answers that wait for the logs. */
+/** Most answers that wait for the logs. It bounds the memory beside a stalled disk. Peers repeat the questions that get no answer. */
 const MAX_HELD_ANSWERS = 256;
 
 export interface Failure {

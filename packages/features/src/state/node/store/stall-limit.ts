@@ -2,7 +2,10 @@
 
 import { answerEveryMs } from "@hearsay/node/disk/file-lease";
 
-/** Longest wait for a write: ms. Snapshots and migrations of a volume stall it for less time. */
+/**
+ * Longest wait for a write: ms. Snapshots and migrations of a volume stall it for less time. A longer wait would hold callers beside a disk
+ * that has failed for good.
+ */
 export const STALL_MS = 30_000;
 
 export class StallLimit {

@@ -19,12 +19,12 @@ import { generationLine, parseGenerationLine } from "./generation-lines.ts";
 
 /** The largest file that Node.js reads at once: bytes. */
 export const MAX_READ_BYTES = 2 ** 31 - 1;
-/** Largest file: bytes. */
+/** Largest file: bytes. A start reads the whole file into memory. This is 16 times the default limit of the shared map. */
 const MAX_FILE_BYTES = 1024 * 1024 * 1024;
-/** Longest first line: bytes. */
+/** Longest first line: bytes. The header has only a few short fields, so a longer line shows another kind of file. */
 const MAX_HEADER_BYTES = 1024;
 const FORMAT_VERSION = 1;
-/** Generations are below this number. */
+/** Generations are below this number, like the versions of the protocol (`maxCounter`). */
 const MAX_GENERATION = 2 ** 52;
 
 interface SavedState {

@@ -3,6 +3,7 @@ import { Fifo } from "@hearsay/core";
 import type { Mark } from "@hearsay/mesh/model/ahead";
 import { compareStamps, type Stamp } from "../codec/hlc.ts";
 
+/** Bounds the memory for one writer. The promise covers about 1,000 writes, and rewrites of a key leave further notes. */
 const maxNotes = 4096;
 
 export interface Note extends Mark, Stamp {

@@ -13,6 +13,7 @@ interface StampMark extends Mark {
   readonly stamp: Stamp;
 }
 
+/** A stamp is a u48 and a u16. */
 const stampBytes = 8;
 
 export class PrecedingClock implements AheadData<StampMark> {

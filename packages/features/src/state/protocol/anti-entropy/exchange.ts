@@ -49,11 +49,20 @@ import { OverflowedDeltas, packDeletions, packDeltas, packWrites, type Subtree, 
 import { compareLines, type SharedEntry, type SharedMap } from "../maps/shared-map.ts";
 import type { Peers } from "../model/peers.ts";
 
-/** A tree node with at most this many items is listed in a digest; one with more is descended. */
+/**
+ * A tree node with at most this many items is listed in a digest; one with more is descended. A descent sends the hashes of 16 children, so
+ * it saves nothing for fewer items.
+ */
 const listedItems = 16;
-/** Before a stream lists more shared keys than this, the nodes compare the hashes of their leaves. */
+/**
+ * Before a stream lists more shared keys than this, the nodes compare the hashes of their leaves. That comparison costs one more stream,
+ * which a shorter list does not repay.
+ */
 const maxListedKeys = 1024;
-/** Shares of a message that tree hashes and digests may fill, and these together with wants. The rest is for deltas. */
+/**
+ * Shares of a message that tree hashes and digests may fill, and these together with wants. The rest is for deltas. Higher shares find
+ * differences in fewer messages, but each message then repairs less.
+ */
 const descentShare = 0.6;
 const wantShare = 0.8;
 

@@ -5,7 +5,10 @@ import { requestHead, Section, Tree } from "../codec/messages.ts";
 import { shuffle } from "../maps/packing.ts";
 import type { Line } from "../model/updates.ts";
 
-/** Maximum number of offered items, and of wanted ones, in one message. */
+/**
+ * Maximum number of offered items, and of wanted ones, in one message. Lower values need more streams for a burst, and higher ones delay
+ * the first reply on a thin link.
+ */
 export const maxListed = 512;
 /** Space for the heads of an offer's two digests: bytes. */
 const digestHeadsBytes = 16;

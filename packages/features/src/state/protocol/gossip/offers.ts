@@ -26,13 +26,19 @@ import type { WholeMaps } from "../streams/whole-maps.ts";
 import { maxListed, OfferLink } from "./offer-link.ts";
 import { Rewrites } from "./rewrites.ts";
 
-/** Maximum number of peers with waiting offers. Beyond this the offers of the longest-waiting peer are left to anti-entropy. */
+/**
+ * Maximum number of peers with waiting offers. Beyond this the offers of the longest-waiting peer are left to anti-entropy. That leaves
+ * room for bypasses and repairs beside the four neighbours.
+ */
 const maxLinks = 32;
-/** More offers than this are a burst. On a slow link they wait for a stream. */
+/** More offers than this are a burst. On a slow link they wait for a stream. So few offers fit one packet with keys of almost any length. */
 const fewOffers = 4;
-/** Maximum number of pulls in each gossip interval. */
+/** Maximum number of pulls in each gossip interval. Each pull opens a stream. Fewer pulls delay an offered write for longer at each hop. */
 const pullsPerRound = 3;
-/** Gossip intervals between two pulls of a key that is rewritten all the time, unless anti-entropy runs more often. */
+/**
+ * Gossip intervals between two pulls of a key that is rewritten all the time, unless anti-entropy runs more often. That is a second by
+ * default. Fewer intervals give fresher values, at the cost of more traffic.
+ */
 const rewriteRounds = 5;
 
 interface OfferParts {

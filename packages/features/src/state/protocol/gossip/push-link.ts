@@ -15,22 +15,32 @@ import { idOf, maxWaiting, merged, type Update, type Updates } from "../model/up
 
 /** Takes 65 ms at 2 Mbit/s, which a request behind it must wait. */
 export const windowBytes = 16 * 1024;
-/** Packets have no congestion control, so only this many leave together. */
+/** Packets have no congestion control, so only this many leave together. A larger burst opens the connection. */
 export const maxPackets = 2;
-/** The pause after a batch, during which writes gather. This time and the next two are shares of the gossip interval. */
+/**
+ * The pause after a batch, during which writes gather. This time and the next two are shares of the gossip interval. A longer pause saves
+ * headers, but adds to the delay at each hop.
+ */
 const pauseShare = 1 / 8;
-/** The pause before a batch that has only rapid rewrites. */
+/** The pause before a batch that has only rapid rewrites. So such a key leaves ten times a second by default. */
 const rewritePauseShare = 1 / 2;
-/** The longest wait of a confirmation for a batch to travel with. */
+/** The longest wait of a confirmation for a batch to travel with. The other half of the interval is the margin before the batch is overdue. */
 const confirmShare = 1 / 2;
-/** The round trip that a link assumes until it has measured one: ms. Each overdue batch doubles it, as in TCP (RFC 6298, section 5). */
+/**
+ * The round trip that a link assumes until it has measured one: ms. Each overdue batch doubles it, as in TCP (RFC 6298, section 5). By
+ * default, a batch is then overdue after 0.4 s at first, and after 2.3 s at most. Lower values repair a loss sooner, but take a distant
+ * peer for a late one.
+ */
 const firstRoundTripMs = 70;
 const maxRoundTripMs = 700;
 /** A confirmation is overdue after an interval and this many of the quickest round trips, which leaves room for jitter. */
 const roundTrips = 3;
-/** After an overdue backlog, the window is one packet for this many intervals. The connection drains, and streams carry the surplus. */
+/**
+ * After an overdue backlog, the window is one packet for this many intervals. The connection drains, and streams carry the surplus. By
+ * default that is 2 s, in which a link of 64 kbit/s carries a full window.
+ */
 const congestedIntervals = 10;
-/** Maximum number of confirmations in one batch. */
+/** Maximum number of confirmations in one batch. More would take a packet's room from its writes. */
 const maxOwed = 16;
 
 export interface PushLinkParts {

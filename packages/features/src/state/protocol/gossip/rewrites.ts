@@ -6,6 +6,7 @@ import { setNewest } from "@hearsay/core";
 import { maxWaiting } from "../model/updates.ts";
 import { maxListed } from "./offer-link.ts";
 
+/** A few changes in a row, such as the steps of a job, leave without a pause. A larger bucket sends more outdated values. */
 const bucketSize = 3;
 
 export class Rewrites {

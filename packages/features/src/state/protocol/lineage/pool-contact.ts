@@ -7,9 +7,12 @@ import type { SharedWrite } from "../codec/messages.ts";
 import { maxOwners } from "../config/config.ts";
 import { addressOf, type Peers } from "../model/peers.ts";
 
-/** The members behind a partition are declared dead within this time of each other: ms. */
+/**
+ * The members behind a partition are declared dead within this time of each other: ms. A shorter time could take one partition for several
+ * single failures.
+ */
 const verdictsMs = 60_000;
-/** A write needs up to this time to reach all members: ms. */
+/** A write needs up to this time to reach all members: ms. That is two default rounds of anti-entropy, for a write whose push was lost. */
 const spreadMs = 2000;
 
 export class PoolContact {

@@ -8,7 +8,10 @@ import type { ExchangeStep } from "../codec/messages.ts";
 import type { SharedMap } from "../maps/shared-map.ts";
 import { linesIn } from "../model/updates.ts";
 
-/** Without a message from such a peer for this long, the keys return to the tree, because this node may have their last copy: ms. */
+/**
+ * Without a message from such a peer for this long, the keys return to the tree, because this node may have their last copy: ms. A shorter
+ * time revives deleted keys after a short outage, and a longer one withholds live keys from the pool.
+ */
 const peerTimeoutMs = 60_000;
 
 export class RestoredKeys {

@@ -9,9 +9,13 @@ import { setNewest } from "@hearsay/core";
 import { compareStamps, type Stamp } from "../codec/hlc.ts";
 import type { SharedWrite } from "../codec/messages.ts";
 
+/** Bounds the memory. The value is the default limit of shared keys. */
 const maxRemembered = 16_384;
 
-/** A write that arrives within this time of a deletion may have been on its way, whatever its stamp says: ms. */
+/**
+ * A write that arrives within this time of a deletion may have been on its way, whatever its stamp says: ms. The time covers a push and one
+ * repair. A longer one would remove more writes that were really made later.
+ */
 export const transitMs = 500;
 
 /**

@@ -1,6 +1,6 @@
 /** The shared keys whose latest change is not on the disk yet. The shared map adds keys, and the log of the state file removes them. */
 
-/** From this number on, keys that the node no longer holds are removed whenever the number has doubled. */
+/** From this number on, keys that the node no longer holds are removed whenever the number has doubled. A smaller set is not worth the search. */
 const leastPruned = 4096;
 
 export class UnsavedKeys {

@@ -5,17 +5,24 @@
 import { type Lateness, setNewest } from "@hearsay/core";
 import { maxDistanceMs, roundTripsFor } from "./distance.ts";
 
-/** A delay beyond the distance to a peer that points to a congested link: ms. */
+/**
+ * A delay beyond the distance to a peer that points to a congested link: ms. A smallest chunk takes that long at 80 kB/s. Lower values take
+ * jitter for congestion.
+ */
 const slowMs = 400;
 /** Turns of the event loop that a stream needs, on both sides together. A late process is no slow link. */
 const turnsPerStream = 6;
-/** Intended duration of a chunk, beyond its round trips: ms. */
+/**
+ * Intended duration of a chunk, beyond its round trips: ms. Longer chunks need fewer streams, but hold back later writes, and a failed
+ * stream loses more.
+ */
 const chunkMs = 1000;
+/** The smallest chunk takes 3 s at 10 kB/s, well within the timeout of a stream. The largest bounds the work of one turn. */
 export const minChunkBytes = 32 * 1024;
 export const maxChunkBytes = 1024 * 1024;
 /** Largest ratio of an assumed speed to a measured one. A link may pass a short burst much faster than a long transfer. */
 export const maxGrowth = 8;
-/** Maximum number of peers whose last chunk and fastest stream are remembered. */
+/** Maximum number of peers whose last chunk and fastest stream are remembered. Offers wait for as many (`offers.ts`). */
 const maxPeers = 32;
 
 /**

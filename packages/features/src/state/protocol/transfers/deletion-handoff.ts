@@ -10,9 +10,9 @@ import { type ExchangeStep, requestHead, Section, type SharedWrite } from "../co
 /** An heir gets this many of the latest deletions, and all that are younger than `recentMs`. More would prolong each stop of a busy server. */
 const leastHanded = 1024;
 const recentMs = 5000;
-/** Number of packets that are on their way together. */
+/** Number of packets that are on their way together. More need fewer round trips, but packets have no congestion control. */
 const batchSize = 4;
-/** The unconfirmed packets of a batch are repeated with every so many questions. */
+/** The unconfirmed packets of a batch are repeated with every so many questions. Earlier repetitions would add to the load of a thin link. */
 const questionsPerRepetition = 4;
 
 /** The deletions that a node hands over, latest first. */
