@@ -1,6 +1,7 @@
 /** Changes the tags of a running agent, one change after another, and keeps its tags file equal to them. */
 
 import type { BaseNode, Logger } from "@hearsay/node/api/api";
+import { SerialQueue } from "@hearsay/node/time/serial-queue";
 import { type AgentConfig, ConfigError } from "../config/config.ts";
 import { readTagsFile, TAGS_TWICE, writeTagsFile } from "../config/tags-file.ts";
 
@@ -11,8 +12,7 @@ export class AgentTags {
   readonly #currentConfig: () => AgentConfig;
   readonly #log: Logger;
   readonly #signal: AbortSignal;
-  /** Resolves when the latest change has ended. Never rejects. */
-  #lastChange: Promise<void> = Promise.resolve();
+  readonly #changes = new SerialQueue();
 
   /** @param signal Fires when the agent closes. */
   constructor(node: BaseNode, currentConfig: () => AgentConfig, log: Logger, signal: AbortSignal) {
@@ -24,7 +24,7 @@ export class AgentTags {
 
   /** Rejects as `setTags` does, or when the tags file cannot be written. */
   change(set: Tags, remove: readonly string[]): Promise<void> {
-    return this.#enqueue(() => {
+    return this.#changes.run(() => {
       const kept = Object.entries(this.#node.local().tags).filter(([key]) => !remove.includes(key));
       return this.#set({ ...Object.fromEntries(kept), ...set }, this.#currentConfig().tagsFile);
     });
@@ -37,7 +37,7 @@ export class AgentTags {
    * This agent reads the file again instead.
    */
   reload(config: AgentConfig): Promise<void> {
-    return this.#enqueue(async () => {
+    return this.#changes.run(async () => {
       if (this.#currentConfig() !== config) return;
       const { tags, tagsFile } = config;
       if (tagsFile === undefined) return this.#set(tags, undefined);
@@ -45,12 +45,6 @@ export class AgentTags {
       const read = await readTagsFile(tagsFile);
       if (read !== undefined) await this.#set(read, undefined);
     });
-  }
-
-  #enqueue(change: () => Promise<void>): Promise<void> {
-    const changed = this.#lastChange.then(change);
-    this.#lastChange = changed.catch(() => {});
-    return changed;
   }
 
   /**

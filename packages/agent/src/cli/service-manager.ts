@@ -4,11 +4,12 @@
  */
 import { spawn } from "node:child_process";
 import { once } from "node:events";
+import { SerialQueue } from "@hearsay/node/time/serial-queue";
 import type { Io } from "./spec.ts";
 
 export class ServiceManager {
   readonly #socket: string | undefined;
-  #last: Promise<unknown> = Promise.resolve();
+  readonly #sends = new SerialQueue();
 
   /** Event handlers do not inherit the address of the socket: a program in a handler would report its own state. */
   constructor({ env, ownsProcess }: Pick<Io, "env" | "ownsProcess">) {
@@ -28,9 +29,7 @@ export class ServiceManager {
   notify(...variables: readonly string[]): Promise<void> {
     const socket = this.#socket;
     if (socket === undefined) return Promise.resolve();
-    const sent = this.#last.then(() => send(socket, variables));
-    this.#last = sent.catch(() => {});
-    return sent;
+    return this.#sends.run(() => send(socket, variables));
   }
 }
 

@@ -3,6 +3,7 @@
 import type { Signer } from "@hearsay/features/identity/protocol/signer";
 import { abortable, abortedError, closedError, NodeError, throwIfAborted } from "@hearsay/node/api/errors";
 import { within } from "@hearsay/node/time/pause";
+import { SerialQueue } from "@hearsay/node/time/serial-queue";
 import { deleteChunk } from "../protocol/chunk-set.ts";
 import type { HeirRequest, HeirStatus } from "../protocol/heir-messages.ts";
 import type { Manifest } from "../protocol/manifest.ts";
@@ -56,8 +57,8 @@ export class FileService {
   readonly #obtainAt = new Map<string, number>();
   /** Files that are being created for others, by their root. */
   readonly #obtaining = new Map<string, Promise<StoredFile | undefined>>();
-  /** The latest call of `#beginToInherit`. The calls run one after the other, so that no two count the same free space. */
-  #inheriting: Promise<unknown> = Promise.resolve();
+  /** The calls of `#beginToInherit` run one after the other, so that no two count the same free space. */
+  readonly #inheriting = new SerialQueue();
   #isPaused = false;
   #closed = false;
 
@@ -192,9 +193,7 @@ export class FileService {
 
   /** Keeps the file of a member that leaves, and fetches it if it is missing. */
   async inherit({ root, wants }: HeirRequest, from: string): Promise<HeirStatus> {
-    const begun = this.#inheriting.then(() => this.#beginToInherit(root, wants === "last-resort"));
-    this.#inheriting = begun.catch(() => {});
-    const file = await begun;
+    const file = await this.#inheriting.run(() => this.#beginToInherit(root, wants === "last-resort"));
     if (typeof file === "string") return file;
     const active = this.#active.get(file.id);
     if (active) {

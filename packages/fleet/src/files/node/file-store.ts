@@ -6,6 +6,7 @@ import { NodeError, systemCode } from "@hearsay/node/api/errors";
 import { type Disk, type DiskFile, exact } from "@hearsay/node/disk/disk";
 import { fileCode } from "@hearsay/node/disk/file-problem";
 import { type FolderLock, lockName } from "@hearsay/node/disk/folder-lock";
+import { SerialQueue } from "@hearsay/node/time/serial-queue";
 import { chunkBytesFor, chunkLength, type Manifest, maxFileBytes } from "../protocol/manifest.ts";
 import { leafHash, merkleRoot } from "../protocol/merkle.ts";
 import { sha256 } from "./hash.ts";
@@ -40,8 +41,8 @@ export class FileStore {
   readonly #removing = new Map<string, Promise<void>>();
   /** Space of files that are about to be created: bytes. */
   #reserved = 0;
-  /** The last call that makes space. They run one after the other, so that each one knows what the others have reserved. */
-  #makingSpace: Promise<unknown> = Promise.resolve();
+  /** The calls that make space run one after the other, so that each one knows what the others have reserved. */
+  readonly #makingSpace = new SerialQueue();
 
   private constructor(
     folder: string,
@@ -126,12 +127,10 @@ export class FileStore {
 
   /** Makes space for a file, and reserves it until `add` has added the file. */
   async #withSpace<T>(bytes: number, manifest: Manifest | undefined, add: () => Promise<T>): Promise<T> {
-    const made = this.#makingSpace.then(async () => {
+    await this.#makingSpace.run(async () => {
       await this.#makeSpace(bytes, bytes, manifest);
       this.#reserved += bytes;
     });
-    this.#makingSpace = made.catch(() => {});
-    await made;
     try {
       return await add();
     } finally {

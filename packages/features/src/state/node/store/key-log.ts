@@ -8,7 +8,7 @@
  */
 
 import type { Disk } from "@hearsay/node/disk/disk";
-import type { DiskQueue } from "@hearsay/node/disk/disk-queue";
+import type { SerialQueue } from "@hearsay/node/time/serial-queue";
 import type { UnsavedKeys } from "../../protocol/maps/unsaved-keys.ts";
 import type { ReplicatedState } from "../../protocol/replicated-state.ts";
 import { checkedLine, contentOfLine } from "./generation-lines.ts";
@@ -131,7 +131,7 @@ export class KeyLog {
   async during(
     snapshot: { readonly savedMs: number; readonly shared: Uint8Array },
     save: () => Promise<void>,
-    queue: DiskQueue,
+    queue: SerialQueue,
   ): Promise<void> {
     const { changes } = this.unsaved;
     const lines: Buffer[] = [];

@@ -3,8 +3,8 @@
  * are marks in the machine, not copies, so a stalled disk costs no memory. The event loop never waits for the disk, except at an exit.
  */
 
-import type { DiskQueue } from "@hearsay/node/disk/disk-queue";
 import { atExit } from "@hearsay/node/log/process-warning";
+import type { SerialQueue } from "@hearsay/node/time/serial-queue";
 import type { LogGate } from "../../protocol/model/log-gate.ts";
 import type { SavedTable } from "./generation-lines.ts";
 import type { KeyLog } from "./key-log.ts";
@@ -31,7 +31,7 @@ export type Logged =
 
 /** The store, as the writer sees it. */
 export interface WriterOwner {
-  readonly queue: DiskQueue;
+  readonly queue: SerialQueue;
   readonly stalls: StallLimit;
   /** Whether this process had the lease at its last check. */
   hasFiles(): boolean;

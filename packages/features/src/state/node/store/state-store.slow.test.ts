@@ -5,8 +5,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { Rng } from "@hearsay/core";
 import { realDisk } from "@hearsay/node/disk/disk";
-import { DiskQueue } from "@hearsay/node/disk/disk-queue";
 import { systemTime } from "@hearsay/node/time/scheduler";
+import { SerialQueue } from "@hearsay/node/time/serial-queue";
 import { afterAll, afterEach, expect, test, vi } from "vitest";
 import { fileVersion } from "../../../../../node/src/testing/file-version.ts";
 import { counterLogFormat } from "../../../counters/node/counter-log.ts";
@@ -50,7 +50,7 @@ async function open(file: string, saveIntervalMs = 3_600_000, lines: string[] = 
   const logger = { trace: log, debug: log, info: log, warn: log, error: log };
   return StateStore.open({
     paths: await statePaths(file, realDisk),
-    queues: { logs: new DiskQueue(), saves: new DiskQueue() },
+    queues: { logs: new SerialQueue(), saves: new SerialQueue() },
     saveIntervalMs,
     logFormat: counterLogFormat,
     logger,

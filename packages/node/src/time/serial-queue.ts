@@ -1,8 +1,8 @@
 /**
- * Runs work on the disk one step at a time. A system call that waits for a stalled disk occupies a thread of libuv's pool, which has four
- * by default and also serves the program. The steps of one queue occupy one thread.
+ * Runs asynchronous steps one at a time, in the order of the calls. The steps of one queue occupy at most one thread of libuv's pool,
+ * also on a stalled disk. That pool has four threads by default, and also serves the program.
  */
-export class DiskQueue {
+export class SerialQueue {
   #last: Promise<unknown> = Promise.resolve();
 
   /** A step must not wait for a later step of the same queue. */
