@@ -307,7 +307,7 @@ describe("with encryption", () => {
   const key = (byte: number) => new Uint8Array(32).fill(byte);
 
   function encrypted() {
-    const ring = (): Keyring => new Keyring([key(1)], undefined, () => started.world.now);
+    const ring = (): Keyring => new Keyring([key(1)], () => started.world.now);
     const rings = { a: ring(), b: ring() };
     const codecOf = (name: string) =>
       createCodec({

@@ -69,14 +69,6 @@ export class NameMap<V> {
     return true;
   }
 
-  some(predicate: (value: V) => boolean): boolean {
-    for (let id = 0; id < this.#end; id++) {
-      const value = this.#values[id];
-      if (value !== undefined && predicate(value)) return true;
-    }
-    return false;
-  }
-
   /** In no particular order. */
   keysWhere(predicate: (value: V) => boolean): string[] {
     const names: string[] = [];

@@ -37,7 +37,7 @@ const seen = new Map<string, Member>();
  * @param now the clock for `Keyring.retired`
  */
 export function keyringOf(keys: readonly Uint8Array[], now?: () => number): Keyring | undefined {
-  return keys.length > 0 ? new Keyring(keys, undefined, now) : undefined;
+  return keys.length > 0 ? new Keyring(keys, now) : undefined;
 }
 
 /** Whether a node encrypts all messages and accepts no others. */

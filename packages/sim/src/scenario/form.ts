@@ -32,8 +32,8 @@ export interface Form {
 }
 
 /** Reads nodes that must have joined by this line: a command for other nodes would silently do nothing. */
-export function nodesThere(words: Words, reading: Reading, what = "NODES"): NodeSet {
-  const nodes = words.nodes(what, reading.size);
+export function nodesThere(words: Words, reading: Reading): NodeSet {
+  const nodes = words.nodes("NODES", reading.size);
   checkThere(words, reading, nodes);
   return nodes;
 }

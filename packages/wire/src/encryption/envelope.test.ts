@@ -179,8 +179,6 @@ describe("Keyring", () => {
     expect(listed(ring)).toEqual([3, 1, 2]);
     ring.add(key(1));
     expect(listed(ring)).toEqual([3, 1, 2]);
-    expect(new Keyring([key(1), key(2)], key(9)).keys().map((k) => k[0])).toEqual([9, 1, 2]);
-    expect(new Keyring([], key(9)).primary).toEqual(key(9));
   });
 
   test("refuses invalid changes with a code, and stays unchanged", () => {

@@ -37,7 +37,7 @@ describe("a keyring", () => {
   });
 
   test("refuses to remove its primary key, to use an unknown one, and keys of other lengths", () => {
-    const ring = new Keyring([key(1), key(2)], key(2));
+    const ring = new Keyring([key(2), key(1)]);
     expect(() => ring.remove(key(2))).toThrow("the primary key cannot be removed");
     expect(() => ring.use(key(9))).toThrow("a key must be installed");
     for (const length of [0, 15, 17, 23, 25, 31, 33])

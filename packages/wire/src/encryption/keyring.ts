@@ -30,17 +30,12 @@ export class Keyring {
   private readonly now: (() => number) | undefined;
 
   /**
-   * @param keys 16, 24 or 32 bytes each; copied; duplicates are dropped
-   * @param primary moved to the front, and added if missing. Default: the first key
+   * @param keys 16, 24 or 32 bytes each; copied; duplicates are dropped. The first is the primary key
    * @param now monotonic ms. Without a clock `retired` is always empty
    */
-  constructor(keys: Iterable<Uint8Array> = [], primary?: Uint8Array, now?: () => number) {
+  constructor(keys: Iterable<Uint8Array> = [], now?: () => number) {
     this.now = now;
     for (const key of keys) this.add(key);
-    if (primary !== undefined) {
-      this.add(primary);
-      this.use(primary);
-    }
   }
 
   /** Number of keys. With 0, nothing is encrypted. */

@@ -40,6 +40,9 @@ const text = ({ peer, wants, chunk }: WantedRequest) => `${peer} ${wants}${wants
 const textsAt = (download: Download, now: number) => requestsAt(download, now).map(text);
 const numbers = (count: number) => Array.from({ length: count }, (_, i) => i);
 
+/** Ends a request by a refusal whose pause is over already. */
+const giveBack = (download: Download, request: WantedRequest) => download.onRefusal(request, 0, -1000);
+
 test("at most eight requests are open, two for each peer, all for different chunks", () => {
   const all = numbers(100);
   const open = requestsAt(downloadOf(100, { a: all, b: all, c: all, d: all, e: all }), 0);
@@ -59,14 +62,14 @@ test("after time-outs fewer requests are open, and more again with each chunk th
   const openAfter = (timeouts: number) => {
     for (let i = 0; i < timeouts; i++) download.onTimeout();
     const open = requestsAt(download, 0);
-    for (const one of open) download.onCancelled(one);
+    for (const one of open) giveBack(download, one);
     return open.length;
   };
   expect([openAfter(1), openAfter(1), openAfter(9)]).toEqual([4, 2, 1]);
   const counts = numbers(12).map(() => {
     const open = requestsAt(download, 0);
     download.onChunk(open[0]!);
-    for (const one of open.slice(1)) download.onCancelled(one);
+    for (const one of open.slice(1)) giveBack(download, one);
     return open.length;
   });
   expect(counts).toEqual([1, 2, 2, 2, 3, 3, 3, 4, 4, 4, 4, 4]);
@@ -134,7 +137,7 @@ function pausesAfter(outcomes: readonly (number | "failed" | "sent" | "answered"
     const since = now;
     let next = download.next(now);
     for (let i = 0; next === undefined && i < 99; next = download.next(now), i++) now = download.nextDeadline(now);
-    download.onCancelled(next!);
+    giveBack(download, next!);
     return now - since;
   });
 }
@@ -234,7 +237,7 @@ test("late results of peers that were removed, and of chunks that were requested
   twice.onChunk(twice.next(3000)!);
   twice.onLost(0);
   expect(twice.next(3000)?.wants).toBe("chunk");
-  twice.onCancelled(slow);
+  giveBack(twice, slow);
   expect(textsAt(twice, 3000)).toEqual([]);
 });
 
@@ -254,7 +257,7 @@ test("a download with all chunks is complete when it has the hashes, too", () =>
 test("a chunk that could not be stored, or is damaged on the disk, is requested again", () => {
   const download = downloadOf(1, { a: [0] });
   const first = download.next(0)!;
-  download.onCancelled(first);
+  giveBack(download, first);
   expect(download.next(0)).toEqual(first);
   download.onChunk(first);
   expect(download.next(0)).toBeUndefined();
