@@ -1,5 +1,6 @@
 /** The HTTP server of the agent. `agent.ts` loads this module only if `http_addr` is set. */
 
+import { once } from "node:events";
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from "node:http";
 import type { Socket } from "node:net";
 import { setImmediate as nextTurn } from "node:timers/promises";
@@ -121,13 +122,7 @@ export class HttpServer implements AsyncDisposable {
     const { maxConnections = MAX_CONNECTIONS } = options;
     server.maxConnections = maxConnections + SPARE_CONNECTIONS;
     server.timeout = options.idleTimeoutMs ?? IDLE_TIMEOUT_MS;
-    await new Promise<void>((resolve, reject) => {
-      server.once("error", reject);
-      server.listen({ host: options.host, port: options.port, exclusive: true }, () => {
-        server.off("error", reject);
-        resolve();
-      });
-    });
+    await once(server.listen({ host: options.host, port: options.port, exclusive: true }), "listening");
     const http = new HttpServer(server, host, options);
     server.on("request", (request, response) => void http.#answer(request, response));
     const warn = (what: string) => {

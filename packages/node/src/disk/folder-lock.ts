@@ -167,11 +167,8 @@ function listen(path: string): Promise<Server> {
   });
 }
 
-function end(server: Server | undefined): Promise<void> {
-  return new Promise((resolve) => {
-    if (server) server.close(() => resolve());
-    else resolve();
-  });
+async function end(server: Server | undefined): Promise<void> {
+  if (server) await new Promise((resolve) => server.close(resolve));
 }
 
 const newName = () => `${lockName}-${randomBytes(6).toString("hex")}`;
