@@ -21,6 +21,7 @@ export {
   addressText,
   type Endpoint,
   formatEndpoint,
+  isSameEndpoint,
   mappedBytes,
   type PacketSource,
   sameAddress,

@@ -3,12 +3,10 @@
 import type { Logger } from "@hearsay/node/api/api";
 import type { BaseOptions } from "@hearsay/node/api/options-api";
 import { isBarePort } from "@hearsay/node/network/target";
-import { type InternalOptions, servesAtOnceKey } from "@hearsay/node/options/options";
+import { DEFAULT_PORT, type InternalOptions, servesAtOnceKey } from "@hearsay/node/options/options";
 import { checkInterface } from "../discovery/interfaces.ts";
 import { type AgentConfig, ConfigError, valueIn } from "./config.ts";
 import { withFlagRemedies } from "./flag-words.ts";
-
-const GOSSIP_PORT = 7946;
 
 /** Values that the agent derives from its settings, its files and the network interfaces. */
 export interface Derived {
@@ -77,7 +75,7 @@ export function withPort(address: string): string {
   // The node refuses a bare port, and quotes it as the user typed it.
   if (isBarePort(address)) return address;
   const hasPort = address.startsWith("[") ? /\]:\d+$/.test(address) : /^[^:]*:\d+$/.test(address);
-  return hasPort || /[^:]:$/.test(address) ? address : `${bracketed(address)}:${GOSSIP_PORT}`;
+  return hasPort || /[^:]:$/.test(address) ? address : `${bracketed(address)}:${DEFAULT_PORT}`;
 }
 
 /** Puts an IPv6 address into brackets. */

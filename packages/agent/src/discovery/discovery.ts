@@ -10,6 +10,7 @@ import { isIP } from "node:net";
 import { hostname, networkInterfaces } from "node:os";
 import type { Logger } from "@hearsay/node/api/api";
 import { onAbort, type StopListening } from "@hearsay/node/api/on-abort";
+import { isLoopback } from "@hearsay/node/network/advertise";
 import { FoundAddresses } from "./found-addresses.ts";
 import { LinkScope } from "./interfaces.ts";
 import { type Link, MDNS_PORT, type OpenLink, openMulticastLink, type Sender } from "./link.ts";
@@ -217,10 +218,6 @@ function isJoinable(address: string, own: string): boolean {
   if (address === "0.0.0.0" || address === "::" || /^(22[4-9]|23\d|24\d|25[0-5]|0)\.|^ff|^fe[89ab]/i.test(address))
     return false;
   return isLoopback(own) || !isLoopback(address);
-}
-
-function isLoopback(address: string): boolean {
-  return address.startsWith("127.") || address === "::1";
 }
 
 function text({ address, port }: Found): string {

@@ -4,6 +4,7 @@
 
 import { BlockList, isIP } from "node:net";
 import { type NetworkInterfaceInfo, networkInterfaces } from "node:os";
+import { isLinkLocal } from "@hearsay/node/network/advertise";
 
 /** By name. */
 export type Interfaces = Readonly<Record<string, readonly NetworkInterfaceInfo[] | undefined>>;
@@ -78,10 +79,6 @@ function addressesOf(name: string, all: Interfaces): readonly NetworkInterfaceIn
   // `networkInterfaces` omits interfaces without an address.
   const names = Object.keys(all).sort().join(", ") || "none";
   throw new Error(`iface: ${JSON.stringify(name)} does not exist or has no address; available interfaces: ${names}`);
-}
-
-function isLinkLocal(address: string): boolean {
-  return address.startsWith("169.254.") || /^fe[89ab]/i.test(address);
 }
 
 /** Removes brackets and zone. */

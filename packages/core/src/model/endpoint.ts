@@ -10,6 +10,8 @@ export interface Endpoint {
   readonly port: number;
 }
 
+export const isSameEndpoint = (a: Endpoint, b: Endpoint): boolean => a.address === b.address && a.port === b.port;
+
 /** The sender of a packet. */
 export interface PacketSource extends Endpoint {
   /** The packet has come over a TCP connection, so it proves neither that UDP passes nor that an address is reachable. */

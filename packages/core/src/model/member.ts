@@ -1,7 +1,15 @@
 /** Member record, with its forms for events (`viewOf`) and for gossip (`aliveOf`). */
 
 import type { Endpoint } from "./endpoint.ts";
-import { type Alive, type Dead, MemberState, type MemberStateName, MessageType, memberStateNames } from "./messages.ts";
+import {
+  type Alive,
+  type Dead,
+  MemberState,
+  type MemberStateName,
+  MessageType,
+  memberStateNames,
+  type PushPullNode,
+} from "./messages.ts";
 import { processIdIn } from "./process-id.ts";
 
 /** A member as this node sees it. Immutable: a change replaces the record, so that lists and packets may keep it. */
@@ -44,6 +52,6 @@ export function deadOf({ name, incarnation, vsn }: Member, from = name): Dead {
 }
 
 /** The alive message about this member. */
-export function aliveOf({ name, incarnation, addr, port, meta, vsn }: Member): Alive {
+export function aliveOf({ name, incarnation, addr, port, meta, vsn }: Member | PushPullNode): Alive {
   return { type: MessageType.alive, incarnation, node: name, addr, port, meta, vsn };
 }

@@ -18,7 +18,7 @@ import { type ClaimOrigin, type ClaimOutcome, isSamePlace } from "../model/claim
 import { countDrop } from "../model/drop-report.ts";
 import { addressText, type Endpoint, sameAddress } from "../model/endpoint.ts";
 import { aliveOf, isDeadOrLeft, type Member } from "../model/member.ts";
-import { type Alive, MemberState, MessageType, type PushPull, type PushPullNode } from "../model/messages.ts";
+import { MemberState, type PushPull, type PushPullNode } from "../model/messages.ts";
 import { processIdIn } from "../model/process-id.ts";
 import { emptyBytes, equalBytes } from "../util/bytes.ts";
 import type { Absence } from "./absence.ts";
@@ -305,7 +305,7 @@ export class Merger {
     const { name, incarnation, vsn } = node;
     switch (node.state) {
       case MemberState.alive:
-        return this.#claims.applyAlive(claimOf(node), origin);
+        return this.#claims.applyAlive(aliveOf(node), origin);
       case MemberState.suspect:
       case MemberState.dead:
         return this.#claims.applySuspect({ incarnation, node: name, from: this.#s.name }, origin);
@@ -322,7 +322,7 @@ export class Merger {
     const isSender = node.port === from.port && addressText(node.addr ?? emptyBytes) === from.address;
     if (!join || !initiator || isSender) return;
     const origin: ClaimOrigin = { kind: "list", from, isNews: false };
-    if (this.#claims.applyAlive(claimOf(node), origin) !== "joined") return;
+    if (this.#claims.applyAlive(aliveOf(node), origin) !== "joined") return;
     run.learned++;
     this.#apply(node, origin);
     const suspicion = this.#claims.suspicions.get(node.name);
@@ -366,10 +366,6 @@ function isMoveAt(nodes: readonly PushPullNode[], first: number): boolean {
     const node = nodes[first + offset];
     return node?.state === state && node.name === nodes[first]!.name;
   });
-}
-
-function claimOf({ incarnation, name, addr, port, meta, vsn }: PushPullNode): Alive {
-  return { type: MessageType.alive, incarnation, node: name, addr, port, meta, vsn };
 }
 
 /** Whether a member is alive for the peer and dead here, or the other way round. */

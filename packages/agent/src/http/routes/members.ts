@@ -1,7 +1,7 @@
 /** Routes that read the member list. */
-import type { Member } from "@hearsay/node/api/api";
 import { historyOf } from "@hearsay/node/members/history";
 import { firstList } from "@hearsay/node/port/join-wait";
+import { hasTags } from "@hearsay/node/selection/owner-rule";
 import * as v from "valibot";
 import { described } from "../base/describe.ts";
 import { explanationJson, explanationSchema, memberJson, memberSchema } from "../base/json.ts";
@@ -12,10 +12,6 @@ import { jsonRoute, type Route, streamRoute } from "../base/route.ts";
 const STATUSES = ["alive", "leaving", "left", "failed"] as const;
 
 const membersSchema = v.object({ members: v.array(memberSchema) });
-
-function hasTags(member: Member, tags: Readonly<Record<string, string>>): boolean {
-  return Object.entries(tags).every(([key, value]) => member.tags[key] === value);
-}
 
 export const MEMBER_ROUTES: readonly Route[] = [
   jsonRoute({

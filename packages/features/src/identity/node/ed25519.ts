@@ -23,7 +23,7 @@ export function newKeyPair(random: RandomBytes = randomBytes): KeyPair {
   return { publicKey: x!, privateKey: d! };
 }
 
-export const isPublicKey = (key: unknown): boolean => typeof key === "string" && /^[A-Za-z0-9_-]{43}$/.test(key);
+export const isPublicKey = (key: unknown): key is string => typeof key === "string" && /^[A-Za-z0-9_-]{43}$/.test(key);
 
 /** Whether the two keys belong together. */
 export function isKeyPair({ publicKey, privateKey }: KeyPair): boolean {

@@ -1,5 +1,6 @@
 /** Checks the option `files`, and converts it to plain data that can be sent to a worker thread. */
 import { resolve } from "node:path";
+import { isPublicKey } from "@hearsay/features/identity/node/ed25519";
 import { badOption, optionError } from "@hearsay/node/api/errors";
 import { checkNames, checkPath, checkSetting } from "@hearsay/node/options/option-checks";
 import type { FileOptions } from "./file-api.ts";
@@ -49,5 +50,3 @@ export function fileSettings(options: unknown = {}) {
     publishers,
   };
 }
-
-export const isPublicKey = (key: unknown): key is string => typeof key === "string" && /^[A-Za-z0-9_-]{43}$/.test(key);
