@@ -12,9 +12,9 @@ import type { BaseEventMap, BaseNode, Member } from "@hearsay/node/api/api";
 import type { NameVote } from "@hearsay/node/api/serf-api";
 import { type AgentConfig, ConfigError } from "../config/config.ts";
 
-/** A conflict counts as caused by this agent's start for this long: ms. */
+/** A conflict counts as caused by this agent's start for this long: ms. Higher values cover slower joins, but let a later duplicate stop this agent. */
 const NAME_TRIAL_MS = 60_000;
-/** An agent that has known other members for longer than this counts as accepted by the pool: ms. */
+/** An agent that has known other members for longer than this counts as accepted by the pool: ms. Lower values miss the late report of a conflict. */
 const ACCEPTED_MS = 3000;
 
 /** Calls `stop` with a one-line message when the name belongs to another process, until the returned function is called. */

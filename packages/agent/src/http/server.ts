@@ -38,31 +38,31 @@ interface HttpServerOptions extends Tokens {
  * routes, which make way for none.
  */
 const MAX_CONNECTIONS = 1664;
-/** Further connections, for those that come faster than idle ones are closed. Beyond it, new ones are closed. */
+/** Further connections, for those that come faster than idle ones are closed. Beyond it, new ones are closed. Each takes a file descriptor. */
 const SPARE_CONNECTIONS = 128;
-/** Answers that clients have not read yet: bytes. A long member list has megabytes. */
+/** Answers that clients have not read yet: bytes. A long member list has megabytes. Higher values serve more slow clients, at the cost of memory. */
 const MAX_UNREAD_BYTES = 64 * 1024 * 1024;
 /** Answers up to this length are always sent, because a supervisor restarts an agent that refuses its health checks: bytes. */
 const SHORT_ANSWER_BYTES = 4096;
 /** Largest headers: bytes. The id of a message has the position in a channel, which grows with the number of its senders. */
 const MAX_HEADER_BYTES = 64 * 1024;
-/** Time for a client to send its headers, and its whole request: ms. */
+/** Time for a client to send its headers, and its whole request: ms. With Node.js's 60 s and 300 s, idle clients would hold connections longer. */
 const HEADERS_TIMEOUT_MS = 10_000;
 const REQUEST_TIMEOUT_MS = 30_000;
-/** Interval in which Node.js checks these two limits, 30 s by default: ms. */
+/** Interval at which Node.js checks these two limits: ms. Its default of 30 s would exceed the first one. */
 const TIMEOUT_CHECK_MS = 1000;
 /**
  * A connection on which nothing moves for this time is closed: ms. For a client that does not read, Node.js notices it only after
  * twice that time.
  */
 const IDLE_TIMEOUT_MS = 60_000;
-/** Time for a route to answer, or to begin its stream or download: ms. */
+/** Time for a route to answer, or to begin its stream or download: ms. It is below `IDLE_TIMEOUT_MS`, so that the client gets an error. */
 const ANSWER_TIMEOUT_MS = 50_000;
-/** Time that the requests of one turn of the event loop may take before other tasks get a turn: ms. */
+/** Time that the requests of one turn of the event loop may take before other tasks get a turn: ms. Higher values delay gossip. */
 const TURN_MS = 5;
-/** Longest wait for the rest of a refused body before its connection is closed: ms. */
+/** Longest wait for the rest of a refused body before its connection is closed: ms. With lower values, a slow sender loses the answer. */
 const LINGER_MS = 5000;
-/** Longest time for clients to read their last answers when the server closes: ms. */
+/** Longest time for clients to read their last answers when the server closes: ms. Higher values let one client delay the agent's exit. */
 const CLOSE_GRACE_MS = 5000;
 
 export class HttpServer implements AsyncDisposable {

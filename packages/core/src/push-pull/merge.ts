@@ -26,9 +26,9 @@ import { checkVersions } from "./version-check.ts";
 
 /** Longest list that a node gossips after its first join. It fits about one packet, and helps members that join at the same time. */
 const maxGossipedList = 16;
-/** Most entries with a change in one slice. Each costs the layers above up to 0.1 ms. */
+/** Most entries with a change in one slice. Each costs the layers above up to 0.1 ms, so a slice takes up to 26 ms. */
 const sliceEntries = 256;
-/** Pause between two slices: ms. */
+/** Pause between two slices: ms. The shortest timer of Node.js, which lets the event loop read its sockets. */
 const slicePauseMs = 1;
 
 interface Refusal {

@@ -4,6 +4,7 @@
  */
 import type { NameTable } from "./name-table.ts";
 
+/** Longest list that keeps its order. A removal searches and shifts such a list, and a longer list needs the memory of an index instead. */
 const maxOrdered = 256;
 
 export class PeerList<T> {

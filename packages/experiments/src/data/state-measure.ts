@@ -56,7 +56,7 @@ export interface StatePoint {
 
 /** Time before the first measurement: ms. */
 const settleMs = 3000;
-/** Rounds after which a change that has not reached all nodes is abandoned. */
+/** Rounds after which a change that has not reached all nodes is abandoned. It bounds the duration of the experiment. */
 const limitRounds = 200;
 /** Intervals vary by a fifth. */
 const jitter = 1.2;

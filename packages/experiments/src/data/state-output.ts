@@ -9,7 +9,7 @@ import { mean, median, worst } from "../tools/quantile.ts";
 import { type FullState, fullState, memberlistIntervalMs } from "./full-state.ts";
 import type { Change, MapKind, StatePoint, StateWork } from "./state-measure.ts";
 
-/** Number of runs of each synchronous epidemic. */
+/** Number of runs of each synchronous epidemic. More runs give a steadier mean, and take longer. */
 const epidemicRuns = 30;
 /** Points of a curve per round. */
 const pointsInRound = 4;

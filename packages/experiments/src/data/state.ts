@@ -15,7 +15,7 @@ import { StateOutput } from "./state-output.ts";
 
 /** Smaller sizes that are measured in addition to a single given one, to show the growth. */
 const ladder = [10, 30, 100, 300, 1000];
-/** Largest pool in which the modes are compared: nodes. */
+/** Largest pool in which the modes are compared: nodes. Each mode is a further simulation of that pool. */
 const mostCompared = 300;
 
 const declared = {

@@ -21,7 +21,7 @@ export interface TimedAction {
   readonly action: LabAction;
 }
 
-/** Times are multiples of this, so that their sums are exact: ms. */
+/** Times are multiples of this power of two, so that their sums are exact: ms. */
 const tickMs = 1 / 16;
 
 export class Session {

@@ -5,6 +5,7 @@ import { constants } from "node:os";
 
 /** npm forwards a signal that the terminal has also sent to the whole process group. Signals within this time count as one: ms. */
 const REPEAT_MS = 1000;
+/** Interval at which a worker of `node:cluster` checks whether the primary has disconnected it: ms. Its stop can begin this much late. */
 const DISCONNECT_POLL_MS = 250;
 
 /** Resolves at the first request to stop. */

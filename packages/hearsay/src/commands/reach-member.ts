@@ -16,9 +16,9 @@ import { withPorts } from "@hearsay/node/options/port-range";
 import { codecFor, keyringOf } from "@hearsay/node/platform/shared-parts";
 import { readOptions } from "../app/options-from-env.ts";
 
-/** Wait for further members after the first answer: ms. */
+/** Wait for further members after the first answer: ms. Higher values can find a better member, but a silent address then delays each command. */
 const OTHERS_MS = 300;
-/** Most addresses of one DNS name that are greeted. */
+/** Most addresses of one DNS name that are greeted. Each costs a connection for each port of the range. */
 const MAX_ADDRESSES = 8;
 const LOOPBACK: Readonly<Record<string, string>> = { "0.0.0.0": "127.0.0.1", "::": "::1" };
 

@@ -22,7 +22,7 @@ const PATHS = new Set([
   ...["/v1/state", "/v1/shared", "/v1/counters", "/v1/rollouts"],
 ]);
 
-/** Time after the last poll for which a node keeps recording events and figures: ms. */
+/** Time after the last poll for which a node keeps recording events and figures: ms. With lower values, a page that pauses loses its history. */
 const KEPT_MS = 60_000;
 
 export function pageDataOf(node: BaseNode): PageData {

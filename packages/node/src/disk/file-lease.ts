@@ -13,11 +13,11 @@ import { pause } from "../time/pause.ts";
 import type { TimeSource } from "../time/scheduler.ts";
 import { type Disk, exists } from "./disk.ts";
 
-/** Time between two calls of `answer`: ms. */
+/** Time between two calls of `answer`: ms. Each call costs a system call, also on an idle node. */
 export const answerEveryMs = 1000;
-/** A holder that leaves a question unanswered for this time has ended: ms. */
+/** A holder that leaves a question unanswered for three such intervals has ended: ms. */
 export const silenceMs = 3000;
-/** Time between two looks for the answer: ms. */
+/** Time between two checks for the answer: ms. The answer is noticed late by up to this time. */
 const LOOK_EVERY_MS = 100;
 
 export interface LeaseHolder {

@@ -2,7 +2,7 @@
 
 import { show } from "../api/errors.ts";
 
-/** Most members that a health reason names. */
+/** Most members that a health reason names. More names would make its message, and the command in it, too long to read. */
 const MAX_NAMED = 32;
 
 const firstOf = (lost: readonly string[]) => lost.toSorted().slice(0, MAX_NAMED);

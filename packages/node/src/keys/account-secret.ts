@@ -33,6 +33,7 @@ const alternatives = {
 
 export type SecretPurpose = keyof typeof alternatives;
 
+/** The output length of SHA-256, which RFC 2104 section 3 recommends for a key of HMAC. */
 const SECRET_BYTES = 32;
 /** The secret in hexadecimal digits, and a line feed. */
 const FILE_BYTES = 2 * SECRET_BYTES + 1;

@@ -7,9 +7,10 @@ import { createCipheriv, createDecipheriv, createSecretKey, type KeyObject, rand
 import type { Cipher, CipherFactory, NonceSource } from "@hearsay/wire";
 import { freeBuffer } from "../network/free-buffer.ts";
 
+/** The sizes of AES-GCM in memberlist (`security.go tagSize`, `nonceSize`). */
 const TAG_BYTES = 16;
 const NONCE_BYTES = 12;
-/** Number of nonces drawn in a batch. */
+/** Number of nonces drawn in a batch. Higher values need fewer calls of the random generator, at 12 bytes each. */
 const POOL_NONCES = 512;
 
 export const nodeCipher: CipherFactory = (key) => new NodeCipher(key);

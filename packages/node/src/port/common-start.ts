@@ -9,7 +9,7 @@ import { MemberIndex } from "../members/member-index.ts";
 import { hasTags } from "../selection/owner-rule.ts";
 import type { NodePort } from "./node-port.ts";
 
-/** Longest wait: ms. */
+/** Longest wait: ms. Higher values cover slower members, but a member that hangs in its start then delays the others for longer. */
 const COMMON_START_MS = 1000;
 /**
  * The same if an earlier member shares a tag with this node, as in a deploy that changes a version tag: ms. It covers a round of gossip,

@@ -17,19 +17,28 @@ import { pause } from "../time/pause.ts";
 import type { NodePort } from "./node-port.ts";
 import { defaultTimeoutMs } from "./stop-timeout.ts";
 
-/** Longest wait without `timeoutMs` for queued deliveries, open calls, and the first reply of a receiver: ms. */
+/**
+ * Longest wait without `timeoutMs` for queued deliveries, open calls, and the first reply of a receiver: ms. Higher values let a silent
+ * member delay each leave.
+ */
 export const STEP_TIMEOUT_MS = 500;
 /** Longest wait without `timeoutMs` for a receiver that answers, but confirms no data: ms. */
 export const STALLED_MS: number = stalledMs;
-/** Running work leaves a quarter of `timeoutMs` to the later steps, or this time if that is more, but at most half: ms. */
+/**
+ * Running work leaves a quarter of `timeoutMs` to the later steps, or this time if that is more, but at most half: ms. Higher values
+ * favour the data over that work.
+ */
 const RESERVE_MS = 700;
 /** The shares of that reserve that remain when the hand-overs end, and when the node announces that it has left. */
 const AFTER_HAND_OVER = 0.35;
 const AFTER_LAST_WRITES = 0.15;
-/** Intervals at which a wait checks its condition, and at which the node looks for silent members: ms. */
+/**
+ * Intervals at which a wait checks its condition, and at which the node looks for silent members: ms. Lower values shorten a leave, at
+ * the cost of more timers and pings.
+ */
 const POLL_MS = 5;
 const ROLL_CALL_MS = 50;
-/** A port that has nothing to wait for announces its leave within this time: ms. */
+/** A port that has nothing to wait for announces its leave within this time: ms. With lower values, each leave would also announce its stop. */
 const PROMPT_LEAVE_MS = 100;
 
 const reserveOf = (timeoutMs: number) => Math.min(timeoutMs / 2, Math.max(RESERVE_MS, timeoutMs / 4));

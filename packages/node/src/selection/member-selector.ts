@@ -9,7 +9,7 @@ import { hasTags, ownerRule, type Tagged, withLastResort } from "./owner-rule.ts
 import { OwnerSelection } from "./owner-selection.ts";
 import { Selection } from "./selection.ts";
 
-/** Number of different sets of tags that are kept for each kind of selection. */
+/** Number of different sets of tags that are kept for each kind of selection. Each holds a list of its members. */
 const MAX_KEPT = 100;
 
 export interface Selectable extends Tagged {

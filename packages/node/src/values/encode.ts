@@ -31,7 +31,7 @@ export interface Encoding {
   readonly blocks?: Uint8Array[];
 }
 
-/** Omitted properties take no space, but time: bytes of the limit for each. */
+/** Omitted properties take no space, but time: bytes of the limit for each. So the limit also bounds the time. */
 const OMITTED_BYTES = 1 / 8;
 /** The prototype of copies, in which `__proto__` is an ordinary key. V8 would make an object without a prototype a hash table. */
 const NO_PROPERTIES: object = Object.create(null);

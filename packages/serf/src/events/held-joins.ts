@@ -5,7 +5,7 @@
  */
 import { type Change, isDeparture } from "./member-change.ts";
 
-/** Longest wait of a join, which outlasts the usual detection of a failure: ms. */
+/** Longest wait of a join, which outlasts the usual detection of a failure: ms. Higher values delay the handlers for longer. */
 const maxHoldMs = 60_000;
 
 /** A member between its join and its departure. */

@@ -9,6 +9,7 @@ export type Tags = Readonly<Record<string, string>>;
 
 /** First byte of metadata that holds a map. Any other metadata is the value of the tag `role`. */
 const mapMark = 0xff;
+/** As in memberlist (`net.go MetaMaxSize`). */
 export const maxTagBytes = 512;
 
 /**

@@ -13,9 +13,10 @@ import { changeText, listed, topLines } from "./top/screen.ts";
 import { Terminal } from "./top/terminal.ts";
 import { whyText } from "./why.ts";
 
+/** Time between two reads of the member list: ms. Lower values show changes sooner, at the cost of more work for the agent. */
 const INTERVAL_MS = 1000;
 const SIGNALS = ["SIGINT", "SIGTERM", "SIGHUP"] as const;
-/** After this time without an answer, the list counts as outdated: ms. */
+/** After three intervals without an answer, the list counts as outdated: ms. */
 const SILENCE_MS = 3000;
 const NO_ANSWER = "The agent is not responding. Retrying; showing the last known members.";
 

@@ -4,7 +4,7 @@ import type { RpcHost } from "../../operations/host.ts";
 import type { Activity } from "./schema.ts";
 import { warningsOf } from "./warnings.ts";
 
-/** Released members reject a report that exceeds these limits. */
+/** Limits of a report's warnings and of their texts. Members of earlier releases reject a report that exceeds them. */
 export const MAX_WARNINGS = 4;
 export const MAX_LETTERS = 300;
 

@@ -16,11 +16,11 @@ import { abortedError, messageOf, RpcError } from "./rpc-error.ts";
 
 /** Longest answer: bytes. Enough for 100 000 members with full tags. */
 const MAX_ANSWER_BYTES = 256 * 1024 * 1024;
-/** The socket is paused while unread records have more bytes than this. */
+/** The socket is paused while unread records have more bytes than this. Lower values pause it more often, and higher ones take more memory. */
 const HELD_BYTES = 1024 * 1024;
 /** The limit while a call waits for its answer, which may come after many records. */
 const HELD_BYTES_IN_CALL = 64 * 1024 * 1024;
-/** Stopped streams that are remembered, because records of them may still arrive. */
+/** Stopped streams that are remembered, because records of them may still arrive. The limit bounds the memory of a long connection. */
 const MAX_STOPPED = 1024;
 
 export type RpcSocket = Duplex & Pick<Socket, "destroySoon">;

@@ -5,9 +5,9 @@
 import type { Duplex } from "node:stream";
 import type { QueuedRecord } from "./record-queue.ts";
 
-/** Stream records stay in their queues while more bytes than this are waiting in the socket. */
+/** Stream records stay in their queues while more bytes than this are waiting in the socket. An answer waits behind these bytes. */
 const RECORD_ROOM_BYTES = 64 * 1024;
-/** The next request is not started while more bytes than this are waiting in the socket. */
+/** The next request is not started while more bytes than this are waiting in the socket. It bounds the memory for a client that does not read. */
 const ANSWER_ROOM_BYTES = 1024 * 1024;
 
 export class BackpressureWriter {

@@ -16,7 +16,7 @@ import type { BackpressureWriter } from "./backpressure-writer.ts";
 const MAX_WATCHES = 16;
 const MAX_WATCHES_OF_ALL = 256;
 
-/** How often to check whether a client that reads nothing is still connected: ms. */
+/** How often to check whether a client that reads nothing is still connected: ms. A vanished client keeps its watches for this time. */
 const STALL_CHECK_MS = 60_000;
 /** Longest time of work for one watch before other tasks get a turn: ms. A watch may begin with thousands of keys. */
 const SLICE_MS = 2;

@@ -14,7 +14,7 @@ import type { MemberHealth } from "./health.ts";
 import { HealthTable } from "./health-view.tsx";
 import { Jobs, troubleOfJob } from "./jobs-view.tsx";
 
-/** Fewer misses in a minute do not mark a cache as cold. */
+/** Fewer misses in a minute do not mark a cache as cold. Lower values would mark caches that are merely idle. */
 const COLD_MISSES = 20;
 
 type Features = Activity["features"];

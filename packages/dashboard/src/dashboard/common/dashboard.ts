@@ -5,7 +5,7 @@ import { Api } from "../api/client.ts";
 import { Link } from "../pool/link.ts";
 import { type Change, Pool } from "../pool/pool.ts";
 
-/** Shortest time between two drawings of the views, except for the map's points: ms. */
+/** Shortest time between two drawings of the views, except for the map's points: ms. Lower values cost the browser more time in a busy pool. */
 const REDRAW_MS = 250;
 
 export class Dashboard {

@@ -8,6 +8,7 @@ interface Props<T> {
 }
 
 const VERBATIM = { autocomplete: "off", spellcheck: false };
+/** Most rows to which a text field grows. A longer text scrolls, so that the form's button stays in view. */
 const MOST_ROWS = 8;
 
 /** A name or an address: one line, which is required. */

@@ -13,7 +13,7 @@ export const plural = (count: number, noun: string): string => `${countText(coun
 
 export const capitalised = (text: string): string => text.charAt(0).toUpperCase() + text.slice(1);
 
-/** Longest name that is shown in full: characters. */
+/** Longest name that is shown in full: characters. Higher values, here and below, leave the other columns less space. */
 export const NAME_LETTERS = 32;
 /** The same for the names of keys, channels and jobs in tables. */
 export const KEY_LETTERS = 64;

@@ -6,9 +6,9 @@ import type { Dashboard } from "./dashboard.ts";
 
 /** Time until a refused request is repeated: ms. Most refusals last, for example if replicated state is off. */
 const REFUSED_MS = 30_000;
-/** The same for a request without an answer: ms. */
+/** The same for a request without an answer: ms. It is short, because such a failure ends with the agent's restart. */
 const UNANSWERED_MS = 2000;
-/** An answer that is polled expires when the next one is overdue by this time: ms. */
+/** An answer that is polled expires when the next one is overdue by this time: ms. Lower values blank the view of a slow agent. */
 const OVERDUE_MS = 6000;
 
 /**

@@ -13,6 +13,7 @@ import { type KeyPage, partialText, typedValueText, useStateKeys, valueText } fr
 import { Listen } from "./listen.tsx";
 import { type Draft, draftOf, type SharedKey, WriteKey } from "./write-key.tsx";
 
+/** Time between two polls: ms. Lower values show changes sooner, at the cost of more work for the agent. */
 const EVERY_MS = 2000;
 const SCOPES = Object.entries({ zone: "this zone", region: "this region", all: "all zones" });
 

@@ -16,6 +16,7 @@ interface ListenProps {
 /** Data of the events `message`, `missed` and `problem`. */
 type Received = { from: string; value?: unknown; reason: string; message: string };
 
+/** Most messages that are shown. A longer list would push the other parts of the view off the screen. */
 const MOST_MESSAGES = 10;
 
 export function Listen({ channel, scope, onChannel }: ListenProps): JSX.Element {

@@ -15,6 +15,7 @@ import { MapCanvas } from "./map-canvas.tsx";
 import { MapChoices } from "./map-choices.tsx";
 import { OtherZones } from "./other-zones.tsx";
 
+/** Most events that are listed beside the map. Higher values make the page longer. */
 const SHOWN_EVENTS = 18;
 
 export function MapView(): JSX.Element {

@@ -11,8 +11,9 @@ import { useCoordinates } from "../common/use-coordinates.ts";
 import { LOOK_WORDS, lookOf } from "../pool/look.ts";
 import { type Choice, COLUMNS, type Column, chosen } from "./filter.ts";
 
+/** The height of a row in `members.css`. */
 const ROW_PX = 37;
-/** Rows above and below the visible ones. */
+/** Rows above and below the visible ones. More rows hide the drawing during a quick scroll, and make each drawing slower. */
 const SPARE_ROWS = 8;
 
 const TITLES: Readonly<Record<Column, string>> = {

@@ -15,9 +15,13 @@ export type LinkState =
 const HIDDEN = "hidden";
 /** A frozen agent keeps its stream open. So the page asks it at this interval, and gives up after two missing answers: ms. */
 const CHECK_MS = 2000;
+/** The bounds of the exponential backoff after a lost stream: ms. The page can notice a returned agent late by the second. */
 const FIRST_RETRY_MS = 500;
 const LAST_RETRY_MS = 5000;
-/** Time between two loads of the whole list, for the few changes without an event: ms, and ms for each member. */
+/**
+ * Time between two loads of the whole list, for the few changes without an event: ms, and ms for each member. A longer list is loaded
+ * less often, which bounds the traffic.
+ */
 const RELOAD_MS = 20_000;
 const RELOAD_MS_PER_MEMBER = 10;
 

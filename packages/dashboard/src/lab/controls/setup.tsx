@@ -43,6 +43,7 @@ const sizes = [5, 10, 20, 50, 100, 200, 500, 1000, 2000, 5000];
 /** Heartbeats from all to all would be 25 million a second with 5000 members. */
 const mostWithHeartbeats = 500;
 const intervals = [50, 100, 200, 500, 1000, 2000];
+/** Six digits, so that a seed is easy to read and to type. */
 const mostSeed = 999_999;
 const losses = [0, 0.01, 0.05, 0.1, 0.2, 0.3, 0.5];
 

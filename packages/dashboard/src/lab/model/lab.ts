@@ -6,14 +6,15 @@ import { type Repetition, repetitionOf, scriptFor } from "./repetition.ts";
 import { isComparable, type Run, type Runs, runToKeep } from "./runs.ts";
 import { autoSpeed } from "./speed.ts";
 
-/** Longest real time that one frame of the display makes up for, for example after the page was hidden: ms. */
+/** Longest real time that one frame of the display makes up for, for example after the page was hidden: ms. Higher values make the picture jump. */
 const longestTickMs = 250;
-/** Least real time that the simulator gets for one frame: ms. */
+/** Least real time that the simulator gets for one frame: ms. About one frame at 60 Hz. */
 const leastBudgetMs = 20;
 /** Picture time of a single step: ms. */
 const stepMs = 500;
 /** Picture time after a tour has stopped the time, in which the last messages come into view: ms. */
 const settleMs = 200;
+/** Most messages that are drawn in flight. Higher values make each frame slower. */
 const mostFlights = 250;
 /** Requests in advance, so that the simulator has work while the page draws. */
 const mostPending = 2;

@@ -12,14 +12,14 @@ import type { RingHost } from "../../ring/node/node-ring.ts";
 import { WRITE_MS } from "./messages.ts";
 import { listingOf, type Owners } from "./owners.ts";
 
-/** Higher values protect longer cuts, at the cost of more rejected writes after the loss of most machines. */
+/** Time for which a failure counts. Higher values protect longer cuts, at the cost of more rejected writes after the loss of most machines. */
 export const COUNTED_MS = 90_000;
 /**
  * Among this many owners, an owner that reaches no other one keeps counting the failures, and so never confirms a write. Its reboot
  * then costs the others no entries. With a lower value, smaller pools would need an operator after the loss of all machines but one.
  */
 export const MANY_OWNERS = 5;
-/** Shortest time between two questions to one owner. */
+/** Shortest time between two questions to one owner. Lower values end a wait sooner after a lost reply, at the cost of more requests. */
 const RETRY_MS = 100;
 
 export class FailedOwners {

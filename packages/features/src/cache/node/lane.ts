@@ -16,9 +16,9 @@ import {
   valueOfItem,
 } from "./messages.ts";
 
-/** Time after which a read misses. */
+/** Time after which a read misses. Lower values spare callers the wait for a silent owner, at the cost of misses at a slow one. */
 export const READ_MS = 500;
-/** Longest time for which reads then miss at once. */
+/** Longest time for which reads then miss at once. It is the time limit of the request that tests whether the owner answers again. */
 const PROBE_MS = 5000;
 /** Most open requests. The rest of a burst waits here, where the time limit of a read does not run. */
 const WINDOW = 4;

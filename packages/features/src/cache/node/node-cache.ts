@@ -22,9 +22,9 @@ import { sizeOf } from "./table.ts";
 import { textOf, valueIn } from "./values.ts";
 import { Writes } from "./writes.ts";
 
-/** Longest wait of `setAfterRead` for an owner that has not answered the read: ms. */
+/** Longest wait of `setAfterRead` for an owner that has not answered the read: ms. With `READ_MS`, the caller waits less than a second. */
 const BRIEF_MS = 400;
-/** For how long, and for how many bytes of keys, unanswered reads are remembered. */
+/** For how long, and for how many bytes of keys, unanswered reads are remembered. After a slower load, the write waits its full time. */
 const UNANSWERED_MS = 60_000;
 const UNANSWERED_BYTES = 4 * 1024 * 1024;
 

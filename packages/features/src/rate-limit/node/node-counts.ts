@@ -7,7 +7,7 @@ import { checkMessage, countsHandler, type Message } from "./messages.ts";
 import { RingCounts } from "./ring-counts.ts";
 import type { Count, Hit } from "./windows.ts";
 
-/** Time between two removals of ended windows: ms. */
+/** Time between two removals of ended windows: ms. Lower values free memory sooner, at the cost of more passes over the keys. */
 const SWEEP_MS = 10_000;
 
 type Reply = readonly Count[] | Promise<readonly Count[]> | null;

@@ -7,12 +7,14 @@ import { MOVE_TIMEOUT_MS, Mover } from "./mover.ts";
 import { Owners } from "./owners.ts";
 import { type Count, type Hit, noCount, RESET, totalOf, Windows } from "./windows.ts";
 
+/** Most keys that this node owns, and that it has seen at other owners. They bound the memory that clients with changing addresses can take. */
 const MAX_OWNED = 500_000;
 const MAX_SEEN = 50_000;
+/** Most hits in one request. Larger batches need fewer requests, but block their owner for longer. */
 const MAX_BATCH = 2048;
-/** Most members that may refuse one hit. */
+/** Most members that may refuse one hit. It ends a search for the owner while the members' rings differ. */
 const MAX_REFUSALS = 8;
-/** Time for which a refund or reset waits for its owner, and pause before it is sent again: ms. */
+/** Time for which a refund or reset waits for its owner, and pause before it is sent again: ms. The wait outlasts the usual detection of a failure. */
 const CORRECTION_MS = 30_000;
 const RESEND_MS = 200;
 /** Most hits in the batches that wait so long. A batch counts as `BATCH_WEIGHT` more, so that they leave room for other requests. */

@@ -18,6 +18,7 @@ import { checkHandlerName, describeThrown, encodeLimited, failureOf, REQUEST_USA
 import type { RequestPort } from "./request-service.ts";
 import { decodeValue } from "./value-codec.ts";
 
+/** Time limit of a request: ms. Higher values allow slower handlers, but keep the caller of a frozen member waiting. */
 const DEFAULT_TIMEOUT_MS = 10_000;
 /** Begins the names of the handlers of features. */
 const RESERVED_PREFIX = "hearsay:";

@@ -15,9 +15,9 @@ import type { Cause } from "../protocol/contract.ts";
 import type { Batch, ReleaseQueue } from "../protocol/release-queue.ts";
 import { type HandOverHost, type Holder, type RingView, RUNNING_WORK_MS } from "./hand-over-contract.ts";
 
-/** The time limit of one call of the listener, together with the confirmation of its writes: ms. */
+/** The time limit of one call of the listener, together with the confirmation of its writes: ms. The next owner's requests wait for as long. */
 const LISTENER_MS = 10_000;
-/** Interval at which a release checks the running work: ms. */
+/** Interval at which a release checks the running work: ms. A release can begin this much late. */
 const POLL_MS = 10;
 /** In a leave, running work leaves the listener this much of its phase, or half of the phase: ms. */
 const RESERVE_MS = 1000;

@@ -12,11 +12,11 @@ import { jobPrefix } from "../../state/protocol/config/reserved-keys.ts";
 import { jobTableOf, statusHandler, statusPrefix } from "./feature.ts";
 import { type Attempts, isPlausible, type Status } from "./status.ts";
 
-/** The number of peers with which the owner exchanges the status. */
+/** The number of peers with which the owner exchanges the status. More peers survive more crashes, at the cost of a request each. */
 const WITNESSES = 3;
-/** Longest wait for witnesses or for the state file: ms. */
+/** Longest wait for witnesses or for the state file: ms. A silent witness can delay a run by this time. */
 const WAIT_MS = 1000;
-/** Shortest time between two saves of the state file for one job: ms. */
+/** Shortest time between two saves of the state file for one job: ms. Each save rewrites the whole file. */
 const SAVE_MS = 10_000;
 
 export class JobStore {

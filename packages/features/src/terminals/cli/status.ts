@@ -7,10 +7,11 @@ import { paint } from "@hearsay/agent/cli/terminal-line";
 import { wrap } from "@hearsay/core";
 import { type MemberReport, TERMINAL_OPERATIONS } from "../operations.ts";
 
-/** Most members that the text lists. */
+/** Most members that the text lists. With the total, they fit into a terminal of 24 lines. */
 const MAX_ROWS = 20;
 /** Most members in trouble for which the text also has the evidence, which takes several lines. */
 const MAX_SUMMARIES = 3;
+/** It differs from the 1 of an error, so that a script can tell the two apart. */
 const TROUBLE_EXIT_CODE = 3;
 const OLD_AGENT = "this agent is running Serf, or Hearsay before 0.15; ask a newer member with -seeds";
 

@@ -12,9 +12,12 @@ import { History } from "./history.ts";
 import { poolStatus } from "./pool-status.ts";
 import { Sessions, type TerminalSession } from "./sessions.ts";
 
-/** Most failed members in a greeting. */
+/** Most failed members in a greeting. It bounds the size of the reply, and the work for the summaries. */
 const MAX_FAILED = 1024;
-/** Time limits of a greeting, for connecting and again for the reply: ms. A suspected or failed member has had its time already. */
+/**
+ * Time limits of a greeting, for connecting and again for the reply: ms. A suspected or failed member has had its time already. Higher
+ * values make `hearsay status` wait longer for a frozen member.
+ */
 const GREETING_MS = 1500;
 const ACCUSED_MS = 500;
 

@@ -9,11 +9,14 @@ import type { MemberHistory } from "@hearsay/node/members/history";
 import type { ApiHost } from "@hearsay/node/port/feature";
 import { within } from "@hearsay/node/time/pause";
 
-/** Most members that one question goes to. After this many have known no further failure, the list of members needs no more questions. */
+/**
+ * Most members that one question goes to. After this many have known no further failure, the list of members needs no more questions.
+ * Each costs a connection.
+ */
 const WITNESSES = 8;
-/** Longest wait of a request for the answers: ms. */
+/** Longest wait of a request for the answers: ms. Higher values let a silent member delay `hearsay members`. */
 const WAIT_MS = 500;
-/** Time for which an answer about failed members is used again: ms. */
+/** Time for which an answer about failed members is used again: ms. Clients that poll then cause at most one round in a second. */
 const FRESH_MS = 1000;
 
 export type Greet = (member: Member, question: Question) => Promise<Welcome | undefined>;

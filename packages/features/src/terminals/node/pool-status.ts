@@ -8,7 +8,7 @@ import type { ApiHost } from "@hearsay/node/port/feature";
 import type { MemberReport } from "../operations.ts";
 import type { Greet, History } from "./history.ts";
 
-/** Members that are asked at once. */
+/** Members that are asked at once. Higher values end sooner beside silent members, but take more file descriptors. */
 const WIDTH = 64;
 
 export async function poolStatus(host: ApiHost, history: History, greet: Greet): Promise<MemberReport[]> {

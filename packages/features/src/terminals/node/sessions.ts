@@ -5,14 +5,15 @@ import { Duplex } from "node:stream";
 import { type Endpoint, setNewest } from "@hearsay/core";
 import { type ExchangeEvent, type Reply, SESSION_BYTES, Step } from "../protocol/extension.ts";
 
+/** Most open sessions. Each has a read and a write under way, so together they take half of `MAX_WAITING` in `protocol/extension.ts`. */
 const MAX_SESSIONS = 32;
 /** Sessions that were offered in greetings, and not used yet. A replayed greeting only displaces one of these. */
 const MAX_OFFERS = 1024;
-/** Most bytes that the reader of a session has not taken. */
+/** Most bytes that the reader of a session has not taken. As much as the longest request of the RPC. */
 const MAX_UNREAD_BYTES = 256 * 1024;
-/** Longest wait of the step `read`: ms. */
+/** Longest wait of the step `read`: ms. It is half of the terminal's time limit, and lower values cost more connections. */
 const READ_MS = 10_000;
-/** Longest time between two exchanges of a session, and from its offer to the first: ms. */
+/** Longest time between two exchanges of a session, and from its offer to the first: ms. It covers three reads. */
 const IDLE_MS = 30_000;
 const EMPTY = new Uint8Array(0);
 

@@ -14,7 +14,7 @@ import {
   Step,
 } from "../protocol/extension.ts";
 
-/** Longest silence of a member, by step: ms. */
+/** Longest silence of a member, by step: ms. An open session gets twice the member's wait for a read. A user waits for the other two steps. */
 const SILENCE_MS = [3000, 20_000, 20_000, 1000];
 const UNREADABLE = "it has another key or label, or is no member with Hearsay 0.15 or later";
 

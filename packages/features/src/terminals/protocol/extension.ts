@@ -12,14 +12,15 @@ import type { CapablePeer } from "@hearsay/mesh/peers/capable-peers";
 
 /** `greet` only reads, and has a nonce in place of the session. The other steps carry the bytes of one RPC connection. */
 export const Step = { greet: 0, write: 1, read: 2, close: 3 } as const;
+/** 96 random bits, as in the nonce of AES-GCM. */
 export const SESSION_BYTES = 12;
 const HEAD_BYTES = 2 + SESSION_BYTES + 4;
 const REPLY_BIT = 0x80;
-/** Most bytes of a request after its head. */
+/** Most bytes of a request after its head. With `MAX_WAITING`, the waiting requests take at most 2 MiB. */
 export const MAX_REQUEST_BYTES = 16 * 1024;
 /** Most requests that wait for their reply. Well below the limit of accepted streams, which probes and joins need. */
 const MAX_WAITING = 128;
-/** Time after which the driver has closed a stream without a reply: ms. */
+/** Time after which the driver has closed a stream without a reply: ms. See `LATE_MS` in `node/src/network/inbound-streams.ts`. */
 const WAITING_MS = 30_000;
 
 export interface Request {

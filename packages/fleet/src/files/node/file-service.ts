@@ -20,16 +20,16 @@ import type { StoredFile } from "./stored-file.ts";
 import { unavailableFile } from "./unavailable-file.ts";
 import { type SendReply, SentChunks, type UploadFiles, Uploads } from "./uploads.ts";
 
-/** How long `fetch` waits for the manifest, which may still be spreading: ms. */
+/** How long `fetch` waits for a manifest that may still be spreading, and the interval of its checks: ms. A wrong name fails only after that wait. */
 const manifestMs = 10_000;
 const lookMs = 100;
-/** Time after which a file that could not be fetched for others is tried again: ms. */
+/** Time after which a file that could not be fetched for others is tried again: ms. Lower values cost more failed downloads. */
 const obtainMs = 60_000;
-/** Downloads after which a call fails if the file is still damaged on the disk. */
+/** Downloads after which a call fails if the file is still damaged on the disk. Each further one would transfer data to a broken disk. */
 const maxDownloads = 3;
-/** Shortest time between two `file-progress` events about one file: ms. */
+/** Shortest time between two `file-progress` events about one file: ms. Four in a second suffice for a progress bar. */
 const progressMs = 250;
-/** Longest time that an heir delays its reply while it fetches the file: ms. */
+/** Longest time that an heir delays its reply while it fetches the file: ms. Lower values make the leaving member ask more often. */
 const heirReplyMs = 1000;
 
 interface Active {

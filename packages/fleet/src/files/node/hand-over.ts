@@ -15,10 +15,10 @@ import { requestMs } from "../protocol/upload-slots.ts";
 import type { MemberNetwork } from "./member-network.ts";
 import { keyOf } from "./publications.ts";
 
-/** Members that are asked at the same time, and the number of such rounds for one file. */
+/** Members that are asked at the same time, and the number of such rounds for one file. Higher values find a free disk more often, but prolong the leave. */
 const ASKED_AT_ONCE = 8;
 const MAX_ROUNDS = 3;
-/** Files that are handed over at the same time. */
+/** Files that are handed over at the same time. Higher values hide more round trips, but the files share one link. */
 const FILES_AT_ONCE = 4;
 
 export interface HeldFile {

@@ -22,7 +22,7 @@ import { sha256 } from "./hash.ts";
 import { readSavedJson } from "./saved-json.ts";
 import { SharedReader } from "./shared-reader.ts";
 
-/** Chunks that a check reads at the same time, so that the disk works while one is hashed. */
+/** Chunks that a check reads at the same time, so that the disk works while one is hashed. libuv's pool has four threads by default. */
 const checkedAtOnce = 4;
 /** A download syncs in the background after this number of chunks, so that little is left to sync at its end. */
 const chunksPerSync = 64;

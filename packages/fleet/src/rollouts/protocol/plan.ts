@@ -86,7 +86,7 @@ export const maxRevoked = 16;
 const maxVersionLength = 255;
 /** The longest time of a timer: ms. */
 const maxTimeoutMs = 2 ** 31 - 1;
-/** Half an hour: ms. */
+/** Default time limit of `apply`: ms. Higher values allow slower installations, but a hanging one then delays its stage for longer. */
 const usualTimeoutMs = 1_800_000;
 
 /** How long a member may apply a version of the roll-out: ms. */

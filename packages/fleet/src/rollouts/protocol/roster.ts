@@ -35,7 +35,10 @@ export type Roster = ReadonlyMap<number, Entry>;
 
 export type CheckIn = Pick<Entry, "name" | "state" | "periodMs" | "stage" | "heardAt">;
 
-/** The most devices that the roster follows: in the first stage, in the last stage, and outside the stage. */
+/**
+ * The most devices that the roster follows: in the first stage, in the last stage, and outside the stage. Larger samples judge more
+ * exactly, but each device takes a shared key.
+ */
 export const firstSampleSize = 500;
 const lastSampleSize = 1500;
 const outsideSampleSize = 400;

@@ -164,8 +164,9 @@ type Writable<T> = { -readonly [Key in keyof T]: T[Key] };
 /** `list-messages.ts` decodes the kinds "list" and "listed". */
 const kinds = ["hello", "digest", "positions", "data", "run", "ack", "list", "listed", "query", "holdings"] as const;
 type Kind = (typeof kinds)[number];
-/** Largest number of processes of one sender whose logs are kept. */
+/** Largest number of processes of one sender whose logs are kept. It bounds the memory for a sender in a crash loop. */
 export const maxLogs = 16;
+/** Limits of the format, which receivers enforce. The sum of two such numbers is at most 2^53, and so is exact. */
 export const maxGeneration = 2 ** 52;
 export const maxIndex = 2 ** 48;
 const maxSegments = 1024;
@@ -178,7 +179,7 @@ const dataOverhead = 48;
 export const recordOverhead = 14;
 /** Further bytes of a record that has an age. */
 export const ageBytes = 5;
-/** Largest run: bytes. */
+/** Largest run: bytes. Longer runs need fewer frames, but delay the other messages of their connection. */
 const maxRunBytes = 128 * 1024;
 
 /** Shared, because a new buffer costs more than a short message. */

@@ -9,10 +9,13 @@ import type { ChannelContext } from "../model/types.ts";
 import { answerMs, greetEveryMs, type Handshakes } from "../peers/handshakes.ts";
 import type { Subscribers } from "../subscribers/subscribers.ts";
 
-/** Most subscribers that are asked, apart from those that have offered messages. */
+/** Most subscribers that are asked, apart from those that have offered messages. Each costs a query, and a silent one delays the sender's messages. */
 const maxAsked = 16;
 
-/** Time in which members return after the sender, and in which messages follow the answer to a hello: ms. */
+/**
+ * Time in which members return after the sender, and in which messages follow the answer to a hello: ms. Higher values, here and below,
+ * delay first messages.
+ */
 export const holdMs = 500;
 /** Time in which the last packets of an ended process arrive: ms. */
 const flightMs = 100;

@@ -29,16 +29,16 @@ import { type JudgeContext, StageJudge } from "../progress/stage-judge.ts";
 import { GatewayImages, type GatewayImagesContext } from "./gateway-images.ts";
 import { isAnnouncement, type PartReport, RosterKeeper } from "./roster-keeper.ts";
 
-/** Time in which the other keys of a roll-out follow its plan: ms. */
+/** Time in which the other keys of a roll-out follow its plan: ms. Higher values delay the first devices. */
 const SETTLE_MS = 2000;
-/** Shortest and longest time between two looks at the roll-outs: ms. */
+/** Shortest and longest time between two checks of the roll-outs: ms. Lower values pass a gate sooner, but each check counts all devices. */
 const SHORTEST_PAUSE_MS = 500;
 const LONGEST_PAUSE_MS = 5000;
-/** Time between two counts of the devices while no roll-out runs: ms. */
+/** Time between two counts of the devices while no roll-out runs: ms. The published counts can be as old. */
 const IDLE_COUNT_MS = 10_000;
 /** Limit for the share of time that a large gateway spends on counting. */
 const DEVICES_PER_MS = 5;
-/** Homes that are computed in one look. */
+/** Homes that are computed in one check. Higher values move devices sooner, but block the event loop for longer. */
 const HOMES_AT_ONCE = 1000;
 
 interface GatewayRolloutsContext extends JudgeContext, GatewayImagesContext {

@@ -25,9 +25,12 @@ import { shareOf } from "../../protocol/share.ts";
 import type { Records } from "../model/records.ts";
 import { countsOf } from "../progress/gateway-counts.ts";
 
-/** Time that gossip gets to pass an entry on before the device begins: ms. */
+/** Time that gossip gets to pass an entry on before the device begins: ms. The device stays awake for this time. */
 const SPREAD_MS = 500;
-/** Time in which a gateway learns of the places that others have given out, or that it is cut off from them: ms. */
+/**
+ * Time in which a gateway learns of the places that others have given out, or that it is cut off from them: ms. It outlasts the usual
+ * detection of a failure.
+ */
 const CONTEST_MS = 30_000;
 
 /** The report of a device that takes part in a roll-out. */

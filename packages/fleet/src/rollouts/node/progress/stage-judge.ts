@@ -17,11 +17,11 @@ import { DepartureWatch } from "./departure-watch.ts";
 import { countsOf, hasDevices, stageRosterOf } from "./gateway-counts.ts";
 import { allFindings } from "./status.ts";
 
-/** Each judge waits this long for the one before it to write a mark: ms. */
+/** Each judge waits this long for the one before it to write a mark: ms. With lower values, several judges write the same mark. */
 const TURN_MS = 2000;
 /** Most judges that one waits for. Those before it may be unable to decide. */
 const MOST_TURNS = 10;
-/** Time after the limit of `apply` until a member that reports neither the version nor an error counts as unhealthy: ms. */
+/** Time after the limit of `apply` until a member that reports neither the version nor an error counts as unhealthy: ms. Lower values blame a slow restart. */
 const STUCK_MS = 60_000;
 /** Judges that write the turnover of a stage. More than one, because the first may not have the plan yet. */
 const WRITERS = 3;
