@@ -1,6 +1,6 @@
 /**
  * An array of members with a bounded cost for each removal. A short list keeps the order in which its members were added. In a long one,
- * the last member takes the free place.
+ * the last member moves to the free index.
  */
 import type { NameTable } from "./name-table.ts";
 
@@ -12,7 +12,7 @@ export class PeerList<T> {
   readonly #names: NameTable;
   readonly #nameOf: (item: T) => string;
   /** The index of each item, by the number of its name. Made at the first removal from a long list. */
-  #places: number[] | undefined;
+  #indexes: number[] | undefined;
 
   /** @param names must have the name of each item, from before `add` until after `remove` */
   constructor(names: NameTable, nameOf: (item: T) => string, items: T[] = []) {
@@ -28,7 +28,7 @@ export class PeerList<T> {
 
   /** Whether a removal keeps the order. */
   get isShort(): boolean {
-    return !this.#places && this.#items.length <= maxOrdered;
+    return !this.#indexes && this.#items.length <= maxOrdered;
   }
 
   add(item: T): void {
@@ -38,18 +38,18 @@ export class PeerList<T> {
   /** @param item must be in the list */
   remove(item: T): void {
     if (this.isShort) return void this.#items.splice(this.#items.indexOf(item), 1);
-    if (!this.#places) {
-      const places = new Array<number>(this.#names.length).fill(0);
-      for (let i = 0; i < this.#items.length; i++) places[this.#names.find(this.#nameOf(this.#items[i]!))] = i;
-      this.#places = places;
+    if (!this.#indexes) {
+      const indexes = new Array<number>(this.#names.length).fill(0);
+      for (let i = 0; i < this.#items.length; i++) indexes[this.#names.find(this.#nameOf(this.#items[i]!))] = i;
+      this.#indexes = indexes;
     }
-    const place = this.#places[this.#names.find(this.#nameOf(item))]!;
+    const index = this.#indexes[this.#names.find(this.#nameOf(item))]!;
     const last = this.#items.pop()!;
-    if (place < this.#items.length) this.#put(last, place);
+    if (index < this.#items.length) this.#put(last, index);
   }
 
-  #put(item: T, place: number): void {
-    this.#items[place] = item;
-    if (this.#places) this.#places[this.#names.find(this.#nameOf(item))] = place;
+  #put(item: T, index: number): void {
+    this.#items[index] = item;
+    if (this.#indexes) this.#indexes[this.#names.find(this.#nameOf(item))] = index;
   }
 }

@@ -89,12 +89,12 @@ export interface BaseOptions extends PoolOptions {
    */
   readonly protocol?: number;
   /**
-   * Longest duration of `forceLeave`, `setTags` and each of the two broadcasts of `leave`: ms. Default 5000. Higher: allows for
-   * slow networks. Lower: TIMED_OUT comes sooner.
+   * Longest duration of `forceLeave`, `setTags` and each of the two broadcasts of `leave`: ms. Default 5000. Higher values allow for
+   * slow networks, and lower values report TIMED_OUT sooner.
    */
   readonly broadcastTimeoutMs?: number;
   /**
-   * How long the member list keeps members that left: ms. Default 24 h. Higher: a longer list in pools whose members change
+   * How long the member list keeps members that left: ms. Default 24 h. Higher values lengthen the list in pools whose members change
    * often. For failed members see `config.reconnectTimeoutMs`.
    */
   readonly tombstoneTimeoutMs?: number;
@@ -132,8 +132,8 @@ export interface BaseOptions extends PoolOptions {
   readonly coordinates?: boolean;
   /**
    * Measure how long gossip takes: mean time between two beacons of the whole pool, if all members have the same value: ms, at
-   * most a day. A beacon is a small query that up to four members acknowledge. Lower: more samples, at the cost of more packets. Default 0,
-   * which sends none.
+   * most a day. A beacon is a small query that up to four members acknowledge. Lower values give more samples, at the cost of more
+   * packets. Default 0, which sends none.
    */
   readonly beaconIntervalMs?: number;
 }

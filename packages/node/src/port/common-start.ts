@@ -39,7 +39,7 @@ export class CommonStart {
     this.#starting = new MemberIndex(port, (one) => (isStarting(one.reservedTags) ? one : undefined), ["alive"]);
   }
 
-  /** Notes the members that are starting. To be called after changes of the member list, until this node has the pool's data. */
+  /** Records the members that are starting. To be called after changes of the member list, until this node has the pool's data. */
   observe(): void {
     // Most nodes start alone, and need not read the members of a large pool.
     if (this.#port.hasStartingPeer === false && this.#newcomers.size === 0) return;

@@ -9,7 +9,7 @@ import { Alarm } from "../time/alarm.ts";
 import type { TimeSource } from "../time/scheduler.ts";
 import type { PoolMachine } from "./serf-machine.ts";
 
-/** A shorter stall is no pause, whatever the settings are: ms. Lower values would take a garbage collection for a pause. */
+/** A shorter stall is no pause, whatever the settings are: ms. Lower values would mistake a garbage collection for a pause. */
 const MIN_PAUSE_MS = 1000;
 
 interface PauseHost {

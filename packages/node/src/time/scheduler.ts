@@ -50,7 +50,7 @@ export const systemTime: TimeSource = {
   afterInput: (turn) => void setImmediate(turn),
 };
 
-/** A timer that is later than this was delayed by a stall, not by load: ms. Lower values take ordinary load for a stall. */
+/** A timer that is later than this was delayed by a stall, not by load: ms. Lower values mistake ordinary load for a stall. */
 const STALL_MS = 100;
 /**
  * libuv reads at most 32 datagrams of a socket in one iteration. After a stall further iterations follow while packets arrive.

@@ -12,7 +12,7 @@ import { viewOf } from "../bytes/byte-views.ts";
 import type { Cipher, CipherFactory, NonceSource } from "./cipher.ts";
 import type { Keyring } from "./keyring.ts";
 
-/** The sizes in this file are those of memberlist (`security.go nonceSize`, `tagSize`, `blockSize`). */
+/** memberlist defines the sizes in this file (`security.go nonceSize`, `tagSize`, `blockSize`). */
 const nonceBytes = 12;
 export const tagBytes = 16;
 /** Version byte and nonce, before the ciphertext. */

@@ -13,7 +13,7 @@ import type { RateLimitOptions } from "./rate-limit-api.ts";
 import type { RingCounts } from "./ring-counts.ts";
 import type { Count, Hit } from "./windows.ts";
 
-/** Wait for an owner, after which a hit is counted locally: ms. Higher values count more exactly, at the cost of slower requests. */
+/** The option `timeoutMs` in `rate-limit-api.ts` describes the trade-off. */
 const DEFAULT_TIMEOUT_MS = 250;
 
 /** The counts are kept at the node, so that the stores of two copies of the library share them. */

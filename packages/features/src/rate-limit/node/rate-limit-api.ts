@@ -6,7 +6,7 @@ export interface RateLimitOptions {
   readonly tags?: Readonly<Record<string, string>>;
   /** Names a limiter in the pool. Default: its window and its limit, and then its order among this server's limiters that are equal in both. */
   readonly prefix?: string;
-  /** Time after which a hit is counted locally if its owner has not answered: ms. Default 250. Higher: more exact, with longer waits. */
+  /** Time after which a hit is counted locally if its owner has not answered: ms. Default 250. Higher values count more exactly, at the cost of longer waits. */
   readonly timeoutMs?: number;
 }
 

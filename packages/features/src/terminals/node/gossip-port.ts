@@ -15,7 +15,7 @@ import { Sessions, type TerminalSession } from "./sessions.ts";
 /** Most failed members in a greeting. It bounds the size of the reply, and the work for the summaries. */
 const MAX_FAILED = 1024;
 /**
- * Time limits of a greeting, for connecting and again for the reply: ms. A suspected or failed member has had its time already. Higher
+ * Time limits of a greeting, for connecting and again for the reply: ms. A suspected or failed member gets the shorter one. Higher
  * values make `hearsay status` wait longer for a frozen member.
  */
 const GREETING_MS = 1500;

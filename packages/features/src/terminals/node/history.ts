@@ -10,7 +10,7 @@ import type { ApiHost } from "@hearsay/node/port/feature";
 import { within } from "@hearsay/node/time/pause";
 
 /**
- * Most members that one question goes to. After this many have known no further failure, the list of members needs no more questions.
+ * Most members that one question goes to. Once this many have reported no further failure, the node stops asking.
  * Each costs a connection.
  */
 const WITNESSES = 8;

@@ -23,7 +23,7 @@ export class TerminalSession extends Duplex {
   /** The next count of each step. */
   readonly #counts = [0, 0, 0, 0];
   readonly #idle = setTimeout(() => this.destroy(), IDLE_MS).unref();
-  /** A write ends when the terminal fetches it, so a slow terminal holds its streams back. */
+  /** A write ends when the terminal fetches it, so a slow terminal causes backpressure on its streams. */
   #unsent: { readonly bytes: Uint8Array; done(): void } | undefined;
   /** Set while the step `read` waits. */
   #wake: (() => void) | undefined;

@@ -44,7 +44,7 @@ export interface Tally {
   readonly othersAway: number;
 }
 
-/** A stage with more followed devices is taken for a sample. It is below the 90 % of its limit at which a sample aims. */
+/** A stage with more followed devices is treated as a sample. It is below the 90 % of its limit at which a sample aims. */
 const exactSize = 0.8 * firstSampleSize;
 
 export function tallyOf({ plan, stage, beganAt, roster }: StageRoster, now: number): Tally {

@@ -153,7 +153,7 @@ export class Inquiries {
     if (!this.#context.isListed(from)) for (const sender of this.#open?.keys() ?? []) this.onAnswer(from, sender, now);
   }
 
-  /** A subscriber is new, or alive again. It may hold what the open inquiries look for. */
+  /** A subscriber is new, or alive again. It may hold the messages that the open inquiries ask for. */
   onSubscriber(name: string, now: number): void {
     for (const [sender, inquiry] of this.#open ?? []) {
       const isAsked = name === sender || inquiry.unanswered.has(name) || inquiry.unanswered.size >= maxAsked;

@@ -64,7 +64,7 @@ export class GatewayRollouts {
   /** Devices whose home has to be checked. */
   #moving: Iterator<string> | undefined;
   #hasHadDevices = false;
-  /** Earliest time of a look that a change of a roll-out causes. */
+  /** Earliest time of a check that a change of a roll-out causes. */
   #restsUntil = 0;
   readonly #lifetime = new AbortController();
 
