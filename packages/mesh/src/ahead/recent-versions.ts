@@ -27,11 +27,13 @@ export class RecentVersions<Id> {
     return { id, from: mark?.id === id ? Math.max(from, mark.to) : from, to };
   }
 
+  /** Runs for each write, so it avoids the spread syntax, which is slow on Node.js 20. */
   note(writer: string, { id, from, to }: Versions<Id>, at: number): void {
     const known = this.latest(writer, at);
     if (known?.id !== id) this.#byWriter.set(writer, { id, from, to, at, next: { from, at } });
     else if (to <= known.to) return;
-    else if (known.next.at >= at - recentMs) this.#byWriter.set(writer, { ...known, to, at });
+    else if (known.next.at >= at - recentMs)
+      this.#byWriter.set(writer, { id, from: known.from, to, at, next: known.next });
     else this.#byWriter.set(writer, { id, from: known.next.from, to, at, next: { from, at } });
   }
 
