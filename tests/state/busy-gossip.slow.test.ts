@@ -1,8 +1,7 @@
 /** Gossip of many or large writes in whole nodes, on slow links and beside lost machines. */
 import { Rng } from "@hearsay/core";
-import { createTestPool } from "hearsay/testing";
+import { createTestPool, type TestPool } from "hearsay/testing";
 import { expect, onTestFinished, test } from "vitest";
-import { fullOnly } from "../tiers.ts";
 
 async function start(nodes: number) {
   const pool = await createTestPool(nodes);
@@ -14,22 +13,50 @@ async function start(nodes: number) {
   return { pool, text };
 }
 
-test.each(["state", ...fullOnly("shared")] as const)(
-  "a burst in node.%s crosses thin links without a suspicion",
-  async (map) => {
-    const { pool, text } = await start(6);
-    const writer = pool.nodes[0]!;
-    const suspects: string[] = [];
-    for (const [i, node] of pool.nodes.entries()) {
-      pool.setLink(i, { bytesPerSecond: 32_000 });
-      node.on("member-suspect", ({ name }) => suspects.push(name));
+test.each(["state", "shared"] as const)("a burst in node.%s crosses thin links without a suspicion", async (map) => {
+  const { pool, text } = await start(6);
+  const writer = pool.nodes[0]!;
+  const suspects: string[] = [];
+  for (const [i, node] of pool.nodes.entries()) {
+    pool.setLink(i, { bytesPerSecond: 32_000 });
+    node.on("member-suspect", ({ name }) => suspects.push(name));
+  }
+  for (let i = 0; i < 2000; i++) await writer[map].set(`key-${i}`, text(100));
+  await pool.advance("60s");
+  const counts = pool.nodes.map((node) => (map === "state" ? node.state.of(writer.name) : node.shared).count());
+  expect([counts, suspects]).toEqual([new Array(6).fill(2000), []]);
+});
+
+/** Sets shared keys on the first node every `everyMs`, for ten seconds. Returns the longest time until all nodes had a key. */
+async function slowestWrite(pool: TestPool, everyMs: number, values: () => string[]) {
+  const setAt = new Map<string, number>();
+  let slowestMs = 0;
+  for (const node of pool.nodes)
+    node.on("shared-change", ({ key }) => {
+      slowestMs = Math.max(slowestMs, pool.now() - setAt.get(key)!);
+    });
+  for (let ms = 0; ms < 10_000; ms += everyMs) {
+    for (const [i, value] of values().entries()) {
+      setAt.set(`key-${ms}-${i}`, pool.now());
+      await pool.nodes[0]!.shared.set(`key-${ms}-${i}`, value);
     }
-    for (let i = 0; i < 2000; i++) await writer[map].set(`key-${i}`, text(100));
-    await pool.advance("60s");
-    const counts = pool.nodes.map((node) => (map === "state" ? node.state.of(writer.name) : node.shared).count());
-    expect([counts, suspects]).toEqual([new Array(6).fill(2000), []]);
-  },
-);
+    await pool.advance(everyMs);
+  }
+  await pool.until(() => pool.nodes.every((node) => node.shared.count() === setAt.size));
+  return slowestMs;
+}
+
+test("bursts that a thin link can carry build no backlog", async () => {
+  const { pool, text } = await start(5);
+  for (const i of pool.nodes.keys()) pool.setLink(i, { bytesPerSecond: 30_000 });
+  expect(await slowestWrite(pool, 1000, () => Array.from({ length: 6 }, () => text(1000)))).toBeLessThan(1500);
+});
+
+test("lost packets do not leave busy writes to anti-entropy", async () => {
+  const { pool, text } = await start(5);
+  for (const i of pool.nodes.keys()) pool.setLink(i, { loss: 0.02 });
+  expect(await slowestWrite(pool, 10, () => [text(100), text(100), text(100)])).toBeLessThan(1000);
+});
 
 test.each([600, 3000])(
   "renewed statuses of %i bytes never expire, also while two machines lose power",

@@ -1,9 +1,10 @@
 /**
  * The writes that this node pushes to one peer. They leave in numbered batches, which the peer confirms. A batch takes the members'
- * connection if that is open, and otherwise a packet. The connection also carries requests, so a window bounds the unconfirmed bytes.
+ * connection if that is open, and otherwise a packet. Packets have no congestion control, and the connection also carries requests. So a
+ * window bounds the unconfirmed bytes. It grows with each prompt confirmation, as in TCP's slow start (RFC 5681, section 3.1).
  *
  * A link is late from an overdue confirmation until a timely one. It then has one packet on its way at most, and measures its round trip
- * anew, because the peer may have become slower for good.
+ * and its window anew, because the peer may have become slower for good.
  */
 import type { Endpoint } from "@hearsay/core";
 import { batchOverhead, emptyBatch, MessageBuilder } from "../codec/encode.ts";
@@ -13,9 +14,9 @@ import type { Peer } from "../model/peers.ts";
 import type { Carrier } from "../model/types.ts";
 import { idOf, maxWaiting, merged, type Update, type Updates } from "../model/updates.ts";
 
-/** Takes 65 ms at 2 Mbit/s, which a request behind it must wait. */
-export const windowBytes = 16 * 1024;
-/** Packets have no congestion control, so only this many leave together. A larger burst opens the connection. */
+/** The largest window. It takes 65 ms at 2 Mbit/s, which a request behind it must wait. Writes beyond it are offered, and do not wait. */
+export const maxWindowBytes = 16 * 1024;
+/** The first window, and the number of packets that leave together. A larger burst opens the connection. */
 export const maxPackets = 2;
 /**
  * The pause after a batch, during which writes gather. This time and the next two are shares of the gossip interval. A longer pause saves
@@ -33,13 +34,8 @@ const confirmShare = 1 / 2;
  */
 const firstRoundTripMs = 70;
 const maxRoundTripMs = 700;
-/** A confirmation is overdue after an interval and this many of the quickest round trips, which leaves room for jitter. */
+/** A confirmation is overdue after an interval and this many round trips, which leaves room for jitter. */
 const roundTrips = 3;
-/**
- * After an overdue backlog, the window is one packet for this many intervals. The connection drains, and streams carry the surplus. By
- * default that is 2 s, in which a link of 64 kbit/s carries a full window.
- */
-const congestedIntervals = 10;
 /** Maximum number of confirmations in one batch. More would take a packet's room from its writes. */
 const maxOwed = 16;
 
@@ -54,6 +50,8 @@ interface SentBatch {
   readonly updates: readonly Update[];
   readonly bytes: number;
   readonly sentAt: number;
+  /** Whether the peer confirms at once, so that the confirmation measures the link. */
+  readonly isUrgent: boolean;
 }
 
 /** All times are monotonic ms. */
@@ -70,8 +68,9 @@ export class PushLink {
   #lastNumber: number;
   /** The quickest round trip since the link was last late. */
   #quickestMs: number | undefined;
-  #assumedMs = firstRoundTripMs;
-  #congestedUntil = Number.NEGATIVE_INFINITY;
+  /** The latest round trip. On a thin link it includes the transfer and the queue, so that a slow batch is not sent twice. */
+  #latestMs = firstRoundTripMs;
+  #windowBytes: number;
   #sendAt = Number.POSITIVE_INFINITY;
   #sentAt = Number.NEGATIVE_INFINITY;
   #pausesFrom = Number.NEGATIVE_INFINITY;
@@ -81,6 +80,7 @@ export class PushLink {
     this.peer = peer;
     this.#parts = parts;
     this.#lastNumber = lastNumber;
+    this.#windowBytes = this.#firstWindowBytes;
   }
 
   get deadline(): number {
@@ -114,12 +114,10 @@ export class PushLink {
   /** Once a confirmation is overdue, gives up all writes that the peer may lack. */
   takeOverdue(now: number): Update[] {
     if (now < this.#overdueAt) return [];
-    this.#assumedMs = this.isLate
-      ? Math.min(2 * this.#assumedMs, maxRoundTripMs)
-      : Math.max(this.#quickestMs ?? 0, firstRoundTripMs);
-    const { gossipIntervalMs, maxPacketBytes } = this.#parts.config;
-    if (this.#unconfirmedBytes > maxPackets * maxPacketBytes)
-      this.#congestedUntil = now + congestedIntervals * gossipIntervalMs;
+    this.#latestMs = this.isLate
+      ? Math.min(2 * this.#latestMs, maxRoundTripMs)
+      : Math.max(this.#latestMs, firstRoundTripMs);
+    this.#windowBytes = this.#firstWindowBytes;
     this.isLate = true;
     this.#quickestMs = undefined;
     return this.takeAll();
@@ -137,17 +135,18 @@ export class PushLink {
   send(now: number): Update[] {
     if (now < this.#sendAt) return [];
     this.#sendAt = Number.POSITIVE_INFINITY;
-    const { admitted, surplus } = this.#admit(now);
+    const { admitted, deferred, surplus } = this.#admit();
     let rest = admitted;
     for (let count = 0; count < maxPackets && rest.length > 0; count++) {
       const unsent = this.#sendBatch(rest, now);
       if (unsent === undefined) surplus.push(...rest);
       rest = unsent ?? [];
       // No write waits for the handshake. The connection serves later batches.
-      if (unsent?.length !== 0 && !this.#isNarrow(now)) this.#parts.carrier.connect(this.peer.name);
+      if (unsent?.length !== 0 && !this.isLate) this.#parts.carrier.connect(this.peer.name);
     }
     for (const update of rest) this.add(update, now);
-    if (this.#owed.length > 0) this.#post(emptyBatch(this.#owed.splice(0)), now);
+    for (const update of deferred) this.add(update, now + pauseShare * this.#parts.config.gossipIntervalMs);
+    if (this.#owed.length > 0) this.#post(emptyBatch(this.#owed.splice(0)));
     return surplus;
   }
 
@@ -156,31 +155,41 @@ export class PushLink {
     if (batch === undefined) return;
     this.#unconfirmed.delete(number);
     this.isLate = false;
+    const tookMs = now - batch.sentAt;
+    // The peer may have delayed the confirmation of a batch that is not urgent.
+    this.#latestMs = Math.min(tookMs, batch.isUrgent ? maxRoundTripMs : this.#latestMs);
     // On a thin link, a larger batch would measure its own transfer.
     if (batch.bytes <= this.#parts.config.maxPacketBytes)
-      this.#quickestMs = Math.min(this.#quickestMs ?? Number.POSITIVE_INFINITY, now - batch.sentAt);
+      this.#quickestMs = Math.min(this.#quickestMs ?? tookMs, tookMs);
+    // Twice the window takes up to twice the time, which must not be overdue.
+    if (batch.isUrgent && 2 * tookMs < this.#timeoutMs(this.#quickestMs ?? 0))
+      this.#windowBytes = Math.min(this.#windowBytes + batch.bytes, maxWindowBytes);
   }
 
-  /** Divides the waiting writes into those that fit into the window, and the others. */
-  #admit(now: number): { admitted: Update[]; surplus: Update[] } {
+  /** Divides the waiting writes into those that begin within the window, those that wait for a confirmation, and the surplus. */
+  #admit(): { admitted: Update[]; deferred: Update[]; surplus: Update[] } {
     const admitted: Update[] = [];
+    const deferred: Update[] = [];
     const surplus: Update[] = [];
-    let freeBytes = this.#freeBytes(now);
+    const limit = this.#backlogLimit;
+    let backlogBytes = this.#unconfirmedBytes;
     for (const update of this.#waiting.values()) {
       const bytes = this.#parts.updates.sizeOf(update);
-      const fits = bytes <= freeBytes;
-      (fits ? admitted : surplus).push(update);
-      if (fits) freeBytes -= bytes;
+      if (backlogBytes + bytes > limit) surplus.push(update);
+      else {
+        (backlogBytes < this.#windowBytes ? admitted : deferred).push(update);
+        backlogBytes += bytes;
+      }
     }
     this.#waiting.clear();
-    return { admitted, surplus };
+    return { admitted, deferred, surplus };
   }
 
   /** Returns the writes that did not fit. Undefined: none has fitted. */
   #sendBatch(writes: readonly Update[], now: number): Update[] | undefined {
     const { config, updates, carrier } = this.#parts;
-    const builder = this.#usesConnection(now)
-      ? new MessageBuilder(2 * windowBytes)
+    const builder = this.#usesConnection
+      ? new MessageBuilder(2 * maxWindowBytes)
       : new MessageBuilder(config.maxPacketBytes - batchOverhead(this.#owed.length), config.maxPacketWrites);
     const rest = updates.packAll(builder, writes, this.peer.endpoint, now);
     if (builder.isEmpty) return rest.length > 0 ? undefined : rest;
@@ -188,39 +197,41 @@ export class PushLink {
     this.#pausesFrom = now - this.#sentAt < config.gossipIntervalMs ? now : Number.NEGATIVE_INFINITY;
     this.#sentAt = now;
     if (!carrier.takesBatches(this.peer.name)) {
-      this.#post(builder.finish(rumourHead), now);
+      this.#post(builder.finish(rumourHead));
       return rest;
     }
     const number = ++this.#lastNumber;
     const unsent = new Set(rest);
+    const isUrgent = this.#quickestMs === undefined || this.#unconfirmedBytes + builder.bytes > this.#windowBytes / 4;
     this.#unconfirmed.set(number, {
       updates: writes.filter((one) => !unsent.has(one)),
       bytes: builder.bytes,
       sentAt: now,
+      isUrgent,
     });
-    const isUrgent = this.#quickestMs === undefined || this.#unconfirmedBytes > windowBytes / 4;
-    this.#post(builder.finishBatch({ number, isUrgent, confirmed: this.#owed.splice(0) }), now);
+    this.#post(builder.finishBatch({ number, isUrgent, confirmed: this.#owed.splice(0) }));
     return rest;
   }
 
-  #post(bytes: Uint8Array, now: number): void {
-    if (this.#usesConnection(now)) this.#parts.carrier.send(this.peer.name, bytes);
+  #post(bytes: Uint8Array): void {
+    if (this.#usesConnection) this.#parts.carrier.send(this.peer.name, bytes);
     else this.#parts.send(this.peer.endpoint, bytes);
   }
 
-  #usesConnection(now: number): boolean {
-    return !this.#isNarrow(now) && this.#parts.carrier.isConnected(this.peer.name);
+  get #usesConnection(): boolean {
+    return !this.isLate && this.#parts.carrier.isConnected(this.peer.name);
   }
 
-  #isNarrow(now: number): boolean {
-    return this.isLate || now < this.#congestedUntil;
+  get #firstWindowBytes(): number {
+    return maxPackets * this.#parts.config.maxPacketBytes;
   }
 
-  #freeBytes(now: number): number {
+  /** The limit of the unconfirmed and the waiting bytes together. */
+  get #backlogLimit(): number {
     const { config, carrier } = this.#parts;
-    if (!carrier.takesBatches(this.peer.name)) return maxPackets * config.maxPacketBytes;
-    if (this.isLate && this.#unconfirmed.size > 0) return 0;
-    return (this.#isNarrow(now) ? config.maxPacketBytes : windowBytes) - this.#unconfirmedBytes;
+    if (!carrier.takesBatches(this.peer.name)) return this.#firstWindowBytes;
+    if (!this.isLate) return maxWindowBytes;
+    return this.#unconfirmed.size > 0 ? 0 : config.maxPacketBytes;
   }
 
   get #unconfirmedBytes(): number {
@@ -232,6 +243,10 @@ export class PushLink {
   get #overdueAt(): number {
     const [oldest] = this.#unconfirmed.values();
     if (oldest === undefined) return Number.POSITIVE_INFINITY;
-    return oldest.sentAt + this.#parts.config.gossipIntervalMs + roundTrips * (this.#quickestMs ?? this.#assumedMs);
+    return oldest.sentAt + this.#timeoutMs(this.#latestMs);
+  }
+
+  #timeoutMs(roundTripMs: number): number {
+    return this.#parts.config.gossipIntervalMs + roundTrips * roundTripMs;
   }
 }
