@@ -27,14 +27,11 @@ test.each(["state", "shared"] as const)("a burst in node.%s crosses thin links w
   expect([counts, suspects]).toEqual([new Array(6).fill(2000), []]);
 });
 
-/** Sets shared keys on the first node every `everyMs`, for ten seconds. Returns the longest time until all nodes had a key. */
-async function slowestWrite(pool: TestPool, everyMs: number, values: () => string[]) {
+/** Sets shared keys on the first node every `everyMs`, for ten seconds. Returns the delay of each key at each node, in the order of arrival. */
+async function writeDelays(pool: TestPool, everyMs: number, values: () => string[]) {
   const setAt = new Map<string, number>();
-  let slowestMs = 0;
-  for (const node of pool.nodes)
-    node.on("shared-change", ({ key }) => {
-      slowestMs = Math.max(slowestMs, pool.now() - setAt.get(key)!);
-    });
+  const delays: number[] = [];
+  for (const node of pool.nodes) node.on("shared-change", ({ key }) => delays.push(pool.now() - setAt.get(key)!));
   for (let ms = 0; ms < 10_000; ms += everyMs) {
     for (const [i, value] of values().entries()) {
       setAt.set(`key-${ms}-${i}`, pool.now());
@@ -43,19 +40,32 @@ async function slowestWrite(pool: TestPool, everyMs: number, values: () => strin
     await pool.advance(everyMs);
   }
   await pool.until(() => pool.nodes.every((node) => node.shared.count() === setAt.size));
-  return slowestMs;
+  return delays;
 }
 
 test("bursts that a thin link can carry build no backlog", async () => {
   const { pool, text } = await start(5);
   for (const i of pool.nodes.keys()) pool.setLink(i, { bytesPerSecond: 30_000 });
-  expect(await slowestWrite(pool, 1000, () => Array.from({ length: 6 }, () => text(1000)))).toBeLessThan(1500);
+  const delays = await writeDelays(pool, 1000, () => Array.from({ length: 6 }, () => text(1000)));
+  expect(Math.max(...delays)).toBeLessThan(1500);
 });
 
 test("lost packets do not leave busy writes to anti-entropy", async () => {
   const { pool, text } = await start(5);
   for (const i of pool.nodes.keys()) pool.setLink(i, { loss: 0.02 });
-  expect(await slowestWrite(pool, 10, () => [text(100), text(100), text(100)])).toBeLessThan(1000);
+  const delays = await writeDelays(pool, 10, () => [text(100), text(100), text(100)]);
+  expect(Math.max(...delays)).toBeLessThan(1000);
+});
+
+test.each([
+  ["steady", 50, 400],
+  ["rare", 2500, 500],
+])("%s values above a packet take few round trips on distant links", async (_, everyMs, limitMs) => {
+  const { pool, text } = await start(5);
+  for (const i of pool.nodes.keys()) pool.setLink(i, { delayMs: 40 });
+  const delays = await writeDelays(pool, everyMs, () => [text(2000)]);
+  // The first writes wait for the connections and the windows.
+  expect(Math.max(...delays.slice(delays.length / 2))).toBeLessThan(limitMs);
 });
 
 test.each([600, 3000])(

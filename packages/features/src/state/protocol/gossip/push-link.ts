@@ -158,11 +158,9 @@ export class PushLink {
     const tookMs = now - batch.sentAt;
     // The peer may have delayed the confirmation of a batch that is not urgent.
     this.#latestMs = Math.min(tookMs, batch.isUrgent ? maxRoundTripMs : this.#latestMs);
-    // On a thin link, a larger batch would measure its own transfer.
-    if (batch.bytes <= this.#parts.config.maxPacketBytes)
-      this.#quickestMs = Math.min(this.#quickestMs ?? tookMs, tookMs);
+    this.#quickestMs = Math.min(this.#quickestMs ?? tookMs, tookMs);
     // Twice the window takes up to twice the time, which must not be overdue.
-    if (batch.isUrgent && 2 * tookMs < this.#timeoutMs(this.#quickestMs ?? 0))
+    if (batch.isUrgent && 2 * tookMs < this.#timeoutMs(this.#quickestMs))
       this.#windowBytes = Math.min(this.#windowBytes + batch.bytes, maxWindowBytes);
   }
 
