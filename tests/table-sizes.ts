@@ -9,6 +9,7 @@ import type { HashTree } from "../packages/features/src/state/protocol/codec/has
 /** Tables that may grow up to a limit, because they are cleaned only there. The limit is the most entries of one instance. */
 export const limitedTables: ReadonlyMap<string, number> = new Map([
   ["Absences.#ends", 64], // MAX_ENDED
+  ["Account.spent", 1201], // windowMs / promptMs
   ["AnswerableQueries.#waiting", 16_384], // maxOpenAnswers
   ["ChangeLog.#names", 2 * 4096], // KEPT_CHANGES
   ["ChannelLog.#messages", 2 * 16_384], // MAX_MESSAGES, and as many slots of dropped messages
@@ -31,7 +32,6 @@ export const limitedTables: ReadonlyMap<string, number> = new Map([
   ["ExtensionList.#byClass", 32], // one for each class of extension
   ["Fifo: unused slots", 1024], // in a queue of up to 1,024 items
   ["CounterTable.#buckets", 64], // bucketCount
-  ["Gossip.#turns", 6], // twice gossipNodes
   ["KnownPeers.#seenAt", 64], // maxPeers
   ["Lateness.#stalls", 1201], // keptMs / minStallMs
   ["Lateness.#stalls[]: fields", 2],
