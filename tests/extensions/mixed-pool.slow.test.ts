@@ -222,17 +222,12 @@ test("no packet is larger than the limit, whatever the settings of the extension
     }
   });
   ms(pool, 100_000);
-  // Without connections, the first of these values that fits fills a packet. They cannot be compressed.
-  pool.world.act(nodes[2]!, (machine, now) => {
-    for (let i = 0; i < 12; i++)
-      machine.setShared(
-        `key ${i}`,
-        createHash("shake256", { outputLength: 1150 - 10 * i })
-          .update(`${i}`)
-          .digest(),
-        now,
-      );
-  });
+  // These values take packets until one is too large, which opens the connections. They cannot be compressed.
+  for (let outputLength = 1040; outputLength <= 1150; outputLength += 10) {
+    const value = createHash("shake256", { outputLength }).update(`${outputLength}`).digest();
+    pool.world.act(nodes[2]!, (machine, now) => machine.setShared(`key ${outputLength}`, value, now));
+    ms(pool, 1000);
+  }
   pool.world.act(nodes[1]!, (machine, now) => machine.subscribe("news", new Map(), 0, now));
   ms(pool, 20_000);
   expect(nodes[3]!.machine.counters.value("counter 499")).toBe(1n);
