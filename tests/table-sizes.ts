@@ -32,6 +32,7 @@ export const limitedTables: ReadonlyMap<string, number> = new Map([
   ["ExtensionList.#byClass", 32], // one for each class of extension
   ["Fifo: unused slots", 1024], // in a queue of up to 1,024 items
   ["CounterTable.#buckets", 64], // bucketCount
+  ["Gossip.#turns", 6], // twice gossipNodes
   ["KnownPeers.#seenAt", 64], // maxPeers
   ["Lateness.#stalls", 1201], // keptMs / minStallMs
   ["Lateness.#stalls[]: fields", 2],
