@@ -1,7 +1,8 @@
 /**
  * The writes that this node pushes to one peer. They leave in numbered batches, which the peer confirms. A batch takes the members'
  * connection if that is open, and otherwise a packet. Packets have no congestion control, and the connection also carries requests. So a
- * window bounds the unconfirmed bytes. It grows with each prompt confirmation, as in TCP's slow start (RFC 5681, section 3.1).
+ * window bounds the unconfirmed bytes. A window that is in use grows with each prompt confirmation, as in TCP's slow start (RFC 5681,
+ * section 3.1).
  *
  * A link is late from an overdue confirmation until a timely one. It then has one packet on its way at most, and measures its round trip
  * and its window anew, because the peer may have become slower for good.
