@@ -26,6 +26,8 @@ const [WORKERS, CLIENTS, BLOCKED] = [3, 60, 80];
 const OWN_LEAVE = /^(\S+): member-leave \1$/gm;
 /** The frozen member starts first, and so has the first port. */
 const FROZEN = `${hostname()}:7946`;
+/** The key of a client's count. It names the window and the limit of the application's limiter. */
+const keyOf = (client: string) => ` 900000/20 ${client}`;
 
 /** An addition to the application: appends one byte to a file for each fallback, because a worker's metrics end with the worker. */
 const fallbackRecorder = `
@@ -84,7 +86,7 @@ async function startSite(pool: Pool) {
     for (const [, name, event] of log("out").matchAll(/^(\S+): (ready|member-leave \1)$/gm))
       names[event === "ready" ? "add" : "delete"](name!);
     for (const client of blocked)
-      if (rendezvous(` 900000 ${client}`, [...names], 1)[0] === FROZEN) ownClients.add(client);
+      if (rendezvous(keyOf(client), [...names], 1)[0] === FROZEN) ownClients.add(client);
   }
   noteOwnClients();
 
