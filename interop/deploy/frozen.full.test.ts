@@ -85,8 +85,7 @@ async function startSite(pool: Pool) {
     const names = new Set([FROZEN]);
     for (const [, name, event] of log("out").matchAll(/^(\S+): (ready|member-leave \1)$/gm))
       names[event === "ready" ? "add" : "delete"](name!);
-    for (const client of blocked)
-      if (rendezvous(keyOf(client), [...names], 1)[0] === FROZEN) ownClients.add(client);
+    for (const client of blocked) if (rendezvous(keyOf(client), [...names], 1)[0] === FROZEN) ownClients.add(client);
   }
   noteOwnClients();
 
