@@ -62,7 +62,8 @@ const series: readonly Series[] = [
   // In 19 and 59, TCP holds a query back during a partition.
   { base: WITHOUT_UDP_SEEDS, last: 100, inCi: [1, 2, 3, 19, 59] },
   // 6 uses channels, requests, a ring and a cache. 19 deletes counters. In 26, the table of recent keys must forget old keys.
-  { base: SHOP_SEEDS, last: 100, inCi: [6, 19, 26] },
+  // In 74, members leave after their idle connections have closed.
+  { base: SHOP_SEEDS, last: 100, inCi: [6, 19, 26, 74] },
   { base: CHAIN_SEEDS, last: 60, inCi: [1, 2] },
   { base: AGGREGATE_SEEDS, last: 100, inCi: [1, 2, 3, 4] },
   // These fail if a merge deletes keys that a peer merely lacks, or if flap damping outlasts a crash loop by minutes.

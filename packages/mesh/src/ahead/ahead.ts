@@ -208,6 +208,11 @@ export class Ahead implements Extension, WritesAhead {
     connections.send(to, [Uint8Array.of(aheadType, ackKind, Number(hasTrickled))]);
   }
 
+  /** An idle connection closes without `onDisconnect`, so the marks of a member that is gone would stay until it is reaped. */
+  onPeer(name: string): void {
+    if (!this.#host.peers.find(name)?.alive) this.#carried.delete(name);
+  }
+
   onDisconnect(name: string): void {
     this.#carried.delete(name);
     this.#budgets.get(name)?.onLoss();
