@@ -120,3 +120,43 @@ test("a bridge that has only the end of an old process names a start before it: 
   await pool.advance("15s");
   expect([value, losses]).toMatchObject([{ seq: 1, missed: 0 }, []]);
 });
+
+describe("a new bridge needs half a minute for the messages of a sender's earlier process", () => {
+  const links = { thin: { bytesPerSecond: 10_000 }, lossy: { loss: 0.3 } };
+
+  // With these seeds, the earlier process is offered first.
+  test.each([
+    { link: "thin", seed: 4, silence: "20s" },
+    { link: "lossy", seed: 4, silence: "20s" },
+    { link: "lossy", seed: 5, silence: "0s" },
+  ] as const)("$link link, the sender is silent for $silence: no loss is told", async ({ link, seed, silence }) => {
+    const nodes = ["eu", "us", "eu", "us"].map((zone, i) => {
+      return { name: `n${i}`, tags: { zone }, levels: { bridges: 2 }, config: { suspicionMult: 30 } };
+    });
+    await using pool = await createTestPool({ nodes, seed });
+    const channel = (i: number) => pool.nodes[i]!.channel<string>("news", { scope: "all" });
+    const publish = (value: string, count = 1) =>
+      pool.until(Promise.all(Array.from({ length: count }, () => channel(sender).publish(value))));
+    for (const i of [bridge, holder]) await pool.until(channel(i).subscribe().ready);
+    await publish("old".padEnd(5000), 100);
+    await pool.until(pool.nodes[sender]!.leave());
+    await pool.until((await pool.restart(sender)).ready());
+    await publish("old");
+
+    await pool.until(pool.nodes[reader]!.leave());
+    await pool.advance("3s");
+    await pool.restart(reader, { wait: false });
+    pool.setLink(reader, links[link]);
+    if (silence === "0s") pool.setTurn(reader, "400ms");
+    // The other bridge does not name the start in time.
+    pool.pause(bridge, "4s");
+    const losses: unknown[] = [];
+    const messages = channel(reader).subscribe({ onMissed: (loss) => losses.push(loss) });
+    await pool.until(messages.ready);
+    await pool.advance(silence);
+    await publish("new");
+    const { value } = await pool.until(messages.next());
+    await pool.advance("15s");
+    expect([value, losses]).toMatchObject([{ value: "new", missed: 0 }, []]);
+  });
+});
