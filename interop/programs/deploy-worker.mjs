@@ -43,10 +43,11 @@ const problems = () =>
     .filter(({ name }) => /request_errors|requests_open|rate_limit_(fallbacks|keys_left)/.test(name))
     .flatMap(({ name, samples }) => samples.map(({ labels, value }) => `${labels.code ?? name}=${value}`));
 
-let isStopping = false;
+const stopping = new AbortController();
 
 async function serve() {
-  while (!isStopping) {
+  const { signal } = stopping;
+  while (!signal.aborted) {
     const id = randomUUID();
     const areBlocked = existsSync(join(DEPLOY, "blocked"));
     const request = node
@@ -56,7 +57,7 @@ async function serve() {
     const [counts] = await Promise.all([areBlocked ? hitAll("steady", 20) : [], request]);
     if (areBlocked) log("hits", counts.length);
     if (counts.some((count) => count <= LIMIT)) log("passed", node.name, counts, problems());
-    await sleep(100);
+    await sleep(100, undefined, { signal }).catch(() => {});
   }
 }
 
@@ -69,7 +70,7 @@ process.on("SIGUSR2", async () => {
 await node.ready();
 const serving = serve();
 process.on("SIGINT", async () => {
-  isStopping = true;
+  stopping.abort();
   const began = performance.now();
   const elapsed = () => `${Math.round(performance.now() - began)} ms`;
   let step = "serving";
@@ -77,8 +78,8 @@ process.on("SIGINT", async () => {
     const members = node.members().map(({ name, status }) => `${name}:${status}`);
     log("stopping", process.pid, node.name, elapsed(), step, ...problems(), ...members);
   };
-  report();
-  setInterval(report, 250);
+  // The reports take CPU time from the leave, so only a late worker writes them.
+  setTimeout(() => setInterval(report, 200), 1000);
   await serving;
   step = "leave";
   await node.leave();

@@ -83,7 +83,8 @@ async function deploy(pool: Pool, { hosts }: Network, firstBuild: string) {
     /** The steps of each stopped worker that has not left, the times of all others, and PM2's output. */
     describeStops() {
       const stopped = logged("ready").slice(0, -WORKERS);
-      const stepsOf = (pid: string) => logged(`stopping ${pid}`).join("\n  ") || "has got no signal";
+      const stepsOf = (pid: string) =>
+        logged(`stopping ${pid}`).join("\n  ") || "has got no signal, or was killed before its first report";
       const missing = stopped.filter((pid) => logged(`left ${pid}`).length === 0);
       const times = stopped.flatMap((pid) => logged(`left ${pid}`)).map(Number.parseFloat);
       return [
