@@ -153,7 +153,9 @@ async function deploy(/** @type {string} */ redisUrl) {
     const seeds = servers.filter((one) => one !== server).map((one) => one.address);
     servers[i] = await start({ name: `new-${i}`, seeds, maxBytes, redisUrl });
   }
-  console.log(`| entries after a rolling deploy, of ${entries} | | ${await servers[0]?.ask("count")} | |`);
+  // Reads can miss while entries move to the last new server, so only a second pass counts the entries.
+  console.log(`| hits directly after a rolling deploy, of ${entries} | | ${await servers[0]?.ask("count")} | |`);
+  console.log(`| entries after that deploy | | ${await servers[0]?.ask("count")} | |`);
   console.log(`| longest leave, ms | | ${Math.round(longestMs)} | |`);
   await Promise.all(servers.map((server) => server.stop()));
 }
