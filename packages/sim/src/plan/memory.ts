@@ -14,7 +14,7 @@ const bytesPerNode = 180_000;
 /** Resident memory of an agent, apart from its member list: bytes. */
 const processBytes = 80e6;
 /** Resident bytes for each byte of heap in use. V8 also keeps garbage, and grows its heap under load. */
-const residentPerHeapByte = { afterJoin: 4.7, afterChurn: 10 } as const;
+const residentPerHeapByte = { afterJoin: 4, afterChurn: 7.5 } as const;
 
 /** Bytes for each known member. */
 export function memberBytes({ nameBytes, metaBytes }: Pick<PlanInputs, "nameBytes" | "metaBytes">): number {
