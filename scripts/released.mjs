@@ -37,7 +37,7 @@ export async function releasedLibrary(commit) {
 }
 
 /** @param {string} commit */
-async function resolveCommit(commit) {
+export async function resolveCommit(commit) {
   const { code, output } = await run("git", ["rev-parse", "--verify", "--quiet", `${commit}^{commit}`]);
   if (code === 0) return output.trim();
   if (code === 127) throw new SetupError(`git is needed to read commit ${commit} from the history of ${root}`);
