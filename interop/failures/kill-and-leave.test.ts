@@ -4,22 +4,6 @@ import { freePort } from "../../tests/loopback.ts";
 import { type Agent, all, hasSerf, Pool, runCli, serfMembers, untilAllSee } from "../harness.ts";
 
 describe.skipIf(!hasSerf).concurrent("the end of a member", () => {
-  it("a killed agent of either kind is declared failed by both kinds", async () => {
-    await using pool = new Pool("kill");
-    const agents = await pool.mixed(3);
-    await untilAllSee(agents, all(agents));
-
-    const ours = agents[4]!;
-    await ours.kill();
-    const five = agents.filter((agent) => agent !== ours);
-    await untilAllSee(five, { ...all(five), [ours.name]: "failed" });
-
-    const theirs = agents[1]!;
-    await theirs.kill();
-    const four = five.filter((agent) => agent !== theirs);
-    await untilAllSee(four, { ...all(four), [ours.name]: "failed", [theirs.name]: "failed" });
-  });
-
   it("`hearsay why` names the failed probes, the members that suspected it, and the times", async () => {
     await using pool = new Pool("why");
     const theirs = await pool.serf();

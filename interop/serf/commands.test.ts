@@ -1,6 +1,7 @@
 /**
- * Runs each command that Serf also has with both command lines against the same agents, and compares output and exit codes.
+ * Runs the commands that Serf also has with both command lines against the same agents, and compares output and exit codes.
  * Intended differences are noted where they occur: Hearsay prints errors to standard error, and events in a readable form.
+ * `rpc.test.ts` compares `members` and `info`.
  */
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import {
@@ -10,7 +11,6 @@ import {
   type Kind,
   launch,
   mayEnd,
-  mendedMs,
   Pool,
   patient,
   program,
@@ -181,24 +181,6 @@ describe.skipIf(!hasSerf)("the same from both command lines", () => {
         JSON.stringify(Object.entries((await tags()) ?? {}).sort()) === JSON.stringify(Object.entries(expected)),
     );
     expect((await both("tags", "-set=role=web", "-delete=x", "-delete=y")).hearsay.code).toBe(0);
-  });
-
-  test("info", async () => {
-    for (const args of [[], ["-format=json"]]) {
-      // Queue lengths and the number of goroutines change between the two runs.
-      const steady = (text: string) => text.replace(/(goroutines\D+)\d+/, "$1");
-      let seen = { ours: "", theirs: "" };
-      await waitFor(
-        async () => {
-          const { serf, hearsay } = await both("info", ...args);
-          seen = { ours: steady(hearsay.out), theirs: steady(serf.out) };
-          return seen.ours === seen.theirs;
-        },
-        mendedMs,
-        () => JSON.stringify(seen),
-      );
-      expect(seen.ours).toContain(a.name);
-    }
   });
 
   test("health, which Serf does not have: judged from the agent's counters and members", async () => {

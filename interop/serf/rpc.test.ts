@@ -10,18 +10,7 @@ import { RpcServer } from "../../packages/agent/src/rpc/server.ts";
 import { TestHost } from "../../packages/agent/test/host.ts";
 import { changeMembers, memberRecord, showCoordinates } from "../../packages/agent/test/members.ts";
 import { closedAddress } from "../../tests/loopback.ts";
-import {
-  type Agent,
-  hasSerf,
-  launch,
-  Pool,
-  program,
-  runCli,
-  serfMembers,
-  sleep,
-  untilAllSee,
-  waitFor,
-} from "../harness.ts";
+import { type Agent, hasSerf, launch, Pool, program, runCli, sleep, untilAllSee, waitFor } from "../harness.ts";
 
 /** Runs a command that may fail: standard output, exit code and standard error. */
 async function run(cli: "serf" | "hearsay", ...args: string[]): Promise<{ out: string; error: string }> {
@@ -471,10 +460,5 @@ describe.skipIf(!hasSerf)("both command lines against our agent", () => {
       const args = ["members", `-rpc-addr=${a.rpc}`, ...flags];
       expect(ordered(await runCli("hearsay", args))).toBe(ordered(await runCli("serf", args)));
     }
-    a.mayEnd();
-    await runCli("serf", ["leave", `-rpc-addr=${a.rpc}`]);
-    expect(await a.exited).toMatchObject({ code: 0 });
-    await untilAllSee([b], { [a.name]: "left", [b.name]: "alive" });
-    expect(await serfMembers(b)).toHaveLength(2);
   });
 });

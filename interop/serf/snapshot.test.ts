@@ -163,12 +163,12 @@ describe.skipIf(!hasSerf).concurrent("the file", () => {
 
 describe.skipIf(!hasSerf).concurrent("an agent that restarts", () => {
   const crossings: readonly (readonly [Kind, Kind])[] = [
-    ["hearsay", "hearsay"],
     ["serf", "hearsay"],
     ["hearsay", "serf"],
   ];
+  const kills: typeof crossings = [["hearsay", "hearsay"], ...crossings];
 
-  it.each(crossings)("killed as %s and started as %s rejoins its pool with only the snapshot", async (was, becomes) => {
+  it.each(kills)("killed as %s and started as %s rejoins its pool with only the snapshot", async (was, becomes) => {
     const path = newPath(`killed-${was}-${becomes}`);
     await using pool = new Pool(`again-${was}-${becomes}`);
     const seeds = [await pool.serf(), await pool.hearsay()];

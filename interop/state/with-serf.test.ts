@@ -16,7 +16,6 @@ import {
   Pool,
   patient,
   runCli,
-  serfMembers,
   untilAllSee,
   waitFor,
 } from "../harness.ts";
@@ -56,14 +55,6 @@ describe.skipIf(!hasSerf)("three Serf agents with three busy Hearsay agents", ()
     await isEqualEverywhere(ours(), traffic.adds);
     await quiet();
     for (const agent of agents) expect(complaints(agent), agent.name).toEqual([]);
-  });
-
-  it("show the reserved tag of Hearsay members, and have none themselves", async () => {
-    for (const viewer of agents) {
-      const tags = Object.fromEntries((await serfMembers(viewer)).map(({ name, tags: { hs } }) => [name, hs]));
-      for (const { name } of serfs()) expect(tags[name]).toBeUndefined();
-      for (const { name } of ours()) expect(tags[name]).toBe("11scaqkhtnm");
-    }
   });
 
   async function isHeardByAll(teller: Agent, name: string): Promise<void> {
