@@ -162,7 +162,7 @@ class Run implements Context {
     const residents = [...this.#machines.values()].filter(({ spec, device }) => !device && !spec.isGuest);
     this.pool = await createTestPool({
       seed,
-      ...{ [Symbol.for("hearsay.maxSmallPool")]: this.history.maxSmallPool },
+      ...{ [Symbol.for("hearsay.maxSmallPool")]: this.history.maxSmallPool, [Symbol.for("hearsay.settleMs")]: 0 },
       disk: "memory",
       nodes: (lacksUdp ? residents.slice(0, 1) : residents).map((one) => this.#optionsOf(one)),
     });

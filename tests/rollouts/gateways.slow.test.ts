@@ -121,7 +121,8 @@ test("a lost image for the rollback holds the devices, and the status names the 
   expect(await statusAt(pool, 2)).toMatchObject({ phase: "running", warnings: [warning] });
   expect(versions).toEqual(["1"]);
   await publish(pool, 2, "1");
-  await pool.advance("80s");
+  // The gateway repeats a failed download after a minute, looks for images every 5 s, and the device wakes every 20 s.
+  await pool.advance("90s");
   expect([(await statusAt(pool, 2)).warnings, versions]).toEqual([[], ["3"]]);
   await pool.advance("2m");
   pool.crash(0);

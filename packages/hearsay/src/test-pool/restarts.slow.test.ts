@@ -127,7 +127,7 @@ test("a member that missed a restart in a short partition sees it later", async 
   await using pool = await poolOf(4, plain);
   await pool.advance("1s");
   const seen = watch(pool);
-  pool.setLink(3, { blocksUdp: true });
+  pool.partition([0, 1, 2], [3]);
   await pool.restart(0);
   await pool.advance("2s");
   expect(seen()).toEqual(["restart", ""]);

@@ -39,6 +39,11 @@ const SEEDS = 3;
 const FIRST_DEVICE = 10_000;
 /** Longest virtual time in which all nodes of a new pool must know each other: ms. */
 const START_MS = 60_000;
+/**
+ * Virtual time for which a new pool runs before a test gets it: ms. The watchers of a member connect within 0.1 s. With `hostGraceMs`,
+ * each watcher has the first keepalive within 1.2 s. Until then, only probes detect a failure.
+ */
+const SETTLE_MS = 1500;
 /** Time for each of the two phases at the end of a slow turn, first sockets and then timers: ms. */
 const PHASE_MS = 0.001;
 
@@ -62,9 +67,12 @@ const needDisk: readonly string[] = [
 
 /** By this key the swarm, which uses the built package, lowers `MeshOptions.maxSmallPool`. */
 const smallPoolKey = Symbol.for("hearsay.maxSmallPool");
+/** By this key the swarm replaces `SETTLE_MS`, so that its faults also meet a pool that has not settled. */
+const settleKey = Symbol.for("hearsay.settleMs");
 
 /**
- * Starts a pool in memory, whose members all know each other and are ready. Holds no socket, timer or thread.
+ * Starts a pool in memory. Its members know each other, are ready, and detect a crash as quickly as in a pool that has run for long.
+ * Holds no socket, timer or thread.
  * @throws NodeError BAD_OPTION, and the errors of `createNode`
  * @example
  * const pool = await createTestPool(3);
@@ -78,7 +86,8 @@ export async function createTestPool(options: number | TestPoolOptions): Promise
     advanceTimers,
     disk = "real",
     [smallPoolKey]: maxSmallPool,
-  }: TestPoolOptions & { [smallPoolKey]?: number } = callOptions(
+    [settleKey]: settleMs = SETTLE_MS,
+  }: TestPoolOptions & { [smallPoolKey]?: number; [settleKey]?: number } = callOptions(
     "createTestPool",
     typeof options === "object" ? options : { nodes: options },
     ["nodes", "seed", "advanceTimers", "disk"],
@@ -88,6 +97,7 @@ export async function createTestPool(options: number | TestPoolOptions): Promise
   if (disk !== "real" && disk !== "memory") throw optionError("disk", disk, 'must be "real" or "memory"');
   const pool = new MemoryPool(seed, advanceTimers, disk === "memory", maxSmallPool);
   await pool.start(isCount ? new Array<TestNodeOptions>(nodes).fill({}) : (nodes as readonly TestNodeOptions[]));
+  if (settleMs > 0) await pool.advance(settleMs);
   return pool;
 }
 
