@@ -16,6 +16,7 @@ export const samples = [
   { version: "0.12.0", writtenAt: "2027-01-05T09:32:26Z", port: 42188, devicePort: 49745 },
   { version: "0.13.0", writtenAt: "2027-01-05T09:16:21Z", port: 60695, devicePort: 37925 },
   { version: "0.14.0", writtenAt: "2027-01-08T19:50:10Z", port: 49529, devicePort: 32843 },
+  { version: "0.15.0", writtenAt: "2027-01-10T10:21:24Z", port: 54427, devicePort: 35999 },
 ];
 
 /** The versions from `first` on, for a file that the earlier archives lack. */

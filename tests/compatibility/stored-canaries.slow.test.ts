@@ -13,13 +13,13 @@ describe.each(versionsSince("0.8.0"))("%s", (version) => {
     { waking: 2, phase: "complete", installations: 3 },
     { waking: 0, phase: "back", installations: 0 },
   ])("the sampled canaries decide the roll-out: $phase", async ({ waking, phase, installations }) => {
-    const gateway = {
-      name: "gateway",
-      devices: true,
-      stateFile: "/state",
-      disk: { "/state": storedFile(version, "canaries.state") },
-    };
+    const gateway = { name: "gateway", devices: true, stateFile: "/state" };
     await using pool = await createTestPool({ disk: "memory", nodes: [gateway] });
+    pool.crash(0);
+    // The file was saved in the fifth minute of a pool. A roster makes no progress until the clock has reached its entries.
+    pool.setClock(0, "5m");
+    pool.disk(0).write("/state", storedFile(version, "canaries.state"));
+    await pool.restart(0);
     const installed: string[] = [];
     for (const name of "abcde") {
       if (canaries.indexOf(name) >= waking) continue;

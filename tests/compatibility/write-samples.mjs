@@ -184,6 +184,34 @@ writeFileSync("canaries.json", JSON.stringify(canaries));
 await fleet.close();
 if (!readFileSync("canaries.state").includes("/roster/")) throw new Error("the gateway has no roster");
 
+// A gateway is saved in the second of three stages of a roll-out to twenty devices, when a part of that stage has installed.
+const plant = await createTestPool({
+  disk: "memory",
+  nodes: [{ name: "gateway", devices: true, stateFile: "/state" }],
+});
+const hub = /** @type {import("hearsay").HearsayNode} */ (plant.nodes[0]);
+/** @type {Record<string, string>} */
+const versions = {};
+for (let i = 0; i < 20; i++) {
+  const name = `meter-${i}`;
+  versions[name] = "1";
+  const firmware = { version: "1", apply: (/** @type {string} */ version) => void (versions[name] = version) };
+  await plant.addDevice({ name, periodMs: 60_000, awakeMs: 5000, power: "battery", rollouts: { firmware } });
+}
+const countUpdated = () => Object.values(versions).filter((version) => version === "2").length;
+await plant.advance("3m");
+await plant.until(hub.rollouts.start("firmware", "2", { stages: [0.1, 0.6, 1], forMs: 240_000, atLeast: 2 }));
+while ((await hub.rollouts.status("firmware"))?.stage !== 2) await plant.advance("1s");
+const inFirstStage = countUpdated();
+while (countUpdated() < inFirstStage + 3) await plant.advance("1s");
+await plant.advance("1s");
+await plant.until(hub.saveState());
+mkdirSync("mid-course");
+writeFileSync("mid-course/state", /** @type {Uint8Array} */ (plant.disk(0).read("/state")));
+writeFileSync("mid-course/versions.json", JSON.stringify(versions));
+writeFileSync("mid-course/status.json", JSON.stringify(await hub.rollouts.status("firmware")));
+await plant.close();
+
 // Eight servers with clocks up to 2 s apart take 100 orders, each with a counter that is deleted soon.
 // One key and one counter expire after an hour.
 const shop = await createTestPool({ disk: "memory", nodes: Array(8).fill({ stateFile: "/state" }) });
