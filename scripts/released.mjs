@@ -13,7 +13,7 @@ import { isMain, root, run, runMain, SetupError } from "./bootstrap.mjs";
 import { cached } from "./cache.mjs";
 
 /** The last release: the only one that works in one pool with this checkout. */
-export const lastRelease = { version: "0.14.0", commit: "87517a2505e22ebb21acdc3ae7b424e4345db5fa" };
+export const lastRelease = { version: "0.15.0", commit: "6a8f2e9c6b9340d58897f0e11a4b56e77c5d60a3" };
 /** The time limit of a hook that builds the release on a busy machine. */
 export const buildTimeoutMs = 600_000;
 

@@ -13,7 +13,7 @@ import { breaksBetween } from "./declarations.ts";
 const entryPoints = ["index", "client", "sim", "testing", "rate-limit", "socket.io", "dashboard", "app", "cache"];
 
 /** The intended breaks. Each has an upgrade step in CHANGELOG.md, if a program can meet it. */
-const intended: readonly RegExp[] = [/(\.state|StateConfig)\.retransmitMult is missing$/];
+const intended: readonly RegExp[] = [];
 
 test("the entry points keep the types of the last release", async () => {
   const checkout = await released();

@@ -1,4 +1,4 @@
-/** A busy pool that is mixed with the last release loses no write, and nothing is refused. The old members flood meanwhile. */
+/** A busy pool that is mixed with the last release loses no write, and nothing is refused. */
 import type { TestPool } from "hearsay/testing";
 import { expect, test } from "vitest";
 import { busyWrites, tenMembers } from "../../tests/state/busy-pool.ts";
@@ -17,26 +17,22 @@ test.each([
   const mixed = await withLastRelease(isOld, () => busyWrites({}));
   expect(mixed.missing).toBe(0);
   expect(mixed.drops.join()).not.toMatch(refusals);
-  expect(mixed.p99).toBeLessThan(2.5 * unmixed.p99);
-  expect(mixed.bytesPerSecond).toBeLessThan(1.5 * unmixed.bytesPerSecond);
+  expect(mixed.p99).toBeLessThan(1.5 * unmixed.p99);
+  expect(mixed.bytesPerSecond).toBeLessThan(1.1 * unmixed.bytesPerSecond);
 });
 
 test("the last release replaces a member under its name while the trees are in use", async () => {
   let isRolledBack = false;
-  let refused = (): [string, number][] => [];
-  let refusedAtFirst = refused();
+  let drops = (): string[] => [];
   const fault = async (pool: TestPool) => {
     isRolledBack = true;
     const node = await pool.restart(0);
-    await pool.advance("1s");
-    // Batches for the earlier process arrive until the peers know the new tags.
-    refused = () => Object.entries(node.stats().drops).filter(([reason]) => refusals.test(reason));
-    refusedAtFirst = refused();
+    drops = () => Object.keys(node.stats().drops);
   };
   const others = tenMembers.slice(1);
   const story = () => busyWrites({ writers: others, readers: others, fault });
   const { missing, p99 } = await withLastRelease(() => isRolledBack, story);
   expect(missing).toBe(0);
   expect(p99).toBeLessThan(500);
-  expect(refused()).toEqual(refusedAtFirst);
+  expect(drops().join()).not.toMatch(refusals);
 });

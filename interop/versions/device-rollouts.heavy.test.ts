@@ -1,5 +1,4 @@
-/** Roll-outs to devices while two gateways of the last release are upgraded. The first stage has three of the twelve devices. */
-import { homeGateway } from "@hearsay/fleet/devices/node/home-gateway";
+/** Roll-outs to devices beside gateways of the last release, and during their upgrade. The first stage has three of the twelve devices. */
 import { createTestPool } from "hearsay/testing";
 import { expect, test } from "vitest";
 import { fullOnly } from "../../tests/tiers.ts";
@@ -11,10 +10,10 @@ const meters = Array.from({ length: fleetSize }, (_, i) => `meter-${i}`);
 /** The wake-up with the image at which a device dies. 0: during the installation. */
 const never = Number.POSITIVE_INFINITY;
 
-async function startFleet(old: Set<string>, diesAt: number, names: readonly string[]) {
+async function startFleet(old: Set<string>, diesAt: number) {
   const pool = await createTestPool({ disk: "memory", nodes: Array(2).fill({ devices: true, stateFile: "/state" }) });
   let installations = 0;
-  for (const name of names) {
+  for (const name of meters) {
     let left = never;
     const kill = () => pool.crash(device, { powerCut: true });
     const apply = (version: string) => {
@@ -58,12 +57,12 @@ async function startFleet(old: Set<string>, diesAt: number, names: readonly stri
 
 type Fleet = Awaited<ReturnType<typeof startFleet>>;
 
-function play(oldGateways: readonly number[], diesAt: number, story: (fleet: Fleet) => Promise<void>, names = meters) {
+function play(oldGateways: readonly number[], diesAt: number, story: (fleet: Fleet) => Promise<void>) {
   const old = new Set(oldGateways.map((place) => `node-${place}`));
   return withLastRelease(
     (name) => old.has(name),
     async () => {
-      await using fleet = await startFleet(old, diesAt, names);
+      await using fleet = await startFleet(old, diesAt);
       await story(fleet);
     },
   );
@@ -72,38 +71,22 @@ function play(oldGateways: readonly number[], diesAt: number, story: (fleet: Fle
 const complete = { phase: "complete", stage: 3, installations: fleetSize };
 const rolledBack = { phase: "back", stage: 1, installations: 3 };
 
-test.each([0, ...fullOnly(1)])("beside the old gateway %i, a deadly image reaches three devices", (place) =>
-  play([place], 0, async (fleet) => {
-    await fleet.run(6);
-    expect(await fleet.state()).toEqual({ phase: "running", stage: 1, installations: 3 });
-    await fleet.upgrade();
-    expect(await fleet.end()).toEqual(rolledBack);
-  }),
+test.each([0, ...fullOnly(1)])(
+  "beside the old gateway %i, a deadly image is rolled back after three devices",
+  (place) =>
+    play([place], 0, async (fleet) => {
+      await fleet.run(1);
+      expect(await fleet.end()).toEqual(rolledBack);
+    }),
 );
 
-test("an old gateway that was down at the start of the stage adds no canary", () =>
+test("a good image completes beside an old gateway that was down at the start of the stage", () =>
   play([0], never, async (fleet) => {
     // The places are given out while the new gateway serves all devices.
     await fleet.restart(0, 4);
-    await fleet.run(11);
     expect(await fleet.state()).toEqual({ phase: "running", stage: 1, installations: 3 });
-    await fleet.upgrade();
     expect(await fleet.end()).toEqual(complete);
   }));
-
-test("a good image waits for the upgrade of an old gateway, also if its canaries have visited the new one", () => {
-  const servedBy = (gateway: string) => meters.filter((name) => homeGateway(name, ["node-0", "node-1"]) === gateway);
-  // All devices are canaries. Silent devices outside the stage would look like a network fault, which prevents a rollback by itself.
-  const canaries = [servedBy("node-0")[0]!, ...servedBy("node-1").slice(0, 2)];
-  const story = async (fleet: Fleet) => {
-    await fleet.restart(0, 4);
-    await fleet.run(14);
-    expect(await fleet.state()).toEqual({ phase: "running", stage: 1, installations: 3 });
-    await fleet.upgrade();
-    expect(await fleet.end()).toEqual({ ...complete, installations: 3 });
-  };
-  return play([0], never, story, canaries);
-});
 
 test.each([9, ...fullOnly(2, 16)])("a good image completes if both gateways are upgraded after %i periods", (periods) =>
   play([0, 1], never, async (fleet) => {

@@ -5,9 +5,10 @@
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { VERSION } from "@hearsay/node/api/version";
 import { createNode } from "hearsay";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { buildTimeoutMs, released, releasedLibrary } from "../../scripts/released.mjs";
+import { buildTimeoutMs, lastRelease, released, releasedLibrary } from "../../scripts/released.mjs";
 import { type Agent, mendedMs, Pool, runCli, waitFor } from "../harness.ts";
 import { agentParticipant, answeringFlags, nodeParticipant, type Participant } from "../participant.ts";
 
@@ -81,9 +82,14 @@ describe("members of the last release and of the current version", () => {
     );
   });
 
-  it("are told apart by the command in docs/production/upgrading.md", async () => {
-    const text = await runCli("hearsay", ["members", `-rpc-addr=${seed.rpc}`, "-tag", "hs=10.*"]);
-    expect(text.match(/^\S+/gm)).toEqual(old.map(({ name }) => name).sort());
+  it("report their versions to the command in docs/production/upgrading.md", async () => {
+    const text = await runCli("hearsay", ["status", `-rpc-addr=${seed.rpc}`, "-format=json"]);
+    const members: { name: string; version: string }[] = JSON.parse(text).members;
+    const expected = [
+      ...old.map(({ name }) => [name, lastRelease.version]),
+      ...today.map(({ name }) => [name, VERSION]),
+    ];
+    expect(members.map(({ name, version }) => [name, version]).sort()).toEqual(expected.sort());
   });
 
   it("deliver each other's user events once", async () => {

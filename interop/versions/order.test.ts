@@ -1,36 +1,26 @@
-/** Members of the last release get no writes ahead of messages, which they would not understand. The others keep the order meanwhile. */
+/** Writes travel ahead of messages between this version and the last release. */
+import type { HearsayNode } from "hearsay";
 import { createTestPool } from "hearsay/testing";
 import { expect, test } from "vitest";
 import { withLastRelease } from "./old-members.ts";
 
-test("a member gets writes ahead from its upgrade on, and none after a rollback", async () => {
-  let isOld = true;
-  await withLastRelease(
-    (name) => name === "worker" && isOld,
+test.each([
+  ["new", "old"],
+  ["old", "new"],
+])("a request of the %s version does not overtake its writes at the %s one", (from, to) =>
+  withLastRelease(
+    (name) => name === "old",
     async () => {
-      await using pool = await createTestPool({ nodes: [{ name: "web" }, { name: "worker" }] });
-      const web = pool.nodes[0]!;
-      let version = 0;
-      const freshReads = async () => {
-        const worker = pool.nodes[1]!;
-        worker.handle("read", () => worker.shared.get("version") ?? null);
-        await pool.advance("3s");
-        let fresh = 0;
-        for (let i = 0; i < 10; i++) {
-          await web.shared.set("version", ++version);
-          if ((await pool.until(web.request("worker", "read", null))) === version) fresh++;
-        }
-        await pool.until(() => worker.shared.get("version") === version);
-        expect(Object.keys(worker.stats().drops).join()).not.toMatch(/malformed|unknown-type/);
-        return fresh;
-      };
-      await freshReads();
-      isOld = false;
-      await pool.restart(1);
-      expect(await freshReads()).toBe(10);
-      isOld = true;
-      await pool.restart(1);
-      await freshReads();
+      await using pool = await createTestPool({ nodes: [{ name: from }, { name: to }] });
+      const [writer, reader] = pool.nodes as [HearsayNode, HearsayNode];
+      reader.handle("read", () => reader.shared.get("version") ?? null);
+      await pool.advance("3s");
+      for (let version = 1; version <= 10; version++) {
+        await writer.shared.set("version", version);
+        expect(await pool.until(writer.request(to, "read", null))).toBe(version);
+      }
+      for (const node of pool.nodes)
+        expect(Object.keys(node.stats().drops).join()).not.toMatch(/malformed|unknown-type/);
     },
-  );
-});
+  ),
+);

@@ -1,12 +1,13 @@
 /** Members of a release before the previous one are refused. A plain Serf machine with the tag `hs` plays such a member. */
+import { Capability } from "@hearsay/core";
 import { encodeTags } from "@hearsay/serf";
 import { createMemberlist, createNode } from "hearsay";
 import { expect, test } from "vitest";
 import { endpointOf, Network } from "../machine-network.ts";
 
-const tooOld = { hs: "9scadwqkhtnm" };
+const tooOld = { hs: "10scadwqkhtnm" };
 const refusal = (name: string) =>
-  `member "${name}" runs a release of Hearsay that is too old (protocol revision 9); upgrade that member to 0.14.0 or later`;
+  `member "${name}" runs a release of Hearsay that is too old (protocol revision 10); upgrade that member to 0.15.0 or later`;
 const namesAt = (network: Network, n: number) =>
   network.machines[n]!.serf.members()
     .map(({ name }) => name)
@@ -21,6 +22,15 @@ test("a seed refuses such a joiner, and both sides learn the member and the reme
   expect(network.last(0, "merge-refused")?.reason).toBe(refusal("n1"));
   expect(network.last(1, "join-result")?.error).toBe(`10.0.0.0:7946 refused: ${refusal("n1")}`);
   expect(seed.swim.counters.drops).toEqual({ "member-unsupported": 1 });
+});
+
+test("a zone of a federation refuses such a joiner, and does not defer its join", () => {
+  const network = new Network();
+  network.add({});
+  network.add(undefined, { zone: "eu", hs: `11sca${Capability.levels}` });
+  network.add(undefined, tooOld);
+  expect(network.last(2, "join-result")?.error).toBe(`10.0.0.0:7946 refused: ${refusal("n2")}`);
+  expect(namesAt(network, 2)).toEqual(["n2"]);
 });
 
 test("a joiner refuses a pool with such a member, until that member has left", () => {
@@ -72,7 +82,7 @@ test("a node's health names such a member", async () => {
 });
 
 test.each([
-  ["the previous release", {}, { hs: "10scadwqkhtnm" }],
+  ["the previous release", {}, { hs: "11scaqkhtnm" }],
   ["a later release", {}, { hs: "12scaqkhtnm" }],
   ["a Serf agent", {}, {}],
   ["any tag `hs`, at a seed without replicated state,", undefined, tooOld],

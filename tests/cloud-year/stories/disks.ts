@@ -49,11 +49,6 @@ export const disks: readonly Story[] = [
       cloud.setDiskFull(2, false);
     },
     bounds: { ...crashes({ lost: 1, of: 3 }), ...fullDisk },
-    price: {
-      after: "0.14.0",
-      rows: ["reason state-file", "warning state-file"],
-      reason: "a start on a full disk tries its save every 10 s, and no longer at each addition",
-    },
   },
   {
     name: "slow-disk",

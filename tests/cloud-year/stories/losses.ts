@@ -53,12 +53,6 @@ export const losses: readonly Story[] = [
       "lost hits": [PAGES, "the frozen server's pages miss, move twice, and its own reads find its connections closed"],
       "wait for publish": [1, "the frozen server must first return to the pool"],
     },
-    price: {
-      after: "0.14.0",
-      rows: ["rejected ring.request"],
-      reason:
-        "a resumed server owns no key until it has the data, so its waiting calls for its own keys meet closed connections, too",
-    },
   },
   {
     name: "crash-of-two",
@@ -149,12 +143,6 @@ export const losses: readonly Story[] = [
       "reason cache-isolated": [181 - 24, "from the verdicts to the start of the second server"],
       "warning isolated": [1, "the survivor cannot tell the loss from a partition"],
       "warning health": [2, "isolated and cache-isolated each last over a minute"],
-    },
-    price: {
-      after: "0.14.0",
-      rows: ["rejected cache.delete", "reason cache-isolated", "warning health"],
-      reason:
-        "a lone server among five or more never resumes writing by itself, so that one reboot need not empty the cache",
     },
   },
 ];
