@@ -1,12 +1,10 @@
 /** The greeting at a member's gossip port: a question that only reads, and the member's answer. Both are JSON. */
-import { revisionOf } from "@hearsay/mesh/peers/capabilities";
+import { capabilitiesOf } from "@hearsay/mesh/peers/capabilities";
 import type { Member } from "@hearsay/node/api/api";
 import * as v from "valibot";
 
-/** The first revision of the protocol whose members answer greetings. */
-const FIRST_REVISION = 11;
-
-export const answersGreetings = (tags: Readonly<Record<string, string>>): boolean => revisionOf(tags) >= FIRST_REVISION;
+/** False for a Serf agent, and for a member without replicated state. */
+export const answersGreetings = (tags: Readonly<Record<string, string>>): boolean => capabilitiesOf(tags) !== "";
 
 const texts = v.record(v.string(), v.string());
 const date = v.pipe(v.string(), v.toDate());

@@ -132,7 +132,7 @@ export const COUNTER_OPERATIONS = {
     take: operation({
       input: { name: s.text(), scope, ...waiting },
       output: removed,
-      // A command of its own: an earlier agent would ignore a field, delete the counter, and leave the client waiting for a body.
+      // A command of its own: the clients of `counter-delete` expect no body.
       rpc: { command: "counter-take", field: "Counter", limitMs: FETCH_LIMIT_MS },
       http: {
         route: "DELETE /v1/counters/{name}",

@@ -17,17 +17,12 @@ const report = s.struct({
   /** The evidence for a suspicion or failure, as in `why`. */
   summary: s.optional(s.text()),
   version: s.optional(s.text()),
-  /** The member's own verdict, or why there is none. */
-  health: s.choice([
-    "ready",
-    "not ready",
-    "not live",
-    "no answer",
-    "not asked",
-    "commands off",
-    "older release",
-    "serf",
-  ]),
+  /** The member's own verdict, or why there is none. Another release can have further words for a member that it does not ask. */
+  health: s.choice(
+    ["ready", "not ready", "not live", "no answer", "not asked", "commands off", "serf"],
+    undefined,
+    () => "not asked",
+  ),
   reasons: s.list(s.struct({ code: s.text(), severity: s.text(), message: s.text() })),
 });
 export type MemberReport = s.ReadOf<typeof report>;

@@ -116,7 +116,6 @@ export class MemoryDisk implements TestDisk {
       },
       rm: (path) => this.remove(path),
       stat: (path) => this.#find(path).stat(),
-      exists: (path) => this.#files.has(resolve(path)),
       realpath: (path) => this.#find(path) && resolve(path),
       readlink: (path) => {
         throw failure("EINVAL", path);

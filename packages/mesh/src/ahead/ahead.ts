@@ -19,8 +19,6 @@ import {
   encodeAheadHead,
 } from "./messages.ts";
 
-/** The first protocol revision that reads these messages. */
-const aheadRevision = 11;
 const types = [aheadType];
 const ackRequest = Uint8Array.of(aheadType, ackRequestKind);
 /** The bytes of a packet in addition to its writes and its message, and the bytes of the length of each block of writes. */
@@ -40,8 +38,7 @@ export interface AheadHost {
   readonly lateness: Lateness;
   readonly maxBytes: number;
   readonly traffic: ZoneScope["traffic"];
-  /** These two only read Serf, so they leave a call of `runFrames` as it is. */
-  revisionOf(name: string): number;
+  /** Only reads Serf, so it leaves a call of `runFrames` as it is. */
   roundTripMs(name: string): number;
   /** Turns a call of `runFrames` into a call for all extensions. */
   widen(): void;
@@ -68,7 +65,7 @@ export class Ahead implements Extension, WritesAhead {
   readonly mayDetour = true;
   readonly #host: AheadHost;
   readonly #data: AheadData[] = [];
-  /** By peer, and by writer. Only peers that read these messages have an entry. */
+  /** By peer, and by writer. */
   readonly #carried = new Map<string, Map<string, Carried>>();
   /** By peer. A budget describes the link, so it outlasts a connection. */
   readonly #budgets = new Map<string, LinkBudget>();
@@ -86,7 +83,7 @@ export class Ahead implements Extension, WritesAhead {
     const known = this.#carried.get(to);
     const carried = known?.get(writer);
     const due = this.#due(writer, carried);
-    if (due === undefined || writer === to || !(known || this.#understands(to))) return;
+    if (due === undefined || writer === to || !(known || this.#isPeer(to))) return;
     const { connections, peers, now } = this.#host;
     const budget = this.#budgetOf(to);
     let room = budget.room(this.#host.roundTripMs(to), now);
@@ -122,7 +119,7 @@ export class Ahead implements Extension, WritesAhead {
   /** Packets can be lost or reordered, so each one repeats the recent writes. */
   wrap(to: string, writer: string, message: Uint8Array) {
     const due = this.#due(writer, undefined);
-    if (due === undefined || writer === to || !this.#understands(to)) return { bytes: message, isWhole: true };
+    if (due === undefined || writer === to || !this.#isPeer(to)) return { bytes: message, isWhole: true };
     const { peers, maxBytes } = this.#host;
     const packet = new FixedWriter(maxBytes).u8(aheadType);
     const space = maxBytes - packetHeadBytes - message.length;
@@ -161,8 +158,8 @@ export class Ahead implements Extension, WritesAhead {
   }
 
   /** A peer that counts as failed still gets the packets that it asks for. */
-  #understands(name: string): boolean {
-    return this.#host.peers.find(name) !== undefined && this.#host.revisionOf(name) >= aheadRevision;
+  #isPeer(name: string): boolean {
+    return this.#host.peers.find(name) !== undefined;
   }
 
   #budgetOf(name: string): LinkBudget {

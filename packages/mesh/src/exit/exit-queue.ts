@@ -1,9 +1,9 @@
 /** The packets of an exiting process, with their receivers. The driver sends them one by one, for as long as it has time. */
 import type { Extension, Scope } from "../model/extension.ts";
 import type { LastWrites } from "../model/last-writes.ts";
-import { Capability, revisionOf } from "../peers/capabilities.ts";
+import { Capability } from "../peers/capabilities.ts";
 import type { CapablePeer } from "../peers/capable-peers.ts";
-import { piecesOf, piecesRevision } from "./pieces.ts";
+import { piecesOf } from "./pieces.ts";
 
 /** The number of peers that get every packet. One would be enough, but packets can be lost. Each further peer takes time from the exit. */
 const fullReceivers = 3;
@@ -11,7 +11,7 @@ const fullReceivers = 3;
 const firstPackets = 2;
 const firstReceivers = 16;
 
-export interface ExitScope extends Pick<Scope, "peers" | "maxBytes" | "member"> {
+export interface ExitScope extends Pick<Scope, "peers" | "maxBytes"> {
   readonly extensions: readonly Extension[];
   /** Hands a packet to the machine of its pool. Calls neither the driver nor a listener: the exit may have begun within either. */
   sendAtExit(to: string, body: Uint8Array, now: number): void;
@@ -45,14 +45,11 @@ function receiversOf({ peers }: ExitScope, letter: string, { partners }: LastWri
 }
 
 function* send(scope: ExitScope, last: LastWrites, receivers: readonly CapablePeer[], now: number): Generator<number> {
-  const takingPieces = receivers.filter(({ name }) => revisionOf(scope.member(name)!.tags) >= piecesRevision);
   let sent = 0;
   for (const { bytes, writes } of last.messages(receivers[0]!)) {
-    const fits = bytes.length <= scope.maxBytes;
-    const packets = fits ? [bytes] : piecesOf(bytes, scope.maxBytes);
+    const packets = bytes.length <= scope.maxBytes ? [bytes] : piecesOf(bytes, scope.maxBytes);
     const most = sent + packets.length <= firstPackets ? firstReceivers : fullReceivers;
-    const chosen = (fits ? receivers : takingPieces).slice(0, most);
-    if (chosen.length === 0) continue;
+    const chosen = receivers.slice(0, most);
     for (const packet of packets) {
       for (const { name } of chosen) scope.sendAtExit(name, packet, now);
       sent++;

@@ -6,8 +6,6 @@
 import { pieceType, setNewest } from "@hearsay/core";
 import { crc32, FixedReader, FixedWriter } from "@hearsay/wire";
 
-/** The first revision of the protocol that has pieces. */
-export const piecesRevision = 11;
 /** Largest message in pieces: bytes. An exit has no time for a larger one. */
 export const maxPiecedBytes = 160 * 1024;
 

@@ -5,10 +5,8 @@
 
 import { MemberState, type PushPullNode } from "@hearsay/core";
 import { decodeTags, type Serf, type Tags } from "@hearsay/serf";
-import { Capability, capabilitiesOf, revisionOf } from "./capabilities.ts";
-
-/** From this revision of the protocol on, a member repeats a deferred join. */
-const repeatsJoinSince = 11;
+import { Capability, capabilitiesOf } from "./capabilities.ts";
+import { hasSupportedRevision } from "./unsupported-members.ts";
 
 interface Pool {
   readonly serf: Pick<Serf, "name" | "member">;
@@ -31,7 +29,8 @@ export function mustChooseZone(pool: Pool, nodes: readonly PushPullNode[]): bool
   return nodes.every(({ state, meta }) => {
     if (state === MemberState.dead || state === MemberState.left) return true;
     const tags = decodeTags(meta ?? new Uint8Array());
-    return revisionOf(tags) >= repeatsJoinSince && federatedZoneOf(tags) === undefined;
+    // A Serf agent would not repeat a deferred join, and a member that is too old must get its refusal.
+    return hasSupportedRevision(tags) && federatedZoneOf(tags) === undefined;
   });
 }
 

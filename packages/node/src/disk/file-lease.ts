@@ -23,7 +23,7 @@ const LOOK_EVERY_MS = 100;
 export interface LeaseHolder {
   /** The name of the lock file, without its folder. */
   readonly lock: string;
-  /** Empty if the lock has no name: its disk was full, or its holder is of 0.14.0. */
+  /** Empty if the lock has no name: its disk was full, or a release up to 0.14.0 has left the lock. */
   readonly member: string;
 }
 

@@ -4,7 +4,6 @@
  * owner among many. All times are monotonic ms.
  */
 
-import { revisionOf } from "@hearsay/mesh/peers/capabilities";
 import type { Member } from "@hearsay/node/api/api";
 import type { MemberIndex } from "@hearsay/node/members/member-index";
 import type { RingHost } from "../../ring/node/node-ring.ts";
@@ -14,8 +13,6 @@ import { type Listing, listedPeers, type Owners } from "./owners.ts";
 
 /** An owner confirms writes again after this absence. The margin allows for its verdicts to precede this node's verdicts. */
 const LONG_MS = COUNTED_MS - 30_000;
-/** The first revision of the protocol that has the rule of `MANY_OWNERS`. An owner of 0.14.0 confirms writes after `COUNTED_MS`. */
-const RULE_REVISION = 11;
 
 /** The failure of an owner, without proof of its end. */
 interface Absence {
@@ -80,7 +77,7 @@ export class LostWrites {
   }
 
   #noteFailure(name: string, term: string, failedAt: number): void {
-    const { processId, reservedTags } = this.#host.node.member(name)!;
+    const { processId } = this.#host.node.member(name)!;
     const heardAt = this.#failed.heardAt(name);
     // Two owners may be on one side, unless one has replied after the other's verdict.
     const companions = [...this.#absences.values()].filter(
@@ -88,8 +85,7 @@ export class LostWrites {
     );
     for (const companion of companions) companion.isAlone = false;
     const remaining = this.#owners.ring.names.length;
-    const isAlone =
-      companions.length === 0 && remaining + 1 >= MANY_OWNERS && revisionOf(reservedTags) >= RULE_REVISION;
+    const isAlone = companions.length === 0 && remaining + 1 >= MANY_OWNERS;
     this.#absences.set(name, { term, processId, failedAt, hadQuorum: false, isAlone });
   }
 

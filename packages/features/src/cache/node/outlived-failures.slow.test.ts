@@ -1,7 +1,6 @@
 /** Losses of machines that a majority has outlived cost a cache no write and no further entry, and still hide no partition. */
-import { LocalPort } from "@hearsay/node/port/local-port";
 import type { HearsayNode } from "hearsay";
-import { expect, onTestFinished, test, vi } from "vitest";
+import { expect, test } from "vitest";
 import { codeOf, keys, setUp } from "./testing/caches.ts";
 
 type Scene = Awaited<ReturnType<typeof setUp>>;
@@ -70,23 +69,6 @@ test("overlapping reboots of single machines cost only their own entries", async
   await pool.advance("70s");
   for (const i of [5, 4]) await restart(i).then(() => pool.advance("5s"));
   expect(await read(0, kept)).toEqual(["kept"]);
-});
-
-test("the late restart of an owner of 0.14.0, which may have confirmed writes alone, empties the cache", async () => {
-  const { member } = LocalPort.prototype;
-  const spy = vi.spyOn(LocalPort.prototype, "member").mockImplementation(function (this: LocalPort, name) {
-    const found = member.call(this, name);
-    if (found?.name !== "node-4") return found;
-    return { ...found, reservedTags: { ...found.reservedTags, hs: `10${found.capabilities}` } };
-  });
-  onTestFinished(() => spy.mockRestore());
-  const scene = await setUp({ nodes: 5 });
-  await scene.write(0, "old");
-  await lose(scene, [4]);
-  await scene.pool.advance("70s");
-  await scene.restart(4);
-  await scene.pool.advance("5s");
-  expect(await scene.read(0)).toEqual([undefined]);
 });
 
 test.each([

@@ -6,8 +6,8 @@ import { scopeOf } from "@hearsay/agent/cli/scope";
 import { type Call, CommandError, UsageError } from "@hearsay/agent/cli/spec";
 import { readTtl } from "@hearsay/agent/cli/ttl";
 import { named } from "@hearsay/agent/cli/value-text";
-import type { RpcClient, RpcError } from "@hearsay/agent/rpc/client/client";
-import { readWait, requireWaiting } from "../../state/cli/wait.ts";
+import type { RpcClient } from "@hearsay/agent/rpc/client/client";
+import { readWait } from "../../state/cli/wait.ts";
 import { COUNTER_OPERATIONS, type CounterRecord } from "../operations.ts";
 
 const NO_COUNTERS = "does not support counters";
@@ -23,10 +23,9 @@ export async function add(call: Call): Promise<number> {
   const ttl = readTtl(call.flags.text("ttl"));
   const scope = scopeOf(call.flags.text("scope"));
   const waiting = readWait(call.flags);
-  return one(call, `Error adding to ${named(name)}`, async (client) => {
-    await requireWaiting(client, waiting);
-    return client.of(COUNTER_OPERATIONS).add({ name, amount: n, ttlMs: ttl, scope, ...waiting });
-  });
+  return one(call, `Error adding to ${named(name)}`, (client) =>
+    client.of(COUNTER_OPERATIONS).add({ name, amount: n, ttlMs: ttl, scope, ...waiting }),
+  );
 }
 
 export async function remove(call: Call): Promise<number> {
@@ -35,23 +34,9 @@ export async function remove(call: Call): Promise<number> {
   const format = parseFormat(call.flags.text("format"));
   const failing = `Error deleting ${named(name)}`;
   const waiting = readWait(call.flags);
-  const removed = await withHearsayAgent(call, failing, NO_COUNTERS, async (client) => {
-    await requireWaiting(client, waiting);
-    return client
-      .of(COUNTER_OPERATIONS)
-      .take({ name, scope, ...waiting })
-      .catch((error: RpcError) => {
-        if (error.refusal !== "unsupportedCommand") throw error;
-      });
-  });
-  if (removed === undefined) {
-    // Agents of 0.14.0 lack `counter-take`. An unknown command ends the connection.
-    await withHearsayAgent(call, failing, NO_COUNTERS, (client) =>
-      client.of(COUNTER_OPERATIONS).delete({ name, scope }),
-    );
-    call.io.err(`Deleted ${named(name)}; upgrade the agent to see the total that a deletion removes\n`);
-    return 0;
-  }
+  const removed = await withHearsayAgent(call, failing, NO_COUNTERS, (client) =>
+    client.of(COUNTER_OPERATIONS).take({ name, scope, ...waiting }),
+  );
   print(call, format, removed);
   if (removed.unsaved !== undefined) throw new CommandError(`${failing}: ${removed.unsaved}`);
   return 0;

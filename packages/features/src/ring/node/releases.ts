@@ -10,7 +10,7 @@ import { STEP_TIMEOUT_MS } from "@hearsay/node/port/stop";
 import { pause } from "@hearsay/node/time/pause";
 import { isThenable } from "../../requests/node/node-requests.ts";
 import { describeThrown } from "../../requests/node/request-errors.ts";
-import { type Confirmation, canConfirm } from "../../state/node/confirmation/confirmations.ts";
+import { type Confirmation, replicates } from "../../state/node/confirmation/confirmations.ts";
 import type { Cause } from "../protocol/contract.ts";
 import type { Batch, ReleaseQueue } from "../protocol/release-queue.ts";
 import { type HandOverHost, type Holder, type RingView, RUNNING_WORK_MS } from "./hand-over-contract.ts";
@@ -142,7 +142,7 @@ export class Releases {
     if (member === name || !this.#ring.has(member) || (rivals && !gainers.has(member))) return false;
     const { note } = this.#holder;
     if (note && this.#ring.candidates.rank(note.key, 2).find((other) => other !== name) !== member) return false;
-    return canConfirm(living.member(member));
+    return replicates(living.member(member));
   }
 
   /** Resolves to false if the listener's time is over. */

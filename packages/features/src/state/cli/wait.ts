@@ -1,13 +1,9 @@
 /** Reads `-wait` and `-timeout`, for the commands that change a key or a counter. */
 
-import { CommandError, type Flags, UsageError } from "@hearsay/agent/cli/spec";
+import { type Flags, UsageError } from "@hearsay/agent/cli/spec";
 import { parseDuration } from "@hearsay/agent/duration";
-import type { RpcClient } from "@hearsay/agent/rpc/client/client";
-import { revisionOf } from "@hearsay/mesh/peers/capabilities";
 import type { Waiting } from "../operations.ts";
 
-/** The first protocol revision whose agents can wait. */
-const waitingRevision = 11;
 /** 5 s below the time for which a client waits for an answer (`FETCH_LIMIT_MS`): ms. */
 const MAX_TIMEOUT_MS = 45_000;
 
@@ -20,13 +16,4 @@ export function readWait(flags: Flags): Waiting {
   if (ms < 1 || ms > MAX_TIMEOUT_MS)
     throw new UsageError(`-timeout must be a duration from 1ms to ${MAX_TIMEOUT_MS / 1000}s, received "${text}"`);
   return { wait: true, timeoutMs: Math.round(ms) };
-}
-
-/** An earlier agent would ignore the field `wait`, and report a success. Throws CommandError. */
-export async function requireWaiting(client: RpcClient, { wait }: Waiting): Promise<void> {
-  if (!wait) return;
-  // Only an agent lists its tags. Each member that answers at its gossip port can wait.
-  const { tags } = await client.stats();
-  if (tags && revisionOf(tags) < waitingRevision)
-    throw new CommandError("this agent does not support -wait, so nothing was changed; upgrade the agent");
 }

@@ -1,5 +1,6 @@
+import { Reader, Writer } from "@hearsay/wire";
 import { expect, onTestFinished, test, vi } from "vitest";
-import type { MemberReport } from "../operations.ts";
+import { type MemberReport, TERMINAL_OPERATIONS } from "../operations.ts";
 import { statusText } from "./status.ts";
 
 const member = (name: string, fields: Partial<MemberReport> = {}): MemberReport => ({
@@ -14,7 +15,7 @@ test("of 1,000 members, those in trouble are listed, and the others are counted"
   vi.stubEnv("NO_COLOR", "1");
   onTestFinished(() => void vi.unstubAllEnvs());
   const cause = "the process may be frozen, its event loop blocked, or its TCP port unreachable";
-  const others = [...many(996), ...many(2, { version: "", health: "older release" })];
+  const others = [...many(996), ...many(2, { version: "", health: "serf" })];
   expect(
     statusText([member("sick", full), member("mute", { version: "", health: "no answer", cause }), ...others], 60),
   ).toBe(
@@ -24,7 +25,7 @@ mute  10.0.0.1:7946  alive         no answer
   the process may be frozen, its event loop blocked, or its
     TCP port unreachable
 996 more: alive, 1.0.0, ready
-2 more: alive, cannot answer: Hearsay before 0.15
+2 more: alive, cannot answer: Serf agent
 
 1000 members, 2 in trouble
 `,
@@ -50,4 +51,11 @@ test("a start with a fault is trouble", () => {
 test.each(["starting", "leaving", "replaced"] as const)("a member that is %s is not in trouble", (status) => {
   const reasons = [{ code: status === "starting" ? "syncing" : status, severity: "not-ready", message: "" }];
   expect(statusText([member("a", { status, reasons })])).toMatch(/1 member, none in trouble\n$/);
+});
+
+test("a health that only another release knows is read as not asked", () => {
+  const reports = [{ Name: "a", Address: "10.0.0.1:7946", Status: "failed", Health: "older release" }];
+  const bytes = new Writer({ dialect: "new" }).value(reports).finish();
+  const { output } = TERMINAL_OPERATIONS.operations.status;
+  expect(output!.read(new Reader(bytes))).toMatchObject([{ name: "a", health: "not asked" }]);
 });

@@ -18,7 +18,6 @@ const OLD_AGENT = "this agent is running Serf, or Hearsay before 0.15; ask a new
 const HEALTH_TEXTS: Partial<Record<MemberReport["health"], string>> = {
   "not asked": "",
   "commands off": "cannot answer: remote commands are off",
-  "older release": "cannot answer: Hearsay before 0.15",
   serf: "cannot answer: Serf agent",
 };
 

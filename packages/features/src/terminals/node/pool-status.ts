@@ -2,7 +2,7 @@
 
 import { answersGreetings, type Welcome } from "@hearsay/agent/health/greeting";
 import { formatEndpoint } from "@hearsay/core";
-import { isStarting, revisionOf } from "@hearsay/mesh/peers/capabilities";
+import { isStarting } from "@hearsay/mesh/peers/capabilities";
 import type { Member } from "@hearsay/node/api/api";
 import type { ApiHost } from "@hearsay/node/port/feature";
 import type { MemberReport } from "../operations.ts";
@@ -67,6 +67,5 @@ function healthOf(member: Member, answer: Welcome | undefined): MemberReport["he
   if (answer?.health) return answer.health.ready ? "ready" : answer.health.live ? "not ready" : "not live";
   if (answer) return "commands off";
   if (!mayRun(member)) return "not asked";
-  if (answersGreetings(member.reservedTags)) return "no answer";
-  return revisionOf(member.reservedTags) > 0 ? "older release" : "serf";
+  return answersGreetings(member.reservedTags) ? "no answer" : "serf";
 }

@@ -17,8 +17,10 @@ function devices(count: number, state: Entry["state"], times: readonly number[],
   return Array(count).fill(entry);
 }
 
+const rosterOf = (...groups: Entry[][]) => new Map(groups.flat().map((entry, i) => [0.5 + i / 1e6, entry]));
+
 function verdictOf(...groups: Entry[][]) {
-  const roster = new Map(groups.flat().map((entry, i) => [0.5 + i / 1e6, entry]));
+  const roster = rosterOf(...groups);
   return judgeRoster({ plan, stage: 0, beganAt: 0, mixedAt: 0, roster }).verdict;
 }
 
@@ -43,6 +45,12 @@ test("silence counts only for the time in which other devices were heard", () =>
     "wait",
     "fail",
   ]);
+});
+
+test("silence counts only from the stored time at which a gateway without a roster last ran", () => {
+  const roster = rosterOf(devices(3, "healthy", [0]), devices(10, "outside", minutes(0, 12)));
+  const after = (mixedAt: number) => judgeRoster({ plan, stage: 0, beganAt: 0, mixedAt, roster }).verdict;
+  expect([after(2 * minute), after(4 * minute)]).toEqual(["fail", "wait"]);
 });
 
 test("a stage tolerates as many silent devices as the others make likely", () => {

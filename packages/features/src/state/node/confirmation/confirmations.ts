@@ -3,7 +3,7 @@
  * The main thread answers the questions, so with `isolate` a confirmed write is in the program's mirror, too.
  */
 
-import { Capability, revisionOf } from "@hearsay/mesh/peers/capabilities";
+import { Capability } from "@hearsay/mesh/peers/capabilities";
 import type { Member } from "@hearsay/node/api/api";
 import { NodeError } from "@hearsay/node/api/errors";
 import type { Scope } from "@hearsay/node/api/serf-api";
@@ -13,7 +13,7 @@ import { Alarm } from "@hearsay/node/time/alarm";
 import type { NodeRequests } from "../../../requests/node/node-requests.ts";
 import { Inquiry } from "./inquiry.ts";
 import type { ConfirmationPort } from "./port.ts";
-import { confirmHandler, confirmingRevision, isQuestion, type Purpose, type WriteId } from "./question.ts";
+import { confirmHandler, isQuestion, type Purpose, type WriteId } from "./question.ts";
 
 /**
  * Interval at which a wait checks the member list and its limits: ms. A confirmation ends the wait at once, so this only bounds the delay
@@ -21,14 +21,12 @@ import { confirmHandler, confirmingRevision, isQuestion, type Purpose, type Writ
  */
 const POLL_MS = 20;
 
-export const replicates = ({ capabilities }: Member): boolean => capabilities.includes(Capability.state);
-
-export const canConfirm = (member: Member | undefined): boolean =>
-  member !== undefined && replicates(member) && revisionOf(member.reservedTags) >= confirmingRevision;
+export const replicates = (member: Member | undefined): boolean =>
+  member?.capabilities.includes(Capability.state) === true;
 
 /** One caller's wait for the confirmations of some writes. */
 export interface Confirmation {
-  /** Whether the member has confirmed all writes. The first call begins to ask the member, if it can confirm. */
+  /** Whether the member has confirmed all writes. The first call begins to ask the member, if it replicates the data. */
   isConfirmedBy(member: string): boolean;
   /** Resolves when the condition holds, or the node has stopped, and ends the questions. The condition may throw. */
   until(isOver: () => boolean): Promise<void>;
@@ -91,7 +89,7 @@ export class Confirmations {
     };
     return {
       isConfirmedBy: (member) => {
-        if (!open.has(member) && !isOver && canConfirm(this.#host.node.member(member))) ask(member);
+        if (!open.has(member) && !isOver && replicates(this.#host.node.member(member))) ask(member);
         return open.get(member) === 0;
       },
       until: (condition) =>
@@ -138,7 +136,7 @@ export class Confirmations {
         ask: (ids, timeoutMs, relay) =>
           this.#requests.request(relay ?? to, confirmHandler, { to, purpose, ids }, { timeoutMs }),
         relayFor: (attempt) => {
-          const others = this.alive().filter((member) => member.name !== to && canConfirm(member));
+          const others = this.alive().filter((member) => member.name !== to && replicates(member));
           return others[attempt % others.length]?.name;
         },
         onIdle: () => this.#inquiries.delete(name),

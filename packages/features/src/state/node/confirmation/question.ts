@@ -6,8 +6,6 @@ import { maxKeyBytes } from "../../protocol/config/config.ts";
 import type { KeyWriteId } from "../../protocol/transfers/write-ids.ts";
 
 export const confirmHandler = "hearsay:confirm";
-/** The first protocol revision whose members have that handler. */
-export const confirmingRevision = 11;
 /** Most writes in one question. With the longest keys and names, a question then has about 140 kB. */
 export const MAX_IDS = 256;
 

@@ -9,7 +9,7 @@ import { MemberIndex } from "@hearsay/node/members/member-index";
 import type { ApiHost } from "@hearsay/node/port/feature";
 import { within } from "@hearsay/node/time/pause";
 import { HOLDER_SILENCE_MS } from "../store/file-holder.ts";
-import { type Confirmations, canConfirm, replicates } from "./confirmations.ts";
+import { type Confirmations, replicates } from "./confirmations.ts";
 import type { ConfirmationPort, Subject } from "./port.ts";
 import type { WriteId } from "./question.ts";
 
@@ -87,7 +87,7 @@ export class WriteWaits {
       if (unconfirmed.length === 0 && cutOff === undefined) return true;
       this.#requireRunning(signal);
       if (this.#now < endsAt) return false;
-      const names = unconfirmed.map((member) => show(member.name) + (canConfirm(member) ? "" : " (an older release)"));
+      const names = unconfirmed.map(({ name }) => show(name));
       const causes = [names.length > 0 && `${listOf(names)} did not confirm it`, cutOff];
       throw unconfirmedError(waitMs, causes.filter(Boolean).join(", and "));
     });

@@ -9,7 +9,7 @@
  */
 import type { Endpoint } from "@hearsay/core";
 import { batchOverhead, emptyBatch, MessageBuilder } from "../codec/encode.ts";
-import { type Batch, rumourHead } from "../codec/messages.ts";
+import type { Batch } from "../codec/messages.ts";
 import type { StateConfig } from "../config/config.ts";
 import type { Peer } from "../model/peers.ts";
 import type { Carrier } from "../model/types.ts";
@@ -186,7 +186,7 @@ export class PushLink {
 
   /** Returns the writes that did not fit. Undefined: none has fitted. */
   #sendBatch(writes: readonly Update[], now: number): Update[] | undefined {
-    const { config, updates, carrier } = this.#parts;
+    const { config, updates } = this.#parts;
     const builder = this.#usesConnection
       ? new MessageBuilder(2 * maxWindowBytes)
       : new MessageBuilder(config.maxPacketBytes - batchOverhead(this.#owed.length), config.maxPacketWrites);
@@ -195,10 +195,6 @@ export class PushLink {
     // A batch after a quiet interval causes no pause, so that a second rare write does not wait.
     this.#pausesFrom = now - this.#sentAt < config.gossipIntervalMs ? now : Number.NEGATIVE_INFINITY;
     this.#sentAt = now;
-    if (!carrier.takesBatches(this.peer.name)) {
-      this.#post(builder.finish(rumourHead));
-      return rest;
-    }
     const number = ++this.#lastNumber;
     const unsent = new Set(rest);
     const isUrgent = this.#quickestMs === undefined || this.#unconfirmedBytes + builder.bytes > this.#windowBytes / 4;
@@ -227,10 +223,8 @@ export class PushLink {
 
   /** The limit of the unconfirmed and the waiting bytes together. */
   get #backlogLimit(): number {
-    const { config, carrier } = this.#parts;
-    if (!carrier.takesBatches(this.peer.name)) return this.#firstWindowBytes;
     if (!this.isLate) return maxWindowBytes;
-    return this.#unconfirmed.size > 0 ? 0 : config.maxPacketBytes;
+    return this.#unconfirmed.size > 0 ? 0 : this.#parts.config.maxPacketBytes;
   }
 
   get #unconfirmedBytes(): number {

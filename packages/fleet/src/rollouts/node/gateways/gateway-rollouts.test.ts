@@ -1,12 +1,11 @@
 /** Tests the orders of a gateway to its devices, and when it counts them, in virtual time. */
 
 import { filePrefix } from "@hearsay/features/state/protocol/config/reserved-keys";
-import { Capability } from "@hearsay/mesh/peers/capabilities";
 import { Scheduler } from "@hearsay/node/time/scheduler";
 import { expect, test, vi } from "vitest";
 import { turns } from "../../../../../node/src/testing/fake-machine.ts";
 import { recordingLogger } from "../../../../../node/src/testing/recording-logger.ts";
-import { addCounts, type GatewayCount } from "../../protocol/device-count.ts";
+import type { GatewayCount } from "../../protocol/device-count.ts";
 import { decodeDeviceOrder, encodeDeviceReport } from "../../protocol/device-messages.ts";
 import type { Report } from "../../protocol/member.ts";
 import { hasBegun } from "../../protocol/roster.ts";
@@ -171,22 +170,6 @@ test("a count is published when it changes, again after an error, and removed wi
   await run(30_000);
   expect([counts.at(-1)!.count, pool.join("gw").gateways()]).toEqual([undefined, []]);
   gateway.close();
-});
-
-test("beside a gateway of 0.14.0, the cutoff is at most the share, and its canaries fill places", async () => {
-  const { orderFor, own, pool, start, time } = stand();
-  const old = pool.join("old");
-  pool.members.set("old", { name: "old", status: "alive", reservedTags: { hs: `10${Capability.devices}` } });
-  orderFor("d0");
-  await start("2", { stages: [1e-6, 1], atLeast: 3, forMs: 0 });
-  const stage = { ...addCounts([]), healthy: 2 };
-  const count = { devices: 2, away: 0, periodMs: 60_000, versions: [], problems: [], positions: [] };
-  const app = { ...count, rollout: { id: own.rollout("app")!.plan.id, stage, remaining: 2 } };
-  await old.reportDevices({ devices: 2, away: 0, longestPeriodMs: 0, isLearning: false, rollouts: { app } });
-  time.advance(100_000);
-  expect(own.rollout("app")!.marks).toMatchObject({ stage: 0, cutoff: 1e-6 });
-  expect(["d0", "d1", "d2"].map((device) => orderFor(device).version)).toEqual(["2", undefined, undefined]);
-  expect(statusOf(own, "app")!.warnings).toEqual([expect.stringContaining("upgrade old")]);
 });
 
 /** A gateway in a first stage that has nearly all devices. `announce` resolves to the version that a device may install. */

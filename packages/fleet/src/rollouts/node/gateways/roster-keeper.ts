@@ -72,10 +72,7 @@ export class RosterKeeper {
 
   /** Reads the roster and the counts again. */
   look(marks: Marks): void {
-    if (isOpen(marks)) {
-      if (this.#records.earlierGateways().length > 0) this.#noteMixedPool();
-      else this.#adoptLedgers(marks);
-    }
+    if (isOpen(marks)) this.#adoptLedgers(marks);
     this.#fullSamples.clear();
     this.#fleetSize = countsOf(this.#records, this.#name).reduce((sum, { devices }) => sum + devices, 0);
     this.#latestAt = Math.max(0, ...Array.from(this.#roster().values(), ({ heardAt }) => heardAt));
@@ -180,14 +177,8 @@ export class RosterKeeper {
     return this.#records.entry(this.#name, this.plan, position);
   }
 
-  /** A gateway of an earlier release writes no entries, so its count stands for its devices. */
   #isPlaceFree(holds: (entry: Entry, position: number) => boolean): boolean {
-    let taken = [...this.#roster()].filter(([position, entry]) => holds(entry, position)).length;
-    const earlier = this.#records.earlierGateways();
-    for (const { name, count } of this.#records.gateways()) {
-      const stage = earlier.includes(name) ? count.rollouts[this.#name]?.rollout?.stage : undefined;
-      if (stage) taken += stage.healthy + stage.unhealthy + stage.pending + stage.lost + stage.away;
-    }
+    const taken = [...this.#roster()].filter(([position, entry]) => holds(entry, position)).length;
     return taken < placesOf(this.plan);
   }
 
@@ -214,14 +205,6 @@ export class RosterKeeper {
     const failed = this.#records.gateways().filter(({ isReachable }) => !isReachable).length;
     // Gateways that have crashed and were replaced stay listed as failed, and must not use up the room.
     return (living - 1) * this.#addedAt.length + Math.min(failed, living) * this.#mostAdded;
-  }
-
-  /** A device of the roster can move to a gateway of an earlier release, and then looks silent. */
-  #noteMixedPool(): void {
-    const { plan } = this;
-    if (this.#now - this.#records.mixedAt(this.#name, plan) <= plan.gate.forMs / 4) return;
-    // After an error, such as a full map, the next look tries again.
-    this.#records.writeMixedAt(this.#name, plan, this.#now).catch(() => {});
   }
 
   /** Continues a roll-out that an earlier release began. */

@@ -7,6 +7,7 @@ import type { Member } from "@hearsay/node/api/api";
 import fc from "fast-check";
 import { expect, test } from "vitest";
 import { changeRollout, startRollout } from "../operator.ts";
+import { stageRosterOf } from "../progress/gateway-counts.ts";
 import { statusOf } from "../progress/status.ts";
 import { operatorOf } from "../testing/fake-records.ts";
 import { recordsOf } from "./records.ts";
@@ -39,6 +40,11 @@ function recordsWith(shared: Readonly<Record<string, unknown>>, reports: readonl
 const plan = { id: "x", version: "2", stages: [0.5, 1], gate: { healthy: 1, forMs: 0, atLeast: 1 } };
 const anything = fc.oneof(fc.uint8Array(), fc.jsonValue());
 const marks = ["x/stage-0", "x/stage-1", "x/complete", "x/paused", "x/stopped", "x/back"].map((key) => `app/${key}`);
+
+test("the time that a gateway of 0.15.0 has stored beside an older gateway is read", () => {
+  const records = recordsWith({ app: plan, "app/x/mixed/attempt-time": 5000 });
+  expect(stageRosterOf(records, "app", plan, records.rollout("app")!.marks).mixedAt).toBe(5000);
+});
 
 test("records of any content can be read", () => {
   const damaged = fc

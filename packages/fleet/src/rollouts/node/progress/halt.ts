@@ -39,9 +39,7 @@ function gatewayCause(records: Records, name: string): string | undefined {
     return `at least half of the pool's members have failed: ${remedyFor(records, records.failedMembers())}`;
   if (counts.some(({ rollout }) => rollout?.isMapFull))
     return "the shared map has no room for its records: delete shared keys, or raise state.maxSharedKeys and state.maxSharedBytes on all members";
-  const earlier = records.earlierGateways();
-  if (earlier.length === 0 || earlier.length >= counts.length) return undefined;
-  return `no stage can pass beside a gateway of an earlier release: upgrade ${listed(earlier.toSorted())}`;
+  return undefined;
 }
 
 /** Silence counts against a version only while other devices are heard. */
@@ -51,7 +49,7 @@ function silenceCause(records: Records, name: string, plan: Plan, marks: Marks):
   const { heard, lost, others, othersAway } = tally;
   const periodMs = periodOf(records, name);
   const isOverdue = periodMs === undefined || isAway(records.now() - stage.beganAt, periodMs);
-  const isUnheard = heard.length + others === 0 && isOverdue && records.earlierGateways().length === 0;
+  const isUnheard = heard.length + others === 0 && isOverdue;
   const lacksWitnesses = others + othersAway > 0 ? isNetworkFault(tally) : lost.length > heard.length;
   if (!isUnheard && (lost.length === 0 || !lacksWitnesses)) return undefined;
   return "too few devices are checking in to tell a bad version from a network fault: repair the unresponsive devices or their network";

@@ -106,9 +106,7 @@ export class StageJudge {
     if (devices && !isFirst && observed !== "fail") {
       // A deploy of the gateways resets their watches, so only members that take part need the whole time of the watch.
       const isGood = observed === "pass" || (participants.length === 0 && gate.watch.isUnblemished);
-      // The roster lacks the devices of an earlier release's gateways.
-      const mayPass = isGood && records.earlierGateways().length === 0;
-      verdict = devices.verdict === "pass" && !mayPass ? "wait" : devices.verdict;
+      verdict = devices.verdict === "pass" && !isGood ? "wait" : devices.verdict;
     }
     if (verdict !== gate.verdict) Object.assign(gate, { verdict, since: now });
     const judges = [...participants.filter((one) => one.isReachable), ...gateways].map(({ name }) => name);
@@ -157,10 +155,7 @@ export class StageJudge {
     const members = records.participants(this.#name).filter((one) => one.isReachable);
     const positions = members.map(({ name }) => shareOf(plan.id, name));
     const cutoff = cutoffOver(positions, countsOf(records, this.#name), share, plan.gate, marks.cutoff);
-    // A gateway of an earlier release admits all devices below the cutoff, also if it is down now and returns later.
-    const isMixed = records.listsEarlierGateway() && hasDevices(records, this.#name, plan);
-    const most = isMixed ? Math.max(share, marks.cutoff) : 1;
-    return records.mark(this.#name, plan, `stage-${stage}`, Math.min(cutoff, most));
+    return records.mark(this.#name, plan, `stage-${stage}`, cutoff);
   }
 }
 
