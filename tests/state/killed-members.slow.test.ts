@@ -23,7 +23,7 @@ test("additions survive if the counter of an earlier line expires while the node
   await pool.nodes[0]!.counter("today").add(100, { ttl: 1000 });
   await pool.nodes[0]!.counter("orders").add(7);
   pool.crash(0);
-  await pool.advance("24h");
+  pool.setClock(0, "24h");
   expect((await pool.restart(0)).counter("orders").value()).toBe(7n);
 });
 
@@ -149,7 +149,8 @@ test("keys whose log was removed are saved within a second", async () => {
 
 test("logged keys survive a start with a clock that is a day behind", async () => {
   await using pool = await createTestPool({ disk: "memory", nodes: [{ stateFile }] });
-  await pool.advance("1h");
+  // The write follows the start by more than `maxDriftMs`.
+  await pool.advance("15m");
   await pool.nodes[0]!.shared.set("price", 5);
   pool.crash(0);
   pool.setClock(0, -86_400_000);
