@@ -103,15 +103,10 @@ test.each([
     expect(heard.samples).toBeGreaterThan(20);
     expect(heard.meanMs / heartbeatHeardMs).toBeGreaterThan(0.8);
     expect(heard.meanMs / heartbeatHeardMs).toBeLessThan(1.2);
+
+    // State that no member uses causes no further wake-ups.
+    const unused = atRest(nodes, "unused state", sharing);
+    expect(unused.rounds).toBe(0);
+    expect(unused.wakeUps / without.wakeUps).toBeCloseTo(1, 2);
   },
 );
-
-test.each([
-  ["alone", 20],
-  ["among others", 50],
-] as const)("%s in its process, one of %d: state that no member uses wakes it no more often", (sharing, nodes) => {
-  const without = atRest(nodes, "no state", sharing);
-  const { wakeUps, rounds } = atRest(nodes, "unused state", sharing);
-  expect(rounds).toBe(0);
-  expect(wakeUps / without.wakeUps).toBeCloseTo(1, 2);
-});

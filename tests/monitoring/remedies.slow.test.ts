@@ -19,15 +19,16 @@ const survivors = (pool: TestPool) => pool.nodes.slice(0, 2);
 const reasonsOf = (pool: TestPool, code: string) =>
   survivors(pool).flatMap((node) => node.health().reasons.filter((reason) => reason.code === code));
 
-/** Loses three of five machines, and follows the remedy that both survivors name. */
-async function expectRemedy(pool: TestPool, code: string, words: string, follow: () => Promise<unknown>) {
+/** Loses three of five machines, and follows the remedy that both survivors name. `wordsByCode` has the remedy's words in each reason. */
+async function expectRemedy(pool: TestPool, wordsByCode: Record<string, string>, follow: () => Promise<unknown>) {
   await pool.advance("5s");
   for (const index of [2, 3, 4]) pool.crash(index, { powerCut: true });
   await pool.until(() => survivors(pool).every((node) => node.stats().failed === lost.length), "2m");
-  expect(reasonsOf(pool, code)).toMatchObject(Array(2).fill({ message: expect.stringContaining(words) }));
+  for (const [code, words] of Object.entries(wordsByCode))
+    expect(reasonsOf(pool, code)).toMatchObject(Array(2).fill({ message: expect.stringContaining(words) }));
   await follow();
   await pool.advance("45s");
-  expect(reasonsOf(pool, code)).toEqual([]);
+  for (const code of Object.keys(wordsByCode)) expect(reasonsOf(pool, code)).toEqual([]);
 }
 
 /** The members exchange their lists between two calls, as they do while an operator types. */
@@ -37,11 +38,6 @@ async function forceLeaveOnEach(pool: TestPool): Promise<void> {
     await pool.advance("35s");
   }
 }
-
-test("minority ends after forceLeave on each member", async () => {
-  await using pool = await startPool();
-  await expectRemedy(pool, "minority", "forceLeave on each live member", () => forceLeaveOnEach(pool));
-});
 
 test.each(["forceLeave", "restarts"])("cache-minority ends after %s", async (remedy) => {
   await using pool = await startPool();
@@ -55,8 +51,9 @@ test.each(["forceLeave", "restarts"])("cache-minority ends after %s", async (rem
     }
   }
   const call = `on each live member: Promise.all(${JSON.stringify(lost)}.map((name) => node.forceLeave(name)))`;
-  if (remedy === "forceLeave") await expectRemedy(pool, "cache-minority", call, () => forceLeaveOnEach(pool));
-  else await expectRemedy(pool, "cache-minority", "restart all live members one at a time", restartEach);
+  const calls = { "cache-minority": call, minority: "forceLeave on each live member" };
+  if (remedy === "forceLeave") await expectRemedy(pool, calls, () => forceLeaveOnEach(pool));
+  else await expectRemedy(pool, { "cache-minority": "restart all live members one at a time" }, restartEach);
   for (const key of "abcdefgh") {
     await pool.until(caches[0]!.set(key, 1));
     expect(await pool.until(caches[1]!.get(key))).toBe(1);
@@ -83,5 +80,5 @@ test.each(["force-leave", "restarts", "rollback"] as const)("rollout-halted ends
     rollback: [`"hearsay rollout rollback app" on an operator's agent`, () => pool.until(rollouts.back("app"))],
   } as const;
   const [words, follow] = remedies[remedy];
-  await expectRemedy(pool, "rollout-halted", words, follow);
+  await expectRemedy(pool, { "rollout-halted": words }, follow);
 });
