@@ -87,9 +87,12 @@ describe("state", () => {
 
 describe("its settings", () => {
   it("reaches all nodes despite packet loss, in each mode", () => {
-    for (const mode of ["push", "pull", "push-pull"]) {
-      const report = reportOf({ ...quick, nodes: "2,20", mode, gossipNodes: 0, loss: 0.2 });
-      expect(rowsOf(report, "changes").map(({ incomplete }) => incomplete)).toEqual([0, 0, 0, 0]);
+    // Each report compares the three modes in its largest pool.
+    for (const nodes of [2, 20]) {
+      const report = reportOf({ ...quick, nodes, gossipNodes: 0, loss: 0.2 });
+      expect(rowsOf(report, "modes")).toMatchObject(
+        ["push", "pull", "push-pull"].map((mode) => ({ mode, incomplete: 0 })),
+      );
     }
   });
 

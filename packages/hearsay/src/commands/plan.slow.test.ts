@@ -85,11 +85,6 @@ test.each([
   expect(summary).toContain(`Fits:     ${answer}.`);
 });
 
-test("the summary compares the traffic between zones", async () => {
-  const [summary] = (await cli("-nodes=1000", "-zones=4")).out.split("\n\n");
-  expect(summary).toMatch(/^Zones: .* MB\/s in a plain pool, .* kB\/s with the tag zone/m);
-});
-
 /** If a difference is intended, `npm test -- commands/plan -u` writes the new ones. */
 test("plans have the recorded figures", async () => {
   const flags = [

@@ -67,12 +67,11 @@ describe("a pool of 100", () => {
 
 test("with loss: more packets, as predicted, and false suspicions are counted", () => {
   const inputs = planInputs(50, { loss: 0.2 });
-  const report = verified(inputs, 3);
   // The traffic follows the random number of false suspicions, so one run has a standard deviation of 7 %.
-  const atRest = [4, 5, 6].map((seed) => verified(inputs, seed, (_, { tables }) => Boolean(tables[0]?.rows.length)));
-  const differences = [report, ...atRest].map((one) => Number(row(one, "all together").differencePercent));
+  const atRest = [3, 4, 5, 6].map((seed) => verified(inputs, seed, (_, { tables }) => Boolean(tables[0]?.rows.length)));
+  const differences = atRest.map((one) => Number(row(one, "all together").differencePercent));
   expect(Math.abs(differences.reduce((sum, one) => sum + one) / differences.length)).toBeLessThanOrEqual(20);
-  expect(row(report, "false accusations").predicted).toBeGreaterThan(0);
+  expect(row(atRest[0]!, "false accusations").predicted).toBeGreaterThan(0);
 });
 
 test("over satellites: delays longer than all rounds of a broadcast", () => {

@@ -106,7 +106,7 @@ test("a last message arrives within 5 s although its forwarder loses power, whil
   );
   const began = pool.now();
   await pool.until(channel.publish("last"));
-  for (let round = 0; round < 25; round++) await publishInTurn(10);
+  for (let round = 0; round < 25 && slowest("last", began, forwarder) === Infinity; round++) await publishInTurn(10);
   expect(slowest("last", began, forwarder)).toBeGreaterThan(100);
   expect(slowest("last", began, forwarder)).toBeLessThan(5000);
 });
