@@ -34,4 +34,8 @@ export class Distances {
   forget(name: string): void {
     this.#quickest.delete(name);
   }
+
+  forgetAll(): void {
+    this.#quickest.clear();
+  }
 }

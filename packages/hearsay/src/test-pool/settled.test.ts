@@ -1,5 +1,6 @@
 /** A new test pool meets a failure as a pool does that has run for a while. */
 import { expect, test } from "vitest";
+import type { HearsayNode } from "../index.ts";
 import { createTestPool } from "./index.ts";
 
 test.each([2, 3, 5])("a new pool of %i detects a crash within half a second", async (nodes) => {
@@ -23,4 +24,21 @@ test("a write with wait resolves after a crash in a new pool of two", async () =
   await pool.advance("30s");
   await pool.until(node.shared.set("maintenance", true, { wait: true }));
   expect(node.shared.get("maintenance")).toBe(true);
+});
+
+test("a link that gets its delay in a new pool counts as distant", async () => {
+  await using pool = await createTestPool({ nodes: [{ compression: false }, { compression: false }] });
+  const [far, near] = pool.nodes as [HearsayNode, HearsayNode];
+  pool.setLink(0, { delayMs: 300 });
+  const messages = near.channel("news").subscribe();
+  let received = 0;
+  void (async () => {
+    for await (const _ of messages) received++;
+  })();
+  await pool.advance("8s");
+  for (let i = 0; i < 300; i++) void far.channel("news").publish("x".repeat(1000));
+  // A leave gives a near member only 0.4 s for an answer.
+  await pool.until(far.leave());
+  await pool.advance("5s");
+  expect(received).toBe(300);
 });

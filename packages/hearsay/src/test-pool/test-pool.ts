@@ -11,6 +11,7 @@ import { callOptions } from "@hearsay/node/options/call-options";
 import { checkNames, checkSetting } from "@hearsay/node/options/option-checks";
 import { servesAtOnceKey, skipsDataWaitKey } from "@hearsay/node/options/options";
 import { type Platform, seededPlatform } from "@hearsay/node/platform/platform";
+import type { PoolMachine } from "@hearsay/node/port/serf-machine";
 import { reconfigure } from "@hearsay/node/reconfigure";
 import { addressOf, endpointOf } from "@hearsay/sim/pools/pool";
 import { parseDuration } from "@hearsay/sim/scenario/syntax";
@@ -97,7 +98,7 @@ export async function createTestPool(options: number | TestPoolOptions): Promise
   if (disk !== "real" && disk !== "memory") throw optionError("disk", disk, 'must be "real" or "memory"');
   const pool = new MemoryPool(seed, advanceTimers, disk === "memory", maxSmallPool);
   await pool.start(isCount ? new Array<TestNodeOptions>(nodes).fill({}) : (nodes as readonly TestNodeOptions[]));
-  if (settleMs > 0) await pool.advance(settleMs);
+  if (settleMs > 0) await pool.settle(settleMs);
   return pool;
 }
 
@@ -161,6 +162,12 @@ export class MemoryPool implements TestPool {
     for (const index of firsts) await this.#setSeeds(index, this.#seedsFor(index));
     // A lone node is ready before any time has passed, and still waits for the turn after its start.
     await this.until(Promise.all(this.nodes.map((node) => node.ready())));
+  }
+
+  async settle(ms: number): Promise<void> {
+    await this.#time.advance(ms);
+    // A node takes its quickest round trip for a member's distance, and the test has not set the delays of its links yet.
+    for (const { machine } of this.world.nodes) (machine as PoolMachine).swim.forgetRoundTrips();
   }
 
   now(): number {

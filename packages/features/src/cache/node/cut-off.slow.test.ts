@@ -55,10 +55,10 @@ test("after the loss of two of three machines, writes reject for 90 s", async ()
   const scene = await setUp({ nodes: 3 });
   const { pool } = scene;
   for (const i of [1, 2]) pool.crash(i, { powerCut: true });
-  await pool.until(() => pool.nodes[0]!.alive().length === 0);
-  await pool.advance("75s");
+  await pool.until(() => pool.nodes[0]!.members().some(({ status }) => status === "failed"));
+  await pool.advance("89s");
   expect(await deleteAll(scene, 0)).toEqual(["TIMED_OUT"]);
-  await pool.advance("15s");
+  await pool.advance("2s");
   expect(await deleteAll(scene, 0)).toEqual(["ok"]);
 });
 
