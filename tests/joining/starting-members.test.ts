@@ -142,7 +142,7 @@ describe("a starting member", () => {
     expect(seen).toEqual(["ring +node-2 -", "member-join node-2"]);
   });
 
-  test("returns to a list of join events after a quick restart, before its member-restart", async () => {
+  test("returns to a list of join events after a quick restart, and causes one member-restart", async () => {
     await using pool = await slowPool([{}, web, web]);
     const [gateway] = pool.nodes as [HearsayNode];
     const seen = eventsOf(gateway);
@@ -150,8 +150,9 @@ describe("a starting member", () => {
     await pool.until(() => gateway.alive(web.tags).length === 1 && seen.length > 0);
     await started;
     await pool.advance("2s");
-    expect(seen.slice(-2)).toEqual(["member-join node-1", "member-restart node-1"]);
-    expect(seen.filter((event) => !event.startsWith("member-update"))).toHaveLength(2);
+    // The gateway can learn the new process id before it sees the entry `start`.
+    const types = seen.join(" ").replaceAll(/member-| node-1/g, "");
+    expect(["update update join restart", "restart update update join"]).toContain(types);
   });
 
   test("that crashes has a join before its failure", async () => {

@@ -89,9 +89,9 @@ export class AgentPool implements AsyncDisposable {
     return this.#paced(this.world.nodes[this.#numberOf(name)]!, false);
   }
 
-  /** Crashes a member, and waits until the agent's node has noticed. */
+  /** Cuts the power of a member, and waits until the agent's node has noticed. */
   async fail(name: string): Promise<void> {
-    this.world.crash(this.#numberOf(name));
+    this.world.crash(this.#numberOf(name), { powerCut: true });
     await this.world.until(() => this.node.member(name)?.status === "failed");
   }
 

@@ -7,7 +7,7 @@ import { COMMANDS } from "@hearsay/agent/rpc/commands/commands";
 import { operationCommands } from "@hearsay/agent/rpc/commands/operation-commands";
 import { STATE_OPERATIONS } from "@hearsay/features/state/operations";
 import { agentHealthKey } from "@hearsay/node/options/options";
-import { expect, test, vi } from "vitest";
+import { expect, onTestFinished, test, vi } from "vitest";
 import { operations } from "../../../agent/test/composed.ts";
 import { main } from "../command-line.ts";
 import type { NodeOptions } from "../index.ts";
@@ -76,8 +76,11 @@ test("a watch gets the changes, and ends with its member", async () => {
 
 test("the dashboard needs its token, and outlives the member that it has asked", async () => {
   const a = await startMember("a");
+  // The command asks the oldest member. Members tell their ages at different instants, so a few milliseconds would not decide.
+  await until(() => Date.now() - a.node.local().since.getTime() > 1000);
   const b = await startMember("b", { seeds: a.seeds });
   const dashboard = a.start(`dashboard -seeds=${b.seeds}`);
+  onTestFinished(() => void process.emit("SIGHUP"));
   await until(() => dashboard.output.out);
   const [, url, token] = /at (\S+)#token=(\w+)/.exec(dashboard.output.out)!;
   const poll = (query = "") => fetch(`${url}v1/page?${query}`, { headers: { authorization: `Bearer ${token}` } });
