@@ -45,8 +45,8 @@ describe("createNode", () => {
     expect([seen, node.local()]).toEqual([[], own]);
   });
 
-  test("waits at most 10 s for a slow fetch, during which the node owns no keys", async () => {
-    await using pool = await slowPool([web], 7000, keys.length);
+  test.each([7000, 5000])("waits at most 10 s for a fetch at %i B/s, and owns no keys until its end", async (speed) => {
+    await using pool = await slowPool([web], speed, keys.length);
     expect(await durationOf(pool, () => pool.add(web))).toBe(10_000);
     await pool.advance("1s");
     for (const node of pool.nodes) expect(names(node.ring().owners("key", 2))).toEqual(["node-0"]);

@@ -27,8 +27,11 @@ export class StateFetch {
   #mostAnswers = 0;
   /** Number of full parts with new writes, in this fetch and the earlier ones. */
   #newParts = 0;
-  /** Number of steps within long messages, likewise. */
-  #steps = 0;
+  /**
+   * Number of steps within long messages. All fetches share the count, because the stream of a cancelled fetch still brings its keys, and
+   * leaves little of a thin link to the next fetch.
+   */
+  readonly #steps: { count: number } = { count: 0 };
 
   /**
    * Starts the fetch, and cancels the earlier one.
@@ -66,7 +69,7 @@ export class StateFetch {
 
   /** See `HeldData.progress`. A fetch that only repeats an earlier one makes no progress. */
   get progress(): number {
-    return this.#mostAnswers + Math.min(this.#newParts, maxStreams) + Math.min(this.#steps, maxSteps);
+    return this.#mostAnswers + Math.min(this.#newParts, maxStreams) + Math.min(this.#steps.count, maxSteps);
   }
 
   #ask(node: number, now: number): void {
@@ -79,7 +82,7 @@ export class StateFetch {
       onStep: (step) => this.#onStep(step),
       onProgress: () => {
         // The host of a frozen peer accepts a long request, too.
-        if (this.#answers > 0) this.#steps++;
+        if (this.#answers > 0) this.#steps.count++;
       },
       onEnd: (completedAt) => this.#onRepairEnd(node, completedAt),
     });
