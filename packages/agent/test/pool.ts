@@ -10,7 +10,7 @@ import { createTestPool, type TestNodeOptions, type TestPool } from "../../hears
 import type { MemoryPool } from "../../hearsay/src/test-pool/test-pool.ts";
 
 /** A name, or the options of a node. The first node has the address 10.0.0.1, the second 10.0.0.2, and so on. */
-export type MemberOptions = string | (TestNodeOptions & { readonly hasFailed?: true });
+export type MemberOptions = string | (TestNodeOptions & { readonly hasFailed?: true | "power cut" });
 
 /** Options of a member with all scopes. */
 export const inZone = (name: string, tags: Readonly<Record<string, string>> = {}): TestNodeOptions => ({
@@ -75,7 +75,8 @@ export class AgentPool implements AsyncDisposable {
       nodes: all.map(({ hasFailed: _, ...options }) => options),
     });
     const pool = new AgentPool(world, 0);
-    for (const { name, hasFailed } of all) if (hasFailed) await pool.fail(name!);
+    for (const { name, hasFailed } of all)
+      if (hasFailed) await pool.fail(name!, { powerCut: hasFailed === "power cut" });
     return pool;
   }
 
@@ -89,9 +90,9 @@ export class AgentPool implements AsyncDisposable {
     return this.#paced(this.world.nodes[this.#numberOf(name)]!, false);
   }
 
-  /** Cuts the power of a member, and waits until the agent's node has noticed. */
-  async fail(name: string): Promise<void> {
-    this.world.crash(this.#numberOf(name), { powerCut: true });
+  /** Crashes a member, and waits until the agent's node has noticed. Only a power cut can leave that node isolated. */
+  async fail(name: string, { powerCut = false } = {}): Promise<void> {
+    this.world.crash(this.#numberOf(name), { powerCut });
     await this.world.until(() => this.node.member(name)?.status === "failed");
   }
 

@@ -8,7 +8,7 @@ import { RecentConditions } from "./recent-conditions.ts";
 
 test("the agent's own failure, conditions in the log, and the reasons of the node", async () => {
   const conditions = new RecentConditions();
-  const watch = new HealthWatch(await startNode("a", { name: "b", hasFailed: true }), conditions);
+  const watch = new HealthWatch(await startNode("a", { name: "b", hasFailed: "power cut" }), conditions);
   conditions.note({ condition: "socket" }, "no buffer space");
   expect(watch.health()).toMatchObject({
     live: true,

@@ -10,7 +10,7 @@ beforeEach(async () => {
 });
 afterEach(() => stand[Symbol.asyncDispose]());
 
-const isolate = () => stand.pool.fail("n2");
+const isolate = () => stand.pool.fail("n2", { powerCut: true });
 
 test("ready, isolated and leaving", async () => {
   expect(await stand.run(["health"])).toEqual({ code: 0, out: "ready\n", err: "" });

@@ -7,7 +7,7 @@ import { HttpServer } from "../server.ts";
 let host: TestHost;
 let server: HttpServer;
 beforeEach(async () => {
-  host = await TestHost.start("a", { name: "b", hasFailed: true });
+  host = await TestHost.start("a", { name: "b", hasFailed: "power cut" });
   server = await HttpServer.listen(host, { host: "127.0.0.1", port: 0, token: "sesame" });
 });
 afterEach(() => server.close());
