@@ -73,6 +73,12 @@ const series: readonly Series[] = [
 
 export const ciSeeds = series.flatMap(({ base, inCi }) => inCi.map((n) => base + n));
 
-export const furtherSeeds = series
+const furtherSeeds = series
   .flatMap(({ base, last }) => Array.from({ length: last }, (_, i) => base + i + 1))
   .filter((seed) => !ciSeeds.includes(seed));
+
+/** Files that share the further seeds. A file runs on one core, and must end within the time of a shard. */
+const FILES = 8;
+
+/** The further seeds of one file, counted from 1. Each file gets an equal part of each series. */
+export const furtherSeedsOf = (file: number) => furtherSeeds.filter((_, i) => (i % FILES) + 1 === file);

@@ -167,3 +167,6 @@ export const plain = (count: number): TestNodeOptions[] => range(count).map(() =
 export const inZone = (zone: string): TestNodeOptions => ({ tags: { zone }, levels: {} });
 
 export function ignore(): void {}
+
+export const titleOf = ({ setUp, ending, instant, gapMs }: Restart): string =>
+  `with ${setUp}, ${gapMs} ms after a ${ending} at instant ${instant}`;
