@@ -98,11 +98,11 @@ export function missing(peers) {
     lines.push(
       `services, containers, proxies, links with delay and the examples for a sidecar: apt-get install ${missingPrograms().join(" ")}`,
     );
-  if (!findPm2()) lines.push("workers under PM2: CI=true npm test installs it, if npm reaches its registry");
+  if (!findPm2()) lines.push("workers under PM2: FULL=true npm test installs it, if npm reaches its registry");
   if (!findLimiters())
-    lines.push("versions of rate limiters: CI=true npm test installs them, if npm reaches its registry");
+    lines.push("versions of rate limiters: FULL=true npm test installs them, if npm reaches its registry");
   if (!findFramework("nestjs") || !findFramework("jest-29") || !findFramework("yarn") || !findFramework("loggers"))
-    lines.push("Jest, NestJS, Yarn and loggers: CI=true npm test installs them, if npm reaches its registry");
+    lines.push("Jest, NestJS, Yarn and loggers: FULL=true npm test installs them, if npm reaches its registry");
   return [...lines, ...missingHttpPeers(), ...missingShells()];
 }
 
@@ -206,15 +206,21 @@ function packagesOfExample(name) {
   return Object.entries({ ...manifest.dependencies, ...manifest.devDependencies }).map((entry) => entry.join("@"));
 }
 
-/** Installs PM2, Yarn, the rate limiters, the loggers and the frameworks. */
+/** Installs the packages whose types the samples of the guides use. */
+export async function bringPackagesOfSamples() {
+  await Promise.all([
+    npmInstall(frameworkEntry("nestjs"), frameworks.nestjs),
+    npmInstall(frameworkEntry("loggers"), frameworks.loggers),
+  ]);
+}
+
+/** Installs PM2, Yarn, Jest and the rate limiters. Only the full tier needs them. */
 export async function bringNpmPeers() {
   await Promise.all([
     npmInstall(pm2, [pm2]),
     npmInstall(limitersEntry, ["--legacy-peer-deps", ...limiters]),
-    npmInstall(frameworkEntry("nestjs"), frameworks.nestjs),
     npmInstall(frameworkEntry("jest-29"), frameworks["jest-29"]),
     npmInstall(frameworkEntry("yarn"), frameworks.yarn),
-    npmInstall(frameworkEntry("loggers"), frameworks.loggers),
   ]);
 }
 
@@ -247,7 +253,7 @@ function missingHttpPeers() {
   const { nginx, python } = findHttpPeers();
   return [
     ...(nginx ? [] : ["the agent behind a proxy: apt-get install nginx openssl"]),
-    ...(python ? [] : ["a generated client: CI=true npm test installs it, with python3-venv and access to PyPI"]),
+    ...(python ? [] : ["a generated client: FULL=true npm test installs it, with python3-venv and access to PyPI"]),
   ];
 }
 

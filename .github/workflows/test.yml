@@ -33,9 +33,9 @@ jobs:
       - run: env -u CI npm test
 
   slow:
-    name: Quick and slow tiers
+    name: Gate
     runs-on: ubuntu-24.04
-    timeout-minutes: 90
+    timeout-minutes: 45
     # The tests run as root, with Debian 12's packages of Serf, nginx and Chromium. Their network namespaces and mounts need
     # --privileged, and --init reaps the children of the processes that they kill.
     container:
