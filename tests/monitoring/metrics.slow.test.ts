@@ -105,8 +105,8 @@ test("the age of a broadcast that cannot be sent", async () => {
   const values = valuesOf(a.metrics());
   expect(values["hearsay_queue_length event"]).toBe(1);
   expect(values["hearsay_queue_age_seconds event"]).toBeCloseTo(10, 0);
-  // Without any exchange, this is the age of the node, which includes the 1.5 s in which the pool has settled.
-  expect(values.hearsay_push_pull_age_seconds).toBeCloseTo(11.5, 0);
+  // Without any exchange, this is the age of the node, which includes the 2 s in which the pool has settled.
+  expect(values.hearsay_push_pull_age_seconds).toBeCloseTo(12, 0);
 });
 
 test("names follow Prometheus' conventions", () => {

@@ -42,9 +42,10 @@ const FIRST_DEVICE = 10_000;
 const START_MS = 60_000;
 /**
  * Virtual time for which a new pool runs before a test gets it: ms. The watchers of a member connect within 0.1 s. With `hostGraceMs`,
- * each watcher has the first keepalive within 1.2 s. Until then, only probes detect a failure.
+ * each watcher has the first keepalive within 1.2 s. Until then, only probes detect a failure. The time is a multiple of the default probe
+ * interval, so that a test begins at the same point of the probes' cycle as the pool did.
  */
-const SETTLE_MS = 1500;
+const SETTLE_MS = 2000;
 /** Time for each of the two phases at the end of a slow turn, first sockets and then timers: ms. */
 const PHASE_MS = 0.001;
 
