@@ -16,8 +16,6 @@ interface Story {
   /** Default: the browser keeps its connections, and so its workers. */
   readonly balancer?: "round-robin";
   readonly routing?: "rooms";
-  /** Also opens every view, and the frozen member's activity. */
-  readonly isFull?: boolean;
   readonly browser?: BrowserContextOptions;
 }
 
@@ -44,7 +42,7 @@ async function startApp({ workers, isolate, routing, balancer }: Story): Promise
 
 /** Returns the time that the page took to show each fault: ms. */
 export async function findFaults(story: Story): Promise<Record<string, number>> {
-  const { workers, isFull } = story;
+  const { workers } = story;
   const origin = await startApp(story);
   await using visit = await Visit.open(`${origin}/admin/pool#token=${TOKEN}`, story.browser);
   const { page } = visit;
@@ -77,12 +75,12 @@ export async function findFaults(story: Story): Promise<Record<string, number>> 
 
   await headline(workers > 1 ? `All ${workers} members are alive` : "web-1 is alone in its pool");
   expect(await page.getByRole("link", { name: "Actions" }).count()).toBe(0);
-  for (const view of [...(isFull ? ["Map", "Members", "Data", "Versions", "Flow"] : []), "Activity"]) {
+  for (const view of ["Map", "Members", "Data", "Versions", "Flow", "Activity"]) {
     await page.getByRole("link", { name: view, exact: true }).click();
     await page.locator(`nav a[aria-current][href="#${view.toLowerCase()}"]`).waitFor();
     await page.getByText("Not known yet").first().waitFor({ state: "hidden" });
     expect(await page.locator("body").textContent()).not.toMatch(/not known|secret-order|hearsay:|NaN/i);
-    if (isFull) await check(view);
+    await check(view);
   }
   await show("web-1");
   await Promise.all([
@@ -109,7 +107,7 @@ export async function findFaults(story: Story): Promise<Record<string, number>> 
     await check("frozen");
   } else await find("frozen", () => headline("No connection to the program"));
 
-  if (isFull && workers > 1) {
+  if (workers > 1) {
     await Promise.all([page.waitForResponse(/member=web-3/), page.goto(`${origin}/admin/pool/#activity/${last}`)]);
     await page.getByText(`The activity of ${last} is not known`).waitFor();
     await check("unreachable");

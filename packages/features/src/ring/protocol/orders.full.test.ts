@@ -1,4 +1,4 @@
-/** The enumeration of `orders.slow.test.ts`, to a greater depth. */
+/** The hand-over keeps its promises and invariants among three members with two faults. The ring's README states the depth. */
 import { expect, test } from "vitest";
 import { explore, kinds, scenarios } from "./testing/enumeration.ts";
 
