@@ -1,4 +1,4 @@
-/** Tests that run in two lengths: short in CI, long in `long/`. */
+/** Tests that run in two lengths: short in their suite, long in `long/`. */
 import { expect } from "vitest";
 import { type Agent, all, Pool, patient, sleep, untilAllSee, waitFor } from "./harness.ts";
 import { Network } from "./network.ts";

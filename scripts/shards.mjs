@@ -41,7 +41,8 @@ export const shardNames = Object.keys(shards);
 /** The paths of a shard's test files. The tests in `interop/long` run only by name, and have no shard. Throws SetupError.
  *  @param {string} name */
 export function filesOfShard(name) {
-  if (!shardNames.includes(name)) throw new SetupError(`SHARD must be one of ${shardNames.join(", ")}, received "${name}"`);
+  if (!shardNames.includes(name))
+    throw new SetupError(`SHARD must be one of ${shardNames.join(", ")}, received "${name}"`);
   const files = [...unitFiles, ...interopFiles].filter((file) => file.endsWith(".test.ts"));
   return files.filter((file) => shardNames.find((shard) => shards[shard]?.test(file)) === name);
 }

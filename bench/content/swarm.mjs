@@ -1,6 +1,6 @@
 // @ts-check
 /**
- * Distributes a file to members in processes of their own, on loopback addresses. For `bench/content.mjs` and `interop/files/faults.test.ts`.
+ * Distributes a file to members in processes of their own, on loopback addresses. For `bench/content.mjs` and `interop/files/faults.full.test.ts`.
  */
 import { fork } from "node:child_process";
 import { createHash, randomFillSync } from "node:crypto";

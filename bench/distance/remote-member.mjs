@@ -1,5 +1,5 @@
 // @ts-check
-/** Controls a process of `member.mjs` on a host. For `bench/distance.mjs` and `interop/state/distance.test.ts`. */
+/** Controls a process of `member.mjs` on a host. For `bench/distance.mjs` and `interop/state/distance.full.test.ts`. */
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { fileURLToPath } from "node:url";

@@ -1,6 +1,6 @@
 // @ts-check
 /**
- * A program that publishes and receives messages of one channel, for `faults.full.test.ts`. It appends each message that it has
+ * A program that publishes and receives messages of one channel, for `faults.full.heavy.test.ts`. It appends each message that it has
  * received to one file, with the position after it, the number of each message before it calls `publish` to a second one, and after
  * the call has resolved to a third. A new process with the same files continues at the last position. The command `publish` on
  * standard input begins to publish, and `pause` ends that.

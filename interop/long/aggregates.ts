@@ -1,4 +1,4 @@
-/** `zones/aggregates.test.ts` with more members and the default epochs. */
+/** `zones/aggregates.full.test.ts` with more members and the default epochs. */
 import { it } from "vitest";
 import { deployAndCrash } from "../zones/aggregate-story.ts";
 

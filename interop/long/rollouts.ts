@@ -1,4 +1,4 @@
-/** `rollouts/faults.test.ts` with ten agents and five devices: `npm test -- --project long rollouts`. */
+/** `rollouts/faults.full.test.ts` with ten agents and five devices: `npm test -- --project long rollouts`. */
 import { it } from "vitest";
 import { rollOutWithFaults } from "../rollouts/rollout-faults.ts";
 

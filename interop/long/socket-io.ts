@@ -1,6 +1,6 @@
 /**
  * Socket.IO servers with six crashes, a rolling restart, and a pause in which the others declare the server failed.
- * The pause lasts 20 s. `socket-io/faults.test.ts` has the short form.
+ * The pause lasts 20 s. `socket-io/faults.full.test.ts` has the short form.
  */
 import { test } from "vitest";
 import { runFaults } from "../socket-io/socket-io-faults.ts";

@@ -1,5 +1,5 @@
 /**
- * The lab in a real browser: every action, view and protocol. `tours.slow.test.ts` of the lab checks each step of each tour.
+ * The lab in a real browser: every action, view and protocol. `tours.full.test.ts` of the lab checks each step of each tour.
  * The page has no console error, no request to another origin and no serious finding of axe.
  */
 

@@ -1,6 +1,6 @@
 // @ts-check
 /**
- * A worker of `deploy.alone.test.ts`. From its readiness to its signal it sends ring requests and rate limit hits, as a web server would.
+ * A worker of `deploy.full.alone.test.ts`. From its readiness to its signal it sends ring requests and rate limit hits, as a web server would.
  * The folder `DEPLOY` has the file `build`, which names the library to load, and the log that all workers share.
  */
 import { randomUUID } from "node:crypto";

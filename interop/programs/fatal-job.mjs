@@ -1,5 +1,5 @@
 // @ts-check
-/** A member of `fatal-job.test.ts`: NAME [SEED]. Its input is the time of a tick whose run ends the process. */
+/** A member of `fatal-job.full.test.ts`: NAME [SEED]. Its input is the time of a tick whose run ends the process. */
 import { once } from "node:events";
 import { writeSync } from "node:fs";
 import { createNode } from "hearsay";

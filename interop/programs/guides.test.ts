@@ -1,4 +1,4 @@
-/** Runs the first program of each guide as printed, against the built package in `dist`. See also `guides.alone.test.ts`. */
+/** Runs the first program of each guide as printed, against the built package in `dist`. See also `guides.full.alone.test.ts`. */
 import { test } from "vitest";
 import { checkFirstProgram } from "./first-programs.ts";
 

@@ -1,4 +1,4 @@
-/** The first member in `registry-deploy.alone.test.ts`. It writes the pool's shared keys, and leaves at the end of its standard input. */
+/** The first member in `registry-deploy.full.alone.test.ts`. It writes the pool's shared keys, and leaves at the end of its standard input. */
 import { once } from "node:events";
 
 /** @type {typeof import("hearsay")} */

@@ -1,5 +1,5 @@
 /**
- * The clients of `registry-deploy.alone.test.ts`. They call the servers of the latest line of standard input in turn, through the
+ * The clients of `registry-deploy.full.alone.test.ts`. They call the servers of the latest line of standard input in turn, through the
  * balancer and through the ring. Each wrong answer is printed. At the end of the input, the last line has the number of right answers
  * by route and server, as JSON.
  */

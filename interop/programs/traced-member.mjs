@@ -1,4 +1,4 @@
-/** A member of `tracing.test.ts`: NAME [SEED NEXT]. It prints its port, and then each span that has ended. */
+/** A member of `tracing.full.test.ts`: NAME [SEED NEXT]. It prints its port, and then each span that has ended. */
 import { AsyncLocalStorageContextManager } from "@opentelemetry/context-async-hooks";
 import { NodeTracerProvider } from "@opentelemetry/sdk-trace-node";
 import { createNode } from "hearsay";

@@ -1,6 +1,6 @@
 // @ts-check
 /**
- * A Socket.IO server for `load.full.test.ts`. It keeps a third of 100,000 rooms, and connects up to 500 clients a second, each of
+ * A Socket.IO server for `load.full.heavy.test.ts`. It keeps a third of 100,000 rooms, and connects up to 500 clients a second, each of
  * which joins a new room, gets a message, and disconnects 500 clients later. The clients' connections are in memory, because real ones
  * would take more CPU time than the servers. Prints its figures every 5,000 events. Arguments: name, gossip address, seeds.
  */

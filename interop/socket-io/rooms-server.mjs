@@ -1,6 +1,6 @@
 // @ts-check
 /**
- * A Socket.IO server for `recovery.heavy.test.ts`. From the line "speak" on its input until "rest", it sends numbered messages to the
+ * A Socket.IO server for `recovery.full.heavy.test.ts`. From the line "speak" on its input until "rest", it sends numbered messages to the
  * rooms in turn. Arguments: name, number of rooms, ms between messages, gossip address, seeds.
  */
 import { once } from "node:events";

@@ -1,6 +1,6 @@
 // @ts-check
 /**
- * A program with a node inside that counts and writes, for `counters-under-load.full.test.ts`: adds 1 to a counter until its own
+ * A program with a node inside that counts and writes, for `counters-under-load.full.heavy.test.ts`: adds 1 to a counter until its own
  * contribution is `goal`, and writes a shared key now and then. It may be killed at any time; a new process with its name
  * continues from the state file. Prints one JSON line for each acknowledged shared write. The command `look` on standard input
  * prints the data of this node.

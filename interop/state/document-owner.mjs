@@ -1,6 +1,6 @@
 // @ts-check
 /**
- * An owner that keeps documents in memory, and saves them into shared keys in `onRelease`, for `confirmations.test.ts`. The argument is
+ * An owner that keeps documents in memory, and saves them into shared keys in `onRelease`, for `confirmations.full.test.ts`. The argument is
  * the node's options as JSON. SIGTERM makes it leave.
  */
 import { createNode } from "hearsay";

@@ -1,4 +1,4 @@
-/** Three processes with state files, for `kills.heavy.test.ts`: a node, a node with `isolate`, and an agent. */
+/** Three processes with state files, for `kills.full.heavy.test.ts`: a node, a node with `isolate`, and an agent. */
 import type { ChildProcess } from "node:child_process";
 import { once } from "node:events";
 import { join } from "node:path";

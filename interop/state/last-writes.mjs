@@ -1,5 +1,5 @@
 // @ts-check
-/** A script that writes and ends without a leave, for `last-writes.alone.test.ts`. The arguments are its options, its writes and its end. */
+/** A script that writes and ends without a leave, for `last-writes.full.alone.test.ts`. The arguments are its options, its writes and its end. */
 import { randomBytes } from "node:crypto";
 import { once } from "node:events";
 import { mkdirSync, readSync, rmSync, writeSync } from "node:fs";

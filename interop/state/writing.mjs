@@ -1,5 +1,5 @@
 // @ts-check
-/** A node that runs the calls on its standard input, for `kills.heavy.test.ts`. Prints one JSON line when each call has resolved. */
+/** A node that runs the calls on its standard input, for `kills.full.heavy.test.ts`. Prints one JSON line when each call has resolved. */
 import { createInterface } from "node:readline";
 import { createNode } from "hearsay";
 

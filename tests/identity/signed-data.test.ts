@@ -1,4 +1,4 @@
-/** Keys and counts of members that sign them, in pools of honest members. `tests/security/false-claims.slow.test.ts` has a member that lies. */
+/** Keys and counts of members that sign them, in pools of honest members. `tests/security/false-claims.full.test.ts` has a member that lies. */
 
 import type { ExtensionSettings } from "@hearsay/sim/pools/hearsay-machine";
 import { expect, it } from "vitest";

@@ -82,7 +82,7 @@ const inRun = (replace: (run: (tick: Tick) => unknown, tick: Tick) => unknown): 
 });
 const shifted = (ms: number) => inRun((run, tick) => run({ ...tick, time: new Date(tick.time.getTime() + ms) }));
 
-/** The cases that CI runs. */
+/** The cases of `planted.full.test.ts`. */
 export const mainOwnerCases: Case[] = [
   ["hand-over: two owners", unawaited, documents(edit, use("n1", "drain"), edit)],
   ["hand-over: outdated copy", hidesLoss, documents(edit, pause(edit))],

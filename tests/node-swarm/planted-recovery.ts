@@ -22,7 +22,7 @@ const lostKey = servers(
 const hidesReasons = (node: HearsayNode) => patch(node, "health", (real) => () => ({ ...real(), reasons: [] }));
 const refuse = () => Promise.reject(new Error("planted"));
 
-/** CI runs these. */
+/** The cases of `planted.full.test.ts`. */
 export const mainRecoveryCases: readonly Case[] = [
   ["recovery: cache misses", inCache((cache) => patch(cache, "get", () => async () => undefined)), calm],
   ["recovery: no report of job-delayed", hidesReasons, fastClocks],

@@ -1,4 +1,4 @@
-/** Channels of two zones with one bridge each. Whole pools are in `sim/src/wide-channels.slow.test.ts`. */
+/** Channels of two zones with one bridge each. Whole pools are in `sim/src/wide-channels.full.test.ts`. */
 
 import type { ChannelEvent } from "@hearsay/features/channels/protocol/channels";
 import { beforeEach, expect, test } from "vitest";

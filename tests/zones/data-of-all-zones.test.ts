@@ -1,4 +1,4 @@
-/** Data of all zones within one zone: how a leaving member hands them over. Several zones are in `sim/src/wide-state.slow.test.ts`. */
+/** Data of all zones within one zone: how a leaving member hands them over. Several zones are in `sim/src/wide-state.full.test.ts`. */
 import { Rng } from "@hearsay/core";
 import type { ChannelEvent } from "@hearsay/features/channels/protocol/channels";
 import { channelsIn, dataIn, type WideData } from "@hearsay/fleet/levels/protocol/testing/scope-calls";

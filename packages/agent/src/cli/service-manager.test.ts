@@ -1,4 +1,4 @@
-/** A script in place of `systemd-notify` records its arguments. interop/deploy/systemd.test.ts runs the real program. */
+/** A script in place of `systemd-notify` records its arguments. interop/deploy/systemd.full.test.ts runs the real program. */
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";

@@ -1,4 +1,4 @@
-/** The rules of the broadcasts over partial views, message by message. Whole pools are in `partial-views.test.ts`. */
+/** The rules of the broadcasts over partial views, message by message. Whole pools are in `partial-views.slow.test.ts`. */
 import { Rng } from "@hearsay/core";
 import { expect, test } from "vitest";
 import { LinkTree } from "./link-tree.ts";

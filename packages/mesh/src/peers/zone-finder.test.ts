@@ -1,4 +1,4 @@
-/** How a member with the tag `zone=auto` chooses its zone from round-trip times. Whole pools are in `tests/zones/zones.slow.test.ts`. */
+/** How a member with the tag `zone=auto` chooses its zone from round-trip times. Whole pools are in `tests/zones/zones.full.test.ts`. */
 import { Rng } from "@hearsay/core";
 import { beforeEach, expect, test } from "vitest";
 import { isLearning, ZoneFinder } from "./zone-finder.ts";

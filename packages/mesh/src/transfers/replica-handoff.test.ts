@@ -1,4 +1,4 @@
-/** When a leaving node asks which member, until one has everything. The data themselves: `tests/state/graceful-leave.slow.test.ts`. */
+/** When a leaving node asks which member, until one has everything. The data themselves: `tests/state/graceful-leave.full.test.ts`. */
 import { Lateness } from "@hearsay/core";
 import { beforeEach, expect, it } from "vitest";
 import type { HeldData } from "../model/extension.ts";

@@ -2,7 +2,7 @@
  * Sends a node's last writes at `process.exit()` or an uncaught exception, when the event loop has ended (`mesh/src/exit/`).
  *
  * This relies on `dgram` handing a packet to the kernel within `send`, which Node.js does not document.
- * `interop/state/last-writes.alone.test.ts` checks it on the supported versions.
+ * `interop/state/last-writes.full.alone.test.ts` checks it on the supported versions.
  */
 import { type ExitScope, exitQueuesOf } from "@hearsay/mesh/exit/exit-queue";
 import { atExit, emitWarning } from "../log/process-warning.ts";

@@ -251,7 +251,7 @@ test("the requests and answers on the wire", async () => {
   fill(stand);
   const values = noteRpcValues();
   let record = "";
-  // The end of a query races with its records. `rpc/vectors.test.ts` has the bytes of queries.
+  // The end of a query races with its records. `rpc/vectors.slow.test.ts` has the bytes of queries.
   for (const line of LINES.filter((line) => !/^(query|reachability)/.test(line))) {
     values.length = 0;
     await run(stand, line);

@@ -1,4 +1,4 @@
-/** Two rejected writes of one key. `late-deletes.slow.test.ts` has the cases with a single write. */
+/** Two rejected writes of one key. `late-deletes.full.test.ts` has the cases with a single write. */
 import { expect, test } from "vitest";
 import { codeOf, setUp } from "./testing/caches.ts";
 

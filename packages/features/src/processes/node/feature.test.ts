@@ -1,4 +1,4 @@
-/** Process ids and the confirmed leave, through the public API. `test-pool/restarts.slow.test.ts` has the cases with faults. */
+/** Process ids and the confirmed leave, through the public API. `test-pool/restarts.full.test.ts` has the cases with faults. */
 import { createTestPool } from "hearsay/testing";
 import { expect, test } from "vitest";
 

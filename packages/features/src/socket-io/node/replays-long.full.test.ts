@@ -1,4 +1,4 @@
-/** The long form of the first two tests in `replays.slow.test.ts`. */
+/** The long form of the first two tests in `replays.full.test.ts`. */
 import { test } from "vitest";
 import { range } from "./testing/cluster.ts";
 import { runThinLinks } from "./testing/thin-links.ts";

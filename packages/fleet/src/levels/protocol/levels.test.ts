@@ -1,4 +1,4 @@
-/** What one member with levels tells its driver and its two machines. Whole zones are in `sim/src/pools/levels-pool.slow.test.ts`. */
+/** What one member with levels tells its driver and its two machines. Whole zones are in `sim/src/pools/levels-pool.full.test.ts`. */
 import { Rng } from "@hearsay/core";
 import type { ExtendedSerf } from "@hearsay/mesh/extended-serf";
 import { type CrossingEvent, type EventOrigin, type QueryRequest, type QueryTicket, SerfError } from "@hearsay/serf";

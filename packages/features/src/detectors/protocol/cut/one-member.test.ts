@@ -1,4 +1,4 @@
-/** What one member with the cut detector checks, sends and decides. A whole cluster is in `cut-detector.test.ts`. */
+/** What one member with the cut detector checks, sends and decides. A whole cluster is in `cut-detector.slow.test.ts`. */
 import { Rng } from "@hearsay/core";
 import { CapablePeers } from "@hearsay/mesh/peers/capable-peers";
 import { beforeEach, expect, test } from "vitest";

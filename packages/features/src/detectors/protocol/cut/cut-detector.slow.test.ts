@@ -1,4 +1,4 @@
-/** Twelve members with the cut detector in virtual time. Complete nodes are in `sim/src/pools/cut-pool.slow.test.ts`. */
+/** Twelve members with the cut detector in virtual time. Complete nodes are in `sim/src/pools/cut-pool.full.test.ts`. */
 import { type Alive, Rng } from "@hearsay/core";
 import { CapablePeers } from "@hearsay/mesh/peers/capable-peers";
 import { beforeEach, describe, expect, test } from "vitest";

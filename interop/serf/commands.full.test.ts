@@ -1,7 +1,7 @@
 /**
  * Runs the commands that Serf also has with both command lines against the same agents, and compares output and exit codes.
  * Intended differences are noted where they occur: Hearsay prints errors to standard error, and events in a readable form.
- * `rpc.test.ts` compares `members` and `info`.
+ * `rpc.full.test.ts` compares `members` and `info`.
  */
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import {

@@ -85,7 +85,7 @@ describe.skipIf(!canNetns)("one program as four workers on each of two hosts", (
       await using network = new Network(2);
       await using pool = new Pool("pm2");
       const settings = ["PM2_DISCRETE_MODE=true", "PM2_DISABLE_VERSION_CHECK=true"];
-      // A busy machine must not make PM2 kill a worker, or give up on one. restarts.slow.test.ts has the time of a leave.
+      // A busy machine must not make PM2 kill a worker, or give up on one. restarts.full.test.ts has the time of a leave.
       settings.push("PM2_KILL_TIMEOUT=30000", "PM2_GRACEFUL_LISTEN_TIMEOUT=60000");
       const line = (host: Host) => [`PM2_HOME=${join(homes, host.address)}`, ...settings, process.execPath, pm2!];
       const ask = async (host: Host, ...args: string[]) => {

@@ -1,6 +1,6 @@
 /**
  * Roll-outs to devices with default gates, in virtual time: bad images stop at their canaries, and good images complete.
- * The full tier plays the whole sweep and 100 seeds. `tests/rollouts/default-gates.slow.test.ts` has some of the stories with whole nodes.
+ * The full tier plays the whole sweep and 100 seeds. `tests/rollouts/default-gates.full.test.ts` has some of the stories with whole nodes.
  */
 
 import { Rng } from "@hearsay/core";

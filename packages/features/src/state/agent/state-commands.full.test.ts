@@ -153,7 +153,7 @@ describe("keys", () => {
       const peer = await connected();
       expect(await peer.send(request("state-set", 1), body).header()).toBe("closed");
     }
-    // Each cause is logged once, see server.slow.test.ts.
+    // Each cause is logged once, see server.full.test.ts.
     const causes = host.logged
       .filter((line) => line.includes("malformed RPC value"))
       .map((line) => line.replace(/^.*sent /, ""));

@@ -1,4 +1,4 @@
-/** Staged roll-outs: arguments, reports and phases, for both kinds of node. `tests/rollouts/stages.slow.test.ts` has their course in virtual time. */
+/** Staged roll-outs: arguments, reports and phases, for both kinds of node. `tests/rollouts/stages.full.test.ts` has their course in virtual time. */
 
 import { mkdirSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";

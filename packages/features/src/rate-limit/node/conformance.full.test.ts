@@ -21,7 +21,7 @@ const longTimeout = { timeoutMs: 30_000 };
 const page = readFileSync(new URL("../../../../../docs/guides/rate-limit.md", import.meta.url), "utf8");
 const samples = [...page.matchAll(/^```js\n(.*?)^```/gms)].map(([, code]) => code!.replaceAll(/^import .*/gm, ""));
 
-/** Runs the sample with this index, and returns its `app`. `interop/programs/guides.alone.test.ts` runs the first sample. */
+/** Runs the sample with this index, and returns its `app`. `interop/programs/guides.full.alone.test.ts` runs the first sample. */
 function runSample<App>(index: number, names: Record<string, unknown>): Promise<App> {
   const body = `return (async () => { ${samples[index]} return app; })()`;
   return new Function(...Object.keys(names), body)(...Object.values(names));

@@ -1,4 +1,4 @@
-/** Signed claims of nodes in this thread and isolated: see `conformance.slow.test.ts`. */
+/** Signed claims of nodes in this thread and isolated: see `conformance.full.test.ts`. */
 
 import { existsSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";

@@ -119,7 +119,7 @@ test.for(["SIGINT", "SIGTERM", "SIGHUP"] as const)("the script of scripts.md lea
   await script.leavesOn(signal, 130);
 });
 
-// `run.test.ts` has the signals that `run` handles by itself.
+// `run.full.test.ts` has the signals that `run` handles by itself.
 test.for([
   ["designs/member-list/server.ts", "ready"],
   ["designs/cluster-totals/server.ts", "requests: "],

@@ -1,4 +1,4 @@
-/** Zones of nodes in this thread and isolated: see `conformance.slow.test.ts`. */
+/** Zones of nodes in this thread and isolated: see `conformance.full.test.ts`. */
 
 import { createSocket } from "node:dgram";
 import { once } from "node:events";

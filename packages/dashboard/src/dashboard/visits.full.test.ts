@@ -1,4 +1,4 @@
-/** What `pages.test.ts` does not show: the mouse, refusals, large pools, and what the page asks of the agent. */
+/** What `pages.slow.test.ts` does not show: the mouse, refusals, large pools, and what the page asks of the agent. */
 
 import { expect, test, vi } from "vitest";
 import { all, Browser, fire } from "../../test/browser.ts";

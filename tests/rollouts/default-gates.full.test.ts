@@ -1,4 +1,4 @@
-/** Default gates with whole nodes and devices. `packages/fleet/src/rollouts/node/default-gates.slow.test.ts` has the whole sweep. */
+/** Default gates with whole nodes and devices. `packages/fleet/src/rollouts/node/default-gates.full.test.ts` has the whole sweep. */
 import { expect, test } from "vitest";
 import { fullOnly } from "../tiers.ts";
 import { DefaultFleet } from "./default-fleet.ts";

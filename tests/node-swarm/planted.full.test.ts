@@ -12,7 +12,7 @@ import { seedOffset } from "./seed-tests.ts";
 
 fixedSeeds();
 
-// The histories force their bugs to show, so any seed will do. `planted.full.test.ts` checks that with further seeds.
+// The histories force their bugs to show, so any seed will do. `planted-seeds.full.test.ts` checks that with further seeds.
 test.each([
   ...cases,
   ...eventCases,

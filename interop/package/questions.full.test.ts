@@ -1,5 +1,5 @@
 /**
- * Runs "Gossip, question by question" against the build, with small pools. `programs/questions.full.test.ts` runs it as printed.
+ * Runs "Gossip, question by question" against the build, with small pools. `programs/questions.full.heavy.test.ts` runs it as printed.
  * The commands and samples must print the words that the answers quote.
  */
 import { mkdirSync, mkdtempSync, rmSync, symlinkSync } from "node:fs";
@@ -31,7 +31,7 @@ beforeAll(() => {
 });
 afterAll(() => rmSync(folder, { recursive: true }));
 
-// `command-lines.slow.test.ts` runs the plans of all pages.
+// `command-lines.full.test.ts` runs the plans of all pages.
 test.each(commands.filter(([line]) => !line.includes("hearsay plan")))("%s", async (line, quotes) => {
   // In runs this short, the optimising compiler costs more CPU time than it saves.
   const output = await run(folder, process.execPath, "--no-opt", join(root, "dist/bin.js"), ...smallArguments(line));

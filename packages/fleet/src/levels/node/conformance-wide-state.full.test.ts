@@ -1,4 +1,4 @@
-/** Shared keys and counters of all zones, of nodes in this thread and isolated: see `conformance.slow.test.ts`. */
+/** Shared keys and counters of all zones, of nodes in this thread and isolated: see `conformance.full.test.ts`. */
 
 import { existsSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";

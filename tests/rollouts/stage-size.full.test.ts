@@ -69,7 +69,7 @@ async function startFleet(
   };
 }
 
-/** The rows of CI, and in the full tier all other combinations. */
+/** The rows of a short run, and with `FULL=true` all other combinations. */
 function stories(...inCi: Story[]): Story[] {
   const fleets = [{ devices: 10 }, { devices: 100 }, { devices: 10, members: 2 }];
   const all = fleets.flatMap((fleet) =>

@@ -32,7 +32,7 @@ test("two instances of cache-manager share their entries", async () => {
 
 test("the samples of the manual run", async () => {
   const page = readFileSync(new URL("../../../../../docs/guides/cache.md", import.meta.url), "utf8");
-  // `interop/programs/guides.alone.test.ts` runs the first program, which defines `users`.
+  // `interop/programs/guides.full.alone.test.ts` runs the first program, which defines `users`.
   const [, ...samples] = Array.from(page.matchAll(/^```js\n(.*?)^```/gms), ([, program]) => program!);
   const users = createCache(a, { name: "users", maxBytes: 1e6 });
   const database = { query: vi.fn() };
