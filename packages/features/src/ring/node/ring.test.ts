@@ -147,7 +147,11 @@ test("a request on a joining node waits for the join", async () => {
   const replies = Promise.all(keys.map((key) => node.ring(tags).request(key, "who")));
   await pool.advance(500);
   pool.heal();
-  expect(await pool.until(replies)).toEqual(keys.map((key) => client.owner(key, tags)!.name));
+  const ownersWithout = (name?: string) =>
+    keys.map((key) => client.owners(key, 2, tags).find((owner) => owner.name !== name)!.name);
+  const [withNode, withoutNode] = [ownersWithout(), ownersWithout("b")];
+  // The node owns keys only from the end of its start, which can follow the join.
+  expect([withNode, withoutNode]).toContainEqual(await pool.until(replies));
 });
 
 test("the wait for the join ends by the time limit, the signal, or 10 s after the start", async () => {
