@@ -7,7 +7,7 @@
  *
  * The same seed repeats the run. It prints the first violation of each kind with the input in hex, and exits with code 1. With
  * `--explain` and the number of that input, the next run also prints what a refused input has changed. `--save` replaces the
- * inputs with which the test in CI begins by the smallest set that reaches the same branches.
+ * inputs with which the test begins by the smallest set that reaches the same branches.
  */
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";

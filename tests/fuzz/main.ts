@@ -1,4 +1,4 @@
-/** The fuzzer with all of its targets. `instrument.mjs` bundles it; `interop/fuzz.mjs` and `interop/fuzz/decoders.test.ts` run it. */
+/** The fuzzer with all of its targets. `instrument.mjs` bundles it; `interop/fuzz.mjs` and `interop/fuzz/decoders.full.test.ts` run it. */
 import { pathToFileURL } from "node:url";
 import { corpus, Random } from "../../packages/wire/testing/mutate.mjs";
 import { decoderTargets } from "./decoders.ts";

@@ -1,4 +1,4 @@
-/** Changed messages of memberlist. `interop/fuzz/decoders.test.ts` passes more of them to all decoders. */
+/** Changed messages of memberlist. `interop/fuzz/decoders.full.test.ts` passes more of them to all decoders. */
 import { expect, test } from "vitest";
 import { copyMessage } from "../testing/collector.ts";
 import { corpus, mutate, Random } from "../testing/mutate.mjs";
