@@ -45,6 +45,19 @@ describe("createNode", () => {
     expect([seen, node.local()]).toEqual([[], own]);
   });
 
+  test("is not kept from its readiness by a source that restarts during each slow fetch", async () => {
+    await using pool = await createTestPool({ nodes: [{ stateFile: "/state" }], disk: "memory" });
+    for (let i = 0; i < 300; i++) await pool.nodes[0]!.shared.set(`key/${i}`, valueFor(i, 880));
+    await pool.until(pool.nodes[0]!.saveState());
+    pool.setLink(0, { bytesPerSecond: 7000 });
+    const node = await pool.add({}, { wait: false });
+    for (let restarts = 0; restarts < 9 && !node.health().ready; restarts++) {
+      await pool.advance("7s");
+      await pool.restart(0, { wait: false });
+    }
+    expect(node.health().ready).toBe(true);
+  });
+
   test.each([7000, 5000])("waits at most 10 s for a fetch at %i B/s, and owns no keys until its end", async (speed) => {
     await using pool = await slowPool([web], speed, keys.length);
     expect(await durationOf(pool, () => pool.add(web))).toBe(10_000);

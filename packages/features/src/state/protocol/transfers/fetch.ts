@@ -10,6 +10,11 @@ import { maxStreams, Repair, type RepairParts, type Step } from "./repair.ts";
 
 /** Maximum number of steps within messages that count as progress: 64 MiB. A peer may fail in each message. */
 const maxSteps = 4096;
+/**
+ * Maximum number of steps of cancelled fetches that count as progress. Their streams still bring keys, and leave little of a thin link to
+ * the next fetch. Higher values let a source in a crash loop delay the start for longer.
+ */
+const maxLateSteps = 2;
 const root = 0;
 const sample = firstChild(root);
 
@@ -27,11 +32,10 @@ export class StateFetch {
   #mostAnswers = 0;
   /** Number of full parts with new writes, in this fetch and the earlier ones. */
   #newParts = 0;
-  /**
-   * Number of steps within long messages. All fetches share the count, because the stream of a cancelled fetch still brings its keys, and
-   * leaves little of a thin link to the next fetch.
-   */
-  readonly #steps: { count: number } = { count: 0 };
+  /** Number of steps within long messages, likewise. */
+  #steps = 0;
+  /** Number of steps that the earlier fetches have made after their cancellation. All fetches share the count. */
+  readonly #lateSteps = { count: 0 };
 
   /**
    * Starts the fetch, and cancels the earlier one.
@@ -53,6 +57,7 @@ export class StateFetch {
       this.#mostAnswers = earlier.#mostAnswers;
       this.#newParts = earlier.#newParts;
       this.#steps = earlier.#steps;
+      this.#lateSteps = earlier.#lateSteps;
       if (earlier.#repair) earlier.#repair.isCancelled = true;
     }
     this.#ask(sample, now);
@@ -69,7 +74,8 @@ export class StateFetch {
 
   /** See `HeldData.progress`. A fetch that only repeats an earlier one makes no progress. */
   get progress(): number {
-    return this.#mostAnswers + Math.min(this.#newParts, maxStreams) + Math.min(this.#steps.count, maxSteps);
+    const steps = Math.min(this.#steps, maxSteps) + Math.min(this.#lateSteps.count, maxLateSteps);
+    return this.#mostAnswers + Math.min(this.#newParts, maxStreams) + steps;
   }
 
   #ask(node: number, now: number): void {
@@ -82,7 +88,9 @@ export class StateFetch {
       onStep: (step) => this.#onStep(step),
       onProgress: () => {
         // The host of a frozen peer accepts a long request, too.
-        if (this.#answers > 0) this.#steps.count++;
+        if (this.#answers === 0) return;
+        if (this.#repair?.isCancelled) this.#lateSteps.count++;
+        else this.#steps++;
       },
       onEnd: (completedAt) => this.#onRepairEnd(node, completedAt),
     });
