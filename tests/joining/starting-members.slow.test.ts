@@ -3,6 +3,7 @@ import type { HearsayNode } from "hearsay";
 import { createTestPool, type TestNodeOptions, type TestPool } from "hearsay/testing";
 import { describe, expect, test } from "vitest";
 import { valueFor } from "../node-swarm/checker.ts";
+import { fixedSeeds } from "../seeds.ts";
 
 const web = { tags: { role: "web" } };
 const KEYS = 20;
@@ -58,8 +59,17 @@ describe("createNode", () => {
     expect(node.health().ready).toBe(true);
   });
 
-  test.each([7000, 5000])("waits at most 10 s for a fetch at %i B/s, and owns no keys until its end", async (speed) => {
-    await using pool = await slowPool([web], speed, keys.length);
+  test("counts the bytes of a cancelled fetch as progress", async () => {
+    // With this seed, the first part takes over 3 s, so the node repeats its fetch.
+    fixedSeeds();
+    await using pool = await slowPool([web], 5000, keys.length);
+    const node = await pool.add(web);
+    await pool.until(node.ready(), "2m");
+    expect(node.shared.count()).toBe(keys.length);
+  });
+
+  test("waits at most 10 s for a slow fetch, during which the node owns no keys", async () => {
+    await using pool = await slowPool([web], 7000, keys.length);
     expect(await durationOf(pool, () => pool.add(web))).toBe(10_000);
     await pool.advance("1s");
     for (const node of pool.nodes) expect(names(node.ring().owners("key", 2))).toEqual(["node-0"]);
