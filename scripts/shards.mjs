@@ -1,6 +1,6 @@
 // @ts-check
 /**
- * The shards of the whole test suite, each of at most 30 minutes on two cores: `SHARD=swarm-1 npm test`.
+ * The shards of the whole test suite, each with a budget of 30 minutes on two cores: `SHARD=swarm-1 npm test`.
  *
  *   node scripts/shards.mjs      prints the names as a JSON array
  */

@@ -28,7 +28,7 @@ jobs:
     name: Shard ${{ matrix.shard }}
     needs: shards
     runs-on: ubuntu-24.04
-    # A shard takes at most 30 minutes, after the installation of its peers.
+    # A shard has a budget of 30 minutes, after the installation of its peers.
     timeout-minutes: 40
     strategy:
       fail-fast: false
