@@ -1,4 +1,5 @@
 /** A real process that resumes runs the program's overdue timers before it reads a packet. */
+import { setTimeout as sleep } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 import { createNode } from "hearsay";
 import { describe, expect, it } from "vitest";
@@ -44,6 +45,37 @@ describe.concurrent("a worker", () => {
     await peer.shared.set("mark", "new");
     child.kill("SIGCONT");
     expect(await worker.linesUntil("owner with new")).toEqual(["no owner", "owner with new"]);
+  });
+
+  it("keeps its keys after a long computation", async () => {
+    await using pool = new Pool("resumed-computing");
+    await using worker = await start(pool, false);
+    worker.child.stdin!.write(`compute ${blockMs}\n`);
+    expect(await worker.linesUntil("unblocked")).toEqual(["unblocked"]);
+  });
+
+  it("keeps its keys from the second synchronous wait on, but not after SIGSTOP within such a wait", async () => {
+    await using pool = new Pool("resumed-waiting");
+    await using worker = await start(pool, false);
+    const { peer, child, name } = worker;
+    child.stdin!.write(`block ${blockMs}\n`);
+    await worker.linesUntil("unblocked");
+    child.stdin!.write("block 1000\n");
+    await worker.linesUntil("unblocked");
+    child.stdin!.write(`block ${2 * blockMs}\n`);
+    expect(await worker.linesUntil("unblocked")).toEqual(["unblocked"]);
+
+    await waitFor(() => peer.member(name)!.state === "alive");
+    child.stdin!.write("block 2000\n");
+    await sleep(500);
+    child.kill("SIGSTOP");
+    await sleep(2 * blockMs);
+    await peer.shared.set("mark", "new");
+    child.kill("SIGCONT");
+    expect((await worker.linesUntil("owner with new")).filter((line) => line !== "unblocked")).toEqual([
+      "no owner",
+      "owner with new",
+    ]);
   });
 
   it("with isolate keeps its keys while its main thread is blocked", async () => {

@@ -78,6 +78,28 @@ test.each(["reads", "writes"])("a loop that %s, and blocks between its lookups, 
   await pool.until(() => shareOf(node).length === share.length, "4s");
 });
 
+test("after a long computation a member keeps its keys, but its job reads no old data", async () => {
+  Object.assign(SimulatedHost.prototype, { measureFreeze: () => () => false });
+  onTestFinished(() => void Reflect.deleteProperty(SimulatedHost.prototype, "measureFreeze"));
+  await using pool = await workers(3);
+  const node = pool.nodes[2]!;
+  const share = shareOf(node);
+  const reads: boolean[] = [];
+  schedule(node, "report", { everyMs: 1000 }, () => void reads.push(hasAll(node)));
+  await pool.advance("3s");
+  pool.setLink(2, { bytesPerSecond: 20_000 });
+  await pauseFor(pool, [2], 30_000, () => {
+    reads.length = 0;
+    writeAll(pool.nodes[0]!);
+  });
+  await pool.until(() => {
+    expect(shareOf(node)).toEqual(expect.arrayContaining(share));
+    expect(keys.filter((key) => node.owner(key, tags)!.name === node.name)).toEqual(shareOf(node));
+    return reads.length > 0;
+  }, "2m");
+  expect(reads).toEqual([true]);
+});
+
 test("the ring reports both changes", async () => {
   await using pool = await workers(3);
   const node = pool.nodes[2]!;

@@ -1,5 +1,6 @@
 /**
  * Notices a pause of the process in which peers may have declared this node failed, and lets the node catch up with the pool's data.
+ * A pause is a freeze of the process, or a stall that the program has caused.
  * The program's overdue timers can run before any timer of the node, so each read checks the clock itself.
  */
 
@@ -11,6 +12,8 @@ import type { PoolMachine } from "./serf-machine.ts";
 
 /** A shorter stall is no pause, whatever the settings are: ms. Lower values would mistake a garbage collection for a pause. */
 const MIN_PAUSE_MS = 1000;
+/** The measure of a freeze begins anew at most this often, because that costs a system call: ms. */
+const MEASURE_EVERY_MS = 100;
 
 interface PauseHost {
   readonly machine: PoolMachine;
@@ -36,6 +39,10 @@ export class PauseWatch {
   #runningAt = Number.NEGATIVE_INFINITY;
   /** The wall clock minus the monotonic clock, which omits a suspension of the machine, and `TimeSource.suspendedMs` at that time. */
   #clocks: { readonly offsetMs: number; readonly suspendedMs: number };
+  /** The result of `TimeSource.measureFreeze` at a recent review, and its time: monotonic ms. */
+  #measure: { readonly at: number; readonly hasFrozen: ((limitMs: number) => boolean) | undefined } | undefined;
+  /** Whether a pause that is not handled yet was a freeze. */
+  #hadFreeze = false;
 
   constructor(host: PauseHost) {
     this.#host = host;
@@ -54,6 +61,13 @@ export class PauseWatch {
     return this.noticed > this.handled || (this.#hasClockJumped(now) && this.#wasSuspended());
   }
 
+  /**
+   * `isBehind` after a freeze. A stall by the program's own work repeats in each round of its loop, which would never reach its later keys.
+   */
+  get isResuming(): boolean {
+    return this.isBehind && (this.#hadFreeze || this.#isFreeze(this.#host.time.now()));
+  }
+
   /** The process has paused if the machine does not run before this time: monotonic ms. A process that is always late has longer. */
   get pausedAt(): number {
     return this.#dueAt + Math.max(this.#pauseMs, this.#host.machine.lateness.allowanceMs(this.#dueAt));
@@ -65,6 +79,9 @@ export class PauseWatch {
     const now = time.now();
     const isOverdue = this.#isOverdue(now);
     let hasPaused = isOverdue && !this.#isProgramRunning(now);
+    this.#hadFreeze ||= this.#isFreeze(now);
+    if (!this.#measure || now > this.#measure.at + MEASURE_EVERY_MS)
+      this.#measure = { at: now, hasFrozen: time.measureFreeze?.() };
     if (this.#hasClockJumped(now)) {
       hasPaused ||= this.#wasSuspended();
       this.#clocks = this.#readClocks();
@@ -86,6 +103,7 @@ export class PauseWatch {
       });
     } else if (this.noticed > this.handled && !this.#alarm.isSet && !sync.isCatchingUp) {
       this.handled = this.noticed;
+      this.#hadFreeze = false;
       onChanged();
     }
   }
@@ -103,6 +121,11 @@ export class PauseWatch {
 
   #isOverdue(now: number): boolean {
     return now > this.#dueAt + MIN_PAUSE_MS && now > this.pausedAt;
+  }
+
+  #isFreeze(now: number): boolean {
+    if (this.#hasClockJumped(now) && this.#wasSuspended()) return true;
+    return this.#isOverdue(now) && (this.#measure?.hasFrozen?.(this.#pauseMs) ?? true);
   }
 
   #isProgramRunning(now: number): boolean {

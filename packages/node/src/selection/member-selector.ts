@@ -51,11 +51,11 @@ export class MemberSelector<M extends Selectable> {
 
   /**
    * Names of the owners of a key, best first: see `ownerRule`.
-   * @param isBehind see `NodePort.isBehind`
+   * @param isResuming see `NodePort.isResuming`
    */
-  owners(key: string, count: number, tags: Tags, isBehind = false): string[] {
+  owners(key: string, count: number, tags: Tags, isResuming = false): string[] {
     const { candidates } = this.#owners(tags);
-    return (isBehind ? withLastResort(candidates, this.#self) : candidates).rank(key, count);
+    return (isResuming ? withLastResort(candidates, this.#self) : candidates).rank(key, count);
   }
 }
 

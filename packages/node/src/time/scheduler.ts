@@ -8,6 +8,7 @@
  */
 
 import { withoutContext } from "../api/async-context.ts";
+import { measureFreeze } from "./freezes.ts";
 import { Histogram, histogramLimits } from "./histogram.ts";
 import { measureSuspensions } from "./suspensions.ts";
 import { realTurns, TurnBudget } from "./turn-budget.ts";
@@ -20,6 +21,8 @@ export interface TimeSource {
   wallNow(): number;
   /** The total time for which the machine has been suspended, which `now` omits: ms. Default 0. */
   suspendedMs?(): number;
+  /** See `measureFreeze`. Default: each stall is a freeze. */
+  measureFreeze?(): (limitMs: number) => boolean;
   /** All members of the pool read this wall clock, as in a test pool, so no call has to compare clocks. */
   readonly isCommon?: boolean;
   /** Work takes no time by this clock, as in a test pool, so the time budget admits all items and schedules nothing. */
@@ -41,6 +44,7 @@ export const systemTime: TimeSource = {
   now: () => performance.now(),
   wallNow: () => Date.now(),
   suspendedMs: measureSuspensions(),
+  measureFreeze,
   setTimer(wake, delayMs, keepsProcess = false) {
     const timer = withoutContext(() => setTimeout(wake, delayMs));
     return keepsProcess ? timer : timer.unref();
