@@ -111,6 +111,8 @@ export class Phase {
 
 export class Stop {
   readonly phases: { readonly finish: Phase; readonly handOver: Phase };
+  /** True from `finish` or `leave` on. */
+  hasBegun = false;
   /** True between `finish` and the leave. The node then serves its own requests, for the program's last hooks. */
   awaitsLeave = false;
   /** A member that owes an answer for this time is silent: ms. */
@@ -202,12 +204,14 @@ export class Stop {
 
   /** Ends the program's running work ahead of the leave. The phase stays open, and the leave calls its hooks again. */
   async finish(): Promise<void> {
+    this.hasBegun = true;
     await Promise.allSettled(Array.from(this.#parts, (part) => part.finish?.(this.phases.finish)));
     this.awaitsLeave = true;
   }
 
   /** If no part has to wait, the port's leave begins during this call. */
   async leave(): Promise<void> {
+    this.hasBegun = true;
     this.awaitsLeave = false;
     if (!this.hasDeadline) this.#limitWork(defaultTimeoutMs(process.env));
     for (const name of ["finish", "handOver"] as const) {

@@ -28,7 +28,7 @@ export const replicates = (member: Member | undefined): boolean =>
 export interface Confirmation {
   /** Whether the member has confirmed all writes. The first call begins to ask the member, if it replicates the data. */
   isConfirmedBy(member: string): boolean;
-  /** Resolves when the condition holds, or the node has stopped, and ends the questions. The condition may throw. */
+  /** Resolves when the condition holds, or the node has stopped. The questions end with the last such wait. The condition may throw. */
   until(isOver: () => boolean): Promise<void>;
 }
 
@@ -37,11 +37,13 @@ export class Confirmations {
   readonly #requests: NodeRequests;
   readonly #portOf: (scope: Scope) => ConfirmationPort | undefined;
   #selector: MemberSelector<Member> | undefined;
-  /** By member and purpose. */
+  /** By process and purpose. */
   readonly #inquiries = new Map<string, Inquiry>();
   /** Each function checks the condition of one wait. */
   readonly #reviews = new Set<() => void>();
   readonly #poll: Alarm;
+  /** The result of `ofHandOver`, until it lists the writes. */
+  #nextHandOver: Promise<Confirmation | undefined> | undefined;
   #hasEnded = false;
 
   constructor(host: ApiHost, requests: NodeRequests, portOf: (scope: Scope) => ConfirmationPort | undefined) {
@@ -65,45 +67,54 @@ export class Confirmations {
     return this.#selector.alive({}, false);
   }
 
-  /** The confirmation of the writes that the next owners of keys need. Undefined if there are none. */
-  async ofHandOver(): Promise<Confirmation | undefined> {
-    const ids = (await this.#portOf("zone")?.idsForHandOver()) ?? [];
-    return ids.length > 0 ? this.begin(ids, { is: "hand-over" }) : undefined;
+  /**
+   * The confirmation of the writes that the next owners of keys need. Undefined if there are none. The jobs and rings that release their
+   * keys at the same time share it.
+   */
+  ofHandOver(): Promise<Confirmation | undefined> {
+    this.#nextHandOver ??= Promise.resolve().then(async () => {
+      this.#nextHandOver = undefined;
+      const ids = (await this.#portOf("zone")?.idsForHandOver()) ?? [];
+      return ids.length > 0 ? this.begin(ids, { is: "hand-over" }) : undefined;
+    });
+    return this.#nextHandOver;
   }
 
-  /** The caller has to call `until`. */
+  /** Members are asked only while a call of `until` waits. */
   begin(ids: readonly WriteId[], purpose: Purpose): Confirmation {
     /** The number of unconfirmed writes, by asked member. */
     const open = new Map<string, number>();
-    let isOver = false;
-    let review = () => {};
-    const isWanted = () => !isOver;
-    const ask = (member: string) => {
+    const reviews = new Set<() => void>();
+    const isWanted = () => reviews.size > 0;
+    const ask = (member: Member) => {
+      const { name } = member;
       const onConfirmed = () => {
-        const left = open.get(member)! - 1;
-        open.set(member, left);
-        if (left === 0) review();
+        const left = open.get(name)! - 1;
+        open.set(name, left);
+        if (left === 0) for (const review of reviews) review();
       };
-      open.set(member, ids.length);
+      open.set(name, ids.length);
       this.#inquiryOf(member, purpose).add(ids.map((id) => ({ id, isWanted, onConfirmed })));
     };
     return {
-      isConfirmedBy: (member) => {
-        if (!open.has(member) && !isOver && replicates(this.#host.node.member(member))) ask(member);
-        return open.get(member) === 0;
+      isConfirmedBy: (name) => {
+        const unasked = !open.has(name) && isWanted() ? this.#host.node.member(name) : undefined;
+        if (unasked && replicates(unasked)) ask(unasked);
+        return open.get(name) === 0;
       },
       until: (condition) =>
         new Promise((resolve, reject) => {
-          review = () => {
+          const review = () => {
             try {
-              if (isOver || !(condition() || this.#hasEnded)) return;
+              if (!(condition() || this.#hasEnded)) return;
               resolve();
             } catch (error) {
               reject(error);
             }
-            isOver = true;
+            reviews.delete(review);
             this.#reviews.delete(review);
           };
+          reviews.add(review);
           this.#reviews.add(review);
           review();
           this.#pollLater();
@@ -127,19 +138,24 @@ export class Confirmations {
     });
   }
 
-  #inquiryOf(to: string, purpose: Purpose): Inquiry {
-    const name = JSON.stringify([to, purpose]);
+  #inquiryOf({ name: to, processId }: Member, purpose: Purpose): Inquiry {
+    const name = JSON.stringify([to, processId, purpose]);
+    // Each hand-over lists all recent writes, and a leave has one for each job and ring.
+    const repeatsWrites = purpose.is === "hand-over";
     const inquiry =
       this.#inquiries.get(name) ??
       new Inquiry({
         time: this.#host.node.scheduler.time,
+        repeatsWrites,
         ask: (ids, timeoutMs, relay) =>
           this.#requests.request(relay ?? to, confirmHandler, { to, purpose, ids }, { timeoutMs }),
         relayFor: (attempt) => {
           const others = this.alive().filter((member) => member.name !== to && replicates(member));
           return others[attempt % others.length]?.name;
         },
-        onIdle: () => this.#inquiries.delete(name),
+        onIdle: () => {
+          if (!repeatsWrites || !this.#host.stop.hasBegun) this.#inquiries.delete(name);
+        },
       });
     this.#inquiries.set(name, inquiry);
     return inquiry;
