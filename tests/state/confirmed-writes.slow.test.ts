@@ -1,7 +1,9 @@
-/** A change with `wait` resolves when each member of `alive()` has it, and rejects if that is not known in time. */
+/** A change with `wait` resolves when each member that serves has it, and rejects if that is not known in time. */
 import type { HearsayNode, NodeOptions } from "hearsay";
+import { schedule } from "hearsay/app";
 import { createTestPool } from "hearsay/testing";
 import { expect, onTestFinished, test } from "vitest";
+import { valueFor } from "../node-swarm/checker.ts";
 
 const wait = { wait: true } as const;
 
@@ -84,6 +86,51 @@ test("a member that only a third one reaches confirms through that one", async (
   const { pool, writer, seenAfter } = await start(3);
   pool.cut(0, 2);
   expect(await seenAfter(writer.shared.set("k", 1, wait), (node) => node.shared.get("k"))).toEqual([1, 1]);
+});
+
+test("a member counts during its graceful stop, and its leave delays no call", async () => {
+  const { pool, writer, seenAfter, failureOf } = await start(3);
+  const leaver = pool.nodes[2]!;
+  let endRun = () => {};
+  schedule(leaver, "export", { everyMs: 1000 }, () => new Promise<void>((resolve) => (endRun = resolve)));
+  pool.setLink(2, { delayMs: 30 });
+  await pool.advance("3s");
+  const left = leaver.leave();
+  await pool.until(() => writer.alive().length === 1);
+  expect(await seenAfter(writer.shared.set("k", 1, wait), (node) => node.shared.get("k"))).toEqual([1, 1]);
+  expect(await seenAfter(writer.shared.delete("k", wait), (node) => node.shared.count())).toEqual([0, 0]);
+  endRun();
+  for (let i = 0; i < 20; i++) {
+    expect((await failureOf(writer.shared.set("k", i, wait))).ms).toBeLessThan(250);
+    await pool.advance(20);
+  }
+  await pool.until(left);
+});
+
+test("a ready member counts although a Serf agent prolongs its start", async () => {
+  const { pool, writer, seenAfter } = await start([{}, {}, { state: false }]);
+  const newcomer = await pool.add({}, { wait: false });
+  pool.setLink(3, { delayMs: 30 });
+  await pool.until(newcomer.ready());
+  await pool.advance(100);
+  expect(await seenAfter(writer.shared.set("k", 1, wait), (node) => node.shared.get("k"), [newcomer])).toEqual([1]);
+  expect(writer.alive().map(({ name }) => name)).not.toContain(newcomer.name);
+});
+
+test("a member that still fetches the data delays no call, also after a ready process of its name", async () => {
+  const { pool, writer, failureOf } = await start([{}, {}, { state: false }]);
+  for (let i = 0; i < 20; i++) await writer.shared.set(`k/${i}`, valueFor(i, 5000));
+  await pool.until((await pool.add({}, { wait: false })).ready());
+  await pool.advance(600);
+  pool.crash(3);
+  pool.setLink(3, { delayMs: 200, bytesPerSecond: 10_000 });
+  const newcomer = await pool.restart(3, { wait: false });
+  await pool.advance("2s");
+  for (let i = 0; i < 10; i++) {
+    expect((await failureOf(writer.shared.set("k", i, wait))).ms).toBeLessThan(50);
+    await pool.advance(200);
+  }
+  expect([writer.member(newcomer.name)!.status, newcomer.health().ready]).toEqual(["alive", false]);
 });
 
 test("a member that drops out of alive() no longer counts, and neither does one without replicated data", async () => {

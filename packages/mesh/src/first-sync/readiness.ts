@@ -2,7 +2,7 @@
  * The messages of the first synchronisation, and the terms that its parts share. In a federation, the answers describe only the zone's data.
  *
  *     0xe4 0       question: is the receiver ready?
- *     0xe4 1 | 2   answer: no | yes
+ *     0xe4 1 | 2   answer: no | yes. A member whose tags cannot say yet that it is ready sends 2 unasked
  *     0xe4 3 | 4   the same answers from a member without data, which needs no fetch
  *     0xe4 5       question to a seed, whose only answer is 4: joiners must not all fetch from their seed
  */

@@ -1,5 +1,6 @@
 /** Decides when a node removes the entry `start` from its tags. Until then, its peers choose it only as a last resort. */
 
+import { FirstSync } from "@hearsay/mesh/first-sync";
 import { capabilitiesOf, isStarting, startEntry, withoutEntry } from "@hearsay/mesh/peers/capabilities";
 import type { SerfMember } from "@hearsay/serf";
 import type { NodeSettings } from "../api/settings.ts";
@@ -12,6 +13,8 @@ import type { PoolMachine } from "./serf-machine.ts";
  * (`serf coalesce_member.go`), so an earlier change of the tags would hide the join from its handlers.
  */
 const BESIDE_SERF_MS = 4000;
+/** Interval at which the node announces its readiness meanwhile: ms. A packet can be lost, or precede the news of the join. */
+const ANNOUNCE_EVERY_MS = 500;
 
 /** Whether a node knows of a pool or of other zones, whose data it must fetch. */
 export function hasPoolToJoin({ seeds, snapshotPath, place }: NodeSettings): boolean {
@@ -68,10 +71,11 @@ export class StartEntry {
     if (this.#phase !== "unready" || !hasJoined()) return;
     this.#joinedAt ??= time.now();
     if (isSyncing()) return;
-    const leftMs = this.#joinedAt + BESIDE_SERF_MS - time.now();
-    if (leftMs > 0 && machine.serf.members(["alive"]).some(({ tags }) => capabilitiesOf(tags) === "")) {
+    const endsAt = this.#joinedAt + BESIDE_SERF_MS;
+    if (time.now() < endsAt && machine.serf.members(["alive"]).some(({ tags }) => capabilitiesOf(tags) === "")) {
       this.#phase = "beside-serf";
-      this.#alarm.set(leftMs, () => this.#end());
+      // The machine accepts no command during its drain.
+      this.#alarm.set(0, () => this.#announceUntil(endsAt));
     } else this.#end();
   }
 
@@ -83,6 +87,15 @@ export class StartEntry {
 
   close(): void {
     this.#alarm.clear();
+  }
+
+  /** Lets the peers' writes with `wait` include this node, which already serves its clients. */
+  #announceUntil(endsAt: number): void {
+    const { machine, time, run } = this.#host;
+    run(() => machine.scope.find(FirstSync)?.announceReadiness());
+    const leftMs = endsAt - time.now();
+    if (leftMs > ANNOUNCE_EVERY_MS) this.#alarm.set(ANNOUNCE_EVERY_MS, () => this.#announceUntil(endsAt));
+    else this.#alarm.set(Math.max(0, leftMs), () => this.#end());
   }
 
   #end(): void {

@@ -99,7 +99,7 @@ function isLastResort({ damped, reservedTags }: Selectable): boolean {
   return damped === true || isStarting(reservedTags) || hasBegunStop(reservedTags);
 }
 
-function isServing({ state, status = "alive", stopping, reservedTags }: Selectable): boolean {
+export function isServing({ state, status = "alive", stopping, reservedTags }: Selectable): boolean {
   const isStaying = state === "alive" && status === "alive" && !stopping;
   return isStaying && !isShell(reservedTags);
 }

@@ -106,6 +106,7 @@ class MirroredState implements StatePort, Copy<StateBatch> {
   readonly hasRestored: StatePort["hasRestored"];
   readonly idsOf: StatePort["idsOf"];
   readonly idsForHandOver: StatePort["idsForHandOver"];
+  readonly readyStarters: StatePort["readyStarters"];
   readonly confirm: StatePort["confirm"];
   readonly log: StatePort["log"];
   isFileTaken = false;
@@ -128,6 +129,7 @@ class MirroredState implements StatePort, Copy<StateBatch> {
     this.hasRestored = calls.hasRestored;
     this.idsOf = calls.idsOf;
     this.idsForHandOver = calls.idsForHandOver;
+    this.readyStarters = calls.readyStarters;
     this.confirm = calls.confirm;
     this.log = calls.log;
   }

@@ -45,7 +45,7 @@ export type JsonShape<T> = T extends StateValue | undefined
 /** Options of each change of a key or a counter. */
 export interface WriteOptions extends CallOptions {
   /**
-   * Resolve only when each member of `alive()` that replicates the data has the change. Default false. Beyond the zone, and among over
+   * Resolve only when each member that serves and replicates the data has the change. Default false. Beyond the zone, and among over
    * 256 members, the call rejects with BAD_OPTION before it writes.
    */
   readonly wait?: boolean;

@@ -13,6 +13,8 @@ export interface ConfirmationPort {
   idsOf(subject: Subject): Promise<WriteId[]>;
   /** The recent changes of this node, and of the earlier owners of its keys. */
   idsForHandOver(): Promise<WriteId[]>;
+  /** See `FirstSync.readyStarters`. */
+  readyStarters(): Promise<string[]>;
   /** Answers a member's question with the indexes of the writes that this node lacks. */
   confirm(member: string, ids: readonly WriteId[], purpose: Purpose): Promise<number[]>;
   /** See `StateStore.logKeys` and `logAll`. */

@@ -1,17 +1,17 @@
 /** The waits of a program's write for other members: for the process that has taken the state file, and with `wait` for all members. */
 
-import { isShell } from "@hearsay/mesh/peers/capabilities";
+import { hasBegunStop, isShell, isStarting } from "@hearsay/mesh/peers/capabilities";
 import type { Member } from "@hearsay/node/api/api";
 import { badOption, NodeError, show, throwIfAborted } from "@hearsay/node/api/errors";
 import type { Scope } from "@hearsay/node/api/serf-api";
 import { describeJoin, isJoining } from "@hearsay/node/engine/join-state";
 import { MemberIndex } from "@hearsay/node/members/member-index";
 import type { ApiHost } from "@hearsay/node/port/feature";
+import { isServing } from "@hearsay/node/selection/member-selector";
 import { within } from "@hearsay/node/time/pause";
 import { HOLDER_SILENCE_MS } from "../store/file-holder.ts";
 import { type Confirmations, replicates } from "./confirmations.ts";
 import type { ConfirmationPort, Subject } from "./port.ts";
-import type { WriteId } from "./question.ts";
 
 /** Most members, this node included, among which `wait` works. A writer keeps a connection to each. That is half of a node's 512 connections. */
 const MAX_MEMBERS = 256;
@@ -34,11 +34,17 @@ function isSilent({ state, status, replaced, reservedTags }: Member): boolean {
   return !isShell(reservedTags) && (status === "failed" ? !replaced : state === "suspect");
 }
 
+/** `alive()` omits a member at the start and the end of its life, when it may serve clients all the same. */
+function isStartingOrStopping(member: Member): boolean {
+  return isServing(member) && (isStarting(member.reservedTags) || hasBegunStop(member.reservedTags));
+}
+
 export class WriteWaits {
   readonly #host: ApiHost;
   readonly #confirmations: Confirmations;
   readonly #portOf: (scope: Scope) => ConfirmationPort | undefined;
   #silent: MemberIndex<Member, true> | undefined;
+  #startingOrStopping: MemberIndex<Member, Member> | undefined;
 
   constructor(host: ApiHost, confirmations: Confirmations, portOf: (scope: Scope) => ConfirmationPort | undefined) {
     this.#host = host;
@@ -62,7 +68,7 @@ export class WriteWaits {
         throw unconfirmedError(waitMs, "the state file has not logged it");
       },
     );
-    await this.#awaitMembers(await this.#portOf(scope)!.idsOf(subject), waitMs, endsAt, signal);
+    await this.#awaitMembers(subject, waitMs, endsAt, signal);
     return result;
   }
 
@@ -74,15 +80,18 @@ export class WriteWaits {
 
   #requireWaitable(scope: Scope): void {
     if (scope !== "zone") throw badOption("wait", `works only in the scope "zone", received the scope ${show(scope)}`);
-    const count = this.#replicas.length + 1;
+    const count = this.#confirmations.alive().filter(replicates).length + 1;
     if (count > MAX_MEMBERS)
       throw badOption("wait", `works among at most ${MAX_MEMBERS} members, but ${count} replicate the data`);
   }
 
-  async #awaitMembers(ids: readonly WriteId[], waitMs: number, endsAt: number, signal?: AbortSignal): Promise<void> {
+  async #awaitMembers(subject: Subject, waitMs: number, endsAt: number, signal?: AbortSignal): Promise<void> {
+    const port = this.#portOf("zone")!;
+    const ids = await port.idsOf(subject);
+    const readyStarters = this.#othersStartingOrStopping().size > 0 ? await port.readyStarters() : [];
     const confirmation = this.#confirmations.begin(ids, { is: "read" });
     await confirmation.until(() => {
-      const unconfirmed = this.#replicas.filter(({ name }) => !confirmation.isConfirmedBy(name));
+      const unconfirmed = this.#replicas(readyStarters).filter(({ name }) => !confirmation.isConfirmedBy(name));
       const cutOff = unconfirmed.length === 0 || this.#now >= endsAt ? this.#describeCutOff() : undefined;
       if (unconfirmed.length === 0 && cutOff === undefined) return true;
       this.#requireRunning(signal);
@@ -128,8 +137,23 @@ export class WriteWaits {
     this.#host.node.requireOpen();
   }
 
-  get #replicas(): Member[] {
-    return this.#confirmations.alive().filter(replicates);
+  /** The other members that serve clients, and replicate the data. */
+  #replicas(readyStarters: readonly string[]): Member[] {
+    const serving = this.#confirmations.alive();
+    for (const [name, member] of this.#othersStartingOrStopping()) {
+      const isReady = !isStarting(member.reservedTags) || readyStarters.includes(name);
+      if (isReady && !serving.some((one) => one.name === name)) serving.push(member);
+    }
+    return serving.filter(replicates);
+  }
+
+  #othersStartingOrStopping(): ReadonlyMap<string, Member> {
+    const { node, settings } = this.#host;
+    this.#startingOrStopping ??= new MemberIndex(node, (member) =>
+      member.name !== settings.name && isStartingOrStopping(member) ? member : undefined,
+    );
+    this.#startingOrStopping.update();
+    return this.#startingOrStopping.values;
   }
 
   get #now(): number {
