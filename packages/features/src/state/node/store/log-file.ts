@@ -6,6 +6,7 @@
 import { constants } from "node:fs";
 import { systemCode } from "@hearsay/node/api/errors";
 import { type Disk, type DiskFile, exact, type FileStats } from "@hearsay/node/disk/disk";
+import { ThreadEnded } from "@hearsay/node/disk/disk-thread";
 import { replaceFile, temporarySuffix } from "@hearsay/node/disk/replace-file";
 
 const LINE_FEED = Buffer.from("\n");
@@ -17,6 +18,8 @@ export class LogFile {
   readonly #disk: Disk;
   /** Opened for appending, so that the write position does not depend on other processes. */
   #file: DiskFile | undefined;
+  /** Resolves when the earlier handles of the file are closed. */
+  #earlierClosed: Promise<unknown> | undefined;
   /** The file that has the lines. Undefined until the file is opened. */
   #inode: Pick<FileStats, "dev" | "ino"> | undefined;
   /** Whether the file ends with an incomplete line, which would spoil the next one. */
@@ -31,13 +34,14 @@ export class LogFile {
 
   /** Resolves when the lines survive the end of this process. */
   async append(lines: Buffer): Promise<void> {
-    const file = this.#file ?? (await this.#open());
+    const file = this.#usableFile() ?? (await this.#open());
     const data = this.#afterLastLine(lines);
     try {
       // Not `writeFile`, whose several system calls could have the lines of `appendAtExit` between them.
       for (let at = 0; at < data.length; ) at += (await file.write(data, at, data.length - at, null)).bytesWritten;
     } catch (error) {
       await this.#cutBack();
+      if (error instanceof ThreadEnded) return this.append(lines);
       throw error;
     }
     this.bytes += data.length;
@@ -74,7 +78,7 @@ export class LogFile {
   /** Resolves when the lines survive a power cut. */
   async sync(): Promise<void> {
     if (this.#isSynced) return;
-    await (this.#file ?? (await this.#open())).sync();
+    await (this.#usableFile() ?? (await this.#open())).sync();
     this.#isSynced = true;
   }
 
@@ -93,7 +97,13 @@ export class LogFile {
   async close(): Promise<void> {
     const file = this.#file;
     this.#file = undefined;
-    await file?.close();
+    await Promise.all([file?.close(), this.#earlierClosed]);
+  }
+
+  /** Undefined if the file has to be opened. No write waits for the close of an earlier handle, because a full thread pool delays that call. */
+  #usableFile(): DiskFile | undefined {
+    if (this.#file?.shouldReopen?.()) this.#earlierClosed = this.close().catch(() => {});
+    return this.#file;
   }
 
   async #open(): Promise<DiskFile> {

@@ -55,6 +55,7 @@ async function open(file: string, saveIntervalMs = 3_600_000, lines: string[] = 
     logFormat: counterLogFormat,
     logger,
     disk: realDisk,
+    logDisk: realDisk,
     time: systemTime,
   });
 }
