@@ -9,7 +9,7 @@ import { join } from "node:path";
 const THREADS = 4;
 
 /**
- * Blocks all threads. Other tasks run only every `waitMs`, and no longer after the returned function is called.
+ * Blocks all threads. Other tasks get one turn every `waitMs`. The returned function ends these turns.
  * @param {number} waitMs
  * @returns {() => void}
  */

@@ -19,11 +19,19 @@ export interface Member {
   kill(): Promise<void>;
 }
 
+/** The state of libuv's thread pool in the two nodes. A full pool moves their logs to a thread of their own. */
+type ThreadPool = "idle" | "full";
+
 const writer = fileURLToPath(new URL("./writing.mjs", import.meta.url));
 const token = "token-of-the-kill-test";
 
 /** Starts the processes. The first one is the seed of the others. */
-export async function startMembers(folder: string, subnet: string, saveIntervalMs: number): Promise<Member[]> {
+export async function startMembers(
+  folder: string,
+  subnet: string,
+  saveIntervalMs: number,
+  threadPool: ThreadPool,
+): Promise<Member[]> {
   const seed = `${subnet}.1`;
   const options = (name: string, bind: string) => ({
     name,
@@ -34,16 +42,16 @@ export async function startMembers(folder: string, subnet: string, saveIntervalM
     stateFile: join(folder, name),
     stateSaveIntervalMs: saveIntervalMs,
   });
-  const first = await startNode(options("plain", seed));
+  const first = await startNode(options("plain", seed), threadPool);
   const others = await Promise.all([
-    startNode({ ...options("isolated", `${subnet}.2`), isolate: true, seeds: [seed] }),
+    startNode({ ...options("isolated", `${subnet}.2`), isolate: true, seeds: [seed] }, threadPool),
     startAgent(`${subnet}.3`, [`-join=${seed}`, `-state-file=${join(folder, "agent")}`]),
   ]);
   return [first, ...others];
 }
 
-async function startNode(options: object): Promise<Member> {
-  const child = launch([process.execPath, writer, JSON.stringify(options)]);
+async function startNode(options: object, threadPool: ThreadPool): Promise<Member> {
+  const child = launch([process.execPath, writer, JSON.stringify(options), threadPool]);
   const waiting = new Map<number, (result: unknown) => void>();
   const killed = once(child, "close").then(() => Promise.reject(new Error("killed")));
   killed.catch(() => {});

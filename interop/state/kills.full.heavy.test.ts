@@ -1,6 +1,7 @@
 /**
  * Processes with state files write, delete, count and reset, and are all killed at random instants. After each restart, each key and
- * counter has the result of its last resolved call, or of the call that the kill has interrupted.
+ * counter has the result of its last resolved call, or of the call that the kill has interrupted. In half of the rounds, the nodes have a full
+ * thread pool.
  */
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -13,7 +14,7 @@ import { isFullTier } from "../../tests/tiers.ts";
 import { mendedMs, sleep, waitFor } from "../harness.ts";
 import { type Call, type Member, startMembers } from "./killed-pool.ts";
 
-const rounds = isFullTier ? 200 : 4;
+const rounds = isFullTier ? 200 : 8;
 /** A round takes about 5 s, and up to a minute on a busy machine. The last check has its own limit, and explains its failure. */
 const timeout = (rounds + 1) * 60_000 + mendedMs;
 
@@ -61,7 +62,7 @@ test(`no resolved call is lost in ${rounds} kills of all members`, { timeout }, 
 
   async function restartAndCheck(round: number): Promise<void> {
     // With the short interval, kills also interrupt saves.
-    members = await startMembers(folder, subnet, round % 2 ? 100 : 10_000);
+    members = await startMembers(folder, subnet, round % 2 ? 100 : 10_000, round % 8 < 4 ? "full" : "idle");
     for (const [i, member] of members.entries())
       for (const item of items[i]!) {
         const value = await read(member, item);

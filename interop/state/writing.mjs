@@ -1,9 +1,14 @@
 // @ts-check
-/** A node that runs the calls on its standard input, for `kills.full.heavy.test.ts`. Prints one JSON line when each call has resolved. */
+/**
+ * A node that runs the calls on its standard input, for `kills.full.heavy.test.ts`. Prints one JSON line when each call has resolved.
+ * The arguments are the node's options, and the state of libuv's thread pool: "idle" or "full".
+ */
 import { createInterface } from "node:readline";
 import { createNode } from "hearsay";
+import { fillPool } from "./full-pool.mjs";
 
 const node = await createNode(JSON.parse(process.argv[2] ?? "{}"));
+if (process.argv[3] === "full") fillPool(30);
 
 /** @param {import("./killed-pool.ts").Call} call */
 function run({ action, name, scope, value }) {
