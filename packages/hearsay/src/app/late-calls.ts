@@ -2,6 +2,7 @@
 
 import { NodeError } from "@hearsay/node/api/errors";
 import { warnOnce } from "@hearsay/node/log/process-warning";
+import { isAbort } from "./aborts.ts";
 
 /** Returns whether the error comes from a late call, and warns if so. */
 export function excuseLateCall(error: unknown): boolean {
@@ -11,7 +12,7 @@ export function excuseLateCall(error: unknown): boolean {
   return true;
 }
 
-/** From now on, only other errors end the process. */
+/** From now on, neither a late call ends the process, nor an aborted call that `work` has not awaited. */
 export function tolerateLateCalls(): void {
   intercept("unhandledRejection", (error) => void Promise.reject(error));
   intercept("uncaughtException", (error) =>
@@ -24,7 +25,7 @@ export function tolerateLateCalls(): void {
 function intercept(event: string, raiseAgain: (error: unknown) => void): void {
   // A later listener would not count the program's one-time listeners, which are removed when they run.
   (process as NodeJS.EventEmitter).prependListener(event, function listener(error: unknown) {
-    if (excuseLateCall(error) || process.listenerCount(event) > 1) return;
+    if (isAbort(error) || excuseLateCall(error) || process.listenerCount(event) > 1) return;
     // Without a listener, the runtime treats the error as usual.
     process.off(event, listener);
     raiseAgain(error);

@@ -2,6 +2,8 @@
 
 import { setTimeout as sleep } from "node:timers/promises";
 import { optionError } from "@hearsay/node/api/errors";
+import { errorText } from "@hearsay/node/log/redacted-errors";
+import { isAbort } from "./aborts.ts";
 import { excuseLateCall } from "./late-calls.ts";
 
 type Task = (signal: AbortSignal) => unknown;
@@ -38,14 +40,8 @@ export class Work {
 
   #onError(error: unknown): void {
     if (this.#stop.signal.aborted && (isAbort(error) || excuseLateCall(error))) return;
-    console.error(error);
+    console.error(errorText(error));
     process.exitCode = 1;
     this.#onFailure();
   }
-}
-
-/** An aborted call of Node.js or of the web's APIs throws an `AbortError`, and one of a node has the code `ABORTED`. */
-function isAbort(error: unknown): boolean {
-  const { name, code } = Object(error);
-  return name === "AbortError" || code === "ABORTED";
 }

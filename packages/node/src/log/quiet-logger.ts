@@ -8,6 +8,7 @@ import type { Logger } from "../api/api.ts";
 import { show } from "../api/errors.ts";
 import { hasMethod, shapeOf } from "./logger-shapes.ts";
 import { emitWarning, MAX_WARNINGS, warnOnce } from "./process-warning.ts";
+import { loggableError } from "./redacted-errors.ts";
 
 const LEVELS = ["trace", "debug", "info", "warn", "error"] as const;
 
@@ -31,7 +32,8 @@ export function quietLogger(option: unknown): Logger | undefined {
     const onError = (error: unknown) =>
       rescue(`has failed (${types.isNativeError(error) ? error.message : show(error)})`, printWarning);
     try {
-      const [name, ...args] = shape(level, fields, message);
+      const loggable = "err" in fields ? { ...fields, err: loggableError(fields.err) } : fields;
+      const [name, ...args] = shape(level, loggable, message);
       const method: unknown = Reflect.get(logger, name);
       if (typeof method !== "function")
         return rescue("is not a function", (text) => emitWarning("HEARSAY_LOGGER", text));
