@@ -50,6 +50,10 @@ const variants = {
     'new (class extends require("@nestjs/common").ConsoleLogger { error(message, stack) { super.error(message, stack); } })()',
     new RegExp(`WARN ${SEED_TEXT}`),
   ],
+  "a subclass of NestJS's ConsoleLogger that filters log": [
+    'new (class extends require("@nestjs/common").ConsoleLogger { log(message, context) { if (!context) super.log(message); } })()',
+    new RegExp(`^(?![^]*condition)[^]*WARN ${SEED_TEXT}`),
+  ],
   "a logger that rejects": [
     '{ async warn() { throw new Error("closed"); } }',
     new RegExp(String.raw`\[HEARSAY_LOGGER\].*\(closed\)${SEED_TEXT}`),

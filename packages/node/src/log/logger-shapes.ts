@@ -52,16 +52,22 @@ function declaresTwoParameters(logger: object): boolean {
 const consoleCall: LoggerShape = (level, _, message) => [level === "trace" ? "debug" : level, `hearsay: ${message}`];
 
 /**
- * Whether the methods `levels` come from the object or prototype that defines a library's own method. A subclass or a proxy that
- * replaces one of them may be an adapter, which takes the fields first.
+ * Whether the methods `levels` come from the object or prototype that defines a library's own method, or from one of its prototypes.
+ * A subclass or a proxy that replaces one of them without that method may be an adapter, which takes the fields first.
  */
 function hasOriginalLevels(logger: object, libraryMethod: string, levels: readonly string[]): boolean {
-  let owner: object | null = logger;
-  while (owner && !Object.hasOwn(owner, libraryMethod)) owner = Object.getPrototypeOf(owner);
-  return levels.every((level) => owner && Reflect.get(logger, level) === ownValue(owner, level));
+  const library = ownerOf(logger, libraryMethod);
+  return levels.every((level) => library && Reflect.get(logger, level) === definedValue(library, level));
 }
 
-const ownValue = (object: object, name: string): unknown => Object.getOwnPropertyDescriptor(object, name)?.value;
+function ownerOf(object: object | null, name: string): object | null {
+  return object && !Object.hasOwn(object, name) ? ownerOf(Object.getPrototypeOf(object), name) : object;
+}
+
+/** Bypasses the `get` of a proxy. */
+function definedValue(object: object, name: string): unknown {
+  return Object.getOwnPropertyDescriptor(ownerOf(object, name) ?? object, name)?.value;
+}
 
 /** winston defines `error` and `isErrorEnabled` on one prototype (`create-logger.js`). The module `winston` is a logger, too. */
 function isWinston(logger: object): boolean {

@@ -124,6 +124,7 @@ test.each<[string, (warn: Logger["warn"]) => object]>([
 });
 
 const winstonModule = { ...winston, createLogger: fail };
+const withOwn = (method: string, base: object) => Object.create(Object.assign(Object.create(base), { [method]() {} }));
 type MakeLogger = (method: Logger["warn"]) => object;
 
 /** The calls that one line causes. The logger's method declares no parameter. */
@@ -138,6 +139,13 @@ test.each<[string, MakeLogger, unknown[]]>([
   ["winston", (warn) => Object.create({ ...winston, warn }), ["text", { n: 1 }]],
   ["winston's module", (warn) => ({ ...winstonModule, warn }), ["text", { n: 1 }]],
   ["NestJS", (warn) => Object.create({ ...nest, warn }), ["text"]],
+  ["a subclass of NestJS that replaces only log", (warn) => withOwn("log", { ...nest, warn }), ["text"]],
+  ["a LoggerService whose base class has no log", (warn) => withOwn("log", { error: fail, warn }), ["text"]],
+  [
+    "a subclass of winston that replaces only isErrorEnabled",
+    (warn) => withOwn("isErrorEnabled", { ...winston, warn }),
+    ["text", { n: 1 }],
+  ],
   ["a LoggerService in an object literal", (warn) => ({ log: fail, error: fail, warn }), ["text"]],
   [
     "a LoggerService whose error takes a stack",
