@@ -6,7 +6,7 @@
  */
 import { type ExitScope, exitQueuesOf } from "@hearsay/mesh/exit/exit-queue";
 import { atExit, emitWarning } from "../log/process-warning.ts";
-import { processTime } from "../time/scheduler.ts";
+import { processTime } from "../time/process-time.ts";
 
 /** All nodes of a process together send for at most this time: ms. With `REPORT_MS`, an exit stays below 200 ms. */
 const SENDING_MS = 170;

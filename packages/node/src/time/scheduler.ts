@@ -330,6 +330,3 @@ export function sharedScheduler(): Scheduler {
 export function replaceSharedScheduler(): void {
   shared = undefined;
 }
-
-/** A monotonic clock that all threads share: ms. */
-export const processTime = (): number => process.uptime() * 1000;
