@@ -2,10 +2,10 @@
  * Sends a node's last writes at `process.exit()` or an uncaught exception, when the event loop has ended (`mesh/src/exit/`).
  *
  * This relies on `dgram` handing a packet to the kernel within `send`, which Node.js does not document.
- * `interop/state/last-writes.full.alone.test.ts` checks it on the supported versions.
+ * `sendAtOnce` detects a delay, and `interop/state/last-writes.full.alone.test.ts` checks the supported versions.
  */
 import { type ExitScope, exitQueuesOf } from "@hearsay/mesh/exit/exit-queue";
-import { atExit, emitWarning } from "../log/process-warning.ts";
+import { atExit, emitWarning, isAfterExitTasks, onceAtExit, runExitTasks } from "../log/process-warning.ts";
 import { processTime } from "../time/process-time.ts";
 
 /** All nodes of a process together send for at most this time: ms. With `REPORT_MS`, an exit stays below 200 ms. */
@@ -29,13 +29,16 @@ export interface ExitPort {
 
 /** By `processTime`. Set when the exit has begun. */
 let sendingEndsAt: number | undefined;
+let hasLateWrites = false;
+/** The names of the nodes that have warned. */
+const warned = new Set<string>();
 
 /** Has the port send at the exit, and warns of the writes that it leaves. Returns a function that cancels this. */
 export function sendAtExit(name: string, port: ExitPort): () => void {
   const begin = () => {
     const until = (sendingEndsAt ??= processTime() + SENDING_MS);
     port.beginExit?.(until);
-    atExit(() => finish(until));
+    onceAtExit(() => finish(until));
   };
   const finish = (until: number) => {
     let unsent: Unsent = "unknown";
@@ -44,15 +47,32 @@ export function sendAtExit(name: string, port: ExitPort): () => void {
     } catch {
       // The exit may have begun within the machine, such as in a logger. An exception would change the exit code.
     }
-    if (unsent === 0) return;
-    // Also with a logger, which may write asynchronously.
-    emitWarning(
-      "HEARSAY_NOT_HANDED_OVER",
-      `${JSON.stringify(name)} has exited, and could not send ${unsent === "unknown" ? "an unknown number" : unsent} of its latest writes, which may be lost; await node.leave() before the process exits`,
-    );
+    warnOfUnsent(name, unsent);
   };
   // A task that is added during the exit runs last, after the logs of the state file: an addition must not leave before it is logged.
-  return atExit(() => atExit(begin));
+  return atExit(() => onceAtExit(begin));
+}
+
+/**
+ * To be called after each write. Logs and sends the write if it comes from a listener of `exit` that runs after the node's own.
+ * Such writes share a further `SENDING_MS`. The node's listener cannot simply come last: an earlier one may throw, or end the process.
+ */
+export function sendIfExiting(name: string): void {
+  if (!isAfterExitTasks()) return;
+  if (!hasLateWrites) sendingEndsAt = processTime() + SENDING_MS;
+  hasLateWrites = true;
+  if (processTime() < sendingEndsAt!) runExitTasks();
+  else warnOfUnsent(name, "unknown");
+}
+
+/** Warns also with a logger, which may write asynchronously. */
+function warnOfUnsent(name: string, unsent: Unsent): void {
+  if (unsent === 0 || warned.has(name)) return;
+  warned.add(name);
+  emitWarning(
+    "HEARSAY_NOT_HANDED_OVER",
+    `${JSON.stringify(name)} has exited, and could not send ${unsent === "unknown" ? "an unknown number" : unsent} of its latest writes, which may be lost; await node.leave() before the process exits`,
+  );
 }
 
 /**

@@ -6,6 +6,7 @@ import { badOption, NodeError, show, throwIfAborted } from "@hearsay/node/api/er
 import type { Scope } from "@hearsay/node/api/serf-api";
 import { describeJoin, isJoining } from "@hearsay/node/engine/join-state";
 import { MemberIndex } from "@hearsay/node/members/member-index";
+import { sendIfExiting } from "@hearsay/node/port/exit";
 import type { ApiHost } from "@hearsay/node/port/feature";
 import { isServing } from "@hearsay/node/selection/member-selector";
 import { within } from "@hearsay/node/time/pause";
@@ -73,6 +74,7 @@ export class WriteWaits {
   }
 
   async #logged<T>(scope: Scope, subject: Subject, written: Promise<T>, signal?: AbortSignal): Promise<T> {
+    sendIfExiting(this.#host.settings.name);
     const result = await written;
     if (subject.is !== "own" && this.#portOf(scope)!.isFileTaken) await this.#awaitHolder(scope, subject, signal);
     return result;
