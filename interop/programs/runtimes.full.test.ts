@@ -9,8 +9,9 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
-import { afterAll, beforeAll, describe, test } from "vitest";
+import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { mayEnd, mendedMs, Pool, statusOf, waitFor } from "../harness.ts";
+import { checkLateListeners, expectWrites, runScript } from "../state/ending-script.ts";
 import { checkHttp2, checkLateCall, checkOwnError, checkRaisedSignal } from "./run-program.ts";
 
 const run = promisify(execFile);
@@ -68,7 +69,29 @@ await (await isolated("c")).close();
 await a.close();
 console.log("done");`;
 
+/** Creates an isolated node long after the start of its thread, and prints the owners of keys. A paused node names only its peer. */
+const LATE_PROGRAM = `
+import { setTimeout as sleep } from "node:timers/promises";
+import { Worker, isMainThread } from "node:worker_threads";
+import { createNode } from ${JSON.stringify(new URL("../../dist/index.js", import.meta.url).href)};
+if (isMainThread && process.argv[2] === "a worker thread") {
+  await sleep(3000);
+  new Worker(new URL(import.meta.url));
+} else {
+  await sleep(6000);
+  const options = { bind: "127.0.0.1:0", insecure: true };
+  const peer = await createNode({ ...options, name: "peer" });
+  const node = await createNode({ ...options, name: "late", isolate: true, seeds: ["127.0.0.1:" + peer.port] });
+  await node.ready();
+  const ring = node.ring({});
+  await sleep(1000);
+  const owners = Array.from({ length: 100 }, (_, i) => ring.owner("key/" + i)?.name);
+  console.log(...new Set(owners.sort()));
+  await Promise.all([node.close(), peer.close()]);
+}`;
+
 beforeAll(async () => {
+  writeFileSync(join(work, "late.mjs"), LATE_PROGRAM);
   writeFileSync(join(work, "package.json"), "{}");
   writeFileSync(join(work, "program.mjs"), PROGRAM);
   const packages = runtimes.map(({ from, version }) => `${from}@${version}`);
@@ -78,7 +101,7 @@ beforeAll(async () => {
 
 afterAll(() => rmSync(work, { recursive: true, force: true }));
 
-describe.each(runtimes)("$name", ({ from, evaluate, line: [binary, ...words] }) => {
+describe.each(runtimes)("$name", ({ name, from, evaluate, line: [binary, ...words] }) => {
   /** Starts a script. Resolves `ended` to its exit code. */
   function start(pool: Pool, ...args: readonly string[]) {
     const child = pool.run([...quiet, join(work, "node_modules", from, binary!), ...words, ...args]);
@@ -93,6 +116,51 @@ describe.each(runtimes)("$name", ({ from, evaluate, line: [binary, ...words] }) 
   test("run lets open HTTP/2 requests finish", () => checkHttp2({ runtime, kind: "node:http2" }));
   test("run outlasts a late call", () => checkLateCall("a timer", { runtime }));
   test("the program's own rejection still ends a stop", () => checkOwnError("Promise.reject(error)", { runtime }));
+
+  describe.each([false, true])("the end of a script (isolate: %s)", (isolate) => {
+    const setup = { runtime: [...quiet, join(work, "node_modules", from, binary!), ...words], options: { isolate } };
+    const onDeno = <T>(...rows: T[]) => (name === "Deno" ? rows : []);
+    const fail = 'const fail = () => { throw new Error("planned"); };';
+
+    test.each([
+      "await write(); fail();",
+      "setTimeout(() => write() && fail());",
+      'await write(); Promise.reject(new Error("planned"));',
+      ...onDeno("await write(); Deno.exit(1);", 'addEventListener("unload", write); Deno.exit(1);'),
+    ])("the writes leave: %s", async (source) => {
+      const { code, errors, server } = await runScript(`${fail} ${source}`, setup);
+      expect([code, errors]).toEqual([1, expect.not.stringContaining("HearsayWarning")]);
+      await expectWrites(server);
+    });
+
+    test("the writes of late listeners of exit are logged and sent", () => checkLateListeners(setup));
+
+    test.each([
+      'process.on("uncaughtException", () => {}); setTimeout(fail);',
+      'process.once("uncaughtException", () => {}); setTimeout(fail);',
+      'process.on("unhandledRejection", () => {}); sleep(1).then(fail);',
+      ...onDeno(
+        'process.once("uncaughtException", () => {}); sleep(1).then(fail);',
+        'addEventListener("error", (event) => event.preventDefault()); setTimeout(fail);',
+        'addEventListener("unhandledrejection", (event) => event.preventDefault()); sleep(1).then(fail);',
+      ),
+    ])("a handled error is no exit: %s", async (handled) => {
+      const source = `${fail} ${handled} for (const ms of [300, 300]) await sleep(ms).then(write); process.exit();`;
+      const { code, errors, server } = await runScript(source, { ...setup, hasStateFile: true });
+      expect({ code, errors }).toEqual({ code: 0, errors: "" });
+      await expectWrites(server, 2n);
+    });
+  });
+
+  test.concurrent.for(["the main thread", "a worker thread"])(
+    "an isolated node that %s creates late owns keys",
+    async (thread, { expect }) => {
+      await using pool = new Pool("runtime");
+      const program = start(pool, join(work, "late.mjs"), thread);
+      mayEnd(program.child);
+      expect([await program.ended, program.output]).toEqual([0, "late peer\n"]);
+    },
+  );
 
   test.concurrent("runs the library, also in a worker thread, and ends without an error", async ({ expect }) => {
     await using pool = new Pool("runtime");
