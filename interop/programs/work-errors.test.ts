@@ -45,11 +45,16 @@ test("other errors are printed with their stacks, causes and primitive fields, b
     'Object.assign(axios(AbortSignal.abort(new DOMException("", "TimeoutError"))), { step: "last save" })',
     '((error) => Object.assign(error, { cause: error }))(new TypeError("circle"))',
     '{ reason: "no error", request }',
+    'new Error("own time limit", { cause: AbortSignal.abort().reason })',
+    'Object.assign(axios(AbortSignal.abort()), { step: "own signal" })',
+    'failure("disposal", { error: failure("no rollback", { request }), suppressed: failure("duplicate key") })',
+    "new Response(null, { status: 503 })",
   ];
   const cleanup = 'cleanup: () => Promise.reject(failure("not closed", { cause: failure("busy", { request }) }))';
   const { code, output } = await stop(errors.map(throwing), cleanup);
   expect(code).toBe(1);
   expect(output).toMatch(/Error: refused\n +at .*status: 401.*Error: expired\n +at .*EXPIRED/s);
   expect(output).toMatch(/own bug.*last save.*\nTypeError: circle.*no error.*cleanup failed.*not closed.*Error: busy/s);
+  expect(output).toMatch(/own time limit.*own signal.*no rollback.*duplicate key.*status: 503/s);
   expect(output).not.toContain("secret");
 });

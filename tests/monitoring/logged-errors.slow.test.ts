@@ -14,7 +14,10 @@ async function loggedErrorOf(thrown: Error): Promise<unknown> {
 }
 
 test.each(["request", "response", "$response", "config", "options"])("the field %s is not logged", async (field) => {
-  const cause = Object.assign(new Error("refused"), { status: 401, [field]: { authorization: "Bearer secret" } });
+  const cause = Object.assign(new Error("refused"), {
+    status: 401,
+    [field]: { headers: { authorization: "Bearer secret" } },
+  });
   const logged = await loggedErrorOf(new Error("no report", { cause }));
   expect(logged).toBeInstanceOf(Error);
   expect(logged).toMatchObject({ message: "no report", cause: { stack: cause.stack, status: 401 } });
@@ -22,6 +25,10 @@ test.each(["request", "response", "$response", "config", "options"])("the field 
 });
 
 test("an error without a request reaches the logger unchanged", async () => {
-  const thrown = Object.assign(new RangeError("bad row"), { issues: [{ path: "price" }] });
+  const thrown = Object.assign(new RangeError("bad row"), {
+    issues: [{ path: "price" }],
+    options: { strict: true },
+    response: { message: ["no price"] },
+  });
   expect(await loggedErrorOf(thrown)).toBe(thrown);
 });

@@ -2,7 +2,7 @@
 
 import { NodeError } from "@hearsay/node/api/errors";
 import { warnOnce } from "@hearsay/node/log/process-warning";
-import { isAbort } from "./aborts.ts";
+import { isAbortBy } from "./aborts.ts";
 
 /** Returns whether the error comes from a late call, and warns if so. */
 export function excuseLateCall(error: unknown): boolean {
@@ -13,19 +13,19 @@ export function excuseLateCall(error: unknown): boolean {
 }
 
 /** From now on, neither a late call ends the process, nor an aborted call that `work` has not awaited. */
-export function tolerateLateCalls(): void {
-  intercept("unhandledRejection", (error) => void Promise.reject(error));
-  intercept("uncaughtException", (error) =>
+export function tolerateLateCalls(stop: AbortSignal): void {
+  intercept("unhandledRejection", stop, (error) => void Promise.reject(error));
+  intercept("uncaughtException", stop, (error) =>
     process.nextTick(() => {
       throw error;
     }),
   );
 }
 
-function intercept(event: string, raiseAgain: (error: unknown) => void): void {
+function intercept(event: string, stop: AbortSignal, raiseAgain: (error: unknown) => void): void {
   // A later listener would not count the program's one-time listeners, which are removed when they run.
   (process as NodeJS.EventEmitter).prependListener(event, function listener(error: unknown) {
-    if (isAbort(error) || excuseLateCall(error) || process.listenerCount(event) > 1) return;
+    if (isAbortBy(stop, error) || excuseLateCall(error) || process.listenerCount(event) > 1) return;
     // Without a listener, the runtime treats the error as usual.
     process.off(event, listener);
     raiseAgain(error);

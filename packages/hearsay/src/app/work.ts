@@ -3,7 +3,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { optionError } from "@hearsay/node/api/errors";
 import { errorText } from "@hearsay/node/log/redacted-errors";
-import { isAbort } from "./aborts.ts";
+import { isAbortBy, isPlainAbort } from "./aborts.ts";
 import { excuseLateCall } from "./late-calls.ts";
 
 type Task = (signal: AbortSignal) => unknown;
@@ -13,6 +13,7 @@ export class Work {
   /** Resolves when a task has thrown. */
   readonly failed = new Promise<void>((resolve) => (this.#onFailure = resolve));
   readonly #stop = new AbortController();
+  readonly signal: AbortSignal = this.#stop.signal;
   #ended: Promise<unknown> = Promise.resolve();
   readonly #tasks: readonly Task[];
 
@@ -26,7 +27,7 @@ export class Work {
   }
 
   start(): void {
-    const call = async (task: Task) => task(this.#stop.signal);
+    const call = async (task: Task) => task(this.signal);
     this.#ended = Promise.all(this.#tasks.map((task) => call(task).catch((error) => this.#onError(error))));
   }
 
@@ -39,7 +40,7 @@ export class Work {
   }
 
   #onError(error: unknown): void {
-    if (this.#stop.signal.aborted && (isAbort(error) || excuseLateCall(error))) return;
+    if (this.signal.aborted && (isPlainAbort(error) || isAbortBy(this.signal, error) || excuseLateCall(error))) return;
     console.error(errorText(error));
     process.exitCode = 1;
     this.#onFailure();
