@@ -173,7 +173,11 @@ describe("names of features", () => {
       "a connection belongs to one process",
     ],
     [/^(core|serf|wire)\//, /^process id/, "claims and leaves name their process"],
-    [/^features\/cache\/node\/lost-writes\.ts/, /^process id/, "the public field `Member.processId`"],
+    [
+      /^features\/(cache\/node\/lost-writes|state\/node\/confirmation\/confirmations)\.ts/,
+      /^process id/,
+      "the public field `Member.processId`",
+    ],
     [/^fleet\/levels\//, /^aggregate/, "the reports of a zone have a field for summaries of aggregates"],
     [/^node\/log\/diagnostics\.ts/, /^channel/, "`node:diagnostics_channel`"],
     [/^node\/network\/free-buffer\.ts/, /^channel/, "`MessageChannel`"],
