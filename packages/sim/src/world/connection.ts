@@ -14,9 +14,9 @@ import {
   type StreamRequest,
   streamStepBytes,
 } from "@hearsay/core";
-import { CongestionWindow } from "./congestion-window.ts";
+import { CongestionWindow, type Segment } from "./congestion-window.ts";
 import type { TrafficListener } from "./digest.ts";
-import type { Network } from "./network.ts";
+import { type Network, segmentBytes } from "./network.ts";
 import type { Ledger, SimNode } from "./sim-node.ts";
 
 export interface StreamsHost<M extends Machine<E>, E> {
@@ -138,26 +138,37 @@ export class Connection<M extends Machine<E>, E> {
   #transfer(from: SimNode<M, E>, to: SimNode<M, E>, bytes: number, done: () => void): void {
     const window = new CongestionWindow(this.host.network, from, to);
     let rest = bytes;
+    let lastLeavesAt = 0;
     const sendRest = () => {
       const segment = rest > 0 && window.send(rest, this.now);
       const length = segment ? segment.length : rest;
       rest -= length;
       from.exchanged.streamBytesSent += length;
       to.exchanged.streamBytesReceived += length;
-      if (segment) this.after(segment.at - this.now, () => onSegment(length));
-      else done();
+      if (segment) this.after(segment.nextAt - this.now, () => onSegment(segment));
+      else this.#notBefore(lastLeavesAt, done);
     };
-    const onSegment = (length: number): void => {
+    const onSegment = (segment: Segment): void => {
       if (this.#progress && !(from.alive && to.alive)) return;
       if (this.#progress && !this.host.network.open(from, to))
-        return void this.after(resendMs, () => onSegment(length));
-      if (this.#progress?.add(length)) {
-        this.#setDeadline(this.request.timeoutMs);
-        this.request.onProgress?.();
-      }
+        return void this.after(resendMs, () => onSegment(segment));
+      lastLeavesAt = Math.max(lastLeavesAt, segment.leavesAt);
+      if (this.#progress) this.#notBefore(lastLeavesAt, () => this.#addProgress(segment.length));
       sendRest();
     };
     sendRest();
+  }
+
+  #addProgress(bytes: number): void {
+    if (!this.#progress?.add(bytes)) return;
+    this.#setDeadline(this.request.timeoutMs);
+    this.request.onProgress?.();
+  }
+
+  /** Runs the function at once if the time has come. Otherwise runs it at that time, unless the exchange has ended by then. */
+  #notBefore(time: number, run: () => void): void {
+    if (time <= this.now) run();
+    else this.host.at(time, () => this.isOpen && run());
   }
 
   /** Delivers the written bytes, even if the sender has ended meanwhile. */
@@ -252,7 +263,7 @@ export class Connection<M extends Machine<E>, E> {
   }
 
   protected delay(from: SimNode<M, E>, to: SimNode<M, E>, bytes: number): number {
-    return this.host.network.streamDelay(from, to, bytes, this.now);
+    return this.host.network.streamDelay(from, to, bytes, this.now, bytes > segmentBytes);
   }
 
   protected count(from: SimNode<M, E>, to: SimNode<M, E>, bytes: number): void {

@@ -239,13 +239,13 @@ describe("one direction of a stream", () => {
       const delay = network.streamDelay(a, b, 100, 0);
       counts.set(delay, (counts.get(delay) ?? 0) + 1);
     }
-    // 0, 1, 2 … losses in a row: 200, 200 + 400, 200 + 400 + 800 ms more.
+    // The first timeout is the round trip and 200 ms. 1, 2, 3 … losses in a row: 210, 210 + 420, 210 + 420 + 840 ms more.
     for (let losses = 0; losses < 6; losses++) {
-      const delay = 5 + 200 * (2 ** losses - 1);
+      const delay = 5 + 210 * (2 ** losses - 1);
       expectShare((counts.get(delay) ?? 0) / packets, 0.7 * 0.3 ** losses);
       counts.delete(delay);
     }
-    for (const delay of counts.keys()) expect(delay).toBeGreaterThan(5 + 200 * (2 ** 5 - 1));
+    for (const delay of counts.keys()) expect(delay).toBeGreaterThan(5 + 210 * (2 ** 5 - 1));
   });
 
   it("succeeds after the end of a loss burst", () => {

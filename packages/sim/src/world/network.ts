@@ -38,12 +38,12 @@ export interface NetworkDrops {
   nobody: number;
 }
 
-/** Shortest retransmission timeout of an open TCP connection: ms. It doubles with each loss. */
-const rtoMs = 200;
+/** Linux's retransmission timeout exceeds the round trip by at least this time: ms. The timeout doubles with each loss. */
+export const timeoutMarginMs = 200;
 /** Links are keyed by `from * linkFactor + to`: the most nodes that a world can have. */
 const linkFactor = 0x10_0000;
-/** A packet that would wait longer for a slow link is dropped: ms. */
-const maxQueueMs = 1000;
+/** The buffer of a slow link. A packet that would wait longer is dropped: ms. */
+export const maxQueueMs = 1000;
 /** TCP's maximum segment size on Ethernet: bytes. */
 export const segmentBytes = 1460;
 /** Faster links carry larger segments, which saves events. */
@@ -54,13 +54,6 @@ interface Lane {
   readonly bytesPerSecond: number;
   /** World ms. */
   freeAt: number;
-}
-
-/** Bytes of a stream that leave together. */
-export interface Segment {
-  readonly length: number;
-  /** When the bytes have left: world ms. */
-  readonly at: number;
 }
 
 /** A host's distance from all other hosts. */
@@ -75,6 +68,8 @@ export class Network {
   readonly drops: NetworkDrops = { lost: 0, cut: 0, queue: 0, inbox: 0, nobody: 0 };
   /** Arrival times of the packet that was last passed to `route`: world ms. */
   readonly arrivals: [number, number] = [0, 0];
+  /** Number of times that the data last passed to `streamDelay` was lost. */
+  streamLosses = 0;
   /** A firewall for packets. Streams pass. */
   filter: ((from: NetworkNode, to: NetworkNode, bytes: number) => boolean) | undefined;
   readonly #rng: Rng;
@@ -143,16 +138,22 @@ export class Network {
     else this.#distances.set(host, distance);
   }
 
-  /**
-   * Queues the next segment of a stream's `bytes` on the slow links of its path; undefined if there are none. A stream queues one
-   * segment at a time, so streams and packets share a link fairly.
-   */
-  queueSegment(from: NetworkNode, to: NetworkNode, bytes: number, now: number): Segment | undefined {
+  hasSlowLink(from: NetworkNode, to: NetworkNode): boolean {
+    return this.#slowLinks.has(from.host) || this.#slowLinks.has(to.host);
+  }
+
+  /** Time until `bytes` further bytes would have passed the slow links of a path: ms. */
+  queueMs(from: NetworkNode, to: NetworkNode, bytes: number, now: number): number {
+    if (!this.hasSlowLink(from, to)) return 0;
+    return Math.max(...this.#lanes(from, to).map((lane) => passedAt(lane, bytes, now))) - now;
+  }
+
+  /** Queues the next segment of a stream's `bytes` on the slow links of its path. `leavesAt` is in world ms. */
+  queueSegment(from: NetworkNode, to: NetworkNode, bytes: number, now: number): { length: number; leavesAt: number } {
     const lanes = this.#lanes(from, to);
-    if (lanes.length === 0) return undefined;
     const bytesPerSecond = Math.min(...lanes.map((lane) => lane.bytesPerSecond));
     const length = Math.min(bytes, Math.max(segmentBytes, Math.floor(bytesPerSecond / segmentsPerSecond)));
-    return { length, at: occupy(lanes, length, now) };
+    return { length, leavesAt: occupy(lanes, length, now) };
   }
 
   #lanes(from: NetworkNode, to: NetworkNode): Lane[] {
@@ -221,21 +222,29 @@ export class Network {
   }
 
   /**
-   * Time that `bytes` bytes take in one direction of a stream: ms. Lost data is sent again after a timeout that doubles,
-   * as in TCP. Infinity when the link is cut.
+   * Time that `bytes` bytes take in one direction of a stream: ms. Infinity when the link is cut. Lost data is sent again after a
+   * timeout that doubles (RFC 6298).
+   * @param isFollowed whether further segments follow at once. They reveal a first loss within a round trip (RFC 8985).
    */
-  streamDelay(from: NetworkNode, to: NetworkNode, bytes: number, now: number): number {
+  streamDelay(from: NetworkNode, to: NetworkNode, bytes: number, now: number, isFollowed = false): number {
+    this.streamLosses = 0;
     if (!this.open(from, to)) return Number.POSITIVE_INFINITY;
     const delay = this.#delay(from, to) + this.sendingMs(bytes);
+    const roundTripMs = this.roundTripMs(from, to);
     let waited = 0;
-    for (let rto = rtoMs; this.#isSegmentLost(from, to, now, waited) && rto < 60_000; rto *= 2) waited += rto;
+    for (let rto = roundTripMs + timeoutMarginMs; this.#isSegmentLost(from, to, now, waited) && rto < 60_000; ) {
+      const isFast = isFollowed && this.streamLosses === 0;
+      this.streamLosses++;
+      waited += isFast ? roundTripMs : rto;
+      if (!isFast) rto *= 2;
+    }
     return delay + waited;
   }
 
   /** Time that one segment of a TCP handshake takes: ms. Infinity if it is lost. */
   segmentDelay(from: NetworkNode, to: NetworkNode, now: number): number {
     if (!this.open(from, to)) return Number.POSITIVE_INFINITY;
-    const delay = this.#delay(from, to);
+    const delay = this.#delay(from, to) + this.queueMs(from, to, 0, now);
     return this.#isSegmentLost(from, to, now) ? Number.POSITIVE_INFINITY : delay;
   }
 
@@ -319,9 +328,14 @@ export class Network {
   }
 }
 
+/** When further bytes would have passed a lane: world ms. */
+function passedAt(lane: Lane, bytes: number, now: number): number {
+  return Math.max(now, lane.freeAt) + (bytes * 1000) / lane.bytesPerSecond;
+}
+
 /** Appends bytes to the queue of each lane. Returns when they have passed all lanes: world ms. */
 function occupy(lanes: readonly Lane[], bytes: number, now: number): number {
-  for (const lane of lanes) lane.freeAt = Math.max(now, lane.freeAt) + (bytes * 1000) / lane.bytesPerSecond;
+  for (const lane of lanes) lane.freeAt = passedAt(lane, bytes, now);
   return Math.max(now, ...lanes.map((lane) => lane.freeAt));
 }
 

@@ -198,9 +198,11 @@ describe("loss", () => {
     }
     // A stream times out if all six handshakes of its minute lose a segment: 400 * 0.36^6 = 0.9 streams on average.
     expect(400 - times.length).toBeLessThanOrEqual(6);
-    // Four trips of 10 ms, delayed for their losses by 1, 3, 7 … s in the handshake and by 200, 600, 1400 … ms after it.
+    // Four trips of 10 ms, delayed for their losses by 1, 3, 7 … s in the handshake and by 220, 660, 1540 … ms after it.
     // 0.8^4 of the streams have no loss at all.
-    for (const time of times) expect((time - 40) % 200).toBe(0);
+    const handshakeWaits = [0, 1, 3, 7, 15, 31].map((seconds) => 1000 * seconds);
+    const isExplained = (time: number) => handshakeWaits.some((ms) => time - 40 >= ms && (time - 40 - ms) % 220 === 0);
+    expect(times.filter((time) => !isExplained(time))).toEqual([]);
     const undisturbed = times.filter((time) => time === 40).length / times.length;
     expect(Math.abs(undisturbed - 0.8 ** 4)).toBeLessThan(4 * Math.sqrt((0.41 * 0.59) / 400));
   });
