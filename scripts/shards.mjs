@@ -16,7 +16,7 @@ const shards = {
   "swarm-2": /^tests\/node-swarm\/seeds-[34]\./,
   "swarm-3": /^tests\/node-swarm\/seeds-[56]\./,
   "swarm-4": /^tests\/node-swarm\/seeds-[78]\./,
-  checkers: /^tests\/(node-swarm|machine-swarm|cloud-year|owner-model|compatibility|order)\//,
+  checkers: /^tests\/(node-swarm|machine-swarm|cloud-year|link-matrix|owner-model|compatibility|order)\//,
   restarts: /^tests\/restarts\//,
   state: /^(tests|packages\/features\/src)\/(state|counters)\//,
   fleet: /^(tests\/(rollouts|zones)|packages\/fleet)\//,
