@@ -114,8 +114,7 @@ async function runSteps(pool: TestPool, steps: readonly Step[]): Promise<void> {
 async function inject(pool: TestPool, fault: Fault): Promise<void> {
   if (fault.kind === "pause") pool.pause(pool.nodes.length - 1, fault.forMs);
   else if (fault.kind === "crash") pool.crash(0);
-  // A leave rejects if it cannot hand all keys over. The lost keys show that.
-  else await pool.until(Promise.allSettled([pool.nodes[0]!.leave()]), "5m");
+  else await pool.until(pool.nodes[0]!.leave(), "5m");
 }
 
 const rounded = (delays: readonly number[]) => delays.map((ms) => Math.min(Math.round(ms), neverMs));
