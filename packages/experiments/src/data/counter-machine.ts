@@ -15,7 +15,6 @@ interface Call {
   readonly peer: string;
   readonly message: CounterMessage;
   readonly onReply: OnReply;
-  connectedAt?: number;
 }
 
 /** Type of a user message on a stream. */
@@ -53,9 +52,8 @@ export class CounterMachine extends TransportAdapter<CounterSync> {
     return { id, kind: "user", to, timeoutMs: streamTimeoutMs, isTransfer: true, reply: true };
   }
 
-  override streamPayload(id: number, now: number): Uint8Array | undefined {
+  override streamPayload(id: number): Uint8Array | undefined {
     const call = this.#open.get(id);
-    if (call) call.connectedAt = now;
     return call && this.codec.encodeStream({ type: userStreamType, payload: encodeCounterMessage(call.message) }, true);
   }
 
@@ -76,6 +74,6 @@ export class CounterMachine extends TransportAdapter<CounterSync> {
   #end(id: number, reply: CounterMessage | undefined): void {
     const call = this.#open.get(id);
     this.#open.delete(id);
-    call?.onReply(reply, call.connectedAt);
+    call?.onReply(reply);
   }
 }

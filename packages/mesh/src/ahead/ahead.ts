@@ -5,11 +5,12 @@
 import { AheadKind, aheadType, type Lateness, type PacketSource } from "@hearsay/core";
 import { FixedWriter } from "@hearsay/wire";
 import type { ConnectionTable } from "../connections/connection-table.ts";
-import { type AheadData, type Mark, recentMs, type WritesAhead } from "../model/ahead.ts";
+import type { LinkTable } from "../links/link-table.ts";
+import { type AheadData, type Mark, promisedBytes, recentMs, type WritesAhead } from "../model/ahead.ts";
 import { maxLeadingBytes } from "../model/contract.ts";
 import type { Extension, ZoneScope } from "../model/extension.ts";
 import type { CapablePeer, CapablePeers } from "../peers/capable-peers.ts";
-import { LinkBudget } from "./link-budget.ts";
+import { measuredBytes, NodeBudget, PeerBudget } from "./budget.ts";
 import {
   type AheadWrites,
   ackKind,
@@ -21,6 +22,8 @@ import {
 
 const types = [aheadType];
 const ackRequest = Uint8Array.of(aheadType, ackRequestKind);
+/** A receiver ignores the bytes after a request for an acknowledgement. */
+const padding = new Uint8Array(measuredBytes);
 /** The bytes of a packet in addition to its writes and its message, and the bytes of the length of each block of writes. */
 const packetHeadBytes = 3;
 const lengthBytes = 2;
@@ -36,6 +39,8 @@ export interface AheadHost {
   readonly peers: CapablePeers;
   readonly connections: ConnectionTable;
   readonly lateness: Lateness;
+  readonly links: LinkTable;
+  readonly emit: ZoneScope["emit"];
   readonly maxBytes: number;
   readonly traffic: ZoneScope["traffic"];
   /** Only reads Serf, so it leaves a call of `runFrames` as it is. */
@@ -68,7 +73,8 @@ export class Ahead implements Extension, WritesAhead {
   /** By peer, and by writer. */
   readonly #carried = new Map<string, Map<string, Carried>>();
   /** By peer. A budget describes the link, so it outlasts a connection. */
-  readonly #budgets = new Map<string, LinkBudget>();
+  readonly #budgets = new Map<string, PeerBudget>();
+  #nodeBudget: NodeBudget | undefined;
   #sweepAt = 0;
 
   constructor(host: AheadHost) {
@@ -86,8 +92,9 @@ export class Ahead implements Extension, WritesAhead {
     if (due === undefined || writer === to || !(known || this.#isPeer(to))) return;
     const { connections, peers, now } = this.#host;
     const budget = this.#budgetOf(to);
-    let room = budget.room(this.#host.roundTripMs(to), now);
+    let room = budget.room(now);
     let burstBytes = 0;
+    let isCut = false;
     const marks = carried ?? [];
     if (carried === undefined) this.#carried.set(to, (known ?? new Map()).set(writer, marks));
     for (const one of due) {
@@ -102,10 +109,14 @@ export class Ahead implements Extension, WritesAhead {
       if (block && !this.#send(to, block)) break;
       // If nothing has fitted, a later message may find more budget.
       if (block || isWhole) marks[data.kind] = latest;
+      isCut ||= !isWhole && room < maxLeadingBytes && sizeOf(block) < promisedBytes;
       burstBytes += sizeOf(block);
       room -= sizeOf(block);
     }
-    if (budget.spend(burstBytes, now) && !connections.sendLeading(to, [ackRequest])) budget.onLoss();
+    if (isCut) this.#host.emit({ type: "writes-overtaken", name: to });
+    const isPadded = isCut && room >= padding.length && budget.needsSample(now);
+    const needsAck = budget.spend(burstBytes + (isPadded ? padding.length : 0), now);
+    if (needsAck && !connections.sendLeading(to, isPadded ? [ackRequest, padding] : [ackRequest])) budget.onLoss();
   }
 
   #send(to: string, block: Block): boolean {
@@ -162,11 +173,14 @@ export class Ahead implements Extension, WritesAhead {
     return this.#host.peers.find(name) !== undefined;
   }
 
-  #budgetOf(name: string): LinkBudget {
+  #budgetOf(name: string): PeerBudget {
     let budget = this.#budgets.get(name);
     if (budget === undefined) {
-      budget = new LinkBudget();
+      this.#nodeBudget ??= new NodeBudget(this.#host.links);
+      budget = new PeerBudget(this.#nodeBudget, this.#host.links.to(this.#host.peers.find(name)!.endpoint));
       this.#budgets.set(name, budget);
+      const probedMs = this.#host.roundTripMs(name);
+      if (probedMs > 0) budget.link.onProbe(probedMs);
     }
     return budget;
   }
@@ -206,8 +220,10 @@ export class Ahead implements Extension, WritesAhead {
   }
 
   /** An idle connection closes without `onDisconnect`, so the marks of a member that is gone would stay until it is reaped. */
-  onPeer(name: string): void {
-    if (!this.#host.peers.find(name)?.alive) this.#carried.delete(name);
+  onPeer(name: string, _now: number, before: CapablePeer | undefined): void {
+    const peer = this.#host.peers.find(name);
+    if (!peer?.alive) this.#carried.delete(name);
+    if (peer?.endpoint.address !== before?.endpoint.address) this.#budgets.delete(name);
   }
 
   onDisconnect(name: string): void {

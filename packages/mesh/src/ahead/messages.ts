@@ -2,7 +2,7 @@
  * The messages that carry writes ahead of other messages.
  *
  *     writes    0xfc    kind of data, u8    age in ms, u16    the writer's name, empty for the sender    a message of the data
- *     ask       0xfc    0x80                                  asks for an acknowledgement
+ *     ask       0xfc    0x80    any padding                   asks for an acknowledgement
  *     ack       0xfc    0x81    1 if the bytes have trickled in, else 0
  *     packet    0xfc    any number of `writes`, each after its length, u16    0, u16    the message that they precede
  */

@@ -67,6 +67,8 @@ export type MeshEvent =
    * `isHarmless`: the node had no peer, and only data that ends with its process.
    */
   | { readonly type: "not-handed-off"; readonly hadPeer: boolean; readonly isHarmless?: true }
+  /** A message to this member has left ahead of recent writes, which exceeded their budget. */
+  | { readonly type: "writes-overtaken"; readonly name: string }
   /** This node has left before all its user events were sent. */
   | { readonly type: "events-unsent" }
   /**

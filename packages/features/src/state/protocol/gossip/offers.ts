@@ -9,7 +9,8 @@
  * item from one peer at a time. So a write arrives once, and a slow link sets the pace.
  */
 
-import { type Endpoint, evictOldest, type Lateness, type Rng, setNewest } from "@hearsay/core";
+import { type Endpoint, evictOldest, type Rng, setNewest } from "@hearsay/core";
+import type { LinkTable } from "@hearsay/mesh/links/link-table";
 import type { Exchange } from "../anti-entropy/exchange.ts";
 import { encodeKeyWant, encodeOwnerLine, MessageBuilder } from "../codec/encode.ts";
 import { type Offer, requestHead, Section, type StateMessage } from "../codec/messages.ts";
@@ -43,6 +44,7 @@ const rewriteRounds = 5;
 
 interface OfferParts {
   readonly config: StateConfig;
+  readonly links: LinkTable;
   readonly peers: Peers;
   readonly maps: NodeMaps;
   readonly updates: Updates;
@@ -76,10 +78,10 @@ export class Offers {
   #flushAt = Number.POSITIVE_INFINITY;
   #flushedAt = Number.NEGATIVE_INFINITY;
 
-  constructor(parts: OfferParts, rng: Rng, lateness: Lateness | undefined) {
+  constructor(parts: OfferParts, rng: Rng) {
     this.#parts = parts;
     this.#rng = rng;
-    this.pace = new StreamPace(parts.config.streamTimeoutMs, lateness);
+    this.pace = new StreamPace(parts.config.streamTimeoutMs);
     this.rewrites = new Rewrites(Math.min(rewriteRounds * parts.config.gossipIntervalMs, parts.config.syncIntervalMs));
   }
 
@@ -172,7 +174,8 @@ export class Offers {
   answer(from: Endpoint, message: Offer, now: number): Uint8Array {
     const address = addressOf(from);
     const link = this.#links.get(address) ?? new OfferLink(from);
-    const { builder } = this.#parts.exchange.packWanted(from, message, this.pace.chunkBytes(address, now), now);
+    const chunkBytes = this.pace.chunkBytes(address, this.#parts.links.to(from), now);
+    const { builder } = this.#parts.exchange.packWanted(from, message, chunkBytes, now);
     if (!builder.isEmpty) this.pace.onServed(address, builder.bytes, now);
     if (message.keyWants.length >= maxListed) this.pace.onFullList(now);
     // A firewall may admit only the streams that the peer opens.
@@ -236,7 +239,7 @@ export class Offers {
   }
 
   #pull(link: OfferLink, wants: readonly Line[], now: number): void {
-    const { config, exchange, inflow } = this.#parts;
+    const { config, exchange, inflow, links } = this.#parts;
     const hasFullList = Math.max(wants.length, link.outgoing.size) >= maxListed;
     if (hasFullList) this.pace.onFullList(now);
     const builder = new MessageBuilder(config.maxStreamBytes);
@@ -250,8 +253,7 @@ export class Offers {
       inflow.endPull(addressOf(link.to));
       const before = exchange.checksum;
       if (reply) {
-        this.pace.onHandshake(addressOf(link.to), (reply.connectedAt ?? now) - now);
-        this.pace.onReply(addressOf(link.to), reply.now - now, hasFullList, reply.now);
+        this.pace.onReply(links.to(link.to), reply.now - now, hasFullList, reply.now);
         this.#onReply(link.to, reply.bytes, reply.now);
       } else if (wants.length > 0) {
         if (!hasConnected) this.#onBlocked(link.to, wants, now);

@@ -8,6 +8,7 @@
  * and its window anew, because the peer may have become slower for good.
  */
 import type { Endpoint } from "@hearsay/core";
+import type { LinkTable } from "@hearsay/mesh/links/link-table";
 import { batchOverhead, emptyBatch, MessageBuilder } from "../codec/encode.ts";
 import type { Batch } from "../codec/messages.ts";
 import type { StateConfig } from "../config/config.ts";
@@ -42,6 +43,7 @@ const maxOwed = 16;
 
 export interface PushLinkParts {
   readonly config: StateConfig;
+  readonly links: LinkTable;
   readonly updates: Updates;
   readonly carrier: Carrier;
   send(to: Endpoint, bytes: Uint8Array): void;
@@ -145,6 +147,7 @@ export class PushLink {
       // No write waits for the handshake. The connection serves later batches.
       if (unsent?.length !== 0 && !this.isLate) this.#parts.carrier.connect(this.peer.name);
     }
+    if (this.isLate && surplus.length > 0 && this.#unconfirmed.size === 0) this.#test(now);
     for (const update of rest) this.add(update, now);
     for (const update of deferred) this.add(update, now + pauseShare * this.#parts.config.gossipIntervalMs);
     if (this.#owed.length > 0) this.#post(emptyBatch(this.#owed.splice(0)));
@@ -161,7 +164,7 @@ export class PushLink {
     this.#latestMs = Math.min(tookMs, batch.isUrgent ? maxRoundTripMs : this.#latestMs);
     this.#quickestMs = Math.min(this.#quickestMs ?? tookMs, tookMs);
     // Twice the window takes up to twice the time, which must not be overdue.
-    if (batch.isUrgent && 2 * tookMs < this.#timeoutMs(this.#quickestMs))
+    if (batch.isUrgent && 2 * tookMs < this.#timeoutMs(this.#quickestMs) && !this.#parts.links.isOwnSlow)
       this.#windowBytes = Math.min(this.#windowBytes + batch.bytes, maxWindowBytes);
   }
 
@@ -208,6 +211,14 @@ export class PushLink {
     return rest;
   }
 
+  /** Sends an empty batch. A late link would otherwise stay late while no write fits a packet. */
+  #test(now: number): void {
+    const number = ++this.#lastNumber;
+    this.#unconfirmed.set(number, { updates: [], bytes: 0, sentAt: now, isUrgent: true });
+    const builder = new MessageBuilder(this.#parts.config.maxPacketBytes);
+    this.#post(builder.finishBatch({ number, isUrgent: true, confirmed: this.#owed.splice(0) }));
+  }
+
   #post(bytes: Uint8Array): void {
     if (this.#usesConnection) this.#parts.carrier.send(this.peer.name, bytes);
     else this.#parts.send(this.peer.endpoint, bytes);
@@ -239,7 +250,9 @@ export class PushLink {
     return oldest.sentAt + this.#timeoutMs(this.#latestMs);
   }
 
+  /** A batch that waits in the queue of this node's link is not lost, and its repair would lengthen that queue. */
   #timeoutMs(roundTripMs: number): number {
-    return this.#parts.config.gossipIntervalMs + roundTrips * roundTripMs;
+    const { config, links } = this.#parts;
+    return config.gossipIntervalMs + roundTrips * (roundTripMs + links.queueMs);
   }
 }

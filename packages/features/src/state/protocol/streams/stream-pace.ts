@@ -2,16 +2,9 @@
  * Congestion control for the streams of `offers.ts`. A receiver applies only a whole message.
  * So the durations of recent streams set the size of the next chunk, and tell offers and anti-entropy to send less.
  */
-import { type Lateness, setNewest } from "@hearsay/core";
-import { maxDistanceMs, roundTripsFor } from "./distance.ts";
+import { setNewest } from "@hearsay/core";
+import { type PeerLink, slowMs } from "@hearsay/mesh/links/peer-link";
 
-/**
- * A delay beyond the distance to a peer that points to a congested link: ms. A smallest chunk takes that long at 80 kB/s. Lower values take
- * jitter for congestion.
- */
-const slowMs = 400;
-/** Turns of the event loop that a stream needs, on both sides together. A late process is no slow link. */
-const turnsPerStream = 6;
 /**
  * Intended duration of a chunk, beyond its round trips: ms. Longer chunks need fewer streams, but hold back later writes, and a failed
  * stream loses more.
@@ -22,7 +15,7 @@ export const minChunkBytes = 32 * 1024;
 export const maxChunkBytes = 1024 * 1024;
 /** Largest ratio of an assumed speed to a measured one. A link may pass a short burst much faster than a long transfer. */
 export const maxGrowth = 8;
-/** Maximum number of peers whose last chunk and fastest stream are remembered. Offers wait for as many (`offers.ts`). */
+/** Maximum number of peers whose last chunk is remembered. Offers wait for as many (`offers.ts`). */
 const maxPeers = 32;
 
 /**
@@ -33,19 +26,13 @@ const maxPeers = 32;
 type Observation = "served" | "failed" | "blocked" | "slow" | "saturated";
 
 export class StreamPace {
-  readonly #lateness: Lateness | undefined;
   readonly #memoryMs: number;
   readonly #observedAt = new Map<Observation, number>();
   /** By address: the last chunk that the peer has pulled. */
   readonly #chunks = new Map<string, { readonly bytes: number; readonly at: number }>();
-  /** By address: the duration of the fastest stream, as a measure of the distance. */
-  readonly #fastestMs = new Map<string, number>();
-  /** By address: the quickest handshake. */
-  readonly #roundTripMs = new Map<string, number>();
 
   /** @param memoryMs how long an observation counts */
-  constructor(memoryMs: number, lateness: Lateness | undefined) {
-    this.#lateness = lateness;
+  constructor(memoryMs: number) {
     this.#memoryMs = memoryMs;
   }
 
@@ -58,15 +45,9 @@ export class StreamPace {
     return this.isRecent("slow", now) || this.isRecent("saturated", now) ? this.#memoryMs : chunkMs;
   }
 
-  onHandshake(address: string, tookMs: number): void {
-    setNewest(this.#roundTripMs, address, Math.min(tookMs, this.#roundTripMs.get(address) ?? maxDistanceMs), maxPeers);
-  }
-
-  onReply(address: string, tookMs: number, hadFullList: boolean, now: number): void {
-    const fastestMs = this.#fastestMs.get(address);
-    setNewest(this.#fastestMs, address, Math.min(tookMs, fastestMs ?? maxDistanceMs), maxPeers);
-    const expectedMs = (fastestMs ?? 0) + turnsPerStream * (this.#lateness?.ms(now) ?? 0);
-    if (tookMs > expectedMs + slowMs) this.#observedAt.set("slow", now);
+  onReply(link: PeerLink, tookMs: number, hadFullList: boolean, now: number): void {
+    // The handshake and the request each take a round trip.
+    if (link.delayMs(tookMs, 2, now) > slowMs) this.#observedAt.set("slow", now);
     else if (hadFullList) this.#observedAt.delete("saturated");
   }
 
@@ -85,12 +66,11 @@ export class StreamPace {
   }
 
   /** Size of the next chunk for a peer: bytes. A peer pulls again only when the last chunk has arrived, which shows the link's speed. */
-  chunkBytes(address: string, now: number): number {
+  chunkBytes(address: string, link: PeerLink, now: number): number {
     const last = this.#chunks.get(address);
     if (last === undefined) return minChunkBytes;
     const tookMs = now - last.at;
-    const distanceMs = roundTripsFor(last.bytes) * (this.#roundTripMs.get(address) ?? 0);
-    const bytes = (last.bytes * chunkMs) / Math.max(1, tookMs - distanceMs, tookMs / maxGrowth);
+    const bytes = (last.bytes * chunkMs) / Math.max(1, tookMs - link.distanceMs(last.bytes), tookMs / maxGrowth);
     return Math.min(Math.max(bytes, minChunkBytes), maxChunkBytes);
   }
 }

@@ -40,7 +40,7 @@ export class WholeMaps {
       this.#pulls.delete(pull);
       onReply(reply, hasConnected);
     };
-    this.#streams.send(to, bytes, onEnd, () => {
+    this.#streams.send(to, bytes, now, onEnd, () => {
       pull.until = Number.POSITIVE_INFINITY;
       onProgress?.();
     });

@@ -1,0 +1,64 @@
+/** The estimate of the path to one peer: its round trip and its speed. All times are monotonic ms. */
+import { type Lateness, minStallMs } from "@hearsay/core";
+import { Speed } from "./speed.ts";
+
+/**
+ * A transfer is slow if it takes this much longer than distance and busy event loops explain: ms. A round trip takes three turns of event
+ * loops, which `Lateness` notices only from `minStallMs` on.
+ */
+export const slowMs = 3 * minStallMs;
+/** A peer with a longer round trip is distant: ms. Round trips within a data centre stay well below it. */
+export const nearMs = 10;
+/** The longest round trip that counts as distance: ms. A longer one shows a queue or a loss. A geostationary satellite has about 600 ms. */
+export const maxDistanceMs = 800;
+/** A handshake replaces a round trip of this age, because a route can become longer: ms. */
+const roundTripAgeMs = 20_000;
+/** TCP's initial congestion window (RFC 6928), which doubles in each round trip: bytes. */
+const initialWindowBytes = 14_600;
+
+export class PeerLink {
+  /** The quickest recent round trip. 0 before the first one. */
+  roundTripMs = 0;
+  /** Whether any round trip was within `nearMs`. */
+  isNear = false;
+  /** Whether a probe has measured the round trip. The first answer on a connection includes its handshakes. */
+  isProbed = false;
+  /** From this node to the peer. */
+  readonly speed = new Speed();
+  readonly #lateness: Lateness;
+  #measuredAt = Number.NEGATIVE_INFINITY;
+
+  constructor(lateness: Lateness) {
+    this.#lateness = lateness;
+  }
+
+  /** Takes the time of any answer. A slower one than before shows a busy process or a queue. */
+  onRoundTrip(ms: number): void {
+    this.roundTripMs = Math.min(this.roundTripMs || maxDistanceMs, ms);
+    this.isNear ||= ms <= nearMs;
+  }
+
+  onProbe(ms: number): void {
+    this.isProbed = true;
+    this.onRoundTrip(ms);
+  }
+
+  /** The peer's system answers TCP's handshake, so a busy peer does not delay it. */
+  onHandshake(ms: number, now: number): void {
+    if (ms <= this.roundTripMs || now > this.#measuredAt + roundTripAgeMs) {
+      this.#measuredAt = now;
+      this.roundTripMs = 0;
+    }
+    this.onRoundTrip(ms);
+  }
+
+  /** The time of a stream with this many bytes at unlimited speed. Each stream pays for TCP's handshake and slow start. */
+  distanceMs(bytes: number): number {
+    return (1 + Math.ceil(Math.log2(1 + bytes / initialWindowBytes))) * this.roundTripMs;
+  }
+
+  /** The part of a time that neither the round trips nor this process's lateness explain. */
+  delayMs(tookMs: number, roundTrips: number, now: number): number {
+    return Math.max(0, tookMs - roundTrips * (this.roundTripMs + 3 * this.#lateness.ms(now)));
+  }
+}
