@@ -54,6 +54,8 @@ interface OfferParts {
   readonly inflow: Inflow;
   mayPull(): boolean;
   isLeaving(): boolean;
+  /** Whether a stream is carrying this node's data to its heir. Long lists of offers would delay that stream, and the heir passes the data on. */
+  servesHeir(): boolean;
   send(to: Endpoint, bytes: Uint8Array): void;
   wallAt(now: number): number;
   /** Applies a message. Undefined: it was refused. */
@@ -173,7 +175,7 @@ export class Offers {
   /** Builds the reply on a peer's stream. */
   answer(from: Endpoint, message: Offer, now: number): Uint8Array {
     const address = addressOf(from);
-    const link = this.#links.get(address) ?? new OfferLink(from);
+    const link = (this.#parts.servesHeir() ? undefined : this.#links.get(address)) ?? new OfferLink(from);
     const chunkBytes = this.pace.chunkBytes(address, this.#parts.links.to(from), now);
     const { builder } = this.#parts.exchange.packWanted(from, message, chunkBytes, now);
     if (!builder.isEmpty) this.pace.onServed(address, builder.bytes, now);
@@ -192,7 +194,7 @@ export class Offers {
   #openStream(now: number): void {
     const hasRoom = !this.#parts.inflow.isFull(now);
     for (const [address, link] of this.#links) {
-      if (this.#open.has(address)) continue;
+      if (this.#open.has(address) || this.#parts.servesHeir()) continue;
       const wants = this.#lackingOf(link, now, (id) => hasRoom && this.#isDue(id, now));
       if (link.isIdle) this.#links.delete(address);
       else if (wants.length > 0 || link.needsStream) {
