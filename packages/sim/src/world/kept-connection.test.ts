@@ -10,7 +10,10 @@ import { World } from "./world.ts";
 class Reader extends ScriptedMachine {
   readonly arrivals: { readonly at: number; readonly bytes: Uint8Array }[] = [];
   readonly connections = {
-    handleBytes: (_id: number, bytes: Uint8Array, at: number) => void this.arrivals.push({ at, bytes }),
+    handleBytes: (_id: number, bytes: Uint8Array, at: number) => {
+      this.arrivals.push({ at, bytes });
+      return true;
+    },
     handleDrain() {},
   } as Partial<ConnectionMachine> as ConnectionMachine;
 }
