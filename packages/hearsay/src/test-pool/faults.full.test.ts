@@ -131,7 +131,8 @@ test("connections share the bandwidth of a link in each direction, and probes st
   const failures = pool.nodes.map(failuresAt);
   pool.setLink(1, { bytesPerSecond: 25_000 });
   const seconds = async (from: number, to: number) => Math.round((await requestMs(from, to, 50_000)) / 1000);
-  expect(await Promise.all([seconds(0, 1), seconds(2, 1), seconds(0, 2)])).toEqual([4, 4, 0]);
+  // Alone, a request takes 2 s. The first request to fill the link's buffer keeps that lead of one second.
+  expect(await Promise.all([seconds(0, 1), seconds(2, 1), seconds(0, 2)])).toEqual([4, 3, 0]);
   expect(await Promise.all([seconds(0, 1), seconds(1, 2)])).toEqual([2, 2]);
   pool.heal();
   expect(await requestMs(0, 1, 50_000)).toBeLessThan(50);
