@@ -115,7 +115,7 @@ export class Ahead implements Extension, WritesAhead {
     }
     if (isCut) this.#host.emit({ type: "writes-overtaken", name: to });
     const isPadded = isCut && room >= padding.length && budget.needsSample(now);
-    const needsAck = budget.spend(burstBytes + (isPadded ? padding.length : 0), now);
+    const needsAck = budget.spend(burstBytes + (isPadded ? padding.length : 0), connections.isOpen(to), now);
     if (needsAck && !connections.sendLeading(to, isPadded ? [ackRequest, padding] : [ackRequest])) budget.onLoss();
   }
 

@@ -5,7 +5,7 @@
 import { Fifo, minStallMs } from "@hearsay/core";
 import type { LinkTable } from "../links/link-table.ts";
 import { type PeerLink, slowMs } from "../links/peer-link.ts";
-import { findingMs, jitterMs, type Speed } from "../links/speed.ts";
+import { findingMs, instantMs, type Speed } from "../links/speed.ts";
 import { promisedBytes } from "../model/ahead.ts";
 
 /** Gossip carries the same writes, often twice. With a larger share, the median request on a thin link takes twice as long. */
@@ -55,7 +55,7 @@ class Bucket {
   }
 
   spend(bytes: number, now: number): void {
-    if (now > this.#burstAt + jitterMs) {
+    if (now > this.#burstAt + instantMs) {
       this.#burstAt = now;
       this.burstBytes = 0;
     }
@@ -63,6 +63,11 @@ class Bucket {
     this.uncoveredBytes += bytes;
     this.totalBytes += bytes;
     this.#spentBytes += bytes;
+  }
+
+  empty(now: number): void {
+    const room = this.room(now);
+    this.#spentBytes += room;
   }
 
   /** Returns the function that takes the delay of an acknowledgement of the bytes so far. */
@@ -121,21 +126,21 @@ export class PeerBudget {
 
   /** Whether a burst would tell more about the link. Values above the budget would otherwise never be admitted. */
   needsSample(now: number): boolean {
-    return this.#isLimited(now) && this.#requests.length === 0 && now > this.#lastAck.at + savedMs;
+    return this.#isLimited(now) && this.#requests.length === 0 && (this.link.speed.bytesPerMs === 0 || now > this.#lastAck.at + savedMs);
   }
 
-  /** Charges a burst. Returns whether the peer has to be asked for an acknowledgement. */
-  spend(bytes: number, now: number): boolean {
+  /**
+   * Charges a burst. Returns whether the peer has to be asked for an acknowledgement.
+   * @param isConnected false if the burst waits for a handshake, so that its delay says nothing about the speed
+   */
+  spend(bytes: number, isConnected: boolean, now: number): boolean {
     const isLimited = this.#isLimited(now);
     const buckets = isLimited ? [this.#own, this.#node.shared] : [this.#own];
     for (const bucket of [this.#node.all, ...buckets]) bucket.spend(bytes, now);
     const dueBytes = isLimited ? measuredBytes : leastBytes / 2;
     if (buckets.every(({ uncoveredBytes }) => uncoveredBytes < dueBytes)) return false;
-    this.#requests.push({
-      at: now,
-      totalBytes: this.#node.all.totalBytes,
-      measures: buckets.map((bucket) => bucket.measure()),
-    });
+    const measures = isConnected ? buckets.map((bucket) => bucket.measure()) : [];
+    this.#requests.push({ at: now, totalBytes: this.#node.all.totalBytes, measures });
     return true;
   }
 
@@ -148,13 +153,15 @@ export class PeerBudget {
     const delayMs = this.link.delayMs(tookMs, 1, now);
     this.link.onRoundTrip(tookMs);
     // A pause or a loss holds back several acknowledgements, which then arrive together.
-    if (delayMs > minStallMs && now < this.#lastAck.at + jitterMs) return;
+    if (delayMs > minStallMs && now < this.#lastAck.at + instantMs) return;
     const isFlooded = this.#lastAck.delayMs > slowMs && this.#node.all.totalBytes > request.totalBytes + floodBytes;
     this.#lastAck = { at: now, delayMs };
     if (delayMs > slowMs && (hasTrickled || isFlooded)) this.#slowUntil = now + findingMs;
     // The budget keeps the delays short, although the link is as thin as before.
     else if (hasTrickled && now < this.#slowUntil) this.#slowUntil = now + findingMs;
-    if (this.#isLimited(now)) for (const measure of request.measures) measure(delayMs, now);
+    if (delayMs <= minStallMs || this.#isLimited(now)) for (const measure of request.measures) measure(delayMs, now);
+    // The least rate is too much for such a path.
+    if (hasTrickled && delayMs > slowMs && share * this.link.speed.bytesPerMs < minRate) this.#own.empty(now);
   }
 
   /** The connection has ended, so no acknowledgement will come. */

@@ -4,7 +4,9 @@ import { minStallMs } from "@hearsay/core";
 /** The median of this many bursts counts. A loss delays a single one, and so does a pause of the peer. */
 const keptBursts = 5;
 /** A shorter delay cannot be measured: ms. */
-export const jitterMs = 2;
+export const instantMs = 2;
+/** Round trips of an empty link differ by up to this time: ms. */
+const jitterMs = 10;
 /** A finding about a link holds for this time: ms. That is the longest recovery that docs/start/guarantees.md allows. */
 export const findingMs = 120_000;
 
@@ -27,7 +29,7 @@ export class Speed {
   /** @param delayMs beyond the round trip. A delay that a turn of an event loop can explain never lowers the speed */
   add(bytes: number, delayMs: number, now: number): void {
     const leastBytesPerMs = delayMs > minStallMs ? 0 : this.bytesPerMs;
-    const bytesPerMs = Math.max(bytes / (delayMs + jitterMs), leastBytesPerMs);
+    const bytesPerMs = Math.max(bytes / Math.max(instantMs, delayMs - jitterMs), leastBytesPerMs);
     if (this.#bursts.push({ bytesPerMs, delayMs }) > keptBursts) this.#bursts.shift();
     this.bytesPerMs = median(this.#bursts.map((burst) => burst.bytesPerMs));
     if (this.#bursts.filter((burst) => burst.delayMs > minStallMs).length > keptBursts / 2) this.#reachedAt = now;

@@ -1,0 +1,44 @@
+/** Gossip and a hand-over do less on a link that they would fill. */
+import { createTestPool } from "hearsay/testing";
+import { expect, test } from "vitest";
+import { valueFor } from "../node-swarm/checker.ts";
+
+test("sixteen members on 5 kB/s each set a key a second, and suspect no member", async () => {
+  await using pool = await createTestPool(16);
+  for (const index of pool.nodes.keys()) pool.setLink(index, { bytesPerSecond: 5000, delayMs: 10 });
+  await pool.advance("20s");
+  let suspicions = 0;
+  for (const node of pool.nodes) node.on("member-suspect", () => suspicions++);
+  for (let i = 0; i < 16 * 15; i++) {
+    await pool.nodes[(7 * i) % 16]!.shared.set(`reading/${i}/${pool.now()}`, valueFor(i, 20));
+    await pool.advance(1000 / 16);
+  }
+  await pool.until(() => pool.nodes.every((node) => node.shared.count() === 16 * 15), "10s");
+  expect(suspicions).toBe(0);
+});
+
+test("an occasional value above a packet opens no connections", async () => {
+  await using pool = await createTestPool(6);
+  const setValues = async (first: number) => {
+    for (let i = first; i < first + 20; i++) {
+      await pool.nodes[0]!.shared.set(`page/${i}`, valueFor(i, 2000));
+      await pool.advance(340);
+    }
+    return pool.nodes.reduce((sum, node) => sum + node.stats().streamsSent, 0);
+  };
+  const streams = await setValues(0);
+  // Push/pulls open streams, too.
+  expect((await setValues(20)) - streams).toBeLessThan(10);
+  expect(pool.nodes.map((node) => node.shared.count())).toEqual(Array(6).fill(40));
+});
+
+test("a sole holder that leaves on 5 kB/s hands over hundreds of keys", async () => {
+  await using pool = await createTestPool(6);
+  const [leaver, survivor] = pool.nodes;
+  pool.setLink(0, { bytesPerSecond: 5000 });
+  await leaver!.shared.set("first", 1);
+  await pool.advance("8s");
+  for (let i = 0; i < 4000; i++) void leaver!.shared.set(`k/${i}`, valueFor(i, 10));
+  await pool.until(leaver!.leave(), "5m");
+  await pool.until(() => survivor!.shared.count() > 250, "20s");
+});
