@@ -13,7 +13,7 @@ export function callRoll(scope: ZoneScope, timeoutMs: number, now: number): stri
   const asked = all.length > maxPings ? all.filter((name) => connections.isOpen(name)).slice(0, maxPings) : all;
   const { addr } = serf.local();
   for (const [i, name] of asked.entries()) {
-    const path = { addr, seqNo: firstSeqNo + i, onAck: () => silences.end(name) };
+    const path = { addr, seqNo: firstSeqNo + i, onAck: () => silences.onAck(name, scope.now) };
     serf.swim.pingFrom(path, peers.find(name)!.endpoint, name, now);
     silences.expect(name, now);
     if (silences.isSilent(name, now, timeoutMs)) silences.givenUp.add(name);

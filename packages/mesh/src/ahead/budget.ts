@@ -126,7 +126,11 @@ export class PeerBudget {
 
   /** Whether a burst would tell more about the link. Values above the budget would otherwise never be admitted. */
   needsSample(now: number): boolean {
-    return this.#isLimited(now) && this.#requests.length === 0 && (this.link.speed.bytesPerMs === 0 || now > this.#lastAck.at + savedMs);
+    return (
+      this.#isLimited(now) &&
+      this.#requests.length === 0 &&
+      (this.link.speed.bytesPerMs === 0 || now > this.#lastAck.at + savedMs)
+    );
   }
 
   /**
