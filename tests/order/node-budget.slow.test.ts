@@ -88,6 +88,15 @@ test("a thin reader does not cost the other distant readers their order", async 
   expect(new Set(stale)).toEqual(new Set(["node-4"]));
 });
 
+test("small writes regain their order after a route has become much longer", async () => {
+  const { pool, save } = await poolOf(6, (pool) => pool.setLink(0, { delayMs: 40 }));
+  const saves = { bytes: 300, everyMs: 200 };
+  await save({ ...saves, count: 25 });
+  pool.setLink(0, { delayMs: 160 });
+  await save({ ...saves, count: 300 });
+  expect((await save({ ...saves, count: 100 })).stale).toEqual([]);
+});
+
 test("values above the first budget get their order on a wide distant link", async () => {
   const { save } = await poolOf(3, (pool) => pool.setLink(0, { delayMs: 20 }));
   const saves = { bytes: 30_000, everyMs: 1000 };

@@ -180,7 +180,8 @@ export class Ahead implements Extension, WritesAhead {
       budget = new PeerBudget(this.#nodeBudget, this.#host.links.to(this.#host.peers.find(name)!.endpoint));
       this.#budgets.set(name, budget);
       const probedMs = this.#host.roundTripMs(name);
-      if (probedMs > 0) budget.link.onProbe(probedMs);
+      if (probedMs > 0 && !budget.link.isProbed) budget.link.onRoundTrip(probedMs, this.#host.now);
+      budget.link.isProbed ||= probedMs > 0;
     }
     return budget;
   }

@@ -6,7 +6,6 @@ import { Fifo, minStallMs } from "@hearsay/core";
 import type { LinkTable } from "../links/link-table.ts";
 import { type PeerLink, slowMs } from "../links/peer-link.ts";
 import { findingMs, instantMs, type Speed } from "../links/speed.ts";
-import { promisedBytes } from "../model/ahead.ts";
 
 /** Gossip carries the same writes, often twice. With a larger share, the median request on a thin link takes twice as long. */
 const share = 1 / 8;
@@ -17,6 +16,8 @@ const maxRate = 8000;
 const savedMs = 2000;
 /** The least that a budget saves up: a second at 128 kbit/s. */
 const leastBytes = 16 * 1024;
+/** The same for all distant peers together, until their link has shown its limit. */
+const firstSharedBytes = 16 * leastBytes;
 /** A peer is asked for an acknowledgement after this many bytes, and a near one after half of `leastBytes`. */
 export const measuredBytes = 2048;
 /**
@@ -90,7 +91,7 @@ export class NodeBudget {
 
   constructor(links: LinkTable) {
     this.links = links;
-    this.shared = new Bucket(links.ownSpeed, promisedBytes);
+    this.shared = new Bucket(links.ownSpeed, firstSharedBytes);
   }
 }
 
@@ -155,7 +156,7 @@ export class PeerBudget {
     const tookMs = now - request.at;
     // Without an earlier round trip, the whole time counts as delay.
     const delayMs = this.link.delayMs(tookMs, 1, now);
-    this.link.onRoundTrip(tookMs);
+    this.link.onAnswer(tookMs);
     // A pause or a loss holds back several acknowledgements, which then arrive together.
     if (delayMs > minStallMs && now < this.#lastAck.at + instantMs) return;
     const isFlooded = this.#lastAck.delayMs > slowMs && this.#node.all.totalBytes > request.totalBytes + floodBytes;
@@ -163,7 +164,9 @@ export class PeerBudget {
     if (delayMs > slowMs && (hasTrickled || isFlooded)) this.#slowUntil = now + findingMs;
     // The budget keeps the delays short, although the link is as thin as before.
     else if (hasTrickled && now < this.#slowUntil) this.#slowUntil = now + findingMs;
-    if (delayMs <= minStallMs || this.#isLimited(now)) for (const measure of request.measures) measure(delayMs, now);
+    // A moderate delay can come from a route that has become longer.
+    const showsLimit = this.#isLimited(now) && (hasTrickled || delayMs > slowMs);
+    if (delayMs <= minStallMs || showsLimit) for (const measure of request.measures) measure(delayMs, now);
     // The least rate is too much for such a path.
     if (hasTrickled && delayMs > slowMs && share * this.link.speed.bytesPerMs < minRate) this.#own.empty(now);
   }

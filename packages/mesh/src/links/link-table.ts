@@ -5,6 +5,8 @@ import { Speed } from "./speed.ts";
 
 /** Most peers with an estimate: twice the limit of a node's connections. */
 const maxPeers = 1024;
+/** Probes alone add no estimate beyond this number of peers, and none before the node has sent data. */
+const maxProbedPeers = 64;
 /** The latest probes of this many peers describe the own link. One slow peer is a minority among them. */
 const keptProbes = 5;
 
@@ -38,11 +40,21 @@ export class LinkTable {
     return link;
   }
 
-  /** @param roundTripMs the quickest of all probes of this member; 0 if none has counted */
-  onProbe(peer: Endpoint, ms: number, roundTripMs: number, now: number): void {
-    if (roundTripMs === 0) return;
+  forget(peer: Endpoint): void {
+    this.#peers.delete(formatEndpoint(peer));
+    this.#probes.delete(formatEndpoint(peer));
+  }
+
+  /** @param quickestMs of all probes of this member; 0 if none has counted */
+  onProbe(peer: Endpoint, ms: number, quickestMs: number, now: number): void {
+    if (quickestMs === 0) return;
     const address = formatEndpoint(peer);
-    this.#peers.get(address)?.onProbe(roundTripMs);
+    const hasRoom = this.#peers.size > 0 && this.#peers.size < maxProbedPeers;
+    const link = hasRoom ? this.to(peer) : this.#peers.get(address);
+    // The first probe of a new link may have met a queue.
+    link?.onRoundTrip(link.isProbed ? ms : quickestMs, now);
+    if (link) link.isProbed = true;
+    const roundTripMs = link?.roundTripMs ?? quickestMs;
     const delayMs = Math.max(0, ms - roundTripMs - 3 * this.#lateness.usualMs(now));
     setNewest(this.#probes, address, { roundTripMs, delayMs }, keptProbes);
     const delays = Array.from(this.#probes.values(), (probe) => probe.delayMs).sort((a, b) => a - b);

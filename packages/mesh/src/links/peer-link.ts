@@ -11,7 +11,7 @@ export const slowMs = 3 * minStallMs;
 export const nearMs = 10;
 /** The longest round trip that counts as distance: ms. A longer one shows a queue or a loss. A geostationary satellite has about 600 ms. */
 export const maxDistanceMs = 800;
-/** A handshake replaces a round trip of this age, because a route can become longer: ms. */
+/** The quickest of the later round trips replaces one of this age, because a route can become longer: ms. */
 const roundTripAgeMs = 20_000;
 /** TCP's initial congestion window (RFC 6928), which doubles in each round trip: bytes. */
 const initialWindowBytes = 14_600;
@@ -27,29 +27,28 @@ export class PeerLink {
   readonly speed = new Speed();
   readonly #lateness: Lateness;
   #measuredAt = Number.NEGATIVE_INFINITY;
+  /** The quickest round trip since then. */
+  #nextMs = maxDistanceMs;
 
   constructor(lateness: Lateness) {
     this.#lateness = lateness;
   }
 
-  /** Takes the time of any answer. A slower one than before shows a busy process or a queue. */
-  onRoundTrip(ms: number): void {
+  /** Takes the time of any answer. A slower one than before may include a transfer. */
+  onAnswer(ms: number): void {
     this.roundTripMs = Math.min(this.roundTripMs || maxDistanceMs, ms);
     this.isNear ||= ms <= nearMs;
   }
 
-  onProbe(ms: number): void {
-    this.isProbed = true;
-    this.onRoundTrip(ms);
-  }
-
-  /** The peer's system answers TCP's handshake, so a busy peer does not delay it. */
-  onHandshake(ms: number, now: number): void {
+  /** Takes the time of a probe or of TCP's handshake. */
+  onRoundTrip(ms: number, now: number): void {
+    this.#nextMs = Math.min(this.#nextMs, ms);
     if (ms <= this.roundTripMs || now > this.#measuredAt + roundTripAgeMs) {
+      this.roundTripMs = this.#nextMs;
+      this.#nextMs = maxDistanceMs;
       this.#measuredAt = now;
-      this.roundTripMs = 0;
     }
-    this.onRoundTrip(ms);
+    this.onAnswer(ms);
   }
 
   /** The time of a stream with this many bytes at unlimited speed. Each stream pays for TCP's handshake and slow start. */

@@ -30,7 +30,7 @@ const rewritePauseShare = 1 / 2;
 /** The longest wait of a confirmation for a batch to travel with. The other half of the interval is the margin before the batch is overdue. */
 const confirmShare = 1 / 2;
 /**
- * The round trip that a link assumes until it has measured one: ms. Each overdue batch doubles it, as in TCP (RFC 6298, section 5). By
+ * The least round trip that a link assumes until it has measured one: ms. Each overdue batch doubles it, as in TCP (RFC 6298, section 5). By
  * default, a batch is then overdue after 0.4 s at first, and after 2.3 s at most. Lower values repair a loss sooner, but take a distant
  * peer for a late one.
  */
@@ -72,10 +72,11 @@ export class PushLink {
   /** The quickest round trip since the link was last late. */
   #quickestMs: number | undefined;
   /** The latest round trip. On a thin link it includes the transfer and the queue, so that a slow batch is not sent twice. */
-  #latestMs = firstRoundTripMs;
+  #latestMs: number;
   #windowBytes: number;
   #sendAt = Number.POSITIVE_INFINITY;
   #sentAt = Number.NEGATIVE_INFINITY;
+  #heardAt = Number.NEGATIVE_INFINITY;
   #pausesFrom = Number.NEGATIVE_INFINITY;
 
   /** @param lastNumber random, so that a confirmation for an earlier process or link matches no batch */
@@ -83,6 +84,7 @@ export class PushLink {
     this.peer = peer;
     this.#parts = parts;
     this.#lastNumber = lastNumber;
+    this.#latestMs = Math.max(firstRoundTripMs, parts.links.to(peer.endpoint).roundTripMs);
     this.#windowBytes = this.#firstWindowBytes;
   }
 
@@ -94,6 +96,11 @@ export class PushLink {
     return this.deadline === Number.POSITIVE_INFINITY;
   }
 
+  /** Whether the link is late although its peer's batches arrive. A peer that has crashed or paused sends none. */
+  isCongested(now: number): boolean {
+    return this.isLate && now < this.#heardAt + this.#timeoutMs(0);
+  }
+
   /** Beyond `maxWaiting` writes, the new one is left to anti-entropy. */
   add(update: Update, earliest: number, isRewrite = false): void {
     const id = idOf(update);
@@ -103,6 +110,7 @@ export class PushLink {
   }
 
   onBatch({ number, isUrgent, confirmed, writes }: Batch, now: number): void {
+    this.#heardAt = now;
     // The peer's writes need not go back.
     for (const write of writes) if (this.#parts.updates.isCurrent(write)) this.#waiting.delete(idOf(write));
     for (const one of confirmed) this.#onConfirmed(one, now);
