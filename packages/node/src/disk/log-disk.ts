@@ -21,7 +21,7 @@ const RESTART_MS = 60_000;
 
 export interface LogDisk extends Disk {
   /** Ends the thread when its files are closed. Later calls use the pool. */
-  close?(): void;
+  endThread?(): void;
 }
 
 /** Nodes share no thread, so a stalled volume delays no other node. A disk of a test is returned unchanged. */
@@ -39,7 +39,7 @@ export function logDiskOf(disk: Disk, time: TimeSource): LogDisk {
     readFile: (path) => router.run((disk) => disk.readFile(path)),
     readdir: (folder) => router.run((disk) => disk.readdir(folder)),
     truncate: (path, bytes) => router.run((disk) => disk.truncate(path, bytes)),
-    close: () => router.close(),
+    endThread: () => router.close(),
   };
 }
 
