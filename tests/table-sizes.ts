@@ -36,6 +36,8 @@ export const limitedTables: ReadonlyMap<string, number> = new Map([
   ["KnownPeers.#seenAt", 64], // maxPeers
   ["Lateness.#stalls", 1201], // keptMs / minStallMs
   ["Lateness.#stalls[]: fields", 2],
+  ["LinkTable.#peers", 1024], // maxPeers
+  ["LinkTable.#probes", 5], // keptProbes
   ["LongAbsences.#failed", 4096], // maxFailed
   ["MessageQueue: unused slots", 256], // in a queue of up to 256 messages
   ["OwnLink.#roundTrips", 256], // maxHolders

@@ -34,7 +34,10 @@ async function poolOf(size: number, prepare: (pool: TestPool) => void = () => {}
     notices = [];
     for (let i = 0; i < count; i++) {
       await writer.shared.set("document", valueFor(++version, bytes));
-      void writer.channel("saved").publish({ version, at: pool.now() });
+      writer
+        .channel("saved")
+        .publish({ version, at: pool.now() })
+        .catch(() => {});
       await pool.advance(everyMs);
     }
     await pool.until(() => notices.length === count * readers.length);

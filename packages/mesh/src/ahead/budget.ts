@@ -4,16 +4,16 @@
  */
 import { Fifo, minStallMs } from "@hearsay/core";
 import type { LinkTable } from "../links/link-table.ts";
-import { type PeerLink, slowMs } from "../links/peer-link.ts";
-import { findingMs, instantMs, type Speed } from "../links/speed.ts";
+import type { PeerLink } from "../links/peer-link.ts";
+import { findingMs, instantMs, type Speed, slowMs } from "../links/speed.ts";
 
 /** Gossip carries the same writes, often twice. With a larger share, the median request on a thin link takes twice as long. */
 const share = 1 / 8;
 /** The bounds of a budget: bytes per ms. The lower one takes a quarter of 128 kbit/s. */
 const minRate = 4;
 const maxRate = 8000;
-/** A budget saves up for this time. A burst then occupies its link for a quarter of a second. */
-const savedMs = 2000;
+/** A budget saves up for this time. A burst then occupies its link for less than a quarter of a second. */
+const savedMs = 1750;
 /** The least that a budget saves up: a second at 128 kbit/s. */
 const leastBytes = 16 * 1024;
 /** The same for all distant peers together, until their link has shown its limit. */
@@ -97,6 +97,7 @@ export class NodeBudget {
 
 interface Request {
   readonly at: number;
+  readonly isConnected: boolean;
   /** Of the whole node. */
   readonly totalBytes: number;
   readonly measures: readonly ((delayMs: number, now: number) => void)[];
@@ -136,7 +137,7 @@ export class PeerBudget {
 
   /**
    * Charges a burst. Returns whether the peer has to be asked for an acknowledgement.
-   * @param isConnected false if the burst waits for a handshake, so that its delay says nothing about the speed
+   * @param isConnected false if the burst waits for a handshake, which then may explain its delay
    */
   spend(bytes: number, isConnected: boolean, now: number): boolean {
     const isLimited = this.#isLimited(now);
@@ -144,8 +145,8 @@ export class PeerBudget {
     for (const bucket of [this.#node.all, ...buckets]) bucket.spend(bytes, now);
     const dueBytes = isLimited ? measuredBytes : leastBytes / 2;
     if (buckets.every(({ uncoveredBytes }) => uncoveredBytes < dueBytes)) return false;
-    const measures = isConnected ? buckets.map((bucket) => bucket.measure()) : [];
-    this.#requests.push({ at: now, totalBytes: this.#node.all.totalBytes, measures });
+    const measures = buckets.map((bucket) => bucket.measure());
+    this.#requests.push({ at: now, isConnected, totalBytes: this.#node.all.totalBytes, measures });
     return true;
   }
 
@@ -159,16 +160,17 @@ export class PeerBudget {
     this.link.onAnswer(tookMs);
     // A pause or a loss holds back several acknowledgements, which then arrive together.
     if (delayMs > minStallMs && now < this.#lastAck.at + instantMs) return;
+    const isSlow = delayMs > slowMs;
     const isFlooded = this.#lastAck.delayMs > slowMs && this.#node.all.totalBytes > request.totalBytes + floodBytes;
     this.#lastAck = { at: now, delayMs };
-    if (delayMs > slowMs && (hasTrickled || isFlooded)) this.#slowUntil = now + findingMs;
+    if (isSlow && (hasTrickled || isFlooded)) this.#slowUntil = now + findingMs;
     // The budget keeps the delays short, although the link is as thin as before.
     else if (hasTrickled && now < this.#slowUntil) this.#slowUntil = now + findingMs;
     // A moderate delay can come from a route that has become longer.
-    const showsLimit = this.#isLimited(now) && (hasTrickled || delayMs > slowMs);
+    const showsLimit = this.#isLimited(now) && (request.isConnected ? hasTrickled || isSlow : hasTrickled && isSlow);
     if (delayMs <= minStallMs || showsLimit) for (const measure of request.measures) measure(delayMs, now);
     // The least rate is too much for such a path.
-    if (hasTrickled && delayMs > slowMs && share * this.link.speed.bytesPerMs < minRate) this.#own.empty(now);
+    if (hasTrickled && isSlow && share * this.link.speed.bytesPerMs < minRate) this.#own.empty(now);
   }
 
   /** The connection has ended, so no acknowledgement will come. */

@@ -1,7 +1,7 @@
 /** The estimates of a node's links: the path to each peer that has exchanged data, and the node's own link, which all paths share. */
 import { type Endpoint, formatEndpoint, type Lateness, setNewest } from "@hearsay/core";
-import { nearMs, PeerLink, slowMs } from "./peer-link.ts";
-import { Speed } from "./speed.ts";
+import { nearMs, PeerLink } from "./peer-link.ts";
+import { Speed, slowMs } from "./speed.ts";
 
 /** Most peers with an estimate: twice the limit of a node's connections. */
 const maxPeers = 1024;

@@ -1,12 +1,7 @@
 /** The estimate of the path to one peer: its round trip and its speed. All times are monotonic ms. */
-import { type Lateness, minStallMs } from "@hearsay/core";
+import type { Lateness } from "@hearsay/core";
 import { Speed } from "./speed.ts";
 
-/**
- * A transfer is slow if it takes this much longer than distance and busy event loops explain: ms. A round trip takes three turns of event
- * loops, which `Lateness` notices only from `minStallMs` on.
- */
-export const slowMs = 3 * minStallMs;
 /** A peer with a longer round trip is distant: ms. Round trips within a data centre stay well below it. */
 export const nearMs = 10;
 /** The longest round trip that counts as distance: ms. A longer one shows a queue or a loss. A geostationary satellite has about 600 ms. */

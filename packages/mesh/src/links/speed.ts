@@ -1,6 +1,11 @@
 /** The speed of a link, from the delays of the latest bursts. All times are monotonic ms. */
 import { minStallMs } from "@hearsay/core";
 
+/**
+ * A transfer is slow if it takes this much longer than distance and busy event loops explain: ms. A round trip takes three turns of event
+ * loops, which `Lateness` notices only from `minStallMs` on.
+ */
+export const slowMs = 3 * minStallMs;
 /** The median of this many bursts counts. A loss delays a single one, and so does a pause of the peer. */
 const keptBursts = 5;
 /** A shorter delay cannot be measured: ms. */
@@ -29,7 +34,9 @@ export class Speed {
   /** @param delayMs beyond the round trip. A delay that a turn of an event loop can explain never lowers the speed */
   add(bytes: number, delayMs: number, now: number): void {
     const leastBytesPerMs = delayMs > minStallMs ? 0 : this.bytesPerMs;
-    const bytesPerMs = Math.max(bytes / Math.max(instantMs, delayMs - jitterMs), leastBytesPerMs);
+    // On a link with slow bursts, a short delay is no jitter.
+    const transferMs = this.#bursts.some((burst) => burst.delayMs > slowMs) ? delayMs : delayMs - jitterMs;
+    const bytesPerMs = Math.max(bytes / Math.max(instantMs, transferMs), leastBytesPerMs);
     if (this.#bursts.push({ bytesPerMs, delayMs }) > keptBursts) this.#bursts.shift();
     this.bytesPerMs = median(this.#bursts.map((burst) => burst.bytesPerMs));
     if (this.#bursts.filter((burst) => burst.delayMs > minStallMs).length > keptBursts / 2) this.#reachedAt = now;

@@ -3,7 +3,8 @@
  * So the durations of recent streams set the size of the next chunk, and tell offers and anti-entropy to send less.
  */
 import { setNewest } from "@hearsay/core";
-import { type PeerLink, slowMs } from "@hearsay/mesh/links/peer-link";
+import type { PeerLink } from "@hearsay/mesh/links/peer-link";
+import { slowMs } from "@hearsay/mesh/links/speed";
 
 /**
  * Intended duration of a chunk, beyond its round trips: ms. Longer chunks need fewer streams, but hold back later writes, and a failed

@@ -7,6 +7,7 @@ import { channelsExtension } from "@hearsay/features/channels/protocol/extension
 import { countersExtension } from "@hearsay/features/counters/protocol/extension";
 import { stateExtension } from "@hearsay/features/state/protocol/extension";
 import { ExtendedSerf } from "@hearsay/mesh/extended-serf";
+import { LinkTable } from "@hearsay/mesh/links/link-table";
 import type { ExtensionEvent, Stream } from "@hearsay/mesh/model/extension";
 import { createCodec } from "@hearsay/wire";
 import { Links, type LinksOptions } from "../links.ts";
@@ -77,6 +78,7 @@ export class LinkedMember<T> {
       extensions: new ExtendedSerf({ ...options, codec: createCodec({}) }, extensions).scope.extensions,
       wallAt: (now: number) => zones.wallAt(now),
       lateness: new Lateness(),
+      links: new LinkTable(new Lateness()),
       silences: { givenUp: new Set() },
       serf: { swim: { recentRoundTripMs: 0, roundTripMs: () => 0 } },
       run: (now: number, command: (now: number) => unknown) => command(now),
