@@ -14,6 +14,8 @@ const initialWindowBytes = 14_600;
 export class PeerLink {
   /** The quickest recent round trip. 0 before the first one. */
   roundTripMs = 0;
+  /** The quickest recent handshake of a stream. It follows a longer route at once, if no stream has preceded it. 0 before the first one. */
+  handshakeMs = 0;
   /** Whether any round trip was within `nearMs`. */
   isNear = false;
   /** Whether a probe has measured the round trip. The first answer on a connection includes its handshakes. */
@@ -21,6 +23,7 @@ export class PeerLink {
   /** From this node to the peer. */
   readonly speed = new Speed();
   readonly #lateness: Lateness;
+  #handshakeAt = Number.NEGATIVE_INFINITY;
   #measuredAt = Number.NEGATIVE_INFINITY;
   /** The quickest round trip since then. */
   #nextMs = maxDistanceMs;
@@ -35,7 +38,7 @@ export class PeerLink {
     this.isNear ||= ms <= nearMs;
   }
 
-  /** Takes the time of a probe or of TCP's handshake. */
+  /** Takes the time of a probe. */
   onRoundTrip(ms: number, now: number): void {
     this.#nextMs = Math.min(this.#nextMs, ms);
     if (ms <= this.roundTripMs || now > this.#measuredAt + roundTripAgeMs) {
@@ -46,13 +49,20 @@ export class PeerLink {
     this.onAnswer(ms);
   }
 
+  onHandshake(ms: number, now: number): void {
+    this.onAnswer(ms);
+    if (ms > this.handshakeMs && now < this.#handshakeAt + roundTripAgeMs) return;
+    this.handshakeMs = Math.min(ms, maxDistanceMs);
+    this.#handshakeAt = now;
+  }
+
   /** The time of a stream with this many bytes at unlimited speed. Each stream pays for TCP's handshake and slow start. */
   distanceMs(bytes: number): number {
-    return (1 + Math.ceil(Math.log2(1 + bytes / initialWindowBytes))) * this.roundTripMs;
+    return (1 + Math.ceil(Math.log2(1 + bytes / initialWindowBytes))) * this.handshakeMs;
   }
 
   /** The part of a time that neither the round trips nor this process's lateness explain. */
-  delayMs(tookMs: number, roundTrips: number, now: number): number {
-    return Math.max(0, tookMs - roundTrips * (this.roundTripMs + 3 * this.#lateness.ms(now)));
+  delayMs(tookMs: number, roundTrips: number, now: number, handshakeMs = 0): number {
+    return Math.max(0, tookMs - roundTrips * (Math.max(this.roundTripMs, handshakeMs) + 3 * this.#lateness.ms(now)));
   }
 }

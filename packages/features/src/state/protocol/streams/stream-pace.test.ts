@@ -5,7 +5,7 @@ import { StreamPace } from "./stream-pace.ts";
 
 function linkWith(roundTripMs: number, lateness = new Lateness()): PeerLink {
   const link = new PeerLink(lateness);
-  link.onRoundTrip(roundTripMs, 0);
+  link.onHandshake(roundTripMs, 0);
   return link;
 }
 

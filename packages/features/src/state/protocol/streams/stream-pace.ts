@@ -48,7 +48,7 @@ export class StreamPace {
 
   onReply(link: PeerLink, tookMs: number, hadFullList: boolean, now: number): void {
     // The handshake and the request each take a round trip.
-    if (link.delayMs(tookMs, 2, now) > slowMs) this.#observedAt.set("slow", now);
+    if (link.delayMs(tookMs, 2, now, link.handshakeMs) > slowMs) this.#observedAt.set("slow", now);
     else if (hadFullList) this.#observedAt.delete("saturated");
   }
 
