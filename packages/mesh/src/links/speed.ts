@@ -6,6 +6,11 @@ import { minStallMs } from "@hearsay/core";
  * loops, which `Lateness` notices only from `minStallMs` on.
  */
 export const slowMs = 3 * minStallMs;
+/**
+ * A reply that is this late points to a congested link: ms. Its effects last for many seconds, so `slowMs` would make a single loss or a
+ * short queue too costly.
+ */
+export const congestedMs = 400;
 /** The median of this many bursts counts. A loss delays a single one, and so does a pause of the peer. */
 const keptBursts = 5;
 /** A shorter delay cannot be measured: ms. */

@@ -4,7 +4,7 @@
  */
 import { setNewest } from "@hearsay/core";
 import type { PeerLink } from "@hearsay/mesh/links/peer-link";
-import { slowMs } from "@hearsay/mesh/links/speed";
+import { congestedMs } from "@hearsay/mesh/links/speed";
 
 /**
  * Intended duration of a chunk, beyond its round trips: ms. Longer chunks need fewer streams, but hold back later writes, and a failed
@@ -21,7 +21,7 @@ const maxPeers = 32;
 
 /**
  * "served": a peer has pulled writes from this node. "failed": a pull got no reply. "blocked": a pull did not even connect.
- * "slow": a stream was delayed by more than `slowMs`. "saturated": a stream has a full list of offers or wants, and no such stream has
+ * "slow": a stream was delayed by more than `congestedMs`. "saturated": a stream has a full list of offers or wants, and no such stream has
  * been fast since.
  */
 type Observation = "served" | "failed" | "blocked" | "slow" | "saturated";
@@ -48,7 +48,7 @@ export class StreamPace {
 
   onReply(link: PeerLink, tookMs: number, hadFullList: boolean, now: number): void {
     // The handshake and the request each take a round trip.
-    if (link.delayMs(tookMs, 2, now, link.handshakeMs) > slowMs) this.#observedAt.set("slow", now);
+    if (link.delayMs(tookMs, 2, now, link.handshakeMs) > congestedMs) this.#observedAt.set("slow", now);
     else if (hadFullList) this.#observedAt.delete("saturated");
   }
 
