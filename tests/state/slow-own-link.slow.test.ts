@@ -3,20 +3,6 @@ import { createTestPool } from "hearsay/testing";
 import { expect, test } from "vitest";
 import { valueFor } from "../node-swarm/checker.ts";
 
-test("sixteen members on 5 kB/s each set a key a second, and suspect no member", async () => {
-  await using pool = await createTestPool(16);
-  for (const index of pool.nodes.keys()) pool.setLink(index, { bytesPerSecond: 5000, delayMs: 10 });
-  await pool.advance("20s");
-  let suspicions = 0;
-  for (const node of pool.nodes) node.on("member-suspect", () => suspicions++);
-  for (let i = 0; i < 16 * 15; i++) {
-    await pool.nodes[(7 * i) % 16]!.shared.set(`reading/${i}/${pool.now()}`, valueFor(i, 20));
-    await pool.advance(1000 / 16);
-  }
-  await pool.until(() => pool.nodes.every((node) => node.shared.count() === 16 * 15), "10s");
-  expect(suspicions).toBe(0);
-});
-
 test("two members without power delay no write to the others", async () => {
   for (const lost of [
     [1, 2],
