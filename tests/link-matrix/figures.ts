@@ -1,4 +1,4 @@
-/** Condenses the runs of a row into figures, and finds the figures that are clearly worse than those of another build. */
+/** Condenses the runs of a row into figures, and finds the figures that are clearly worse than another build's. */
 import type { Run } from "./play/play.ts";
 
 export const delayNames = ["writes", "edge", "requests", "messages"] as const;
@@ -10,7 +10,7 @@ export interface Percentiles {
   readonly p99: number;
 }
 
-/** Percentiles are those of all runs together, and undefined without samples. Counts are the mean of the runs. */
+/** Percentiles cover all runs together, and are undefined without samples. Counts are the mean of the runs. */
 export type Figures = Record<(typeof delayNames)[number], Percentiles | undefined> &
   Record<(typeof countNames)[number], number>;
 

@@ -11,7 +11,7 @@ test("the table forgets the least recently used of over 1,024 peers", () => {
   expect([links.to(peer(2)) === second, links.to(peer(1)) === first]).toEqual([true, false]);
 });
 
-test("the own link is slow only if most of the five latest peers answer late", () => {
+test("the node's link is slow only if most of the five latest peers answer late", () => {
   const links = new LinkTable(new Lateness());
   const answers = [1, 400, 1, 400, 400, 1, 1, 1].map((ms, port) => {
     links.onProbe(peer(port), ms, 1, 0);

@@ -7,7 +7,7 @@ import { Speed, slowMs } from "./speed.ts";
 const maxPeers = 1024;
 /** Probes alone add no estimate beyond this number of peers, and none before the node has sent data. */
 const maxProbedPeers = 64;
-/** The latest probes of this many peers describe the own link. One slow peer is a minority among them. */
+/** The latest probes of this many peers describe this node's link. One slow peer is a minority among them. */
 const keptProbes = 5;
 
 export class LinkTable {

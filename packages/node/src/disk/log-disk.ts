@@ -1,5 +1,5 @@
 /**
- * The disk for the calls that a write waits for: those of the logs and of their lease. Password hashes and compression can fill libuv's
+ * The disk for the calls that a write waits for: the calls of the logs and the lease. Password hashes and compression can fill libuv's
  * thread pool for seconds. So the calls move to a thread of their own when the pool has delayed one of them. That thread needs about 9 MB,
  * so a slow disk or a blocked event loop does not start it. Without the thread, the calls use the pool.
  */
